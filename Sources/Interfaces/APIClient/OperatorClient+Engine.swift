@@ -175,19 +175,19 @@ extension OperatorClient {
     var request = request(Question(path), to: manager)
     if let body { (request.method, request.body) = (.POST, body) }
     var reason = ""
-    for client in streamClients {
+    for round in rounds {
+      let response: HTTPClientResponse
       do {
-        let response = try await client.execute(request, timeout: limit)
-        learn(from: response.headers, of: manager)
-        if response.status == .ok { return response.body }
-        let failure = Self.failure(in: try await response.body.collect(upTo: 1 << 20))
-        throw NodeFailure(failure?.message ?? "it answers \(response.status.code)", code: failure?.code)
-      } catch let error as NodeFailure {
-        throw error
+        response = try await execute(request, at: manager, round: round, isStream: true, timeout: limit)
       } catch {
         reason = Self.reason(error, at: manager)
         guard Self.neverConnected(error) else { break }
+        continue
       }
+      learn(from: response.headers, of: manager)
+      if response.status == .ok { return response.body }
+      let failure = (try? await response.body.collect(upTo: 1 << 20)).flatMap(Self.failure(in:))
+      throw NodeFailure(failure?.message ?? "it answers \(response.status.code)", code: failure?.code)
     }
     throw NodeFailure(reason)
   }

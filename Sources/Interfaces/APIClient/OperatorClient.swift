@@ -32,15 +32,20 @@ public final class OperatorClient: Sendable {
     public var silence = TimeAmount.seconds(10)
     /// Called with the cluster's managers, whenever an answer lists others than before.
     public var onManagers: (@Sendable ([Manager]) -> Void)?
+    /// For nodes that cannot be reached directly.
+    public var gateways: (any Gateways)?
     fileprivate var isJoining = false
 
     /// For a machine without a certificate.
     ///
     /// - Parameter authorityPEM: nil accepts any server, to fetch the authority's certificate and nothing else.
-    public static func joining(_ managers: [Manager], authorityPEM: String?) -> Configuration {
+    public static func joining(_ managers: [Manager], authorityPEM: String?, gateways: (any Gateways)? = nil)
+      -> Configuration
+    {
       var configuration = Configuration(
         cluster: "", managers: managers, authorityPEM: authorityPEM ?? "", certificatePEM: "", keyPEM: "")
       configuration.isJoining = true
+      configuration.gateways = gateways
       return configuration
     }
 
@@ -62,7 +67,10 @@ public final class OperatorClient: Sendable {
   /// One for each of the configuration's time-outs.
   private let clients: [HTTPClient]
   /// The same for streams, which notice silence themselves.
-  let streamClients: [HTTPClient]
+  private let streamClients: [HTTPClient]
+  private let connectTimeouts: [TimeAmount]
+  /// Nil without gateways.
+  private let routes: Routes?
   let silence: TimeAmount
   /// Guards the manager that answered last, tried first next time.
   private let lastResponder: Mutex<String?>
@@ -95,6 +103,7 @@ public final class OperatorClient: Sendable {
     chosen = manager
     onManagers = configuration.onManagers
     silence = configuration.silence
+    connectTimeouts = configuration.connectTimeouts
     do {
       let tls = try Self.tls(configuration)
       func clients(read: TimeAmount?) -> [HTTPClient] {
@@ -104,6 +113,15 @@ public final class OperatorClient: Sendable {
       }
       self.clients = clients(read: silence)
       streamClients = clients(read: nil)
+      let patient = Self.http(
+        configuration, tls, .init(connect: configuration.connectTimeouts.last, read: configuration.silence))
+      routes = configuration.gateways.map { gateways in
+        Routes(gateways) { node, socket in
+          Tunnel(
+            to: node, named: OperatorClient.name(of: node, in: configuration.cluster), at: socket,
+            like: patient)
+        }
+      }
     } catch {
       throw .badCredentials(reason: "\(error)")
     }
@@ -157,6 +175,49 @@ public final class OperatorClient: Sendable {
   }
 }
 
+// MARK: Reaching one node
+
+extension OperatorClient {
+  /// The attempts at a node, one for each connect timeout.
+  var rounds: Range<Int> { connectTimeouts.indices }
+
+  /// Sends a request once, directly or through a gateway. Every request passes here.
+  ///
+  /// - Parameter timeout: until the answer begins.
+  func execute(
+    _ request: HTTPClientRequest, at node: Manager, round: Int, isStream: Bool, timeout: TimeAmount
+  )
+    async throws -> HTTPClientResponse
+  {
+    let direct = isStream ? streamClients : clients
+    guard let routes else { return try await direct[round].execute(request, timeout: timeout) }
+    let probe = Routes.Probe(
+      request: self.request(Question("/v1/authority"), to: node), direct: clients[clients.count - 1])
+    let tunnel = try await routes.tunnel(
+      to: node, probe, retryLimit: round == 0 ? nil : Duration(min(connectTimeouts[round], timeout)))
+    let connecting = NIODeadline.now() + connectTimeouts[round] + .seconds(1)
+    do {
+      if let tunnel { return try await tunnel.execute(request, isStream: isStream, timeout: timeout) }
+      let response = try await direct[round].execute(request, timeout: timeout)
+      await routes.noteDirectAnswer()
+      return response
+    } catch {
+      if tunnel != nil || round > 0 { await routes.noteFailure(of: node) }
+      // A firewall may reject instead of dropping. An open connection gets these errors only after minutes.
+      guard Self.isConnectFailure(error, inTunnel: tunnel != nil), NIODeadline.now() < connecting else {
+        throw error
+      }
+      throw NodeFailure(tunnel == nil ? Self.reason(error, at: node) : "the connection through ssh has ended")
+    }
+  }
+
+  private static func isConnectFailure(_ error: any Error, inTunnel: Bool) -> Bool {
+    if case NIOSSLError.handshakeFailed = error { return inTunnel }
+    let codes = [ENOENT, ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, EADDRNOTAVAIL, EAFNOSUPPORT, EACCES, EPERM]
+    return codes.contains((error as? IOError)?.errnoCode ?? 0)
+  }
+}
+
 // MARK: Asking one manager after the other
 
 extension OperatorClient {
@@ -188,12 +249,12 @@ extension OperatorClient {
     var attempts: [ClientError.Attempt] = []
     var left = inOrder
     var fallback: (bytes: ByteBuffer, appliedIndex: UInt64)?
-    for client in clients {
+    for round in rounds {
       attempts.removeAll { attempt in left.contains { $0.name == attempt.manager } }
       var unreached: [Manager] = []
       for manager in left {
         let patience = fallback == nil ? Self.patience : Self.timeoutWithFallback
-        switch await answer(of: manager, to: question, by: client, within: patience) {
+        switch await answer(of: manager, to: question, round: round, within: patience) {
         case .settled(let bytes):
           if let index = staleIndex(of: bytes, to: question, from: manager) {
             if fallback.map({ $0.appliedIndex < index }) ?? true { fallback = (bytes, index) }
@@ -238,10 +299,11 @@ extension OperatorClient {
   }
 
   private func answer(
-    of manager: Manager, to question: Question, by client: HTTPClient, within patience: TimeAmount
+    of manager: Manager, to question: Question, round: Int, within patience: TimeAmount
   ) async -> Answer {
     do {
-      let response = try await client.execute(request(question, to: manager), timeout: patience)
+      let response = try await execute(
+        request(question, to: manager), at: manager, round: round, isStream: false, timeout: patience)
       learn(from: response.headers, of: manager)
       let body = try await response.body.collect(upTo: Self.maximumAnswerBytes)
       return Self.answer(response.status, body)
@@ -281,7 +343,8 @@ extension OperatorClient {
   /// Only then is a retry with a longer timeout useful.
   static func neverConnected(_ error: any Error) -> Bool {
     let timeouts: [HTTPClientError] = [.connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout]
-    return error is NIOConnectionError || (error as? HTTPClientError).map(timeouts.contains) == true
+    return error is NIOConnectionError || error is NodeFailure
+      || (error as? HTTPClientError).map(timeouts.contains) == true
   }
 
   private static func answer(_ status: HTTPResponseStatus, _ body: ByteBuffer) -> Answer {
@@ -317,6 +380,7 @@ extension OperatorClient {
   /// Describes a connection error for operators; the libraries' descriptions are for programmers.
   static func reason(_ error: any Error, at manager: Manager) -> String {
     switch error {
+    case let error as NodeFailure: error.description
     case let error as HTTPClientError: reason(error)
     case let error as NIOConnectionError:
       error.connectionErrors.first.map { reason($0.error, at: manager) }
@@ -340,10 +404,10 @@ extension OperatorClient {
   /// A stream from one manager: its bytes as they come.
   func open(_ question: Question, at manager: Manager) async throws(ClientError) -> HTTPClientResponse.Body {
     var reason = ""
-    for client in streamClients {
+    for round in rounds {
       do {
-        // Until the answer begins.
-        let response = try await client.execute(request(question, to: manager), timeout: Self.patience)
+        let response = try await execute(
+          request(question, to: manager), at: manager, round: round, isStream: true, timeout: Self.patience)
         if response.status == .ok {
           lastResponder.withLock { $0 = manager.name }
           return response.body

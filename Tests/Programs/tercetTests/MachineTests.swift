@@ -27,7 +27,7 @@ struct MachineTests {
       ("Connection to x closed by remote host.", "run the command again"),
     ])
   func sshErrors(error: String, remedy: String) {
-    let message = MachineShell.explain(error, of: "root@x")
+    let message = SSHConnection.explain(error, of: "root@x")
     #expect(message.contains(remedy) && !message.contains("\n"))
   }
 
@@ -37,6 +37,67 @@ struct MachineTests {
       #"echo "first=$1"; cat"#, "testing", ["it's $(not) run"], input: Array("second=2\n".utf8), asRoot: false
     )
     #expect(Facts(output)["first"] == "it's $(not) run" && Facts(output)["second"] == "2")
+  }
+
+  @Test("a program that ends without reading its input gives an error, not a crash")
+  func unreadInput() async {
+    await #expect(throws: CommandFailure(.error, "this machine: copying failed: no")) {
+      try await MachineShell.local.run(
+        "echo no >&2; exit 1", "copying", input: [UInt8](repeating: 0, count: 1 << 22), asRoot: false)
+    }
+  }
+
+  @Test("a newer system gets a warning, and an older one a refusal")
+  func systems() {
+    for newer in ["ubuntu 24.10", "ubuntu 26.04", "debian 14", "debian "] {
+      let survey = Self.survey("system=\(newer)")
+      #expect(survey.unfitness == nil && survey.systemWarning != nil)
+    }
+    for older in ["ubuntu 22.04", "debian 11"] { #expect(Self.survey("system=\(older)").unfitness != nil) }
+    #expect(Self.survey().systemWarning == nil)
+  }
+
+  private static func chosen(_ choice: AddressChoice, address: String? = nil, bind: String? = nil) -> String {
+    do throws(AddressChoice.Refusal) {
+      let addresses = try choice.addresses(address: address, bindAddress: bind)
+      return "\(addresses.advertised) at \(addresses.bound)"
+    } catch {
+      return error.reason
+    }
+  }
+
+  @Test("behind NAT a node advertises its host name's address, unless the cluster is on a private network")
+  func translatedAddress() {
+    var choice = AddressChoice(
+      own: ["172.17.0.1", "10.0.0.2"], connected: "10.0.0.2", source: "10.0.0.2", resolved: ["192.0.2.2"])
+    #expect(Self.chosen(choice) == "192.0.2.2 at 10.0.0.2")
+    #expect(Self.chosen(choice, address: "10.0.0.2") == "10.0.0.2 at 10.0.0.2")
+    #expect(Self.chosen(choice, address: "192.0.2.9") == "192.0.2.9 at 10.0.0.2")
+    #expect(Self.chosen(choice, address: "10.0.0.3").contains("correct --address"))
+    #expect(Self.chosen(choice, address: "10.1.0.2", bind: "10.0.0.2") == "10.1.0.2 at 10.0.0.2")
+    #expect(Self.chosen(choice, bind: "10.0.0.3").contains("one of its own"))
+    choice.manager = "192.0.2.1"
+    #expect(Self.chosen(choice) == "192.0.2.2 at 10.0.0.2")
+    choice.manager = "10.0.0.1"
+    #expect(Self.chosen(choice) == "10.0.0.2 at 10.0.0.2")
+    choice.range = "10.0.0.0/16"
+    #expect(Self.chosen(choice).contains("in the cluster network"))
+  }
+
+  @Test("a new cluster prefers IPv4, and a node takes its cluster's version or names the mismatch")
+  func addressVersion() {
+    let (four, six) = ("192.0.2.2", "2001:db8::2")
+    var both = AddressChoice(own: [four, six], connected: six, source: four, resolved: [six])
+    #expect(Self.chosen(both) == "\(four) at \(four)")
+    #expect(Self.chosen(both, address: six) == "\(six) at \(six)")
+    both.manager = "2001:db8::1"
+    #expect(Self.chosen(both) == "\(six) at \(six)")
+    #expect(Self.chosen(both, address: four).contains("use IPv6"))
+    #expect(
+      Self.chosen(AddressChoice(own: [four], connected: four, manager: both.manager)).contains("use IPv6"))
+    let outgoing = AddressChoice(
+      own: ["100.64.0.2", six], connected: six, source: "100.64.0.2", resolved: [six])
+    #expect(Self.chosen(outgoing) == "\(six) at \(six)")
   }
 
   @Test("a machine that does not fit is refused with the reason")

@@ -11,11 +11,11 @@ from pathlib import Path
 import lab
 import pytest
 from checks import check, wait_until
+from machine_setups import FIRST
 from machines import run
 
 pytestmark = pytest.mark.full
 
-FIRST = ["--zone", "a", "--packages", "packages"]
 # The structure is `struct flock`, for a write lock on the whole file.
 HOLD_APT = 'open F, ">", "/var/lib/dpkg/lock-frontend"; $l = pack("s x30", 1); fcntl(F, 6, $l) or die; sleep 600'
 DATABASE = "x-databases:\n  shop: {zones: [a, b], password: secret}\n"
@@ -73,8 +73,9 @@ def test_refusals(empty):
     empty.check_refused("refuses your ssh key", "nobody@a.example.org", *FIRST)
     add_user(a)
     empty.check_refused("cannot run sudo", "ana@a.example.org", *FIRST)
+    a.shell("echo 'AllowTcpForwarding no' >/etc/ssh/sshd_config.d/forwarding.conf; systemctl restart ssh")
     with closed_port(a, "tcp", 7443):
-        empty.check_refused("port 7443/tcp is closed to this machine", "root@a.example.org", *FIRST)
+        empty.check_refused("7443/tcp is closed to this machine, and its sshd", "root@a.example.org", *FIRST)
     a.run("systemd-run", "--quiet", "--unit", "other", "systemd-socket-activate", "--listen", "7444", "true")
     wait_until("a program has port 7444", lambda: ":7444" in a.run("ss", "-ltn"))
     empty.check_refused("another program uses port 7444/tcp", "root@a.example.org", *FIRST)

@@ -16,20 +16,27 @@ struct HostFirewall: Codable, Equatable {
       programs.contains { $0.program == program && $0.section != nil }
     }
 
-    let hasTunnel = manages("Docker") || manages("HAProxy")
-    let ports =
+    self.init(
+      named: Self.isUFWEnabled(on: machine) ? "ufw" : Self.runsFirewalld(machine) ? "firewalld" : nil,
+      hasDocker: manages("Docker"), hasTunnel: manages("Docker") || manages("HAProxy"))
+  }
+
+  /// - Parameter others: further ports, such as `5432/tcp`.
+  init?(named active: String?, hasDocker: Bool, hasTunnel: Bool, others: [String] = []) {
+    let usual =
       ["7443/tcp", "7444/tcp", "7444/udp", "7480/tcp"] + (hasTunnel ? ["\(NetworkSettings().port)/udp"] : [])
+    let ports = usual + Set(others).subtracting(usual).sorted()
     let (bridge, tunnel) = (ClusterNetwork.bridgeDevice, ClusterNetwork.tunnelDevice)
-    if Self.isUFWEnabled(on: machine) {
+    if active == "ufw" {
       name = "ufw"
       rules = ports.map { "ufw allow \($0)" }
-      if manages("Docker") { rules.append("ufw allow in on \(bridge)") }
+      if hasDocker { rules.append("ufw allow in on \(bridge)") }
       if hasTunnel { rules.append("ufw allow in on \(tunnel)") }
-    } else if Self.runsFirewalld(machine) {
+    } else if active == "firewalld" {
       name = "firewalld"
       var options = [ports.map { "--add-port=\($0)" }.joined(separator: " ")]
       // Docker cannot create a bridge that belongs to another zone. Its own accepts all input.
-      if manages("Docker") { options.append("--zone=docker --add-interface=\(bridge)") }
+      if hasDocker { options.append("--zone=docker --add-interface=\(bridge)") }
       if hasTunnel { options.append("--zone=trusted --add-interface=\(tunnel)") }
       rules = options.map { "firewall-cmd --permanent \($0)" } + ["firewall-cmd --reload"]
     } else {
@@ -37,8 +44,10 @@ struct HostFirewall: Codable, Equatable {
     }
   }
 
-  var advice: String {
-    "\(name) is active on this machine. Tercet needs these rules:\n\n" + rules.map { "  \($0)\n" }.joined()
+  var advice: String { advice(for: "this machine") }
+
+  func advice(for machine: String) -> String {
+    "\(name) is active on \(machine). Tercet needs these rules:\n\n" + rules.map { "  \($0)\n" }.joined()
       + "\nOn a public interface, limit these ports to the nodes' and operators' addresses."
       + "\nOn a data node, also allow the port of each database and each published port."
   }

@@ -49,7 +49,8 @@ struct Join: AsyncParsableCommand {
       let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
       let report =
         token.kind == .operator
-        ? try await Self.joinOperator(token, home, within: timeout) : try await joinNode(token)
+        ? try await Self.joinOperator(token, home, through: SSHGateways.known(in: home), within: timeout)
+        : try await joinNode(token)
       let advice = report.started || token.kind == .operator ? "" : "\n\nStart it with `\(node.startAdvice)`."
       Terminal.standardOutput.line(json ? JSON.text(report) : report.text + advice)
     } catch let error as ClientError {
@@ -62,12 +63,14 @@ struct Join: AsyncParsableCommand {
   ///
   /// - Throws: `ClientError`, `CommandFailure`.
   @discardableResult
-  static func joinOperator(_ token: TokenText, _ home: OperatorHome, within timeout: TimeLimit) async throws
+  static func joinOperator(
+    _ token: TokenText, _ home: OperatorHome, through gateways: SSHGateways?, within timeout: TimeLimit
+  ) async throws
     -> SetupReport
   {
     try home.prepare()
     let key = KeyPair()
-    let (reply, credentials) = try await redeem(token, key, node: nil, within: timeout)
+    let (reply, credentials) = try await redeem(token, key, node: nil, through: gateways, within: timeout)
     var files = NewFiles()
     files.add(credentials, as: "operator", in: home.path)
     files.add(
@@ -126,12 +129,13 @@ struct Join: AsyncParsableCommand {
 
   /// The secret goes only to a server that the pinned authority has certified for a manager's address.
   private static func redeem(
-    _ token: TokenText, _ key: KeyPair, node: JoinRequest.Node?, within timeout: TimeLimit
+    _ token: TokenText, _ key: KeyPair, node: JoinRequest.Node?, through gateways: SSHGateways? = nil,
+    within timeout: TimeLimit
   ) async throws -> (
     JoinReply, Credentials
   ) {
-    let authority = try await pinnedAuthority(of: token)
-    let client = try OperatorClient(.joining(token.managers, authorityPEM: authority))
+    let authority = try await pinnedAuthority(of: token, through: gateways)
+    let client = try OperatorClient(.joining(token.managers, authorityPEM: authority, gateways: gateways))
     let request = JoinRequest(secret: token.secret, key: key.publicKeyPEM, node: node)
     var hasSaidWhy = false
     let reply = try await retry(every: .seconds(1), within: timeout.duration) {
@@ -147,13 +151,17 @@ struct Join: AsyncParsableCommand {
     )
   }
 
-  private static func pinnedAuthority(of token: TokenText) async throws -> String {
+  private static func pinnedAuthority(of token: TokenText, through gateways: SSHGateways?) async throws
+    -> String
+  {
     var reasons: [String] = []
     for _ in 0..<3 {
       reasons = []
       for manager in token.managers {
         do throws(ClientError) {
-          let certificate = try await OperatorClient(.joining([manager], authorityPEM: nil)).authority()
+          let certificate = try await OperatorClient(
+            .joining([manager], authorityPEM: nil, gateways: gateways)
+          ).authority()
             .certificate
           if fingerprint(of: certificate) == token.pin { return certificate }
           reasons.append(

@@ -25,11 +25,12 @@ extension MachineAddition {
         databasePorts[database.name] = database.port
       }
     }
-    let others = managers.map { node, shell -> PortCheck.Peer in
+    return managers.map { node, shell -> PortCheck.Peer in
       var peer = PortCheck.Peer(
         name: node.name, shell: shell, inbound: PortCheck.nodePorts, address: node.address,
         outbound: PortCheck.nodePorts)
-      if runsTasks, let network = status?.network, network.nodes.contains(where: { $0.name == node.name }) {
+      peer.runsTasks = status?.network?.nodes.contains { $0.name == node.name } == true
+      if runsTasks, peer.runsTasks, let network = status?.network {
         peer.inbound.append("\(network.port)/udp")
       }
       for database in status?.databases ?? []
@@ -40,6 +41,5 @@ extension MachineAddition {
       }
       return peer
     }
-    return [PortCheck.Peer(name: "this machine", shell: .local, inbound: [PortCheck.operators])] + others
   }
 }

@@ -64,10 +64,11 @@ struct MachineAddition {
     if let reason = refusal {
       throw CommandFailure(.error, "\(machine.name): \(reason). Nothing was changed")
     }
+    if let warning = survey.systemWarning { StandardError.line("tercet: warning: \(warning)") }
     if !survey.isConfigured { try await setUp() }
     try await machine.change(MachineScripts.start, "starting tercetd")
-    if client == nil { try await becomeOperator() }
     known.nodes[name] = .init(destination: options.destination, options: options.common.sshOption)
+    if client == nil { try await becomeOperator() }
     known.founding = nil
     try known.save(in: home)
     return try await awaitReadiness(try client ?? options.cluster.client())
@@ -102,14 +103,22 @@ struct MachineAddition {
   // MARK: A new node
 
   private mutating func setUp() async throws {
-    let address = try nodeAddress()
+    let addresses = try await nodeAddresses()
+    let (address, isTranslated) = (addresses.advertised, addresses.advertised != addresses.bound)
     if client == nil { try home.prepare() }
     let managers = await managerShells()
-    say("checking the ports of \(address)")
-    try await PortCheck(machine: machine, address: address, peers: try await peers(managers)).run()
+    say("checking the ports of \(address)" + (isTranslated ? ", which NAT leads to \(addresses.bound)" : ""))
+    let check = PortCheck(
+      machine: machine, addresses: addresses, runsTasks: runsTasks, peers: try await peers(managers))
+    let needsSSH = try await check.run()
+    if needsSSH {
+      say("its port \(PortCheck.operators) is closed to this machine, so commands will go through ssh")
+    }
+    await SSHGateways(known.nodes, in: home).record(areNeeded: needsSSH, at: address)
     try await survey.awaitApt(on: machine, within: options.common.timeout, say: say)
     try await install(beside: managers)
     var arguments = ["--zone", options.zone, "--name", name, "--address", address]
+    if isTranslated { arguments += ["--bind-address", addresses.bound] }
     arguments += (options.witness ? ["--witness"] : []) + (options.varnish ? ["--varnish"] : [])
     // Tasks purge from their addresses, and `join` knows only the default range.
     let range = [status?.network?.range].compactMap(\.self).filter {
@@ -119,23 +128,19 @@ struct MachineAddition {
     if let client { try await join(client, at: address, arguments) } else { try await found(arguments) }
   }
 
-  private func nodeAddress() throws -> String {
-    let own = survey.addresses
-    let connected = machine.address.flatMap { own.contains($0) ? $0 : nil }
-    let guess = survey.facts["source"] ?? connected ?? (own.count == 1 ? own[0] : nil)
-    guard let address = options.address.flatMap(NodeOptions.canonical) ?? guess, own.contains(address) else {
-      throw CommandFailure(
-        .error,
-        "\(machine.name): name the address at which other nodes reach it with --address; it has "
-          + own.joined(separator: ", "))
+  private func nodeAddresses() async throws -> AddressChoice.Addresses {
+    let choice = AddressChoice(
+      own: survey.addresses, connected: machine.address, source: survey.facts["source"],
+      resolved: try await machine.resolvedAddresses(),
+      manager: status?.nodes.first { $0.isWorker != true }?.address,
+      range: status?.network?.range)
+    do throws(AddressChoice.Refusal) {
+      return try choice.addresses(
+        address: options.address.flatMap(NodeOptions.canonical),
+        bindAddress: options.bindAddress.flatMap(NodeOptions.canonical))
+    } catch {
+      throw CommandFailure(.error, "\(machine.name): \(error.reason). Nothing was changed")
     }
-    if let range = status?.network?.range, let own = IPAddress(ipv4: address),
-      IPPrefix(ipv4Network: range)?.contains(own) == true
-    {
-      throw CommandFailure(
-        .error, "\(machine.name): \(address) is in the cluster network, \(range); name another --address")
-    }
-    return address
   }
 
   private mutating func found(_ arguments: [String]) async throws {
@@ -174,7 +179,8 @@ struct MachineAddition {
     guard let token = Self.decode(TokenReply.self, output).flatMap({ TokenText($0.token) }) else {
       throw CommandFailure(.error, "\(machine.name) has printed no token; see `journalctl -u tercetd` there")
     }
-    try await Join.joinOperator(token, home, within: options.common.timeout)
+    try await Join.joinOperator(
+      token, home, through: SSHGateways(known.nodes, in: home), within: options.common.timeout)
     say("\(home.path) has your certificate as the admin \(arguments[1])")
   }
 
@@ -213,7 +219,8 @@ struct MachineAddition {
     if runsTasks, before.network == nil, before.stacks.isEmpty,
       try await client.nodes()?.nodes.allSatisfy({ $0.name == name || !$0.runsContainers }) == true
     {
-      let settings = NetworkSettings(besides: before.nodes.map(\.address), node: "", linkMTU: nil)
+      let settings = NetworkSettings(
+        besides: before.nodes.map(\.address) + survey.addresses, node: "", linkMTU: nil)
       _ = try await client.submit(.enableNetwork(settings))
     }
     try await options.cluster.wait("\(name) is ready", within: options.common.timeout) {

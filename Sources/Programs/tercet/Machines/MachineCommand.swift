@@ -54,8 +54,12 @@ struct MachineCommand: ParsableCommand {
 
     @Option(
       help: ArgumentHelp(
-        "The address at which nodes and operators reach it, if it has several.", valueName: "ip"))
+        "The address at which other nodes reach it. (default: its own, or behind NAT that of its host name)",
+        valueName: "ip"))
     var address: String?
+
+    @Option(help: ArgumentHelp("Behind 1:1 NAT, its own address, if it has several.", valueName: "ip"))
+    var bindAddress: String?
 
     @Flag(help: "Install Varnish too, and connect it to Tercet.")
     var varnish = false
@@ -87,6 +91,9 @@ struct MachineCommand: ParsableCommand {
       where text.map(isValidName) == false {
         throw ValidationError("\(option) takes 1 to 63 letters, digits, -, _ or .")
       }
+      if let bindAddress, NodeOptions.canonical(bindAddress) == nil {
+        throw ValidationError("--bind-address must be an IP address")
+      }
       // The machine's own command would refuse them only after the installation.
       try NodeOptions.check(zone: zone, address: address, allow: allow, witness: witness, varnish: varnish)
     }
@@ -110,7 +117,7 @@ struct MachineCommand: ParsableCommand {
       discussion: """
         The order is workers, witnesses, the databases' secondaries, and their primaries. Containers and databases \
         keep running. It needs a healthy cluster, and stops at the first problem; run it again to continue. Read the \
-        manual's upgrading.md first.
+        manual's upgrading.md first. It also installs the programs that a node lacks, such as restic.
 
         Without --packages, the nodes get those that are installed on this machine.
 

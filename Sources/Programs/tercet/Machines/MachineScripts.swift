@@ -7,6 +7,16 @@ enum MachineScripts {
     if [ "$(id -u)" = 0 ]; then echo root=yes; elif sudo -n true 2>/dev/null; then echo root=sudo; fi
     set -- ${SSH_CONNECTION:-}
     echo "address=${3:-}"
+    echo "port=${4:-}"
+    if grep -Eqsi '^ *ENABLED=.?yes' /etc/ufw/ufw.conf; then echo firewall=ufw
+    elif systemctl is-active --quiet firewalld 2>/dev/null; then echo firewall=firewalld; fi
+    """#
+
+  /// The argument is a host name or an address.
+  static let resolve = #"""
+    perl -MSocket=:addrinfo -e '
+      my ($error, @found) = getaddrinfo(shift, "", {flags => 0});
+      print "address=", (getnameinfo($_->{addr}, NI_NUMERICHOST, NIx_NOSERV))[1], "\n" for @found' -- "$1"
     """#
 
   static let packageFunctions = #"""
@@ -33,9 +43,10 @@ enum MachineScripts {
         echo "version=$(version_of tercetd)"
         echo "apt=$(apt_holder)"
       fi
-      [ -z "$1" ] || perl -MIO::Socket::IP -e \
+      # This sends nothing. An address for documentation (RFC 5737) stands for the default route.
+      perl -MIO::Socket::IP -e \
         'print "source=", IO::Socket::IP->new(PeerHost => shift, PeerPort => 9, Proto => "udp")->sockhost, "\n"' \
-        "$1" 2>/dev/null || true
+        "${1:-192.0.2.255}" 2>/dev/null || true
       if command -v dockerd >/dev/null || [ -S /var/run/docker.sock ]; then echo docker=yes; fi
       if grep -qs '^[[:space:]]*bind[[:space:]]' /etc/haproxy/haproxy.cfg; then echo haproxy=busy; fi
       [ ! -e /var/lib/tercet/raft.sqlite ] || echo log=yes
@@ -74,25 +85,27 @@ enum MachineScripts {
 
     """#
 
-  /// The arguments are an address, and ports such as `7445/udp`. It holds them for a minute, and echoes datagrams.
+  /// The arguments are an address, and ports such as `7445/udp`. It holds them for a minute, closes connections, and
+  /// echoes datagrams.
   static let listen =
     stopListening + #"""
       perl -MIO::Socket::IP -MIO::Select -e '
         $0 = "tercet-port-check";
         $| = 1;
-        my ($address, $datagrams, @held) = (shift, IO::Select->new);
+        my ($address, $sockets) = (shift, IO::Select->new);
         for (@ARGV) {
           my ($port, $protocol) = split m{/};
           my @stream = $protocol eq "tcp" ? (Listen => 64, ReuseAddr => 1) : ();
           my $socket = IO::Socket::IP->new(LocalHost => $address, LocalPort => $port, Proto => $protocol, @stream);
-          if (!$socket) { print "taken=$_\n" } elsif (@stream) { push @held, $socket } else { $datagrams->add($socket) }
+          if (!$socket) { print "taken=$_\n" } else { $socket->blocking(0); $sockets->add($socket) }
         }
         if (my $child = fork) { open my $file, ">", "/run/tercet-port-check.pid" or die $!; print $file $child; exit }
         close $_ for STDIN, STDOUT, STDERR;
         alarm 60;
         while (1) {
-          sleep 60 unless $datagrams->count;
-          for my $socket ($datagrams->can_read) {
+          sleep 60 unless $sockets->count;
+          for my $socket ($sockets->can_read) {
+            if ($socket->socktype == Socket::SOCK_STREAM) { $socket->accept; next }
             my $peer = recv $socket, my $text, 16, 0;
             send $socket, $text, 0, $peer if $text eq "tercet";
           }

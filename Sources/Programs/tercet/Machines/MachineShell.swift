@@ -1,15 +1,17 @@
 import Foundation
-import Subprocess
 
-/// Runs scripts on a machine through the system's `ssh`, so that its configuration, agents and jump hosts apply.
+/// Runs scripts on a machine.
 struct MachineShell: Sendable {
-  /// The arguments of `ssh` before the command; nil for this machine.
-  private let ssh: [String]?
+  /// Nil for this machine.
+  let ssh: SSHConnection?
   /// For messages.
   let name: String
   private var needsSudo = false
   /// The machine's own address of the connection.
   private(set) var address: String?
+  private var port: String?
+  /// `ufw` or `firewalld`, if one is active.
+  private(set) var firewall: String?
 
   static let local = MachineShell(ssh: nil, name: "this machine")
 
@@ -25,17 +27,8 @@ struct MachineShell: Sendable {
   /// - Parameter options: `KEY=VALUE`, as for `ssh -o`.
   /// - Throws: `CommandFailure`.
   static func connect(to destination: String, options: [String]) async throws -> MachineShell {
-    // The first value of an option counts.
-    var all =
-      options + ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=10", "RemoteCommand=none"]
-    // Nobody can be asked here. Any stricter setting stays, and a key that has changed is always refused.
-    let effective = try await execute(
-      ["ssh", "-G"] + all.flatMap { ["-o", $0] } + ["--", destination], input: [])
-    if effective.text.contains("\nstricthostkeychecking ask\n") {
-      all.append("StrictHostKeyChecking=accept-new")
-    }
     var shell = MachineShell(
-      ssh: ["-T"] + all.flatMap { ["-o", $0] } + ["--", destination], name: destination)
+      ssh: try await SSHConnection(to: destination, options: options), name: destination)
     let facts = Facts(try await shell.run(MachineScripts.identify, "logging in", asRoot: false))
     guard let user = facts["user"] else {
       throw CommandFailure(
@@ -48,7 +41,16 @@ struct MachineShell: Sendable {
           + "`\(user) ALL=(ALL) NOPASSWD: ALL` into a file in /etc/sudoers.d")
     }
     (shell.needsSudo, shell.address) = (facts["root"] == "sudo", facts["address"])
+    (shell.port, shell.firewall) = (facts["port"], facts["firewall"])
     return shell
+  }
+
+  /// The addresses of its host name, as this machine resolves it. None if ssh has arrived at another port than it
+  /// asked for: they are then those of a router that forwards single ports.
+  func resolvedAddresses() async throws -> [String] {
+    guard let host = ssh?["hostname"], ssh?["port"] == port else { return [] }
+    let output = try await Self.local.run(MachineScripts.resolve, "resolving \(host)", [host], asRoot: false)
+    return Set(Facts(output).all("address")).sorted()
   }
 
   /// Runs a script that changes the machine or reads its setup. An interrupted command's script goes on to its end,
@@ -77,59 +79,16 @@ struct MachineShell: Sendable {
       ]
     let command = words + arguments
     let remote = command.map { "'" + $0.replacing("'", with: "'\\''") + "'" }.joined(separator: " ")
-    let result = try await Self.execute(ssh.map { ["ssh"] + $0 + [remote] } ?? command, input: input)
+    let result =
+      if let ssh { try await ssh.run(remote, input: input) } else {
+        try await ProgramRun(command, input: input)
+      }
     guard result.status != 0 else { return result.output }
     let lines = result.error.split(whereSeparator: \.isNewline).filter {
       !$0.hasPrefix("Warning: Permanently added")
     }
     let text = lines.suffix(15).map { $0.trimmingPrefix("tercet: ") }.joined(separator: "\n")
-    guard result.status != 255 || ssh == nil else {
-      throw CommandFailure(.error, Self.explain(text, of: name))
-    }
     throw CommandFailure(.error, "\(name): \(step) failed: \(text.isEmpty ? result.text : text)")
-  }
-
-  /// One sentence for an error of `ssh` itself.
-  static func explain(_ error: String, of destination: String) -> String {
-    let causes: [(marks: [String], text: String)] = [
-      (["Could not resolve hostname"], "there is no such host; check the name"),
-      (
-        ["Connection refused", "timed out", "No route to host", "Network is unreachable"],
-        "no ssh server answers there; check the address, and that sshd runs and its port is open"
-      ),
-      (
-        ["Host key verification failed"],
-        "its host key is not the one that ssh knows or may accept; check it with `ssh \(destination)`"
-      ),
-      (
-        ["Permission denied", "Too many authentication failures"],
-        "it refuses your ssh key; install the key with `ssh-copy-id \(destination)`, or unlock it with `ssh-add`"
-      ),
-    ]
-    let last = error.split(whereSeparator: \.isNewline).last ?? "no message"
-    let cause = causes.first { $0.marks.contains { error.contains($0) } }
-    return "\(destination): \(cause?.text ?? "the ssh connection broke; run the command again") (\(last))"
-  }
-
-  private struct Result {
-    var status: Int32
-    var output: [UInt8]
-    var error: String
-
-    var text: String { String(decoding: output, as: UTF8.self) }
-  }
-
-  private static func execute(_ command: [String], input: [UInt8]) async throws -> Result {
-    do {
-      let result = try await Subprocess.run(
-        .name(command[0]), arguments: Arguments(Array(command.dropFirst())), input: .array(input),
-        output: .bytes(limit: 1 << 30), error: .string(limit: 1 << 24))
-      let status: Int32 = if case .exited(let code) = result.terminationStatus { code } else { 255 }
-      return Result(status: status, output: result.standardOutput, error: result.standardError)
-    } catch {
-      let remedy = input.isEmpty ? "it needs openssh-client" : "run the command again"
-      throw CommandFailure(.error, "\(command[0]) did not run to its end (\(error)); \(remedy)")
-    }
   }
 }
 

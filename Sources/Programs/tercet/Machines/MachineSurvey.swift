@@ -30,10 +30,24 @@ struct MachineSurvey {
   var hostName: String { String((facts["hostname"] ?? "").prefix { $0 != "." }) }
   var addresses: [String] { (facts["addresses"] ?? "").split(separator: " ").map { String($0) } }
 
+  /// For a release that is newer than the known ones. Debian's next has no number yet.
+  var systemWarning: String? {
+    guard let system = facts["system"], !Self.systems.contains(system) else { return nil }
+    let words = system.split(separator: " ")
+    let version = words.dropFirst().first.flatMap { Double($0) }
+    let isNewer =
+      words.first == "debian"
+      ? (version ?? .infinity) > 13 : words.first == "ubuntu" && (version ?? 0) > 24.04
+    return isNewer
+      ? "Tercet is not tested on \(words.joined(separator: " ")); run `tercet doctor` afterwards" : nil
+  }
+
   /// Why it cannot be a node; nil if it can.
   var unfitness: String? {
     let system = facts["system"] ?? "an unknown system"
-    guard Self.systems.contains(system) else { return "it runs \(system); Tercet needs Debian 12 or 13" }
+    guard Self.systems.contains(system) || systemWarning != nil else {
+      return "it runs \(system); Tercet needs Debian 12, Ubuntu 24.04 or a later one"
+    }
     guard facts["systemd"] != nil else { return "it does not run systemd, which starts tercetd" }
     guard abs(clockOffset) > Self.toleratedSeconds else { return nil }
     return

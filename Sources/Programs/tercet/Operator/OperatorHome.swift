@@ -58,6 +58,7 @@ struct OperatorHome {
     configuration.onManagers = { [path, cluster = file.cluster] in
       LearnedManagers(cluster: cluster, managers: $0).save(in: path)
     }
+    configuration.gateways = SSHGateways.known(in: self)
     return configuration
   }
 
