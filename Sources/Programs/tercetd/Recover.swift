@@ -116,7 +116,7 @@ struct Recover: AsyncParsableCommand {
       The cluster continues with \(configuration.name) alone, without \(excluded.names). Now start tercetd here; `tercet log` \
       shows what was done. Move the old data directories of the others away. Then, one after the other:
       \(replacing.joined(separator: "\n"))
-      Until two of them vote the cluster does not survive the loss of this manager.
+      Until three managers vote, the cluster does not survive the loss of this manager.
       """
   }
 }

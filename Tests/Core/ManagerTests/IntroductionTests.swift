@@ -106,6 +106,14 @@ struct IntroductionTests {
     #expect(subject.events.contains { $0.kind == .managerQuarantined })
   }
 
+  @Test("a sole voter that restarts accepts its learner before it has applied the join")
+  func ownLearner() {
+    let membership = Membership(voters: [NodeID(1)], learners: [NodeID(4)])
+    var subject = Subject(managers: 1, restored: .fresh(membership, admission: Admission()))
+    subject.receive(introduction(500, 1), from: 4)
+    #expect(introduced(subject) == [4] && !subject.events.contains { $0.kind == .managerQuarantined })
+  }
+
   @Test("a removed manager is kept out of the link, though the roster is as it was")
   func removedIsRefused() {
     var subject = Subject()

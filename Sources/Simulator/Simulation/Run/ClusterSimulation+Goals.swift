@@ -71,7 +71,11 @@ extension ClusterSimulation {
 
   /// Both in the log and in fact: the leader takes a while to drop a secondary that cannot follow.
   private func isReplicated(_ database: Database) -> Bool {
-    guard database.specification.zones.count > 1 else { return isOnlyInItsZone(database) }
+    let removed = removedManagers
+    let zones = database.specification.zones.count { zone in
+      machines.contains { $0.zone == zone && !removed.contains($0.id) }
+    }
+    guard zones > 1 else { return isOnlyInItsZone(database) }
     guard case .sync(_, let secondary) = database.mode else { return false }
     return machines.indices.contains {
       let model = machines[$0].databases[database.specification.name]
