@@ -25,6 +25,7 @@ private struct NewAnswers {
     "caches.reachable", "caches.position", "caches.lag", "caches.bans", "caches.counts",
     "caches.staleMilliseconds", "tokens.purpose", "databases.backup.confirmedSegment", "ingresses.held",
     "network.nodes.dataPath", "visitors", "problemDetails", "network.nodes.mtu", "network.nodes.encrypted",
+    "redundancy",
   ]
 
   init(_ release: ReleaseFixture) async throws {

@@ -68,7 +68,7 @@ struct ReleasedStoreTests {
     }
     let found = state.stacks.map { name in
       Stack(
-        name: name, services: state.services.filter { $0.0.stack == name }.map { $0.1.specification },
+        name: name, services: state.declaredServices(ofStack: name),
         databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
         purger: state.purgers[name])
     }

@@ -23,7 +23,6 @@ from timing import throughout, within
 pytestmark = pytest.mark.full
 
 SITE, SITE_PORT = "site", PORT + 1
-ADDRESS = lab.host(90)
 # Longer than the API's limit for a silent request.
 IDLE_SECONDS = 65
 FILL = "CREATE TABLE big AS SELECT n, repeat(md5(n::text), 3200) AS text FROM generate_series(1, 1000) n"
@@ -40,7 +39,6 @@ class Workstation:
         self.temporary = Path(drill.enter_context(tempfile.TemporaryDirectory()))
         self.temporary.chmod(0o755)
         self.enter = ["nsenter", "--net", "--target", lab.init_of("net")]
-        self.ip("address", "add", f"{ADDRESS}/24", "dev", "bridge")
         login = owner_parameters("a") | {"port": SITE_PORT, "dbname": SITE, "user": SITE}
         self.observer = drill.enter_context(connect_from("a", login, 10))
 

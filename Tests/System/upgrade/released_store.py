@@ -110,7 +110,10 @@ class Store:
 
     def check(self):
         for name, listed in self.backups.items():
-            check(backups(name) == listed, f"the backups of {name} are listed as the release listed them")
+            # Each switchover is followed by a further backup.
+            found = backups(name)
+            changed = [each for each in listed if each not in found]
+            check(not changed, f"the backups of {name} are listed as the release listed them {changed or ''}")
         check(swarm_document() == self.document, "Docker's client reads the service that it wrote")
         write("backed up after the upgrade")
         cluster.tercet("backup", "create", VOLUME)

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 import lab
 import released_shop as shop
 from checks import Failure, check
+from timing import within
 
 
 @contextmanager
@@ -34,7 +35,7 @@ def no_failed_request():
 
 
 @contextmanager
-def lasting_session(zone):
+def pooled_session(zone, is_kept):
     """A connection from the zone's task to the database, as a pool would keep it."""
     container = lab.docker(zone, "ps", "--quiet", "--filter", f"name=^{shop.STACK}_").split()[0]
     psql = ["docker", "exec", "-i", container, "sh", "-c", 'psql -XAt "$DATABASE_URL tcp_user_timeout=10000" 2>&1']
@@ -46,6 +47,9 @@ def lasting_session(zone):
             return process.stdout.readline().strip()
 
         before = backend()
+        check(before.isdigit(), f"a task in {zone} has a session ({before})")
         yield
-        after = backend()
-    check(before.isdigit() and after == before, f"a task in {zone} has kept its session ({before}, {after})")
+        if is_kept:
+            check(backend() == before, "the task has kept its session")
+        else:
+            within(15, "its session outside the tunnel is closed", lambda: backend() != before, interval=0.5)

@@ -18,7 +18,7 @@ from release import CURRENT, current_feature_level, using
 from released_resources import Resources
 from released_store import Store, query
 from sessions import NAME, PASSWORD, PORT
-from shop_visitors import lasting_session, no_failed_request
+from shop_visitors import no_failed_request, pooled_session
 from timing import within
 
 # A manager that has just started needs some reconcile passes before it would restart anything.
@@ -175,7 +175,7 @@ class Upgrade:
 
     def upgrade_primary(self):
         """The primary's node is upgraded last, which raises the feature level."""
-        with self.undisturbed():
+        with self.undisturbed(enters_tunnel=True):
             restart("a", CURRENT)
             within(30, "the feature level is raised", lambda: feature_level() > self.level, interval=0.5)
         check_same(current_feature_level(), feature_level(), "it is the level of the current programs")
@@ -240,12 +240,13 @@ class Upgrade:
     # Parts of steps
 
     @contextmanager
-    def undisturbed(self):
+    def undisturbed(self, enters_tunnel=False):
+        """`enters_tunnel`: the step moves an encrypted cluster's database connections into the tunnel."""
         containers, postmasters, began = shop.containers(), servers.postmasters(), time.monotonic()
         with ExitStack() as clients:
             if self.release.has_level_9:
                 clients.enter_context(no_failed_request())
-                clients.enter_context(lasting_session("b"))
+                clients.enter_context(pooled_session("b", is_kept=not enters_tunnel))
             yield
             shop.wait_until_healthy()
             time.sleep(SETTLE_SECONDS)
