@@ -249,6 +249,8 @@ class Cloudflare(NameService, StandIn):
 
     def apply(self, zone, batch):
         deletes, patches, posts = (batch.get(operation, []) for operation in ("deletes", "patches", "posts"))
+        if len(deletes + patches + posts) > 200:
+            return self.error(400, 1004, "A free zone takes 200 changes a batch.")
         for record in patches + posts:
             if self.records(record["name"], "CNAME", zone):
                 return self.error(400, 81054, "A CNAME record with that host already exists.")

@@ -370,6 +370,14 @@ def test_cloudflare_refusals(job, provider):
 
 
 @on(Cloudflare)
+def test_cloudflare_batches(job, provider):
+    names = [SITE] + [f"host-{number}.{ZONE}" for number in range(100)]
+    job.succeeds(provider, INGRESS_NAMES=" ".join(names), **DUAL_STACK)
+    assert len(provider.posts()) == 2
+    assert all(provider.records(name, "AAAA") == [(PUBLIC_IPV6["b"], 60)] for name in names)
+
+
+@on(Cloudflare)
 def test_cloudflare_limit(job, provider):
     job.fails(provider, "calls", INGRESS_NAMES=" ".join(provider.zones.values()))
     assert len(provider.calls) * attempts(provider, "5m") <= 1200

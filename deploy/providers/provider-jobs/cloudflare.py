@@ -10,6 +10,8 @@ from provider_job import Failure, bearer_token, dns_addresses, dns_names, dns_tt
 
 # The TTL of every proxied record.
 AUTOMATIC = 1
+# The most changes that a free zone takes in one request.
+BATCH_SIZE = 200
 
 
 class Cloudflare(API):
@@ -70,12 +72,23 @@ def changes(records: list[Any], names: list[str], addresses: dict[str, str | Non
     return {operation: items for operation, items in batch.items() if items}
 
 
+def split(batch: dict[str, list[Any]]) -> list[dict[str, list[Any]]]:
+    """The parts keep the order in which Cloudflare applies one batch."""
+    parts: list[dict[str, list[Any]]] = []
+    for index, (operation, item) in enumerate((key, item) for key, items in batch.items() for item in items):
+        if index % BATCH_SIZE == 0:
+            parts.append({})
+        parts[-1].setdefault(operation, []).append(item)
+    return parts
+
+
 def point(api: Cloudflare, zone: str, names: list[str], addresses: dict[str, str | None], ttl: int) -> None:
     def remaining() -> dict[str, list[Any]]:
         return changes(api.list_all(f"/zones/{zone}/dns_records", 1000), names, addresses, ttl)
 
     if batch := remaining():
-        api.request(f"/zones/{zone}/dns_records/batch", batch)
+        for part in split(batch):
+            api.request(f"/zones/{zone}/dns_records/batch", part)
         if remaining():
             raise Failure(f"{api.name}: the records differ after the change; does something else change them?")
     report_records(names, addresses)
