@@ -100,7 +100,7 @@ extension MachineScripts {
   /// packages are installed, and printed, unless its command is found.
   static let install =
     aptFunctions + #"""
-      PATH=$PATH:/usr/local/bin:/usr/sbin
+      PATH=$PATH:/usr/local/sbin
       missing=
       if grep -qs Y /sys/module/apparmor/parameters/enabled; then
         case " $* " in *' =docker.io '*) set -- =apparmor "$@" ;; esac

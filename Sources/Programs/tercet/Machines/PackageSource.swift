@@ -66,7 +66,10 @@ enum PackageSource {
         MachineScripts.addRepository, "reading \(url)", [url, format], input: key ?? [])
       let versions = Facts(output).all("version")
       guard !versions.isEmpty else {
-        throw CommandFailure(.error, "\(url) has no package tercetd for \(machine.name)")
+        throw CommandFailure(
+          .error,
+          "\(url) has no package tercetd for \(machine.name), which is \(survey.facts["architecture"] ?? "?")"
+        )
       }
       return versions
     }
