@@ -102,7 +102,7 @@ enum BackupReader {
       }
       settings.endpoint = host.joined()
     }
-    settings.region = record["region"]?.nonEmptyText() ?? "us-east-1"
+    settings.region = record["region"]?.nonEmptyText() ?? region(of: settings.endpoint)
     settings.usesPathStyle = record["path_style"]?.bool() ?? false
     if let file = record["ca_file"], let path = file.nonEmptyText() {
       if !path.hasPrefix("/") {
@@ -112,6 +112,12 @@ enum BackupReader {
     }
     (settings.accessKey, settings.accessKeySecret) = readCredential("access_key", record, secrets)
     (settings.secretKey, settings.secretKeySecret) = readCredential("secret_key", record, secrets)
+  }
+
+  /// Amazon's regional endpoints refuse a signature for another region.
+  private static func region(of endpoint: String) -> String {
+    let amazon = #/(?:\.|^s3-)([a-z]{2}(?:-[a-z]+)+-[0-9]+)(?:\.vpce)?\.amazonaws\.com(?:\.cn)?(?::[0-9]+)?$/#
+    return endpoint.lowercased().firstMatch(of: amazon).map { String($0.1) } ?? "us-east-1"
   }
 
   /// A value, or the name of the secret under `KEY_secret`. An empty value is an error: an unset variable must not turn

@@ -31,6 +31,20 @@ struct BackupTests {
   }
 
   @Test(
+    "an endpoint of Amazon's gives the default region",
+    arguments: [
+      ("s3.eu-central-1.amazonaws.com", "eu-central-1"),
+      ("https://s3-eu-west-1.amazonaws.com:443", "eu-west-1"),
+      ("s3-fips.dualstack.us-gov-west-1.amazonaws.com", "us-gov-west-1"),
+      ("s3.cn-north-1.amazonaws.com.cn", "cn-north-1"), ("s3.amazonaws.com", "us-east-1"),
+      ("s3-external-1.amazonaws.com", "us-east-1"), ("s3.eu-west-1.example.org", "us-east-1"),
+    ])
+  func regions(endpoint: String, region: String) throws {
+    let keys = "repository: 's3://b', access_key: a, secret_key: b, endpoint: '\(endpoint)'"
+    #expect(try parse(text(keys)).0.databases.first?.backup?.region == region)
+  }
+
+  @Test(
     "each mistake is one error at its line",
     arguments: [
       "schedule: '@daily'", "repository: backups", "repository: /a/../b", "repository: 's3://'",
