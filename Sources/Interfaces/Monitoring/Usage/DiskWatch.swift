@@ -15,13 +15,15 @@ final class DiskWatch: Sendable {
     // A stalled file system blocks this queue's thread, and none of those that run tasks.
     let queue = DispatchQueue(label: "monitoring.disks")
     let isReading = Flag()
-    var docker: String?
+    var docker: EngineInformation?
     while !Task.isCancelled {
-      if docker == nil { docker = try? await engine?.information().rootDirectory }
-      let all = directories + (docker.map { [("docker", $0)] } ?? [])
+      if docker == nil { docker = try? await engine?.information() }
+      let all = directories + (docker?.rootDirectory.map { [("docker", $0)] } ?? [])
+      // That store ignores `data-root`, and the engine does not tell its directory (moby/moby#50517).
+      let containerd = docker?.usesContainerdStore == true ? "/var/lib/containerd" : nil
       if !isReading.value.exchange(true, ordering: .acquiring) {
         queue.async { [self] in
-          let disks = Self.read(all)
+          let disks = Self.read(all, containerd: containerd)
           latest.withLock { $0 = disks }
           isReading.value.store(false, ordering: .releasing)
         }
@@ -34,13 +36,16 @@ final class DiskWatch: Sendable {
     let value = Atomic(false)
   }
 
-  private static func read(_ directories: [(use: String, path: String)]) -> [NodeMonitoring.Disk] {
+  /// - Parameter containerd: it is left out of a shared disk's `use`, which is a label of metrics.
+  static func read(_ directories: [(use: String, path: String)], containerd: String?) -> [NodeMonitoring.Disk]
+  {
     var disks: [(device: dev_t, disk: NodeMonitoring.Disk)] = []
-    for (use, path) in directories {
+    let images: [(use: String, path: String)] = containerd.map { [("containerd", $0)] } ?? []
+    for (use, path) in directories + images {
       var (file, system) = (stat(), statvfs())
       guard stat(path, &file) == 0, statvfs(path, &system) == 0 else { continue }
       if let index = disks.firstIndex(where: { $0.device == file.st_dev }) {
-        disks[index].disk.use += ",\(use)"
+        if use != "containerd" { disks[index].disk.use += ",\(use)" }
         continue
       }
       // As in `df`, the blocks that are reserved for root count as neither used nor free.
