@@ -33,6 +33,18 @@ struct PrefetchTests {
     }
   }
 
+  @Test("the image of a job that reroutes visitors is fetched although its tag was not resolved")
+  mutating func provider() {
+    var (web, route) = (Self.service("web", nil), Self.service("route", nil))
+    web.template.ports = [Port(target: 80, published: 80)]
+    route.job = Job()
+    route.job?.runsAfterIngressMove = true
+    var stack = Stack(name: "shop", services: [web, route])
+    stack.ingress = Ingress()
+    subject.commit(.deploy(stack))
+    #expect(fetches() == [ImageRequest("host:5000/route")])
+  }
+
   @Test(
     "a node without tasks fetches the resolved images of the services that fit it, with the stack's login")
   mutating func standby() {

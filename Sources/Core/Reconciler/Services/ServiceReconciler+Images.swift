@@ -33,7 +33,8 @@ struct NeededImages: Equatable, Sendable {
   private mutating func collect(on node: String, _ state: State) {
     for name in state.services.keys {
       let isAwaited = state.awaitedImage(of: name) != nil
-      guard isAwaited || state.prefetchesImage(of: name, on: node),
+      // A job that reroutes visitors runs during an outage, so it cannot wait for a registry, resolved or not.
+      guard isAwaited || state.prefetchesImage(of: name, on: node) || state.reroutes(name),
         let constraints = state.services[name, \.specification.placement.constraints],
         state.nodes[node, { $0.satisfies(constraints) }] == true, let image = state.imageRequest(of: name)
       else { continue }
