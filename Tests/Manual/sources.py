@@ -62,6 +62,16 @@ def problems():
     return {code: steps[case] for case, code in re.findall(rf"\.(\w+): {LITERAL}", codes)}
 
 
+def programs():
+    """The rows of `HostProgram`: title, duty, feature, packages and tested versions."""
+    text = (ROOT / "Sources/Interfaces/APIDocuments/HostProgram.swift").read_text()
+    row = rf"Row\(\s*{LITERAL},\s*\.(\w+),\s*{LITERAL},\s*\[(.*?)\][^()]*(?:\((.*?)\))?\)"
+    rows = [(*words, literals(packages), literals(tested)) for *words, packages, tested in re.findall(row, text)]
+    if len(rows) != text.count("Row("):
+        raise ValueError("a row of HostProgram cannot be read")
+    return rows
+
+
 def stack_keys(file, constant, kind="known"):
     """The literal keys in the declaration of one constant of the stack file's readers."""
     text = (ROOT / f"Sources/Interfaces/StackFile/{file}.swift").read_text()

@@ -1,7 +1,7 @@
 """The manual's generated tables. Run as a program, it rewrites them.
 
 A table's first and last columns come from the sources. The columns between them, the order of the rows and their
-division into sections are written in the page, and are kept.
+division into sections are written in the page, and are kept. A tuple of values fills that many last columns.
 """
 
 import re
@@ -43,6 +43,14 @@ def stack_keys():
     return {place: ", ".join(f"`{key}`" for key in sources.stack_keys(*at)) for place, at in STACK_PLACES.items()}
 
 
+def programs():
+    nodes = {"node": "all", "manager": "managers", "tasks": "data", "databases": "database", "cache": "`--varnish`"}
+    return {
+        ", ".join(f"`{name}`" for name in packages): (nodes[duty], feature, " to ".join(tested))
+        for _, duty, feature, packages, tested in sources.programs()
+    }
+
+
 def generated():
     """Each page, the header of its generated tables, and their last column by the first."""
     return [
@@ -50,6 +58,7 @@ def generated():
         (MANUAL / "metrics.md", "| Metric | Labels | Meaning |", quoted(sources.metrics())),
         (MANUAL / "troubleshooting.md", "| Code | Meaning | Next step |", quoted(sources.problems())),
         (MANUAL / "stack-files.md", "| Place | Keys |", stack_keys()),
+        (MANUAL / "install.md", "| Packages | Nodes | For | Tested |", programs()),
     ]
 
 
@@ -77,7 +86,8 @@ def regenerate(text, header, values):
             places[key] = table, [key, *[UNWRITTEN] * (len(cells(header)) - 1)]
             table.insert(index, places[key][1])
         table, row = places[key]
-        row[-1], index = value.replace("|", r"\|"), table.index(row) + 1
+        last = [each.replace("|", r"\|") for each in (value if isinstance(value, tuple) else [value])]
+        row[-len(last) :], index = last, table.index(row) + 1
     bodies = ("".join(f"| {' | '.join(row)} |\n".replace("|  |", "| |") for row in table) for table in tables)
     return pattern.sub(lambda match: match[1] + next(bodies), text)
 

@@ -151,6 +151,14 @@ class Tables(unittest.TestCase):
                 self.assertGreater(len(wanted), 3)
                 self.assertEqual(set(wanted) - listed, set())
 
+    def test_the_daemons_package_names_the_programs_of_the_table(self):
+        fields = dict(re.findall(r"(?m)^(\w+): (.*)", (ROOT / "deploy/debian/tercetd.control").read_text()))
+        recommended, suggested = (set(fields[key].split(", ")) for key in ("Recommends", "Suggests"))
+        duties = {name: duty for _, duty, _, packages, _ in sources.programs() for name in packages}
+        # Only Debian 13 has Docker's client in a package of its own.
+        self.assertEqual(recommended | suggested, {*duties, "docker-cli"})
+        self.assertLessEqual({name for name, duty in duties.items() if duty in ("node", "manager")}, recommended)
+
     def test_the_prometheus_rules_use_only_exported_metrics(self):
         used = set(re.findall(r"tercet_\w+", (ROOT / "deploy/prometheus/alerts.yml").read_text()))
         self.assertTrue(used)

@@ -107,6 +107,41 @@ def test_versions():
     lab.run("exec", "b", "umount", postgres)
 
 
+def test_missing_program():
+    """`plan`, `deploy` and `doctor` name a node that lacks a program or a version, and keep their exit codes."""
+    for zone in lab.DATA_ZONES:
+        engines.build(zone, f"{REGISTRY}/needy:1", zone)
+    service = {"image": f"{REGISTRY}/needy:1", "volumes": ["files:/files"], "deploy": {"replicas": 0}}
+    stack = {"services": {"web": service}, "volumes": {"files": {"x-backup": {"repository": str(WORK)}}}}
+    file = WORK / "needy.yml"
+
+    def warnings(command, code, **keys):
+        file.write_text(json.dumps(stack | keys))
+        output = cluster.tercet(command, "--stack", "needy", str(file), exit_codes=(code,)).stderr
+        return re.findall("warning: (.* is needed for .*)", output)
+
+    check(not warnings("plan", 2), "nodes with all programs get no warning")
+    (WORK / "lego").write_text("#!/bin/sh\necho 'lego version 4.26.0 linux/amd64'\n")
+    (WORK / "lego").chmod(0o755)
+    lab.run("exec", "b", "mount", "--bind", "/dev/null", "/usr/bin/restic")
+    lab.run("exec", "c", "mount", "--bind", str(WORK / "lego"), "/usr/bin/lego")
+    message = "b lacks restic, which is needed for the backups of volume files"
+    expected = [f"{message}; run `tercet machine upgrade`, or `apt install restic` there"]
+    check(warnings("plan", 2) == expected, "plan names the node and the remedy")
+    # It is only planned, so nothing is ordered.
+    site = {"domains": ["a.test"], "email": "a@a.test", "directory": "https://a.test", "dns": {"provider": "hetzner"}}
+    found = warnings("plan", 2, **{"x-certificates": {"site": site}})
+    check(any(each.startswith("c has lego 4.26.0, and 4.27") for each in found), f"and an old version: {found}")
+    check(any(each.startswith("ok b would need restic") for each in findings()), "an unused one is only mentioned")
+    check(warnings("deploy", 0) == expected, "deploy warns")
+    found = [each for each in findings() if "restic" in each and not each.startswith("ok a")]
+    check(found == [f"warning {message}"], f"the doctor warns once: {found}")
+    lab.run("exec", "b", "umount", "/usr/bin/restic")
+    lab.run("exec", "c", "umount", "/usr/bin/lego")
+    check(not warnings("plan", 0), "an installation counts at once")
+    engines.remove("needy")
+
+
 def test_firewall_rules():
     """`init` names them if ufw is enabled. A zone's /etc is its own."""
     lab.run("exec", "b", "sh", "-c", "mkdir -p /etc/ufw; echo ENABLED=yes >/etc/ufw/ufw.conf")
