@@ -63,9 +63,9 @@ struct Deploy: ClusterCommand {
     }
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     if stack.volumes != nil { _ = try await client.status(isCurrent: true).supportedVolumes() }
-    async let lacking = stack.programWarnings(client)
+    async let warnings = stack.warnings(onNodesOf: client)
     let pinned = try await images.resolve(stack, client).deployment
-    for warning in await lacking { StandardError.line("tercet: warning: \(warning)") }
+    for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     let commands = UpdateCommandGoal.all(in: stack)
     do {

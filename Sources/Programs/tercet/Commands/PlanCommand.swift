@@ -29,12 +29,12 @@ struct PlanCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
     let stack = try await file.read(variables: variables).fitted(toNetworkOf: client)
-    async let lacking = stack.programWarnings(client)
+    async let warnings = stack.warnings(onNodesOf: client)
     let pinned = try await images.resolve(stack, client)
     let (desired, deployed) = (pinned.stack, pinned.deployed)
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
-    for warning in await lacking { StandardError.line("warning: \(warning)") }
+    for warning in await warnings { StandardError.line("warning: \(warning)") }
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables)
     plan.changes += secrets.changes
     plan.placement = try await client.forecast(for: secrets.planned)
