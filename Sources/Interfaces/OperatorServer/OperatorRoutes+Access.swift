@@ -88,6 +88,7 @@ extension OperatorRoutes {
   @Sendable private func join(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let order = try await body(JoinRequest.self, of: request, atMost: 16 << 10)
     try await gateway.barrier()
+    try await registerInvitation(withSecret: order.secret)
     let before = await reader()
     let (hash, node) = (fingerprint(of: order.secret), order.node)
     let parts = [order.key, node?.name, node?.zone, node?.address, node?.postgresKey]

@@ -10,8 +10,8 @@ struct Tercet: AsyncParsableCommand {
     commandName: "tercet",
     abstract: "Operates a Tercet cluster: its stacks, databases, caches and nodes.",
     discussion: """
-      Commands contact any reachable manager, using the operator's directory from `machine add`, `init`, \
-      `join` or `bootstrap`: --home, otherwise TERCET_HOME, otherwise ~/.tercet.
+      Commands contact any reachable manager, using the operator's directory from `machine add`, `login`, \
+      `init`, `join` or `bootstrap`: --home, otherwise TERCET_HOME, otherwise ~/.tercet.
 
       Exit codes: 0 done; 1 error or refused; 2 `plan` found changes; 3 rolled back; 4 timed out or paused; \
       5 no quorum; 64 wrong usage; 130 interrupted; 141 output closed. After 130 and 141 the cluster \
@@ -48,7 +48,8 @@ struct Tercet: AsyncParsableCommand {
           ManagerCommand.self, NetworkCommand.self, IngressCommand.self, ClusterStateCommand.self,
         ]),
       CommandGroup(
-        name: "Access", subcommands: [OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
+        name: "Access",
+        subcommands: [Login.self, OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
     ])
 
   @concurrent

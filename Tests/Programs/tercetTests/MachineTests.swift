@@ -122,6 +122,22 @@ struct MachineTests {
     #expect(survey.mismatch(cluster: "shop-1", name: nil, zone: "b", role: "witness") != nil)
   }
 
+  @Test("only a machine whose identity the cluster has given up counts as removed")
+  func removal() async {
+    var status = ViewReader(await FakeManager.withDatabase().view()).status
+    let (own, id) = ("cluster=\(status.cluster)", "id=\(status.managers[1].id ?? 0)")
+    #expect(!status.hasRemoved(Self.survey(own, "node=b", id)) && status.refusal(ofRemoving: "b") == nil)
+    status.managers.remove(at: 1)
+    #expect(status.hasRemoved(Self.survey(own, "node=b", id)))
+    for other in [
+      Self.survey("cluster=x", "node=b", id), Self.survey(own, "node=b"), Self.survey(own, "node=b", "id=9"),
+    ] {
+      #expect(!status.hasRemoved(other))
+    }
+    status.databases[0].secondary = nil
+    #expect(status.refusal(ofRemoving: "a")?.contains("only current copy") == true)
+  }
+
   @Test("a new node gets the cluster's build, or else its release")
   func version() throws {
     let offered = ["0.4.0+git3", "0.3.0+git2", "0.3.0+git1"]

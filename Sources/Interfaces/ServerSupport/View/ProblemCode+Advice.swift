@@ -10,15 +10,17 @@ extension Problem {
     case .noLeader: "An election takes about a second. If this lasts, run `tercet doctor`."
     case .statusStale: "Ask another manager with --manager."
     case .managerUnreachable: "Check that its tercetd runs, and test the links with `tercet doctor`."
-    case .managerQuarantined: "Bring back its original disk, or replace the manager."
+    case .managerQuarantined:
+      "Bring back its original disk, or run `tercet machine remove \(subject)` and add the machine again."
     case .managerReverted:
       "It returns by itself once it has heard all other managers and caught up. If that cannot happen, do what the message says."
     case .managerChangeWaiting: "Start the managers that it waits for, and watch `tercet manager ls`."
     case .featureLevelHeld: "Upgrade or start the remaining managers."
     case .zoneLost:
-      "Send visitors to the other zones, and check this zone's power and links. Its nodes rejoin by themselves."
+      "Send visitors to the other zones, and check this zone's power and links. Its nodes rejoin by themselves. For one that is gone for good, see `tercet machine add --replace` and `tercet machine remove`."
     case .nodeLost:
-      "Check the machine, its links and its tercetd; it rejoins by itself. If it is gone for good, replace or remove it."
+      "Check the machine, its links and its tercetd; it rejoins by itself. If it is gone for good, run "
+        + "`tercet machine add root@HOST --zone ZONE --replace \(subject)` or `tercet machine remove \(subject)`."
     case .nodeDrained: "When the work on it is done, run `tercet activate \(subject)`."
     case .nodeAddressMissing:
       "Give \(node) its address back, or run `tercet node move NEW_ADDRESS` there as root."

@@ -31,9 +31,14 @@ struct MachineAddition {
   let client: OperatorClient?
   let status: ClusterStatus?
   let machine: MachineShell
-  let survey: MachineSurvey
+  private(set) var survey: MachineSurvey
 
-  var name: String { survey.facts["node"] ?? options.name ?? survey.hostName }
+  /// The machine still has the files of a node that has left the cluster.
+  var isRemoved: Bool { status?.hasRemoved(survey) == true }
+  private var isNode: Bool { survey.isConfigured && !isRemoved }
+  var name: String {
+    (isNode ? survey.facts["node"] : nil) ?? options.replace ?? options.name ?? survey.hostName
+  }
   var role: String { options.worker ? "worker" : options.witness ? "witness" : "manager" }
   var runsTasks: Bool { !options.witness }
   var runsDatabases: Bool { !options.witness && !options.worker }
@@ -43,27 +48,33 @@ struct MachineAddition {
     self.options = options
     home = OperatorHome.find(options.cluster.home, environment: ProcessInfo.processInfo.environment)
     known = try KnownMachines.read(in: home)
-    let hasCluster = FileManager.default.fileExists(atPath: home.path + "/operator.yaml")
+    let hasCluster = home.hasOperator
     guard hasCluster || !options.worker else {
       throw CommandFailure(.error, "\(home.path) knows no cluster, and a worker cannot found one; see --home")
+    }
+    guard hasCluster || options.replace == nil else {
+      throw CommandFailure(.error, "\(home.path) knows no cluster; see --home and `tercet login`")
     }
     let client = hasCluster ? try options.cluster.client() : nil
     // Only an admin gets the token, which is the last step.
     _ = try await client?.access()
     let status = try await client?.status(isCurrent: true)
-    (self.client, self.status) = (client, status)
+    self.client = client
     Interrupt.announce("the machine finishes its present step; run the same command again to continue")
     options.cluster.say("\(options.destination): checking the machine")
     let machine = try await MachineShell.connect(to: options.destination, options: options.common.sshOption)
     self.machine = machine
     survey = try await MachineSurvey.take(
       on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
+    // The survey may have waited for an interrupted command's join.
+    self.status = try await client?.status(isCurrent: true)
   }
 
   mutating func finish() async throws -> Report {
-    if let reason = refusal {
+    if let reason = try await refusal() {
       throw CommandFailure(.error, "\(machine.name): \(reason). Nothing was changed")
     }
+    if isRemoved { try await startOver() }
     if let warning = survey.systemWarning { StandardError.line("tercet: warning: \(warning)") }
     if !survey.isConfigured { try await setUp() }
     try await machine.change(MachineScripts.start, "starting tercetd")
@@ -76,31 +87,49 @@ struct MachineAddition {
 
   func say(_ text: String) { options.cluster.say("\(machine.name): \(text)") }
 
-  private var refusal: String? {
+  private func refusal() async throws -> String? {
     if let reason = survey.unfitness { return reason }
-    guard survey.isConfigured else { return survey.obstacle(toRunningTasks: runsTasks) ?? nameRefusal }
+    guard isNode else {
+      if !isRemoved, let reason = survey.obstacle(toRunningTasks: runsTasks) { return reason }
+      return try await nameRefusal()
+    }
+    if options.replace != nil,
+      status?.problemDetails?.contains(where: { $0.code == .managerQuarantined && $0.subject == name })
+        == true
+    {
+      return
+        "it still is the manager \(name); run `tercet machine remove \(name)`, then add it without --replace"
+    }
     guard status != nil || known.founding == options.destination else {
       return
         "it belongs to the cluster \(survey.facts["cluster"] ?? "in /etc/tercet"), for which \(home.path) has no "
-        + "operator; see --home and `tercet operator add`"
+        + "operator; see --home and `tercet login`"
     }
-    return survey.mismatch(cluster: status?.cluster, name: options.name, zone: options.zone, role: role)
+    return survey.mismatch(
+      cluster: status?.cluster, name: options.replace ?? options.name, zone: options.zone, role: role)
   }
 
-  private var nameRefusal: String? {
+  private func nameRefusal() async throws -> String? {
     do throws(AuthorityError) {
       try PeerIdentity.manager(cluster: "", id: 0, name: name).checkName()
     } catch {
       return "\(error); choose one with --name"
     }
-    guard let node = status?.nodes.first(where: { $0.name.lowercased() == name.lowercased() }) else {
-      return nil
-    }
-    return
-      "the cluster has a node \(node.name), at \(node.address); choose another --name, or remove and forget that node"
+    return try await successionRefusal()
   }
 
   // MARK: A new node
+
+  /// A removed node's identity is never valid again.
+  private mutating func startOver() async throws {
+    say("it was removed from the cluster, and joins as a new node")
+    try await MachineCleaning(machine: machine, home: home, options: options.cluster).run()
+    survey = try await MachineSurvey.take(
+      on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
+    if let reason = survey.obstacle(toRunningTasks: runsTasks) {
+      throw CommandFailure(.error, "\(machine.name): \(reason)")
+    }
+  }
 
   private mutating func setUp() async throws {
     let addresses = try await nodeAddresses()
@@ -166,10 +195,7 @@ struct MachineAddition {
 
   /// The key is made here, and the token comes over ssh.
   private func becomeOperator() async throws {
-    let user = ProcessInfo.processInfo.environment["USER"].flatMap {
-      isValidName($0) && $0 != "root" ? $0 : nil
-    }
-    let arguments = [MachineScripts.founderHome, options.operatorName ?? user ?? "admin"]
+    let arguments = [MachineScripts.founderHome, options.operatorName ?? Login.defaultName]
     // After a restart, the manager needs a moment to elect itself.
     let output = try await retry(every: .seconds(1), within: options.common.timeout.duration) {
       try await machine.change(MachineScripts.invite, "making your token", arguments)
@@ -186,9 +212,12 @@ struct MachineAddition {
 
   private func join(_ client: OperatorClient, at address: String, _ arguments: [String]) async throws {
     try await cancelLostJoin(client, at: address)
+    try await prepareSuccession(client)
     say("joining")
-    let token = try await client.createToken(TokenRequest(options.worker ? .worker : .manager, seconds: 900))
-      .token
+    let token = try await client.createToken(
+      TokenRequest(options.worker ? .worker : .manager, seconds: 900, name: replacedManager)
+    )
+    .token
     let command = ["join", "-", "--timeout", options.common.timeout.description, "--json"]
     let output = try await machine.change(
       MachineScripts.setUp, "joining", [runsTasks ? "docker" : ""] + command + arguments,
@@ -198,16 +227,18 @@ struct MachineAddition {
 
   /// An attempt may have used its token, and lost its key before it wrote a file. That member never was a node.
   private func cancelLostJoin(_ client: OperatorClient, at address: String) async throws {
-    let isOwn: (ClusterStatus.Manager) -> Bool = { [name] in $0.name == name && $0.address == address }
-    if let id = status?.managers.first(where: { isOwn($0) && $0.part == .learner })?.id {
+    if let id = status?.managers.first(where: { $0.name == name && $0.address == address && $0.isJoining })?
+      .id
+    {
       say("cancelling an earlier attempt")
       _ = try await client.submit(.removeManager(id: id))
       try await options.cluster.wait("that attempt is cancelled", within: options.common.timeout) {
-        try await client.status(isCurrent: true).managers.filter(isOwn).map { "\($0.name) is still listed" }
+        try await client.status(isCurrent: true).managers.filter { $0.id == id }.map {
+          "\($0.name) is still listed"
+        }
       }
-    } else if options.worker, client.nodes.contains(where: { $0.name == name && $0.address == address }) {
-      say("cancelling an earlier attempt")
-      _ = try await client.submit(.removeWorker(name))
+    } else if options.worker, survey.version != nil, status?.lists(name) == false {
+      try await client.revokeWorkerIfKnown(name)
     }
   }
 
@@ -246,6 +277,9 @@ extension ClusterStatus {
       .dockerUnavailable, .balancerFailed, .postgresUnavailable, .hostUnfit, .dataPathBroken,
     ]
     var found = obstacles(toUsing: name)
+    if managers.count(where: { $0.name == name }) > 1 {
+      found.append("the manager that it replaces is still listed")
+    }
     found += (problemDetails ?? []).filter { $0.node == name && codes.contains($0.code) }.map(\.message)
     guard runsTasks, let network else { return found }
     guard network.active, let own = network.nodes.first(where: { $0.name == name }), own.mtu != nil else {

@@ -6,10 +6,15 @@ import Foundation
 
 struct MachineCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "machine", abstract: "Sets machines up as nodes, and upgrades them, over ssh.",
-    subcommands: [Add.self, Upgrade.self])
+    commandName: "machine", abstract: "Adds, upgrades and removes machines, over ssh.",
+    subcommands: [Add.self, Upgrade.self, Remove.self])
 
-  /// The options of both commands.
+  static func check(destination: String) throws {
+    guard destination.isEmpty || destination.contains(where: \.isWhitespace) else { return }
+    throw ValidationError("name the machine as ssh takes it, such as root@a.example.org")
+  }
+
+  /// The options of `add` and `upgrade`.
   struct Common: ParsableArguments {
     @Option(
       help: ArgumentHelp("An option for ssh, such as Port=2222; may be repeated.", valueName: "key=value"))
@@ -35,6 +40,7 @@ struct MachineCommand: ParsableCommand {
           tercet machine add root@a.example.org --zone a --packages packages
           tercet machine add root@b.example.org --zone b
           tercet machine add admin@c.example.org --zone c --witness
+          tercet machine add root@d.example.org --zone b --replace b
         """)
 
     @Argument(help: ArgumentHelp("The machine, as ssh takes it.", valueName: "user@host"))
@@ -51,6 +57,9 @@ struct MachineCommand: ParsableCommand {
 
     @Option(help: "The node's name. (default: the host name)")
     var name: String?
+
+    @Option(help: ArgumentHelp("Take the name and the place of a dead node.", valueName: "node"))
+    var replace: String?
 
     @Option(
       help: ArgumentHelp(
@@ -84,10 +93,13 @@ struct MachineCommand: ParsableCommand {
 
     func validate() throws {
       if witness, worker { throw ValidationError("a worker does not vote, and cannot be a witness") }
-      if destination.isEmpty || destination.contains(where: \.isWhitespace) {
-        throw ValidationError("name the machine as ssh takes it, such as root@a.example.org")
+      try MachineCommand.check(destination: destination)
+      if let replace, let name, name != replace {
+        throw ValidationError("a replacement keeps the node's name; leave out --name")
       }
-      for (option, text) in [("--name", name), ("--cluster", clusterName), ("--operator", operatorName)]
+      for (option, text) in [
+        ("--name", name), ("--replace", replace), ("--cluster", clusterName), ("--operator", operatorName),
+      ]
       where text.map(isValidName) == false {
         throw ValidationError("\(option) takes 1 to 63 letters, digits, -, _ or .")
       }

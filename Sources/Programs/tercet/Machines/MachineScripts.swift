@@ -53,7 +53,7 @@ enum MachineScripts {
       if [ -e /etc/tercet/tercetd.yaml ]; then
         echo configured=yes
         if grep -q '^docker:' /etc/tercet/tercetd.yaml; then echo tasks=yes; fi
-        sed -n -e 's/["\x27]//g' -e 's/^\(cluster\|node\|zone\|role\): *\([^ #]*\).*/\1=\2/p' /etc/tercet/tercetd.yaml
+        sed -n -e 's/["\x27]//g' -e 's/^\(cluster\|node\|zone\|role\|id\|address\): *\([^ #]*\).*/\1=\2/p' /etc/tercet/tercetd.yaml
       fi
       echo "clock=$(date +%s)"
       """#
@@ -162,5 +162,12 @@ enum MachineScripts {
   static let invite = #"""
     [ -e /root/.tercet ] || ln -s "$1" /root/.tercet
     tercet operator add "$2" --role admin --home "$1" --json
+    """#
+
+  /// The same on any manager. The argument is the admin's name.
+  static let inviteAsRoot = #"""
+    tercetd --help | grep -qw invite || { echo 'it needs Tercet 0.4; ask an admin for `tercet operator add`' >&2; exit 1; }
+    token=$(tercetd invite -- "$1")
+    printf '\ntoken=%s\n' "$token"
     """#
 }

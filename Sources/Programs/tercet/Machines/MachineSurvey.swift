@@ -63,12 +63,12 @@ struct MachineSurvey {
   func mismatch(cluster: String?, name: String?, zone: String, role asked: String) -> String? {
     let (own, node) = (facts["cluster"] ?? "of an unknown name", facts["node"] ?? "?")
     guard cluster ?? own == own else {
-      return "it belongs to another cluster, \(own); remove it there, stop tercetd, and move /etc/tercet and "
-        + "/var/lib/tercet* away"
+      return "it belongs to another cluster, \(own); run `tercet machine remove` as an admin of that one"
     }
     let role = facts["role"] == "worker" ? "worker" : facts["tasks"] == nil ? "witness" : "manager"
     guard name ?? node == node, facts["zone"] == zone, role == asked else {
-      return "it is the \(role) \(node) in zone \(facts["zone"] ?? "?") already, which cannot be changed"
+      return
+        "it is the \(role) \(node) in zone \(facts["zone"] ?? "?") already; to change that, run `tercet machine remove \(node)` first"
     }
     return nil
   }

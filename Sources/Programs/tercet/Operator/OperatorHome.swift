@@ -13,6 +13,8 @@ struct OperatorHome {
     return OperatorHome(path: told ?? environment["TERCET_HOME"] ?? "\(home)/.tercet")
   }
 
+  var hasOperator: Bool { FileManager.default.fileExists(atPath: path + "/operator.yaml") }
+
   private struct File: Decodable {
     struct Certificates: Decodable {
       let authority: String
@@ -92,7 +94,7 @@ struct OperatorHome {
     } catch {
       throw CommandFailure(
         .error,
-        "\(file) cannot be read; name the operator's directory from `tercet init`, `join` or `bootstrap` with --home or TERCET_HOME"
+        "\(file) cannot be read; name the operator's directory from `tercet init`, `join` or `bootstrap` with --home or TERCET_HOME, or get one with `tercet login root@MANAGER`"
       )
     }
   }

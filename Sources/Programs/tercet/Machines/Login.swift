@@ -1,0 +1,112 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import Foundation
+
+struct Login: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Makes you an admin of a cluster, through ssh to one of its managers.",
+    discussion: """
+      Writes the operator's directory, with a key that is made here. The user must be root, or run sudo without a \
+      password. If you are an operator already, it only records how ssh reaches this node.
+
+      Example:
+        tercet login root@b.example.org
+      """)
+
+  @Argument(help: ArgumentHelp("The machine, as ssh takes it.", valueName: "user@host"))
+  var destination: String
+
+  @Option(
+    name: .customLong("operator"),
+    help: ArgumentHelp("Your name in the cluster. (default: your user name)", valueName: "name"))
+  var operatorName: String?
+
+  @Option(
+    help: ArgumentHelp("An option for ssh, such as Port=2222; may be repeated.", valueName: "key=value"))
+  var sshOption: [String] = []
+
+  @Option(help: ArgumentHelp("How long to wait for the cluster.", valueName: "time"))
+  var timeout = TimeLimit(duration: .seconds(30), description: "30s")
+
+  @OptionGroup var cluster: ClusterOptions
+
+  static var defaultName: String {
+    ProcessInfo.processInfo.environment["USER"].flatMap { isValidName($0) && $0 != "root" ? $0 : nil }
+      ?? "admin"
+  }
+
+  func validate() throws {
+    try MachineCommand.check(destination: destination)
+    guard operatorName.map(isValidName) != false else {
+      throw ValidationError("--operator takes 1 to 63 letters, digits, -, _ or .")
+    }
+  }
+
+  @concurrent
+  func run() async throws {
+    let home = OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment)
+    var known = try KnownMachines.read(in: home)
+    let machine = try await MachineShell.connect(to: destination, options: sshOption)
+    let survey = try await MachineSurvey.take(on: machine, toward: nil)
+    guard let node = survey.facts["node"], let identity = survey.facts["cluster"] else {
+      throw CommandFailure(
+        .error, "\(destination) is not a node; name a manager, or see `tercet machine add`")
+    }
+    known.nodes[node] = .init(destination: destination, options: sshOption)
+    var report = ["cluster": identity, "node": node, "directory": home.path]
+    do {
+      if home.hasOperator {
+        try await check(home, of: identity, through: SSHGateways(known.nodes, in: home))
+      } else {
+        report["name"] = try await join(on: machine, home, through: SSHGateways(known.nodes, in: home))
+      }
+    } catch let error as ClientError {
+      throw CommandFailure(error)
+    }
+    try known.save(in: home)
+    let text =
+      report["name"].map { "\(home.path) has your certificate as the admin \($0) of cluster \(identity)." }
+      ?? "\(home.path) has an operator already, who now reaches \(node) as \(destination)."
+    Terminal.standardOutput.line(cluster.json ? JSON.text(report) : text)
+    Foundation.exit(0)
+  }
+
+  private func check(_ home: OperatorHome, of identity: String, through gateways: SSHGateways) async throws {
+    var configuration = try home.read()
+    guard configuration.cluster == identity else {
+      throw CommandFailure(
+        .error,
+        "\(home.path) is for the cluster \(configuration.cluster), not \(identity); name another with --home")
+    }
+    configuration.gateways = gateways
+    do throws(ClientError) {
+      _ = try await OperatorClient(configuration).status()
+    } catch {
+      throw CommandFailure(
+        CommandFailure(error).code,
+        "\(error)\nFor a new key, move \(home.path) away and run the command again.")
+    }
+  }
+
+  /// Returns the admin's name.
+  private func join(on machine: MachineShell, _ home: OperatorHome, through gateways: SSHGateways)
+    async throws
+    -> String
+  {
+    try home.prepare()
+    let output = try await machine.change(
+      MachineScripts.inviteAsRoot, "making your token", [operatorName ?? Self.defaultName])
+    guard let token = Facts(output)["token"].flatMap({ TokenText($0) }) else {
+      throw CommandFailure(.error, "\(destination) has printed no token; try `tercetd invite NAME` there")
+    }
+    do {
+      return try await Join.joinOperator(token, home, through: gateways, within: timeout).name
+    } catch let failure as CommandFailure {
+      let note =
+        "\nIts tercetd must run, and a cluster from `tercet bootstrap` needs `tercet authority import`."
+      throw CommandFailure(failure.code, (failure.message ?? "") + note)
+    }
+  }
+}
