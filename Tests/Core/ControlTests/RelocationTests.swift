@@ -7,6 +7,8 @@ struct RelocationTests {
   private func scene(zones: [String]) -> Scene {
     var scene = Scene.replicated()
     scene.accept(.raise(.current))
+    // The history begins at this level.
+    scene.take(.sync(primary: "a", secondary: "b"))
     var specification = scene.database.specification
     specification.zones = zones
     scene.accept(.deploy(Stack(name: "shop", databases: [specification])))

@@ -123,7 +123,12 @@ struct DatabaseTurn {
   }
 
   private var releasing: DatabaseAction.Step? {
-    database.releasedNode(among: nodes) != nil && seen.primary?.hasSlot == true ? .admit(standby: nil) : nil
+    guard case .solo = database.mode, seen.primary?.hasSlot == true else { return nil }
+    // A pair from before `FeatureLevel.recordsTransitions` is in no history.
+    let reason = database.transitions.last?.reason
+    let isReleased =
+      reason == .zonesChanged || reason == .nodeRemoved || database.releasedNode(among: nodes) != nil
+    return isReleased ? .admit(standby: nil) : nil
   }
 
   private func admitting(_ standby: String) -> DatabaseAction.Step? {
