@@ -75,6 +75,12 @@ struct Recover: AsyncParsableCommand {
       throw RecoveryRefusal(description: "\(configuration.name) is the only manager: start it")
     }
     try await excluded.checkUnreachable()
+    let voters = log.restored.membership.voters
+    if voters.count == 1, let place = lost.others.firstIndex(of: voters[0]) {
+      Daemon.output.line(
+        "Switch \(excluded.members[place].name) off first. It is the only voter: if it is merely cut off, it still "
+          + "takes writes, and a recovery makes a second cluster.\n")
+    }
     guard let acceptLostEntries else {
       Daemon.output.line(Self.preview(lost, excluded, configuration, file: file))
       return
@@ -116,6 +122,7 @@ struct Recover: AsyncParsableCommand {
       The cluster continues with \(configuration.name) alone, without \(excluded.names). Now start tercetd here; `tercet log` \
       shows what was done. Move the old data directories of the others away. Then, one after the other:
       \(replacing.joined(separator: "\n"))
+      Or use `tercet machine add --replace` for each.
       Until three managers vote, the cluster does not survive the loss of this manager.
       """
   }

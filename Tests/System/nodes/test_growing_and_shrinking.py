@@ -92,7 +92,8 @@ def test_second_of_two_dies(drill):
     recovery = ["--accept-lost-entries", cluster.status("a")["cluster"], "--operator", "ana", "--reason", "b burnt"]
     lab.run("stop", "a")
     file = str(lab.DIRECTORY / "cluster/a/tercetd.yaml")
-    lab.run("exec", "a", lab.program("tercetd"), "recover", "--configuration", file, *recovery)
+    output = lab.run("exec", "a", lab.program("tercetd"), "recover", "--configuration", file, *recovery)
+    check("Switch b off first" in output, "the recovery warns of the sole voter")
     lab.run("start", "a")
     takeover = f"promote {NAME} --on a --accept-lost-commits"
     within(30, "the status names the takeover", lambda: takeover in str(cluster.status("a")["problems"]), interval=0.2)
