@@ -44,6 +44,16 @@ final class StateNetworkTests {
     #expect(replica.state.databaseAddress(of: b, from: "b") == b.description.address)
   }
 
+  @Test("every node may log in to a database, until it is removed")
+  func ownNetworks() throws {
+    activate()
+    let address = try #require(IPPrefix("192.0.2.13/32"))
+    replica.accept(.raise(.current), .register(NodeDescription(name: "d", zone: "b", address: address.host)))
+    #expect(replica.state.ownNetworks.contains(address) && replica.state.ownNetworks.contains(network.range))
+    replica.accept(.managerStep(.release(node: "d")))
+    #expect(!replica.state.ownNetworks.contains(address))
+  }
+
   @Test("from level 9 the MTU alone can change under running tasks, which keep their addresses")
   func otherMTU() {
     activate()

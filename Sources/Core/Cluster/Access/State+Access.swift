@@ -42,7 +42,7 @@ extension State {
   }
 
   /// A removed worker or manager stays in `nodes` until it is forgotten, but is no peer on the cluster network.
-  public func isRemovedWorker(_ node: String) -> Bool {
+  public func isRemovedNode(_ node: String) -> Bool {
     if nodes[node, { $0.isRemovedManager == true }] == true { return true }
     return !access.removedWorkers.isEmpty && nodes[node, \.description.isManager] == false
       && access.worker(named: node) == nil

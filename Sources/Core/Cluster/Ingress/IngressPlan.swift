@@ -71,7 +71,7 @@ public struct IngressPlan: Hashable, Sendable {
         unprobed: probes ? unprobed : [])
     }
     let nodes = state.ingresses.isEmpty ? [] : state.nodes.values
-    peers = nodes.filter { !state.isRemovedWorker($0.name) }.map {
+    peers = nodes.filter { !state.isRemovedNode($0.name) }.map {
       Peer(
         name: $0.name, address: $0.description.address,
         isManager: $0.description.isManager && (!votesAlone || $0.name == node),

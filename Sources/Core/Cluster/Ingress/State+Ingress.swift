@@ -22,7 +22,7 @@ extension State {
     let needsBalancer = publishesPorts(.balanced, inStack: stack)
     let constraints = ingresses[stack]?.specification.constraints ?? []
     return nodes.values.filter {
-      !isRemovedWorker($0.name) && $0.satisfies(constraints)
+      !isRemovedNode($0.name) && $0.satisfies(constraints)
         && (needsBalancer ? $0.description.runsBalancer : $0.description.runsContainers)
     }
   }

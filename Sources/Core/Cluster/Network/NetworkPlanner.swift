@@ -258,7 +258,7 @@ extension State {
     var own: NetworkPlan.Host?
     var peers: [NetworkPlan.Host] = []
     for (name, pool) in network.nodes {
-      guard !isRemovedWorker(name), let address = nodes[name, \.description.address] else { continue }
+      guard !isRemovedNode(name), let address = nodes[name, \.description.address] else { continue }
       let host = NetworkPlan.Host(
         name: name, address: address, subnet: pool.subnet, publicKey: network.publicKeys[name])
       if name == node { own = host } else { peers.append(host) }

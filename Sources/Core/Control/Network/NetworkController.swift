@@ -6,7 +6,7 @@ extension Controllers {
     guard let network = input.state.network else { return }
     let limit = settings.nodeLostAfter
     func report(of node: String) -> NetworkReport? { input.report(of: node, within: limit, \.network) ?? nil }
-    let nodes = network.nodes.keys.filter { !input.state.isRemovedWorker($0) }
+    let nodes = network.nodes.keys.filter { !input.state.isRemovedNode($0) }
     if network.encryption != .off {
       for node in nodes {
         guard let key = report(of: node)?.publicKey, key != network.publicKeys[node] else { continue }
