@@ -51,6 +51,8 @@ struct PostgresClient: Sendable {
     login = [
       "PGHOST": route.host, "PGPORT": "\(specification.port)", "PGUSER": specification.owner,
       "PGDATABASE": name,
+      // libpq's default falls back to clear text. It ignores this on the relay's socket.
+      "PGSSLMODE": ProcessInfo.processInfo.environment["PGSSLMODE"] ?? "require",
       "PGPASSWORD": specification.password, "PGAPPNAME": "tercet", "PGCONNECT_TIMEOUT": "20",
       // The server would end a session whose reader or writer pauses.
       "PGOPTIONS": "-c tcp_user_timeout=0 -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
