@@ -48,7 +48,7 @@ public struct NetworkStatus: Hashable, Codable, Sendable {
     public var mtu: Int?
     /// True while its tunnel is WireGuard; otherwise missing.
     public var encrypted: Bool?
-    /// Missing for a node that is silent, has not had a task yet, or runs a release without the probe.
+    /// Missing before the cluster's first task, and for a node that is silent or runs a release without the probe.
     public var dataPath: DataPathStatus?
 
     package init(name: String, subnet: String, tasks: Int, reaches: [String], error: String? = nil) {

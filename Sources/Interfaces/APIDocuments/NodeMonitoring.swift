@@ -49,7 +49,7 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   }
 
   public struct Disk: Hashable, Codable, Sendable {
-    /// `manager`, `postgres` or `docker`; joined by commas if they share a file system.
+    /// `manager`, `postgres`, `docker` or `containerd`; joined by commas if they share a file system.
     public var use: String
     public var freeBytes: UInt64
     public var sizeBytes: UInt64

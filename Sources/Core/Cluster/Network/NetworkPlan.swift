@@ -123,7 +123,7 @@ public struct NetworkReport: Hashable, Sendable {
   public var publicKey: WireGuardKey?
   /// The node's tunnel is WireGuard.
   public var isEncrypted = false
-  /// Nil on a node that has not had a task yet, or runs a release without the probe.
+  /// Nil before the cluster's first task, and in a release without the probe.
   public var dataPath: DataPathReport?
 
   public init() {}

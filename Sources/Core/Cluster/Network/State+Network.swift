@@ -206,6 +206,8 @@ extension State {
   /// The addresses from which the cluster's containers reach a database server: their own, and their nodes'.
   public var ownNetworks: [IPPrefix] {
     (network.map { [$0.range] } ?? [])
-      + nodes.values.filter { !isRemovedNode($0.name) }.compactMap { IPAddress($0.description.address) }.map { IPPrefix($0) }
+      + nodes.values.filter { !isRemovedNode($0.name) }.compactMap { IPAddress($0.description.address) }.map {
+        IPPrefix($0)
+      }
   }
 }
