@@ -95,6 +95,7 @@ def test_second_of_two_dies(drill):
     output = lab.run("exec", "a", lab.program("tercetd"), "recover", "--configuration", file, *recovery)
     check("Switch b off first" in output, "the recovery warns of the sole voter")
     lab.run("start", "a")
+    within(30, "b counts as lost", lambda: cluster.status("a")["nodes"][1]["health"] == "lost", interval=0.2)
     takeover = f"promote {NAME} --on a --accept-lost-commits"
     within(30, "the status names the takeover", lambda: takeover in str(cluster.status("a")["problems"]), interval=0.2)
     cluster.tercet(*takeover.split(), "--manager", "a")
