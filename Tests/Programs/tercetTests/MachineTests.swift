@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import FakeManager
+import Glibc
 import Manager
 import ServerSupport
 import Testing
@@ -41,6 +42,8 @@ struct MachineTests {
 
   @Test("a program that ends without reading its input gives an error, not a crash")
   func unreadInput() async {
+    // As the program does at its start.
+    signal(SIGPIPE, SIG_IGN)
     await #expect(throws: CommandFailure(.error, "this machine: copying failed: no")) {
       try await MachineShell.local.run(
         "echo no >&2; exit 1", "copying", input: [UInt8](repeating: 0, count: 1 << 22), asRoot: false)
@@ -136,6 +139,35 @@ struct MachineTests {
     }
     status.databases[0].secondary = nil
     #expect(status.refusal(ofRemoving: "a")?.contains("only current copy") == true)
+  }
+
+  @Test("a lost node's only data passes to no other machine, not even an earlier one of its name")
+  func succession() async {
+    var status = ViewReader(await FakeManager.withDatabase().view()).status
+    status.nodes[0].health = .lost
+    let own = "cluster=\(status.cluster)"
+    let same = Self.survey(own, "node=a", "address=\(status.nodes[0].address)")
+    #expect(status.refusal(ofSucceeding: "a", on: Self.survey())?.contains("--accept-lost-commits") == true)
+    #expect(status.refusal(ofSucceeding: "a", on: same) != nil)
+    status.managers.removeFirst()
+    #expect(status.refusal(ofSucceeding: "a", on: same) == nil)
+    #expect(status.refusal(ofSucceeding: "a", on: Self.survey(own, "node=a", "address=192.0.2.9")) != nil)
+  }
+
+  @Test("a destination removes a node only if it proves to be that node's machine")
+  func destination() async {
+    var status = ViewReader(await FakeManager.withDatabase().view()).status
+    status.managers.remove(at: 1)
+    status.nodes[1].isWorker = true
+    status.nodes[1].health = .lost
+    let own = "cluster=\(status.cluster)"
+    let present = Self.survey(own, "node=b", "role=worker", "address=\(status.nodes[1].address)")
+    let earlier = Self.survey(own, "node=b", "role=worker", "address=192.0.2.9")
+    #expect(status.doubt(about: "root@x", as: "b", present) == nil)
+    for survey in [earlier, Self.survey(), nil] { #expect(status.doubt(about: "root@x", as: "b", survey) != nil) }
+    #expect(status.doubt(about: "root@x", as: nil, Self.survey())?.hasSuffix("its name: b") == true)
+    status.nodes[1].health = .ready
+    #expect(status.hasSuccessor(of: earlier) && !status.hasSuccessor(of: present))
   }
 
   @Test("a new node gets the cluster's build, or else its release")

@@ -18,7 +18,7 @@ services:
     stop_grace_period: 1s
     deploy: {replicas: 2}
 x-databases:
-  shop: {zones: [a, b], password: secret}
+  shop: {zones: [a, b], password: secret, backup: {repository: /var/backups/tercet}}
 """
 TRACES = """
     docker ps --all --quiet; docker network ls | grep tercet
@@ -26,7 +26,8 @@ TRACES = """
     { nft list tables; iptables-save; ip link; cat /etc/haproxy/haproxy.cfg; } | grep tercet
     ss -Hlntu | grep -E ':(80|5432|74..) '
     grep -rls 'PRIVATE KEY' /etc/tercet* /etc/haproxy /var/lib/tercet*
-    ls -d /run/tercet /etc/tercet /var/lib/tercet/*.key; systemctl is-enabled tercetd | grep -x enabled; true
+    ls -d /run/tercet*/ /etc/tercet /var/lib/tercet/*.key
+    systemctl is-enabled tercetd | grep -x enabled; true
 """
 
 
@@ -81,6 +82,7 @@ def test_whole_life(empty):
     wait_until("the status names the command", lambda: "--replace a" in " ".join(empty.tercet("status").split()))
     empty.command("tercet login root@b.example.org --operator ben --home second; tercet operator ls --home second")
     empty.command("cmp --quiet second/operator.key .tercet/operator.key", exit_codes=(1,))
+    wait_until("the primary has moved", lambda: empty.status()["databases"][0]["primary"] == "b")
     empty.add(*replacement)
     import_busybox(empty, d)
     empty.wait_until_healthy()

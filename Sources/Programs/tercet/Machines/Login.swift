@@ -70,6 +70,9 @@ struct Login: AsyncParsableCommand {
       report["name"].map { "\(home.path) has your certificate as the admin \($0) of cluster \(identity)." }
       ?? "\(home.path) has an operator already, who now reaches \(node) as \(destination)."
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : text)
+    if known.nodes.count == 1, (try? home.read().managers.count) != 1 {
+      cluster.say("If port 7443 is closed to you, log in at a second manager too, for when \(node) is down.")
+    }
     Foundation.exit(0)
   }
 

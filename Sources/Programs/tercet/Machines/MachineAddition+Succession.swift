@@ -27,9 +27,7 @@ extension MachineAddition {
       let remedy = node.health == .ready ? "" : ", or take its place with --replace \(node.name)"
       return "the cluster has a node \(node.name), at \(node.address); choose another --name\(remedy)"
     }
-    // The service would start on an empty volume.
-    let isSameMachine = isRemoved && survey.facts["node"] == name
-    if !isSameMachine, let reason = status?.refusal(ofLeavingVolumesOn: name) { return reason }
+    if node.health != .ready, let reason = status?.refusal(ofSucceeding: name, on: survey) { return reason }
     guard !hasLeft else { return nil }
     guard node.health != .ready else {
       return

@@ -32,12 +32,15 @@ struct MachineAddition {
   let status: ClusterStatus?
   let machine: MachineShell
   private(set) var survey: MachineSurvey
+  /// That of the node that the machine is or was.
+  private let formerName: String?
 
   /// The machine still has the files of a node that has left the cluster.
   var isRemoved: Bool { status?.hasRemoved(survey) == true }
   private var isNode: Bool { survey.isConfigured && !isRemoved }
   var name: String {
-    (isNode ? survey.facts["node"] : nil) ?? options.replace ?? options.name ?? survey.hostName
+    let chosen = isNode ? nil : options.replace ?? options.name
+    return chosen ?? formerName ?? survey.hostName
   }
   var role: String { options.worker ? "worker" : options.witness ? "witness" : "manager" }
   var runsTasks: Bool { !options.witness }
@@ -64,8 +67,10 @@ struct MachineAddition {
     options.cluster.say("\(options.destination): checking the machine")
     let machine = try await MachineShell.connect(to: options.destination, options: options.common.sshOption)
     self.machine = machine
-    survey = try await MachineSurvey.take(
+    let survey = try await MachineSurvey.take(
       on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
+    self.survey = survey
+    formerName = survey.facts["node"]
     // The survey may have waited for an interrupted command's join.
     self.status = try await client?.status(isCurrent: true)
   }
@@ -111,7 +116,7 @@ struct MachineAddition {
 
   private func nameRefusal() async throws -> String? {
     do throws(AuthorityError) {
-      try PeerIdentity.manager(cluster: "", id: 0, name: name).checkName()
+      if options.replace == nil { try PeerIdentity.manager(cluster: "", id: 0, name: name).checkName() }
     } catch {
       return "\(error); choose one with --name"
     }

@@ -47,15 +47,17 @@ extension MachineCommand {
       let home = OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment)
       var known = try KnownMachines.read(in: home)
       _ = try await first.access()
-      let (name, machine) = try await find(known, in: try await first.status(isCurrent: true))
+      let (found, machine) = try await find(known, in: try await first.status(isCurrent: true))
       let status = try await first.status(isCurrent: true)
+      let name = found ?? target
+      // A repetition finds neither a node nor a record.
+      let wasCleaned = found == nil && machine?.survey.facts["left"] == status.cluster
+      if target.contains("@"), !wasCleaned, let doubt = status.doubt(about: target, as: found, machine?.survey) {
+        throw CommandFailure(.error, "\(doubt). Nothing was changed")
+      }
       let client = try self.client(avoiding: name, in: status, home)
       Interrupt.announce("the present step continues; run the same command again to finish")
-      // The name may have passed to another machine.
-      let hasLeft = machine.map { status.hasRemoved($0.survey) } ?? false
-      let isWorker = status.nodes.contains { $0.name == name && $0.isWorker == true }
-      let isManager = status.managers.contains { $0.name == name }
-      let hasSuccessor = hasLeft && (isWorker || isManager)
+      let hasSuccessor = machine.map { status.hasSuccessor(of: $0.survey) } ?? false
       guard !hasSuccessor || target != name else {
         throw CommandFailure(
           .error, "the recorded machine of \(name) was replaced; name the old or the new one as user@host")
@@ -85,7 +87,7 @@ extension MachineCommand {
     }
 
     /// The machine is nil if the node is lost, and ssh does not lead to it.
-    private func find(_ known: KnownMachines, in status: ClusterStatus) async throws -> (String, Machine?) {
+    private func find(_ known: KnownMachines, in status: ClusterStatus) async throws -> (String?, Machine?) {
       let isDestination = target.contains("@")
       let name: String? =
         isDestination ? known.nodes.first(where: { $0.value.destination == target })?.key : target
@@ -105,7 +107,7 @@ extension MachineCommand {
         let survey = try await MachineSurvey.take(on: shell, toward: nil)
         // It was cleaned, or installed anew.
         if !survey.isConfigured, node?.health != .ready, isDestination || recorded != nil {
-          return (name ?? target, (shell, survey))
+          return (name, (shell, survey))
         }
         guard survey.facts["cluster"] == status.cluster, let own = survey.facts["node"],
           isDestination || own == name

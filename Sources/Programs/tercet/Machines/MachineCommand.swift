@@ -98,7 +98,7 @@ struct MachineCommand: ParsableCommand {
         throw ValidationError("a replacement keeps the node's name; leave out --name")
       }
       for (option, text) in [
-        ("--name", name), ("--replace", replace), ("--cluster", clusterName), ("--operator", operatorName),
+        ("--name", name), ("--cluster", clusterName), ("--operator", operatorName),
       ]
       where text.map(isValidName) == false {
         throw ValidationError("\(option) takes 1 to 63 letters, digits, -, _ or .")

@@ -55,6 +55,7 @@ enum MachineScripts {
         if grep -q '^docker:' /etc/tercet/tercetd.yaml; then echo tasks=yes; fi
         sed -n -e 's/["\x27]//g' -e 's/^\(cluster\|node\|zone\|role\|id\|address\): *\([^ #]*\).*/\1=\2/p' /etc/tercet/tercetd.yaml
       fi
+      sed -n -e 's/["\x27]//g' -e 's/^cluster: *\([^ #]*\).*/left=\1/p' /etc/tercet.removed-*/tercetd.yaml 2>/dev/null || true
       echo "clock=$(date +%s)"
       """#
 

@@ -85,20 +85,59 @@ extension ClusterStatus {
     guard managers.contains(where: { $0.name != name }) else {
       return "\(name) is the last manager; add another machine first"
     }
-    if let database = databases.first(where: { $0.primary == name && $0.secondary == nil }) {
-      return
-        "\(name) has the only current copy of database \(database.name); give it a secondary in another zone, "
-        + "or see `tercet db remove`"
-    }
-    return refusal(ofLeavingVolumesOn: name)
+    return refusal(ofLeavingDataOn: name)
   }
 
-  func refusal(ofLeavingVolumesOn name: String) -> String? {
-    guard let service = services.first(where: { $0.pin?.node == name })?.name else { return nil }
+  /// On any other machine, the node's services would start without their current data.
+  func refusal(ofSucceeding name: String, on survey: MachineSurvey) -> String? {
+    let hasLeft = !managers.contains { $0.name == name }
+    return hasLeft && isMachine(of: name, survey) ? nil : refusal(ofLeavingDataOn: name)
+  }
+
+  private func refusal(ofLeavingDataOn name: String) -> String? {
     let isReady = nodes.contains { $0.name == name && $0.health == .ready }
-    let remedy =
-      isReady ? "move it with `tercet drain \(name) --move-volumes`" : "see `tercet release --help`"
+    // A drain waits for a secondary to catch up. A lost primary that could fail over has done so.
+    if let database = databases.first(where: { $0.primary == name && ($0.secondary == nil || !isReady) }) {
+      let remedy =
+        isReady
+        ? "give it a secondary in another zone, or see `tercet db remove`"
+        : "bring \(name) back, or see `tercet promote --accept-lost-commits` and `tercet backup restore`"
+      return "\(name) has the only current copy of database \(database.name); \(remedy)"
+    }
+    guard let service = services.first(where: { $0.pin?.node == name })?.name else { return nil }
+    let remedy = isReady ? "move it with `tercet drain \(name) --move-volumes`" : "see `tercet release --help`"
     return "\(name) holds the data of \(service); \(remedy)"
+  }
+
+  /// Whether it is the machine that the cluster knows by this name, and not an earlier one.
+  func isMachine(of name: String, _ survey: MachineSurvey) -> Bool {
+    guard survey.facts["cluster"] == cluster, survey.facts["node"] == name else { return false }
+    let ids: [String] = managers.filter { $0.name == name }.map { String($0.id ?? 0) }
+    guard ids.isEmpty else { return ids.contains(survey.facts["id"] ?? "") }
+    return nodes.contains { $0.name == name && $0.address == survey.facts["address"] }
+  }
+
+  /// Why a destination does not tell which node to remove; nil if it does, or if it only needs cleaning.
+  ///
+  /// - Parameters:
+  ///   - name: from its configuration, or else from `machines.json`.
+  ///   - survey: nil if ssh did not reach it.
+  func doubt(about destination: String, as name: String?, _ survey: MachineSurvey?) -> String? {
+    guard let name else {
+      let lost = nodes.filter { $0.health != .ready }.map(\.name).joined(separator: ", ")
+      return "\(destination) is not a node" + (lost.isEmpty ? "" : "; name a lost one by its name: \(lost)")
+    }
+    guard lists(name) else { return nil }
+    if let survey, isMachine(of: name, survey) || hasSuccessor(of: survey) { return nil }
+    return "\(destination) may not be the present machine of \(name); to remove that node, run `tercet machine remove \(name)`"
+  }
+
+  /// Whether the machine's name has passed to another.
+  func hasSuccessor(of survey: MachineSurvey) -> Bool {
+    let name = survey.facts["node"]
+    let isWorker = nodes.contains { $0.name == name && $0.isWorker == true }
+    let isManager = managers.contains { $0.name == name }
+    return hasRemoved(survey) && (isWorker || isManager)
   }
 
   /// Whether a machine still has the files of a node that has left this cluster. In doubt, it has not left. The status
