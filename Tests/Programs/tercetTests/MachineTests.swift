@@ -164,7 +164,9 @@ struct MachineTests {
     let present = Self.survey(own, "node=b", "role=worker", "address=\(status.nodes[1].address)")
     let earlier = Self.survey(own, "node=b", "role=worker", "address=192.0.2.9")
     #expect(status.doubt(about: "root@x", as: "b", present) == nil)
-    for survey in [earlier, Self.survey(), nil] { #expect(status.doubt(about: "root@x", as: "b", survey) != nil) }
+    for survey in [earlier, Self.survey(), nil] {
+      #expect(status.doubt(about: "root@x", as: "b", survey) != nil)
+    }
     #expect(status.doubt(about: "root@x", as: nil, Self.survey())?.hasSuffix("its name: b") == true)
     status.nodes[1].health = .ready
     #expect(status.hasSuccessor(of: earlier) && !status.hasSuccessor(of: present))

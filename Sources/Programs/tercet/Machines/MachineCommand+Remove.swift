@@ -52,7 +52,9 @@ extension MachineCommand {
       let name = found ?? target
       // A repetition finds neither a node nor a record.
       let wasCleaned = found == nil && machine?.survey.facts["left"] == status.cluster
-      if target.contains("@"), !wasCleaned, let doubt = status.doubt(about: target, as: found, machine?.survey) {
+      if target.contains("@"), !wasCleaned,
+        let doubt = status.doubt(about: target, as: found, machine?.survey)
+      {
         throw CommandFailure(.error, "\(doubt). Nothing was changed")
       }
       let client = try self.client(avoiding: name, in: status, home)

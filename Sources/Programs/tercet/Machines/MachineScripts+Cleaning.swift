@@ -52,8 +52,9 @@ extension MachineScripts {
         warn "Docker refuses $_[0]: ", $answer =~ /(.*)$/, "\n";
         exit 1;
       }
-      my $own = "filters=%7B%22label%22:%5B%22tercet.cluster=$cluster%22%5D%7D";
-      for my $id (ask("GET /containers/json?all=1&$own") =~ /"Id":"(\w{64})","Names"/g) {
+      my ($own, $holders) = map { "filters=%7B%22label%22:%5B%22tercet." . $_ . "%22%5D%7D" } "cluster=$cluster", "holds";
+      my $list = ask("GET /containers/json?all=1&$own") . ask("GET /containers/json?all=1&$holders");
+      for my $id ($list =~ /"Id":"(\w{64})","Names"/g) {
         ask("POST /containers/$id/stop");
         ask("DELETE /containers/$id?force=1");
       }

@@ -106,7 +106,11 @@ enum MachineScripts {
         while (1) {
           sleep 60 unless $sockets->count;
           for my $socket ($sockets->can_read) {
-            if ($socket->socktype == Socket::SOCK_STREAM) { $socket->accept; next }
+            if ($socket->socktype == Socket::SOCK_STREAM) {
+              # Perl does not close a handle by itself that has taken the place of STDIN.
+              if (my $client = $socket->accept) { close $client }
+              next;
+            }
             my $peer = recv $socket, my $text, 16, 0;
             send $socket, $text, 0, $peer if $text eq "tercet";
           }

@@ -105,7 +105,8 @@ extension ClusterStatus {
       return "\(name) has the only current copy of database \(database.name); \(remedy)"
     }
     guard let service = services.first(where: { $0.pin?.node == name })?.name else { return nil }
-    let remedy = isReady ? "move it with `tercet drain \(name) --move-volumes`" : "see `tercet release --help`"
+    let remedy =
+      isReady ? "move it with `tercet drain \(name) --move-volumes`" : "see `tercet release --help`"
     return "\(name) holds the data of \(service); \(remedy)"
   }
 
@@ -129,7 +130,8 @@ extension ClusterStatus {
     }
     guard lists(name) else { return nil }
     if let survey, isMachine(of: name, survey) || hasSuccessor(of: survey) { return nil }
-    return "\(destination) may not be the present machine of \(name); to remove that node, run `tercet machine remove \(name)`"
+    return
+      "\(destination) may not be the present machine of \(name); to remove that node, run `tercet machine remove \(name)`"
   }
 
   /// Whether the machine's name has passed to another.
