@@ -115,6 +115,7 @@ extension Breach {
     },
     Breach("only known nodes have a subnet or a key") { $0.nodes["b"] = nil },
     Breach("a node has a key of its own, and only for encryption") {
+      $0.network?.encryption = .off
       $0.network?.publicKeys["a"] = WireGuardKey(String(repeating: "A", count: 43) + "=")
     },
     Breach("a service address belongs to a name that exists") { $0.services[State.job] = nil },
