@@ -26,7 +26,7 @@ TRACES = """
     { nft list tables; iptables-save; ip link; cat /etc/haproxy/haproxy.cfg; } | grep tercet
     ss -Hlntu | grep -E ':(80|5432|74..) '
     grep -rls 'PRIVATE KEY' /etc/tercet* /etc/haproxy /var/lib/tercet*
-    ls -d /run/tercet*/ /etc/tercet /var/lib/tercet/*.key
+    ls -d /run/tercet*/ /etc/tercet /var/lib/tercet/*.key /var/lib/tercet/raft.*
     systemctl is-enabled tercetd | grep -x enabled; true
 """
 

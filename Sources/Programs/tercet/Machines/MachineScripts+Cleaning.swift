@@ -91,7 +91,7 @@ extension MachineScripts {
   /// The log holds the cluster's secrets, and is unreadable without the manager's key.
   private static let deleteKeys = #"""
     rm -rf --one-file-system /run/tercet /run/tercet-*/ /etc/unbound/tercet.conf \
-      "$data"/raft.sqlite* "$data"/invitation-* \
+      "$data"/raft.* "$data"/invitation-* \
       "$data/wireguard.key" "$data/access" "$data/managers.json" "$data/tasks-$cluster" "$data/volumes/work"
     [ -z "$postgres" ] || rm -f "$postgres"/*/tls/*.pem
     [ "$(readlink /root/.tercet)" != /etc/tercet/operator ] || rm /root/.tercet
