@@ -115,7 +115,6 @@ def test_kernel_state(machines):
         "ip link set tercet-tunnel down",
         "ip link set tercet-tunnel mtu 1200",
         "ip address flush tercet0",
-        "ip neighbour flush dev tercet-tunnel nud permanent",
         "nft flush chain inet tercet services",
         "iptables -F DOCKER-USER; iptables -A DOCKER-USER -j RETURN",
         "rm /run/tercet/resolv.conf",
@@ -124,6 +123,11 @@ def test_kernel_state(machines):
         wait_until(f"'{change}' is undone", lambda: b.shell(state) == before, 20)
     check("net.ipv4.ip_forward is off" in b.run("journalctl", "--unit", "tercetd"), "the log names the change")
     wait_for_writes(machines, "restored")
+    # Only VXLAN has neighbours.
+    machines.tercet("network", "encrypt", "--off")
+    b.shell("ip neighbour flush dev tercet-tunnel nud permanent")
+    wait_until("the neighbours are back", lambda: b.shell("ip neighbour show dev tercet-tunnel nud permanent"), 20)
+    machines.tercet("network", "encrypt")
 
     subnet = next(node["subnet"] for node in machines.status()["network"]["nodes"] if node["name"] == "a")
     route = subnet.split("/")[0] + "/25"
