@@ -72,6 +72,8 @@ extension Steps {
         throw PostgresError.cannotFollow(
           database: database, reason: "its data here is a former primary's that was not shut down cleanly")
       }
+      // They are needed to connect, and a machine that was removed has none.
+      try copyCertificates(owner: tools.owner)
       try await examineFormerPrimary(control, end: end, action, upstream)
       spoolWAL(cleanlyStopped: control, owner: tools.owner)
       try directory.markAsStandby(primaryUntil: control.timeline, owner: tools.owner)
