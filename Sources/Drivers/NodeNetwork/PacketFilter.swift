@@ -86,7 +86,10 @@ struct PacketFilter {
     let (port, peerPorts) = (topology.settings.port, ClusterNetwork.peerPorts)
     // Within the range, only the resolver and the service addresses are translated to the node.
     let isolated = ["ct status & dnat == 0", "ct original ip daddr != \(topology.range)"].flatMap(isolation)
-    return isolated + [
+    // WireGuard cannot be bound to one of a node's addresses, and knows its peers by their keys. Its messages begin with
+    // 1 to 4, which keeps a VXLAN device closed until it is replaced.
+    let wireGuard = plan.isEncrypted ? ["udp dport \(port) iifname != \(bridge) @th,64,8 1-4 accept"] : []
+    return isolated + wireGuard + [
       "udp dport \(port) iifname != \(bridge) \(underlay) saddr \(nodes) \(underlay) daddr \(topology.local.address) accept",
       "udp dport \(port) drop",
       "iifname { \(bridge), \(tunnel), \"docker0\" } udp dport \(IngressPlan.guardPort) drop",
