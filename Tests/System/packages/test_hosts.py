@@ -162,6 +162,10 @@ def large_packets_vanish(machines):
             machine.run("ip", "link", "set", "eth0", "gso_max_segs", "65535")
 
 
+def wait_for_dropped_packets(machines):
+    return wait_for_cause(machines, "packets_dropped")
+
+
 def test_large_packets_vanish(machines):
     """The stall and its cause are named, and the remedy works while services run."""
     primary = machines[machines.status()["databases"][0]["primary"]]
@@ -169,7 +173,9 @@ def test_large_packets_vanish(machines):
     psql = ["runuser", "-u", "postgres", "--", "psql", "-h", "/var/lib/tercet-postgres/shop/run", "-p", "5433", "shop"]
     with large_packets_vanish(machines):
         primary.run(*psql, "-c", fill)
-        problem = wait_for_cause(machines, "packets_dropped")
+        # The probe through the tunnel may report first, with a size that WireGuard's padding rounds down.
+        wait_until("the direct probe reports", lambda: "tunnel's" not in wait_for_dropped_packets(machines)["message"])
+        problem = wait_for_dropped_packets(machines)
         check("more than 1400 bytes" in problem["message"], "it has the size")
         check("`tercet network enable --mtu 1350`" in problem["message"], "and the remedy")
         wait_until("the stall is named", lambda: "[database_replication_stalled]" in machines.tercet("status"), 120)
