@@ -64,8 +64,7 @@ extension Mutants {
     var isFound = false
     for series in Attack.order(against: bug, files) {
       let start = SeedRunner.processorSeconds
-      let found = series.lazy.compactMap { attack in attack.run().map { (name: attack.name, text: $0) } }
-        .first
+      let found = firstFailure(in: series, causedBy: bug)
       if let found { console.line("\(found.name): \(found.text)") }
       if let found, !isFound, let invariant = bug?.invariant, !found.text.hasPrefix("\(invariant): ") {
         console.line("the first failure must be a violation of \(invariant)")
@@ -82,14 +81,24 @@ extension Mutants {
     if !isFound { throw ExitCode(1) }
   }
 
+  private func firstFailure(in series: [Attack], causedBy bug: PlantedBug?) -> (name: String, text: String)? {
+    for attack in series {
+      if let text = attack.run(), bug?.failsWithoutOwnHunks(attack) != true { return (attack.name, text) }
+    }
+    return nil
+  }
+
   private struct Result {
     var bug: PlantedBug?
     var verdict: Child.Verdict
     /// The child's output, or how it ended.
     var text: String
 
-    /// A crash counts, unless a certain invariant must find the bug. A timeout does not.
-    var isKilled: Bool { verdict == .found || verdict == .crashed && bug?.invariant == nil }
+    /// A crash counts, unless a certain invariant must find the bug or an included bug may be its cause. A timeout
+    /// does not.
+    var isKilled: Bool {
+      verdict == .found || verdict == .crashed && bug?.invariant == nil && bug?.included == nil
+    }
   }
 
   /// Runs one process without a bug, and one for each bug.

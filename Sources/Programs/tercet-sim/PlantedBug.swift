@@ -10,7 +10,9 @@ struct PlantedBug: Sendable {
   let scenario: String?
   /// The invariant that must report it first; nil if any failure counts.
   let invariant: String?
-  /// Switches it on in this process. Call it before the first simulation starts.
+  /// The name of another bug that is switched on with it.
+  let included: String?
+  /// Switches it on in this process, in place of any other. Call it while no simulation runs.
   let activate: @Sendable () -> Void
 }
 
@@ -19,6 +21,14 @@ extension PlantedBug {
     this program has no planted bugs, and the PlantedBugs trait adds none. Run `Tests/run planted` in the \
     repository; it builds .build-planted/tree/.build/debug/tercet-sim, which has them
     """
+
+  /// Whether the attack also fails with only the included bug, so that its failure says nothing about this one.
+  func failsWithoutOwnHunks(_ attack: Attack) -> Bool {
+    guard let other = Self.all.first(where: { $0.name == included }) else { return false }
+    other.activate()
+    defer { activate() }
+    return attack.run() != nil
+  }
 
   static func named(_ name: String) throws -> PlantedBug {
     if let bug = all.first(where: { $0.name == name }) { return bug }
