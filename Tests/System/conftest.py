@@ -37,6 +37,7 @@ def pytest_configure(config):
     names = Counter(file.name for file in [*HERE.glob("*/**/*.py"), *Path(lab.__file__).parent.glob("*.py")])
     if repeated := [name for name, count in names.items() if count > 1 and name != "conftest.py"]:
         raise pytest.UsageError(f"two modules of the system tests are called {repeated[0]}; rename one")
+    config.addinivalue_line("markers", "needs(*names): the programs from conda-forge that the test runs")
     if config.option.keep:
         config.option.maxfail = 1
     for number in ENDING_SIGNALS:

@@ -1,6 +1,7 @@
 import Cluster
 import Raft
 import Synchronization
+import TestTraits
 import Testing
 import WireFormat
 
@@ -33,7 +34,7 @@ struct CodingTests {
     }
   }
 
-  @Test("bytes that are cut off are refused or read, never a trap", arguments: CodedType.all)
+  @Test("bytes that are cut off are refused or read, never a trap", .slow, arguments: CodedType.all)
   func truncation(_ type: CodedType) {
     for seed in 0..<4 as Range<UInt64> {
       let value = type.value(seed: seed, style: .full)
@@ -42,7 +43,7 @@ struct CodingTests {
     }
   }
 
-  @Test("10,000 mutations of valid bytes are refused or read, never a trap", arguments: CodedType.all)
+  @Test("10,000 mutations of valid bytes are refused or read, never a trap", .slow, arguments: CodedType.all)
   func mutation(_ type: CodedType) {
     var generator = SplitMix64(seed: 1)
     for seed in 0..<50 as Range<UInt64> {

@@ -1,8 +1,9 @@
 import Foundation
 import Mutation
+import TestTraits
 import Testing
 
-@Suite("The caps of mutation tests")
+@Suite("The caps of mutation tests", .slow, .timed(.blocking))
 struct MutationCapTests {
   private func expectFailure(_ words: String, seconds: Int, of parser: () -> Bool) async throws {
     try await withKnownIssue {

@@ -1,10 +1,11 @@
 import Cluster
 import Foundation
 import Mutation
+import TestTraits
 import Testing
 import WireFormat
 
-@Suite("Damaged input to the core's parsers")
+@Suite("Damaged input to the core's parsers", .slow, .timed(.blocking))
 struct ParserMutationTests {
   @Test("a template is refused, or filled in within the limit")
   func templates() async throws {

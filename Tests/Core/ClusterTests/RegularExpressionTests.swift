@@ -1,5 +1,6 @@
 import Cluster
 import Raft
+import TestTraits
 import Testing
 
 @Suite("Regular expressions in bans")
@@ -53,7 +54,7 @@ struct RegularExpressionTests {
     #expect(diagnostic.contains("at character \(place): "), "\(diagnostic)")
   }
 
-  @Test("no text makes the check fail, or take long")
+  @Test("no text makes the check fail, or take long", .slow)
   func anything() {
     var random = SplitMix64(seed: 7)
     let signs = Array(#"ab-^$.|?*+(){}[]\:=!0,1dw/ä"#)

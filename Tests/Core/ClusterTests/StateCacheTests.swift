@@ -1,5 +1,6 @@
 import Cluster
 import Raft
+import TestTraits
 import Testing
 import WireFormat
 
@@ -156,7 +157,9 @@ struct StateCacheTests {
       })
   }
 
-  @Test("beyond its bytes the queue drops the oldest too: a hundred thousand long addresses fill no memory")
+  @Test(
+    "beyond its bytes the queue drops the oldest too: a hundred thousand long addresses fill no memory", .slow
+  )
   func bytes() throws {
     var replica = Replica()
     replica.accept(.register(described("a", cache: "one")), .raise(.boundsPurgeBytes))
@@ -177,7 +180,7 @@ struct StateCacheTests {
     #expect(replica.state.purges.byteCount == 0)
   }
 
-  @Test("the bound by bytes counts once all programs know it, and for all from the same entry on")
+  @Test("the bound by bytes counts once all programs know it, and for all from the same entry on", .slow)
   func bytesUnknownToOne() {
     var replica = Replica()
     replica.accept(.register(described("a", cache: "one")))
@@ -191,7 +194,7 @@ struct StateCacheTests {
     #expect(replica.state.purges.droppedThrough > 0)
   }
 
-  @Test("of the same few long pages only the last purges are kept, and nothing is dropped")
+  @Test("of the same few long pages only the last purges are kept, and nothing is dropped", .slow)
   func foldingBytes() {
     var replica = Replica()
     replica.accept(.register(described("a", cache: "one")), .raise(.boundsPurgeBytes))

@@ -9,13 +9,6 @@ final class EngineFixture: Sendable {
     let description: String
   }
 
-  /// Namespaces, mounts and containers need root; the programs come with Debian's docker.io and busybox-static.
-  static let isPossible =
-    geteuid() == 0
-    && ["/usr/sbin/dockerd", "/usr/bin/unshare", "/usr/bin/curl", "/bin/busybox"].allSatisfy {
-      FileManager.default.isExecutableFile(atPath: $0)
-    }
-
   static let image = "example/shop:1"
 
   private static let starting = Task { try EngineFixture() }

@@ -2,10 +2,11 @@ import Cluster
 import DockerEngine
 import Foundation
 import Raft
+import TestTraits
 import Testing
 
 /// All tests with real containers, one after another: they share one engine, and one of them restarts it.
-@Suite("real containers", .serialized, .enabled(if: EngineFixture.isPossible), .timeLimit(.minutes(5)))
+@Suite("real containers", .serialized, .timeLimit(.minutes(5)), .needs("root and Docker"), .timed(.servers))
 struct RealContainers {}
 
 extension RealContainers {

@@ -1,9 +1,10 @@
 import Cluster
 import DockerEngine
 import Logging
+import TestTraits
 import Testing
 
-@Suite struct SwarmSocketTests {
+@Suite(.timed(.servers)) struct SwarmSocketTests {
   @Test("only a task on the cluster network gets the Swarm socket, and it does not start without one")
   func substitution() async throws {
     let engine = DockerEngine(

@@ -1,11 +1,11 @@
 import Cluster
 import Foundation
-import Repository
+import TestTraits
 import Testing
 
 @testable import LegoClient
 
-@Suite("Orders from Pebble", .serialized, .tags(.long), .timeLimit(.minutes(5)))
+@Suite("Orders from Pebble", .serialized, .long, .timeLimit(.minutes(5)), .timed(.servers))
 struct PebbleTests {
   @Test("twelve first orders at once open one account")
   func oneAccount() async throws {

@@ -2,9 +2,10 @@ import Cluster
 import LoadBalancer
 import Logging
 import NIOPosix
+import TestTraits
 import Testing
 
-@Suite("Invalid load balancer input")
+@Suite("Invalid load balancer input", .timed(.proxies))
 struct BalancingCheckTests {
   static let web = Balancing.Server(name: "web", address: "10.0.0.1", port: 80)
 

@@ -2,9 +2,12 @@ import Cluster
 import Eventually
 import Foundation
 import LoadBalancer
+import TestTraits
 import Testing
 
-@Suite("Database addresses on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Database addresses on a real HAProxy", .serialized, .timeLimit(.minutes(3)), .needs("root and HAProxy"),
+  .timed(.proxies))
 struct DatabaseAddressTests {
   private let servers: [Origin]
 

@@ -3,10 +3,11 @@ import LoadBalancer
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestTraits
 import Testing
 
 /// The master lists a worker that has closed its sockets until it has reaped it. A real one cannot be kept there.
-@Suite("A replaced worker that does not answer", .timeLimit(.minutes(1)))
+@Suite("A replaced worker that does not answer", .timeLimit(.minutes(1)), .timed(.proxies))
 struct ExitingWorkerTests {
   @Test("it is no error if the worker is exiting")
   func exiting() async throws {

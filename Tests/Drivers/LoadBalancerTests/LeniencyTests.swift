@@ -1,8 +1,11 @@
 import Cluster
 import LoadBalancer
+import TestTraits
 import Testing
 
-@Suite("Irregular HTTP on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Irregular HTTP on a real HAProxy", .serialized, .timeLimit(.minutes(3)), .needs("root and HAProxy"),
+  .timed(.proxies))
 struct LeniencyTests {
   @Test("irregular URLs and header names pass, also through a peer; ambiguous names do not")
   func requests() async throws {

@@ -8,9 +8,12 @@ import NIOCore
 import NIOPosix
 import Raft
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("Driving a real HAProxy", .serialized, .timeLimit(.minutes(2)))
+@Suite(
+  "Driving a real HAProxy", .serialized, .timeLimit(.minutes(2)), .needs("root and HAProxy"), .timed(.proxies)
+)
 struct LoadBalancerTests {
   @Test("requests are spread over the servers given, and only those that answer count as serving")
   func spread() async throws {

@@ -3,9 +3,12 @@ import Eventually
 import Foundation
 import LoadBalancer
 import Raft
+import TestTraits
 import Testing
 
-@Suite("Published ports on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Published ports on a real HAProxy", .serialized, .timeLimit(.minutes(3)), .needs("root and HAProxy"),
+  .timed(.proxies))
 struct PublishedPortTests {
   private let forged = ["x-forwarded-for: 192.0.2.1", "x-tercet-from-elsewhere: 1/12345"]
   private let tlsRecord = "\u{16}\u{3}\u{1}\0\u{2}\u{1}\n"

@@ -2,9 +2,12 @@ import Cluster
 import Eventually
 import LoadBalancer
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("Held requests on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Held requests on a real HAProxy", .serialized, .timeLimit(.minutes(3)), .needs("root and HAProxy"),
+  .timed(.proxies))
 struct RequestHolderTests {
   /// Runs a node's holder until it is released.
   private final class Running: Sendable {

@@ -3,9 +3,12 @@ import Eventually
 import Foundation
 import LoadBalancer
 import NIOCore
+import TestTraits
 import Testing
 
-@Suite("Service addresses on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Service addresses on a real HAProxy", .serialized, .timeLimit(.minutes(3)), .needs("root and HAProxy"),
+  .timed(.proxies))
 struct ServiceAddressTests {
   @Test("the probe's address leads to the probe, which is no task and has no traffic")
   func probe() async throws {

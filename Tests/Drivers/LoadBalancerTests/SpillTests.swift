@@ -2,9 +2,12 @@ import Cluster
 import Eventually
 import Foundation
 import LoadBalancer
+import TestTraits
 import Testing
 
-@Suite("Spilling over to peers on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Spilling over to peers on a real HAProxy", .serialized, .timeLimit(.minutes(3)),
+  .needs("root and HAProxy"), .timed(.proxies))
 struct SpillTests {
   /// One task on each node, behind the service address.
   private func serve(_ nodes: [ProxyNode], isProxy: Bool = false) async throws -> [Origin] {

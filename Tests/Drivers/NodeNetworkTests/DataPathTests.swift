@@ -2,9 +2,10 @@ import Cluster
 import Eventually
 import NodeNetwork
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("The data path probe", .serialized)
+@Suite("The data path probe", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct DataPathTests {
   /// Node a with one container and a running probe. Node b has a task at 172.16.8.2.
   private final class Node: Sendable {

@@ -1,7 +1,8 @@
 import Cluster
+import TestTraits
 import Testing
 
-@Suite("The packet filter", .serialized)
+@Suite("The packet filter", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct FilterTests {
   @Test("containers reach each other only on a network that they share")
   func isolation() async throws {

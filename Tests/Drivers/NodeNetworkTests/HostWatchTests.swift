@@ -2,9 +2,10 @@ import Cluster
 import Eventually
 import NodeNetwork
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("Watching the host and its links", .serialized)
+@Suite("Watching the host and its links", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct HostWatchTests {
   private final class Latest<Value: Sendable>: Sendable {
     let value = Mutex<Value?>(nil)

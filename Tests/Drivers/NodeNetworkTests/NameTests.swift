@@ -1,8 +1,9 @@
 import Cluster
 import Eventually
+import TestTraits
 import Testing
 
-@Suite("Names", .serialized)
+@Suite("Names", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct NameTests {
   /// The host's own name server, which knows `www.example.app` and `db` and nothing else.
   private func startUpstream(at address: String = "127.0.0.1") async throws {

@@ -5,9 +5,10 @@ import NIOPosix
 import NodeNetwork
 import Raft
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("Observing the network", .serialized)
+@Suite("Observing the network", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct ObservationTests {
   private final class Reports: Sendable {
     private let all = Mutex<[Observation]>([])

@@ -1,8 +1,9 @@
 import Cluster
 import NodeNetwork
+import TestTraits
 import Testing
 
-@Suite("Ports in the packet filter", .serialized)
+@Suite("Ports in the packet filter", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct PortTests {
   private func connects(_ client: Container, to address: IPAddress, _ port: Int) async throws -> Bool {
     let (succeeded, output) = try await attempt(

@@ -1,8 +1,9 @@
 import Cluster
 import NodeNetwork
+import TestTraits
 import Testing
 
-@Suite("Setting up a node's network", .serialized)
+@Suite("Setting up a node's network", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct SetupTests {
   /// All that the driver may leave on a node, a line each.
   private func installed() async throws -> String {

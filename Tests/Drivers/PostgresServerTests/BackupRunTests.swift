@@ -3,11 +3,11 @@ import Dispatch
 import Eventually
 import Glibc
 import PostgresServer
-import Repository
+import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.tags(.long)) struct BackupRuns {
+  @Suite(.long) struct BackupRuns {
     private static let switchWAL = "SELECT pg_walfile_name(pg_switch_wal())"
 
     @Test(

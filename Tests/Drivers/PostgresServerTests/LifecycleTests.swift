@@ -3,16 +3,16 @@ import Eventually
 import Foundation
 import Glibc
 import PostgresServer
-import Repository
+import TestTraits
 import Testing
 
 /// All tests with real servers, one after another: each has the machine for itself.
-@Suite(.serialized) struct RealServers {}
+@Suite(.serialized, .needs("Postgres"), .timed(.servers)) struct RealServers {}
 
 extension RealServers {
   @Suite struct Lifecycle {
     @Test(
-      "a removed database is observed until its data is set aside, and again when it returns", .tags(.long))
+      "a removed database is observed until its data is set aside, and again when it returns", .long)
     func forgotten() async throws {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)

@@ -2,11 +2,11 @@ import Cluster
 import Eventually
 import Glibc
 import PostgresServer
-import Repository
+import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.tags(.long)) struct OperatorChanges {
+  @Suite(.long) struct OperatorChanges {
     private func correction(on node: Node, _ words: String) async throws {
       _ = try await node.observation { $0.findings.contains { $0.message.contains(words) } }
     }

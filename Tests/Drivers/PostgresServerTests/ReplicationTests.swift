@@ -2,11 +2,11 @@ import Cluster
 import Eventually
 import Glibc
 import PostgresServer
-import Repository
+import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.tags(.long)) struct Replication {
+  @Suite(.long) struct Replication {
     @Test("a clone follows its primary over TLS with the members' certificates", arguments: [true, false])
     func clone(tls: Bool) async throws {
       try await Lab.run(tls: tls) { lab in

@@ -2,11 +2,11 @@ import Cluster
 import Eventually
 import Glibc
 import PostgresServer
-import Repository
+import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.tags(.long)) struct Rewind {
+  @Suite(.long) struct Rewind {
     @Test("an old primary that was killed comes back by a rewind, without the rows that it alone had")
     func killedPrimary() async throws {
       try await Lab.run(tls: true) { lab in

@@ -1,11 +1,11 @@
 import Cluster
 import Eventually
 import PostgresServer
-import Repository
+import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.tags(.long)) struct Settings {
+  @Suite(.long) struct Settings {
     @Test(
       "collation versions are observed, and an index's outdated collation is reported until it is refreshed")
     func collations() async throws {

@@ -1,7 +1,8 @@
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Purges in bundles", .serialized, .timeLimit(.minutes(2)))
+@Suite("Purges in bundles", .serialized, .timeLimit(.minutes(2)), .needs("Varnish"), .timed(.servers))
 struct BundleTests {
   @Test(
     "every page of a bundle is purged, also where Varnish takes none",

@@ -4,10 +4,11 @@ import Foundation
 import Logging
 import NIOPosix
 import Synchronization
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Varnish in containers", .serialized, .timeLimit(.minutes(2)))
+@Suite("Varnish in containers", .serialized, .timeLimit(.minutes(2)), .needs("Varnish"), .timed(.servers))
 struct ContainedCacheTests {
   /// The last report of each cache; guarded against the tasks that watch them.
   private final class Reports: Sendable {

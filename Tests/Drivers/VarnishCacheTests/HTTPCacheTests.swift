@@ -3,10 +3,13 @@ import Eventually
 import Logging
 import NIOHTTP1
 import NIOPosix
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Varnish with a site's own VCL and HTTP PURGE only", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Varnish with a site's own VCL and HTTP PURGE only", .serialized, .timeLimit(.minutes(3)),
+  .needs("Varnish"), .timed(.servers))
 struct HTTPCacheTests {
   /// Plone's project template bans the address; older sites purge it.
   private static let byBan = #"ban("req.url == " + req.url); return (synth(200));"#

@@ -2,12 +2,15 @@ import Cluster
 import Eventually
 import Foundation
 import NIOHTTP1
+import TestTraits
 import Testing
 import VarnishCache
 
 /// Varnish 7.1 panics, and its pages are gone, when a ban's regular expression takes more steps on an object than
 /// PCRE allows of itself, 10,000,000; `pcre2_match_limit` does not count for bans.
-@Suite("Bans on addresses that somebody made up", .serialized, .timeLimit(.minutes(3)))
+@Suite(
+  "Bans on addresses that somebody made up", .serialized, .timeLimit(.minutes(3)), .needs("Varnish"),
+  .timed(.servers))
 struct HeavyBanTests {
   private static let length = 8_100
   /// Addresses as long as a purge can name: runs of the letters of the expressions, and every letter at the end, so

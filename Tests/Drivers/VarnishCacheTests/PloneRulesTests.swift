@@ -1,10 +1,13 @@
 import Cluster
 import Eventually
 import NIOHTTP1
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Beside the rules that Plone sites start from", .serialized, .timeLimit(.minutes(2)))
+@Suite(
+  "Beside the rules that Plone sites start from", .serialized, .timeLimit(.minutes(2)), .needs("Varnish"),
+  .timed(.servers))
 struct PloneRulesTests {
   /// The shape of the rules in Plone's own deployments, in other words: written for VCL 4.0, an access list that is
   /// called `purge`, purges from private networks, the long address for Zope, a mark for the router that stands on both

@@ -1,8 +1,9 @@
 import Cluster
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Bans that Varnish does not take", .timeLimit(.minutes(1)))
+@Suite("Bans that Varnish does not take", .timeLimit(.minutes(1)), .timed(.servers))
 struct RefusedBanTests {
   private static let everything = "ban obj.status != \"0\""
 

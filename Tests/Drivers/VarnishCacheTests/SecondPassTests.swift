@@ -2,10 +2,12 @@ import Cluster
 import Eventually
 import NIOHTTP1
 import Synchronization
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("The second pass after a purge", .serialized, .timeLimit(.minutes(2)))
+@Suite(
+  "The second pass after a purge", .serialized, .timeLimit(.minutes(2)), .needs("Varnish"), .timed(.servers))
 struct SecondPassTests {
   @Test(
     "an address that is neither in the cache nor on its way there needs one lookup, and leaves nothing to be done"

@@ -1,9 +1,10 @@
 import Cluster
 import NIOHTTP1
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Beside a site's own rules", .serialized, .timeLimit(.minutes(2)))
+@Suite("Beside a site's own rules", .serialized, .timeLimit(.minutes(2)), .needs("Varnish"), .timed(.servers))
 struct SiteRulesTests {
   /// Typical rules of Plone sites: purges from private networks, their own headers for bans, grace,
   /// cookies left out, and rules at every place that ours have rules at.

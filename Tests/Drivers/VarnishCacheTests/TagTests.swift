@@ -1,10 +1,13 @@
 import Cluster
 import Eventually
 import NIOHTTP1
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Tags, bans and fetches under way in a real Varnish", .serialized, .timeLimit(.minutes(2)))
+@Suite(
+  "Tags, bans and fetches under way in a real Varnish", .serialized, .timeLimit(.minutes(2)),
+  .needs("Varnish"), .timed(.servers))
 struct TagTests {
   static let pages =
     [

@@ -5,10 +5,11 @@ import FreePorts
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import TestTraits
 import Testing
 import VarnishCache
 
-@Suite("Driving a real Varnish", .serialized, .timeLimit(.minutes(2)))
+@Suite("Driving a real Varnish", .serialized, .timeLimit(.minutes(2)), .needs("Varnish"), .timed(.servers))
 struct VarnishCacheTests {
   @Test("an exact purge forgets a page with all its variants, under its own host alone")
   func exactPurge() async throws {

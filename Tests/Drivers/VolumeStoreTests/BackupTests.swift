@@ -1,12 +1,12 @@
 import Cluster
 import Eventually
 import Foundation
-import Repository
 import Synchronization
+import TestTraits
 import Testing
 import VolumeStore
 
-@Suite("Backups of volumes with restic", .tags(.long), .serialized)
+@Suite("Backups of volumes with restic", .long, .serialized, .timed(.servers))
 struct BackupTests {
   @Test("a restore in place brings back owners, modes, links and sparse files, and keeps what it replaces")
   func roundTrip() async throws {

@@ -1,6 +1,6 @@
 import Cluster
-import Repository
 import Synchronization
+import TestTraits
 import Testing
 import VolumeStore
 
@@ -13,7 +13,7 @@ private final class Meter: Sendable {
   }
 }
 
-@Suite("Moves of volumes with rsync", .tags(.long), .serialized)
+@Suite("Moves of volumes with rsync", .long, .serialized, .timed(.servers))
 struct MoveTests {
   /// Two nodes whose sessions run through memory.
   ///

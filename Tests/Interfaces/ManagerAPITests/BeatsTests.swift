@@ -1,7 +1,8 @@
 import APITransport
+import TestTraits
 import Testing
 
-@Suite("The beats by which a reader detects silence")
+@Suite("The beats by which a reader detects silence", .timed(.clients))
 struct BeatsTests {
   @Test("the time that a reader takes for an element does not count as silence")
   func slowReader() async throws {

@@ -3,9 +3,10 @@ import Cluster
 import FakeManager
 import Manager
 import Raft
+import TestTraits
 import Testing
 
-@Suite("Database health in Patroni's manner")
+@Suite("Database health in Patroni's manner", .timed(.clients))
 struct DatabaseHealthTests {
   private static let all = [
     "/", "/master", "/primary", "/read-write", "/leader", "/replica", "/read-only", "/sync", "/async",

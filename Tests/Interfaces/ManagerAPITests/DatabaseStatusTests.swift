@@ -5,9 +5,10 @@ import Foundation
 import Manager
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
-@Suite("Databases in the operators' API")
+@Suite("Databases in the operators' API", .timed(.clients))
 struct DatabaseStatusTests {
   private static func status(_ manager: FakeManager) async -> ClusterStatus {
     ViewReader(await manager.view()).status

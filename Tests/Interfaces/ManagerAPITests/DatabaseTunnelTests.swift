@@ -7,9 +7,10 @@ import Foundation
 import NIOCore
 import NIOPosix
 import OperatorServer
+import TestTraits
 import Testing
 
-@Suite("Connections to Postgres through the operator API", .timeLimit(.minutes(2)))
+@Suite("Connections to Postgres through the operator API", .timeLimit(.minutes(2)), .timed(.clients))
 struct DatabaseTunnelTests {
   private static let startup: [UInt8] = [0, 0, 0, 9, 0, 3, 0, 0, 0]
   private static let challenge = "R\0\0\0\u{8}\0\0\0\n"

@@ -4,9 +4,10 @@ import FakeManager
 import Manager
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
-@Suite("The status lists each problem once")
+@Suite("The status lists each problem once", .timed(.clients))
 struct DiagnosisTests {
   /// The status after the leader, c, has reported these notes of its controllers.
   private static func status(_ manager: FakeManager, notes: [Problem]) async -> ClusterStatus {

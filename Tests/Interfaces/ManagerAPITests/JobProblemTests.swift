@@ -4,9 +4,10 @@ import FakeManager
 import Manager
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
-@Suite("Problems of jobs")
+@Suite("Problems of jobs", .timed(.clients))
 struct JobProblemTests {
   private static let name = ServiceName(stack: "shop", service: "pack")
   private let manager = FakeManager.withDatabase()

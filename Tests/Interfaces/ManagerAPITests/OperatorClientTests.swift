@@ -12,9 +12,10 @@ import OperatorServer
 import Raft
 import ServerSupport
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("The operators' client")
+@Suite("The operators' client", .timed(.clients))
 struct OperatorClientTests {
   /// Three managers with servers of their own, in the order a, b, c.
   static func withThree(

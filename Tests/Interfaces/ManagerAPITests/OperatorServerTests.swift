@@ -13,9 +13,10 @@ import NIOSSL
 import OperatorServer
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
-@Suite("The operators' API")
+@Suite("The operators' API", .timed(.clients))
 struct OperatorServerTests {
   /// A client that knows nothing of the API.
   struct PlainClient: Sendable {

@@ -3,9 +3,10 @@ import APIDocuments
 import ClusterAuthority
 import FakeManager
 import OperatorServer
+import TestTraits
 import Testing
 
-@Suite("A Postgres certificate at the operator API")
+@Suite("A Postgres certificate at the operator API", .timed(.clients))
 struct PostgresCertificateAPITests {
   @Test("the API refuses it as a client, for reading too")
   func asClient() async throws {

@@ -4,9 +4,10 @@ import FakeManager
 import Manager
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
-@Suite("The status groups problems by cause, and says whether visitors can be served")
+@Suite("The status groups problems by cause, and says whether visitors can be served", .timed(.clients))
 struct ProblemCauseTests {
   private static let web = ServiceName(stack: "shop", service: "web")
   private let manager = FakeManager.withDatabase(node: "c")

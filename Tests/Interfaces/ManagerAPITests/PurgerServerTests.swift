@@ -7,10 +7,11 @@ import NIOCore
 import NIOPosix
 import ServerSupport
 import ServiceLifecycle
+import TestTraits
 import Testing
 import ZoneEndpoint
 
-@Suite("The purger's socket", .timeLimit(.minutes(2)))
+@Suite("The purger's socket", .timeLimit(.minutes(2)), .timed(.clients))
 struct PurgerServerTests {
   private let manager = FakeManager()
   private let path = "/tmp/purger-\(UUID().uuidString.prefix(8)).sock"

@@ -5,9 +5,10 @@ import FakeManager
 import Foundation
 import Manager
 import Raft
+import TestTraits
 import Testing
 
-@Suite("Roles in the operator API")
+@Suite("Roles in the operator API", .timed(.clients))
 struct RoleTests {
   private static let web = ServiceName(stack: "shop", service: "web")
   private static let deployer = Grant(.deployer, stacks: ["shop"])

@@ -5,9 +5,10 @@ import FakeManager
 import Manager
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
-@Suite("Answers of a manager without a quorum")
+@Suite("Answers of a manager without a quorum", .timed(.clients))
 struct StaleAnswerTests {
   /// A client of managers a and b, which asks a first.
   private static func withClient(

@@ -3,9 +3,10 @@ import APIDocuments
 import Cluster
 import ClusterAuthority
 import FakeManager
+import TestTraits
 import Testing
 
-@Suite("A volume's data between two nodes", .timeLimit(.minutes(2)))
+@Suite("A volume's data between two nodes", .timeLimit(.minutes(2)), .timed(.clients))
 struct VolumeTransferTests {
   private static let greeting = Array("b /srv/my files true".utf8)
 

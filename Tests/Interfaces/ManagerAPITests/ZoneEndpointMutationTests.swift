@@ -2,10 +2,11 @@ import Cluster
 import FakeManager
 import Mutation
 import NIOCore
+import TestTraits
 import Testing
 import ZoneEndpoint
 
-@Suite("Damaged requests to the zone endpoint")
+@Suite("Damaged requests to the zone endpoint", .slow, .timed(.clients))
 struct ZoneEndpointMutationTests {
   private static let own = "Host: a:7480"
   private static let site = "Host: www.example.org"

@@ -8,10 +8,11 @@ import Manager
 import NIOCore
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 import ZoneEndpoint
 
-@Suite("The zone endpoint")
+@Suite("The zone endpoint", .timed(.clients))
 struct ZoneEndpointServerTests {
   static func withEndpoint<Value: Sendable>(
     _ manager: FakeManager, allow: [String] = ["127.0.0.0/8"], purge: [String]? = nil,

@@ -2,11 +2,12 @@ import AsyncHTTPClient
 import Cluster
 import NIOCore
 import NIOPosix
+import TestTraits
 import Testing
 
 @testable import Monitoring
 
-@Suite("Uptime checks of local addresses")
+@Suite("Uptime checks of local addresses", .timed(.clients))
 struct LocalTargetTests {
   @Test("the rule covers the stacks of plain deployers, except for a local address in a label")
   func scope() {

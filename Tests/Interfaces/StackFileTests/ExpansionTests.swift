@@ -1,8 +1,9 @@
 import Cluster
 import StackFile
+import TestTraits
 import Testing
 
-@Suite("Limits on what a file expands to", .timeLimit(.minutes(2)))
+@Suite("Limits on what a file expands to", .timeLimit(.minutes(2)), .slow, .timed(.blocking))
 struct ExpansionTests {
   private static let big = String(repeating: "x", count: 500_000)
   private static let uses = String(repeating: "${BIG}", count: 100_000)

@@ -1,9 +1,10 @@
 import Cluster
 import Foundation
 import StackFile
+import TestTraits
 import Testing
 
-@Suite("malformed files")
+@Suite("malformed files", .timed(.blocking))
 struct HostileFileTests {
   @Test(
     "a clear error at the line",

@@ -4,10 +4,11 @@ import Mutation
 import Raft
 import Repository
 import StackFile
+import TestTraits
 import Testing
 import WireFormat
 
-@Suite("Damaged stack files")
+@Suite("Damaged stack files", .slow, .timed(.blocking))
 struct StackMutationTests {
   /// Valid files. One of the values between « and » is damaged at a time.
   private static let samples: [String] =

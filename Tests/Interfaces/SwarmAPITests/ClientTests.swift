@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import Manager
+import TestTraits
 import Testing
 
 @testable import SwarmAPI
@@ -33,7 +34,7 @@ private struct OneLineGateway: SwarmGateway {
   }
 }
 
-@Suite struct ClientTests {
+@Suite(.timed(.proxies)) struct ClientTests {
   @Test("only root outside containers is root; a container is known by its control group")
   func peers() {
     let (one, two) = (String(repeating: "a", count: 64), String(repeating: "b", count: 64))

@@ -1,7 +1,7 @@
 import Cluster
 import Manager
 import Raft
-import Repository
+import TestTraits
 import Testing
 
 @testable import SwarmAPI
@@ -56,7 +56,7 @@ private struct Client {
 struct DeploymentTests {
   private static let names = ["a", "b", "c", "d"]
 
-  @Test("in more orders", .tags(.long), arguments: 9...30 as ClosedRange<UInt64>, [false, true])
+  @Test("in more orders", .long, arguments: 9...30 as ClosedRange<UInt64>, [false, true])
   func moreOrders(seed: UInt64, exists: Bool) throws { try interleaved(seed: seed, exists: exists) }
 
   @Test(

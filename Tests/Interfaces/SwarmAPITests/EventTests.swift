@@ -1,10 +1,11 @@
 import Cluster
 import Manager
+import TestTraits
 import Testing
 
 @testable import SwarmAPI
 
-@Suite("Events of the cluster")
+@Suite("Events of the cluster", .timed(.proxies))
 struct EventTests {
   private var scene = Scene.writable
 

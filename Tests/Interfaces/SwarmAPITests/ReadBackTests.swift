@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Repository
+import TestTraits
 import Testing
 
 @testable import SwarmAPI
@@ -86,7 +86,7 @@ struct ReadBackTests {
     #expect(try comparable(updated) == comparable(created))
   }
 
-  @Test("both hold for more seeds", .tags(.long), arguments: 11...40 as ClosedRange<UInt64>)
+  @Test("both hold for more seeds", .long, arguments: 11...40 as ClosedRange<UInt64>)
   func moreSeeds(seed: UInt64) throws {
     try random(seed: seed)
     try history(seed: seed)

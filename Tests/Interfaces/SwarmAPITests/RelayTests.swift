@@ -1,9 +1,10 @@
 import Foundation
+import TestTraits
 import Testing
 
 @testable import SwarmAPI
 
-@Suite struct RelayTests {
+@Suite(.timed(.proxies)) struct RelayTests {
   private let chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 
   @Test("one connection mixes the cluster's responses with the engine's, in order")

@@ -1,10 +1,11 @@
 import Eventually
 import Foundation
+import TestTraits
 import Testing
 
 @testable import SwarmAPI
 
-@Suite struct SocketFileTests {
+@Suite(.timed(.proxies)) struct SocketFileTests {
   private let request = "GET /services HTTP/1.0\r\n\r\n"
 
   private func access(_ path: String) -> [UInt32] {
@@ -13,7 +14,7 @@ import Testing
     return [status.st_uid, status.st_gid, status.st_mode & 0o777]
   }
 
-  @Test("access follows the engine's socket and its directory", .enabled(if: geteuid() == 0))
+  @Test("access follows the engine's socket and its directory", .needs("root"))
   func permissions() async throws {
     try await Sockets.with { sockets in
       chown(sockets.enginePath, 12, 34)

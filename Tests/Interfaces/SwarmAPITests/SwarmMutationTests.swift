@@ -1,9 +1,10 @@
 import Foundation
 import Mutation
 import NIOCore
+import TestTraits
 import Testing
 
-@Suite("Damaged requests to the Swarm socket")
+@Suite("Damaged requests to the Swarm socket", .slow, .timed(.proxies))
 struct SwarmMutationTests {
   private static let plain = "Host: docker\r\nUser-Agent: Traefik 3.2.1"
   private static let requests: [(String, String, String)] = [

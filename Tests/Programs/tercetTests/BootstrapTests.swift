@@ -2,12 +2,13 @@ import APIClient
 import APIDocuments
 import ClusterAuthority
 import Foundation
+import TestTraits
 import Testing
 import YAMLReader
 
 @testable import tercet
 
-@Suite("tercet bootstrap")
+@Suite("tercet bootstrap", .timed(.clients))
 struct BootstrapTests {
   private static let managers = [
     "--manager", "a@east=10.0.0.1", "--manager", "b@west=fd00::2", "--manager", "c@watch=10.0.0.3",

@@ -1,6 +1,7 @@
 import ClusterAuthority
 import Eventually
 import Foundation
+import TestTraits
 import Testing
 
 /// The identity in a directory's `postgres.pem`.
@@ -8,7 +9,7 @@ func postgresIdentity(in directory: String) throws -> PostgresIdentity? {
   PostgresIdentity(certificatePEM: try String(contentsOfFile: "\(directory)/postgres.pem", encoding: .utf8))
 }
 
-@Suite("tercet db certificate")
+@Suite("tercet db certificate", .timed(.clients))
 struct CertificateCommandTests {
   /// Runs `body` with the directory of a cluster that is bootstrapped and not started.
   private static func withCluster(_ body: (String) async throws -> Void) async throws {
@@ -65,7 +66,7 @@ struct CertificateCommandTests {
     }
   }
 
-  @Test("the cluster is asked for a node that operator.yaml lacks")
+  @Test("the cluster is asked for a node that operator.yaml lacks", .slow)
   func fromCluster() async throws {
     try await DaemonCluster.run { cluster in
       let file = "\(cluster.home("operator"))/operator.yaml"

@@ -5,9 +5,10 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("A manager and its OTLP collector", .timeLimit(.minutes(3)))
+@Suite("A manager and its OTLP collector", .timeLimit(.minutes(3)), .slow, .timed(.clients))
 struct CollectorTests {
   private final class Requests: Sendable {
     let metrics = Mutex<[(body: [UInt8], time: ContinuousClock.Instant)]>([])

@@ -8,10 +8,11 @@ import Manager
 import OperatorServer
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
 /// The built command against a manager: what it prints and, above all, how it ends.
-@Suite("tercet's commands")
+@Suite("tercet's commands", .timed(.clients))
 struct CommandTests {
   private static let web = ServiceName(stack: "shop", service: "web")
 

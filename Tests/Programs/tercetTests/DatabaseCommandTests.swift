@@ -6,11 +6,12 @@ import Foundation
 import Manager
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("tercet db")
+@Suite("tercet db", .timed(.clients))
 struct DatabaseCommandTests {
   private static func plone(_ manager: FakeManager) async -> Database? {
     await manager.view().state.databases["plone"]

@@ -1,9 +1,10 @@
 import Eventually
 import Foundation
+import TestTraits
 import Testing
 
 /// `tercet secret`, `config` and `cluster` against real daemons.
-@Suite("Export and import")
+@Suite("Export and import", .slow, .timed(.clients))
 struct ExportTests {
   @Test("another cluster gets the stacks, secrets and configs from an export and its authority")
   func roundTrip() async throws {

@@ -1,9 +1,10 @@
 import ClusterAuthority
 import Eventually
 import Foundation
+import TestTraits
 import Testing
 
-@Suite("Certificate renewal on a full disk", .timeLimit(.minutes(3)))
+@Suite("Certificate renewal on a full disk", .timeLimit(.minutes(3)), .needs("root"), .timed(.clients))
 struct FullDiskRenewalTests {
   private func run(_ program: String, _ arguments: String...) async throws {
     let process = try Process.run(URL(filePath: "/usr/bin/\(program)"), arguments: arguments)

@@ -4,11 +4,12 @@ import FakeManager
 import Manager
 import Raft
 import ServerSupport
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("The goals that commands wait for")
+@Suite("The goals that commands wait for", .timed(.clients))
 struct GoalTests {
   private static let web = ServiceName(stack: "shop", service: "web")
 

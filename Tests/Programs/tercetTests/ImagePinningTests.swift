@@ -2,11 +2,12 @@ import APIDocuments
 import ArgumentParser
 import Cluster
 import Foundation
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("Resolving images")
+@Suite("Resolving images", .timed(.clients))
 struct ImagePinningTests {
   private static func stack(_ pin: ImagePin? = nil, image: String = "web") -> Stack {
     var template = TaskTemplate(image: image)

@@ -3,11 +3,12 @@ import Cluster
 import FakeManager
 import Manager
 import ServerSupport
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("Waiting for jobs")
+@Suite("Waiting for jobs", .timed(.clients))
 struct JobGoalTests {
   @Test(
     "a deploy and a drain wait for a running job, and the deploy fails with it", arguments: [true, false])

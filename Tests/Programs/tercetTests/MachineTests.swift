@@ -4,11 +4,12 @@ import FakeManager
 import Glibc
 import Manager
 import ServerSupport
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("Adding and upgrading machines")
+@Suite("Adding and upgrading machines", .timed(.clients))
 struct MachineTests {
   private static func survey(_ lines: String...) -> MachineSurvey {
     let text = (["Welcome!", "system=debian 13", "systemd=yes", "clock=1000", "version="] + lines).joined(

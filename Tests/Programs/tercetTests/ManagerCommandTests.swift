@@ -1,9 +1,10 @@
 import APIDocuments
 import ClusterAuthority
+import TestTraits
 import Testing
 
 /// `tercet manager` against real daemons.
-@Suite("Managers come, go and are replaced")
+@Suite("Managers come, go and are replaced", .slow, .timed(.clients))
 struct ManagerCommandTests {
   @Test("one that lost its disk comes back under a new identity, and votes")
   func replace() async throws {

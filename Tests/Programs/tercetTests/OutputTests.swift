@@ -4,10 +4,11 @@ import Eventually
 import FakeManager
 import Foundation
 import ServerSupport
+import TestTraits
 import Testing
 
 /// The behaviour of commands whose output cannot be written.
-@Suite("The command's output", .timeLimit(.minutes(2)))
+@Suite("The command's output", .timeLimit(.minutes(2)), .timed(.clients))
 struct OutputTests {
   /// A pipe at descriptor 4 whose reader has gone.
   private static let gone = "mkfifo pipe; exec 3<>pipe 4>pipe 3<&-"

@@ -1,11 +1,12 @@
 import APIDocuments
 import Cluster
 import Foundation
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("The needs of roles and stacks")
+@Suite("The needs of roles and stacks", .timed(.clients))
 struct ProgramNeedTests {
   private func stack(repository: String = "/backups", provider: String = "rfc2136") throws -> Stack {
     let backup = BackupSettings(repository: repository, schedule: try Schedule("@daily"))

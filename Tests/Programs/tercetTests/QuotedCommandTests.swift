@@ -1,12 +1,13 @@
 import ArgumentParser
 import Foundation
 import Repository
+import TestTraits
 import Testing
 
 @testable import tercet
 
 /// Checks the command lines in documents and help texts.
-@Suite("Commands that are quoted", .serialized)
+@Suite("Commands that are quoted", .serialized, .timed(.clients))
 struct QuotedCommandTests {
   private static let repository = Repository.root
 

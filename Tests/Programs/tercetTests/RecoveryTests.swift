@@ -1,8 +1,9 @@
 import APIDocuments
+import TestTraits
 import Testing
 
 /// `tercetd recover` against real daemons.
-@Suite("A majority of the managers is lost")
+@Suite("A majority of the managers is lost", .slow, .timed(.clients))
 struct RecoveryTests {
   @Test("the cluster goes on with the survivor, and managers that come back in spite of it are quarantined")
   func recover() async throws {

@@ -8,9 +8,10 @@ import Manager
 import NIOCore
 import NIOPosix
 import OperatorServer
+import TestTraits
 import Testing
 
-@Suite("Gateways and invitations")
+@Suite("Gateways and invitations", .timed(.clients))
 struct RemoteAccessTests {
   /// Leads every node to one local port.
   private actor Relay: Gateways {

@@ -1,8 +1,9 @@
 import Foundation
+import TestTraits
 import Testing
 
 /// `tercet-sim` as people call it, on one small story that fails. What it searches and draws has tests of its own.
-@Suite("The simulator's commands", .timeLimit(.minutes(2)))
+@Suite("The simulator's commands", .timeLimit(.minutes(2)), .timed(.clients))
 struct SimulatorTests {
   private static let failing = """
     # Rows that cannot all be inserted in this time.
@@ -43,7 +44,8 @@ struct SimulatorTests {
     }
   }
 
-  @Test("a shrunk scenario is a file that breaks the same rule, with nothing in it that does not matter")
+  @Test(
+    "a shrunk scenario is a file that breaks the same rule, with nothing in it that does not matter", .slow)
   func shrink() async throws {
     try await withDirectory { directory in
       let small = try await Self.simulator("shrink DIRECTORY/small.scn --seed 1 --seconds 120", in: directory)
@@ -88,7 +90,7 @@ struct SimulatorTests {
     }
   }
 
-  @Test("a search tells how far it came")
+  @Test("a search tells how far it came", .slow)
   func check() async throws {
     try await withDirectory { directory in
       let search = try await Self.simulator("check --terms 1 --entries 1 --depth 8", in: directory)

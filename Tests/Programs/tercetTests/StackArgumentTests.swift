@@ -1,9 +1,10 @@
 import Cluster
 import FakeManager
 import Foundation
+import TestTraits
 import Testing
 
-@Suite("stack files on the command line")
+@Suite("stack files on the command line", .timed(.clients))
 struct StackArgumentTests {
   private static let files = [
     "base.yml":

@@ -1,8 +1,9 @@
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("Detecting a stalled goal")
+@Suite("Detecting a stalled goal", .timed(.clients))
 struct StallDetectorTests {
   private let stall = StallDetector()
   private let patience = StallDetector.tickInterval * 3

@@ -5,11 +5,12 @@ import ClusterAuthority
 import FakeManager
 import Foundation
 import Raft
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("Text and files from others")
+@Suite("Text and files from others", .timed(.clients))
 struct UntrustedInputTests {
   @Test("status, ps and log escape control characters")
   func escaping() async throws {

@@ -3,9 +3,10 @@ import Cluster
 import FakeManager
 import Foundation
 import Manager
+import TestTraits
 import Testing
 
-@Suite("Commands on services with local volumes")
+@Suite("Commands on services with local volumes", .timed(.clients))
 struct VolumeCommandTests {
   private static let web = ServiceName(stack: "shop", service: "web")
 

@@ -1,5 +1,6 @@
 import ClusterAuthority
 import Foundation
+import TestTraits
 import Testing
 
 /// One mistake in an otherwise sound file, and what is said of it.
@@ -22,7 +23,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
   var text: String { ManagerDirectory.sound.replacingOccurrences(of: replacing, with: with) }
 }
 
-@Suite("The daemon's configuration")
+@Suite("The daemon's configuration", .timed(.servers))
 struct ConfigurationTests {
   @Test("a valid file is reported as valid, with the manager and the cluster that it names")
   func soundFile() async throws {

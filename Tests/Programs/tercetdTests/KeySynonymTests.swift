@@ -1,7 +1,8 @@
 import Foundation
+import TestTraits
 import Testing
 
-@Suite("Configuration keys with two names")
+@Suite("Configuration keys with two names", .timed(.servers))
 struct KeySynonymTests {
   /// The names from before 0.2.0, and the current ones.
   static let spellings = [("door", "dataFolder"), ("zoneEndpoint", "dataDirectory")]

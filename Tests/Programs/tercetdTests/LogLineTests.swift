@@ -1,7 +1,8 @@
 import Foundation
+import TestTraits
 import Testing
 
-@Suite("The daemon's log lines")
+@Suite("The daemon's log lines", .timed(.servers))
 struct LogLineTests {
   /// Starts a daemon that must fail because its data directory, of this name, is a file, and gives its lines.
   ///

@@ -1,8 +1,9 @@
 import Foundation
+import TestTraits
 import Testing
 
 /// The daemon's behaviour when its log or its output cannot be written.
-@Suite("The daemon's output", .timeLimit(.minutes(2)))
+@Suite("The daemon's output", .timeLimit(.minutes(2)), .timed(.servers))
 struct OutputTests {
   /// Runs a daemon that can do all but elect a leader, at addresses of its own, and gives what the script printed.
   ///

@@ -1,6 +1,7 @@
+import TestTraits
 import Testing
 
-@Suite("The outside probe's configuration")
+@Suite("The outside probe's configuration", .timed(.servers))
 struct OutsideConfigurationTests {
   private func check(_ targets: String) async throws -> (code: Int, errors: String) {
     var result = (code: -1, errors: "")

@@ -1,8 +1,9 @@
 import ClusterAuthority
 import Foundation
+import TestTraits
 import Testing
 
-@Suite("The daemon's Postgres certificate")
+@Suite("The daemon's Postgres certificate", .timed(.servers))
 struct PostgresCertificateTests {
   /// Runs `body` with a manager that runs Postgres and has no certificate for it yet.
   ///
@@ -88,7 +89,7 @@ struct PostgresCertificateTests {
     }
   }
 
-  @Test("the check refuses an expired certificate")
+  @Test("the check refuses an expired certificate", .needs("OpenSSL"))
   func expired() async throws {
     try await Self.withManager { directory, authority in
       try directory.write(try authority.issuePostgres(node: "a", addresses: []), as: "postgres")

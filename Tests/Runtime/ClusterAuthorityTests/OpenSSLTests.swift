@@ -1,9 +1,10 @@
 import ClusterAuthority
 import Subprocess
+import TestTraits
 import Testing
 
 /// The certificates are for Postgres, curl and others too: OpenSSL is the judge.
-@Suite("certificates in the eyes of OpenSSL")
+@Suite("certificates in the eyes of OpenSSL", .needs("OpenSSL"), .timed(.servers))
 struct OpenSSLTests {
   @Test(
     "a manager's certificate is valid as server and as client under all of its names",

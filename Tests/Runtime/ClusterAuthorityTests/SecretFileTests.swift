@@ -5,11 +5,15 @@ import Testing
 @Suite("files of secrets")
 struct SecretFileTests {
   @Test("a secret file has mode 0600, its whole text, and leaves nothing beside it")
-  func written() throws {
+  func written() async {
+    // The mask holds for a whole process.
+    await #expect(processExitsWith: .success) { try SecretFileTests().writeWithoutMask() }
+  }
+
+  private func writeWithoutMask() throws {
     let directory = try TemporaryDirectory()
     let text = String(repeating: "secret\n", count: 100_000)
-    let old = umask(0)
-    defer { umask(old) }
+    umask(0)
     try SecretFile.write(text, to: directory.file("key.pem"))
     #expect(try String(contentsOfFile: directory.file("key.pem"), encoding: .utf8) == text)
     #expect(try mode(directory.file("key.pem")) == 0o600)

@@ -4,10 +4,11 @@ import Glibc
 import LogStore
 import Raft
 import Synchronization
+import TestTraits
 import Testing
 
 /// Processes that end, and disks that fail, in the middle of writing. Each happens in a process of its own.
-@Suite("A crash", .timeLimit(.minutes(2)))
+@Suite("A crash", .timeLimit(.minutes(2)), .timed(.blocking))
 struct CrashTests {
   let directory: TemporaryDirectory
   var path: String { directory.path }

@@ -1,8 +1,9 @@
 import LogStore
 import Raft
+import TestTraits
 import Testing
 
-@Suite("A damaged log", .timeLimit(.minutes(2)))
+@Suite("A damaged log", .timeLimit(.minutes(2)), .timed(.blocking))
 struct DamageTests {
   let directory: TemporaryDirectory
   var path: String { directory.path }

@@ -1,6 +1,7 @@
 import Foundation
 import LogStore
 import Raft
+import TestTraits
 import Testing
 
 /// Stands in for the daemon's AES key, which `StorageKeyTests` covers.
@@ -15,7 +16,7 @@ private struct MaskKey: StoreKey, StoreCipher {
   }
 }
 
-@Suite("Encryption")
+@Suite("Encryption", .timed(.blocking))
 struct EncryptionTests {
   private func hasPlaintext(_ directory: String) -> Bool {
     let image = DirectoryImage(of: directory)

@@ -1,11 +1,12 @@
 import Foundation
 import LogStore
 import Raft
+import TestTraits
 import Testing
 
 /// The formats that later versions must go on reading. A test that fails here says that old logs became
 /// unreadable: the remedy is a migration, never another expectation.
-@Suite("The format on disk", .timeLimit(.minutes(3)))
+@Suite("The format on disk", .timeLimit(.minutes(3)), .timed(.blocking))
 struct FormatTests {
   @Test("the checksum is CRC-32C")
   func checksum() {

@@ -2,9 +2,10 @@ import Dispatch
 import Foundation
 import LogStore
 import Raft
+import TestTraits
 import Testing
 
-@Suite("A log store", .timeLimit(.minutes(3)))
+@Suite("A log store", .timeLimit(.minutes(3)), .timed(.blocking))
 struct LogStoreTests {
   let directory: TemporaryDirectory
   var path: String { directory.path }

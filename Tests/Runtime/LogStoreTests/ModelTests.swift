@@ -1,6 +1,7 @@
 import LogStore
 import Raft
 import StoreSimulation
+import TestTraits
 import Testing
 
 /// Draws writes as a Raft core makes them: committed entries never conflict, terms never fall.
@@ -52,7 +53,7 @@ private struct WriteSource {
   }
 }
 
-@Suite("A log store beside a model", .timeLimit(.minutes(2)))
+@Suite("A log store beside a model", .timeLimit(.minutes(2)), .timed(.blocking))
 struct ModelTests {
   @Test(
     "restores what a plain model holds, whatever was written and whenever it was reopened",

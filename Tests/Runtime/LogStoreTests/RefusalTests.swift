@@ -2,9 +2,10 @@ import Foundation
 import Glibc
 import LogStore
 import Raft
+import TestTraits
 import Testing
 
-@Suite("A log store refuses", .timeLimit(.minutes(3)))
+@Suite("A log store refuses", .timeLimit(.minutes(3)), .timed(.blocking))
 struct RefusalTests {
   let directory: TemporaryDirectory
   var path: String { directory.path }

@@ -1,9 +1,10 @@
 import Foundation
 import LogStore
 import Raft
+import TestTraits
 import Testing
 
-@Suite("The log of a stopped manager", .timeLimit(.minutes(3)))
+@Suite("The log of a stopped manager", .timeLimit(.minutes(3)), .timed(.blocking))
 struct StoppedLogTests {
   private let directory: TemporaryDirectory
   private let identity = StoreIdentity(cluster: cluster, node: NodeID(1))

@@ -1,10 +1,11 @@
 import LogStore
 import Raft
+import TestTraits
 import Testing
 
 /// The state after a power failure: everything synced is on the disk, of the transaction under way any part,
 /// and `raft.acknowledged` may be older than both.
-@Suite("After a power failure", .timeLimit(.minutes(2)))
+@Suite("After a power failure", .timeLimit(.minutes(2)), .timed(.blocking))
 struct TornTailTests {
   let directory: TemporaryDirectory
   var path: String { directory.path }

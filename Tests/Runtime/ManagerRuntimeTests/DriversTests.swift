@@ -9,9 +9,10 @@ import NIOCore
 import NIOPosix
 import Raft
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("a node's drivers together")
+@Suite("a node's drivers together", .timed(.servers))
 struct DriversTests {
   @Test(
     "a drain ends only when the load balancer has no request to the task any more; a removal does not wait")

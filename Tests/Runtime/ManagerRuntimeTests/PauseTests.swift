@@ -1,7 +1,8 @@
 import ManagerRuntime
+import TestTraits
 import Testing
 
-@Suite("A pause that can be cut short")
+@Suite("A pause that can be cut short", .timed(.servers))
 struct PauseTests {
   @Test("it ends when it is told to, also when it was told before it began, and then only once")
   func end() async {

@@ -6,6 +6,7 @@ import Manager
 import Raft
 import ReleaseFixtures
 import ServerSupport
+import TestTraits
 import Testing
 import WireFormat
 
@@ -49,7 +50,7 @@ private struct NewAnswers {
   var snapshot: State { get throws { try State(decoding: store.restored.snapshot.state) } }
 }
 
-@Suite("The state that a release stored gives the answers that it gave")
+@Suite("The state that a release stored gives the answers that it gave", .timed(.servers))
 struct ReleasedAnswerTests {
   @Test(
     "the snapshot holds every kind of resource, and later entries change each",

@@ -5,10 +5,11 @@ import LogStore
 import ManagerRuntime
 import Raft
 import ReleaseFixtures
+import TestTraits
 import Testing
 import WireFormat
 
-@Suite("A data directory written by a release")
+@Suite("A data directory written by a release", .timed(.servers))
 struct ReleasedStoreTests {
   @Test("its snapshot decodes, and encodes to the same bytes", arguments: ReleaseFixture.allCases)
   func snapshot(release: ReleaseFixture) async throws {

@@ -5,6 +5,7 @@ import Manager
 import ManagerRuntime
 import Raft
 import Synchronization
+import TestTraits
 import Testing
 
 extension Suites {
@@ -153,4 +154,4 @@ final class Answers: Sendable {
 }
 
 /// One cluster at a time: the machine's processors are few and the managers' clocks are real.
-@Suite(.serialized) enum Suites {}
+@Suite(.serialized, .timed(.servers)) enum Suites {}

@@ -1,9 +1,10 @@
 import Eventually
 import Peers
 import Raft
+import TestTraits
 import Testing
 
-@Suite("managers exchange frames")
+@Suite("managers exchange frames", .timed(.servers))
 struct ExchangeTests {
   @Test("two managers exchange frames both ways, and learn each other's disk")
   func twoManagers() async throws {

@@ -2,9 +2,10 @@ import ClusterAuthority
 import Eventually
 import Peers
 import Raft
+import TestTraits
 import Testing
 
-@Suite("A Postgres certificate between managers")
+@Suite("A Postgres certificate between managers", .timed(.servers))
 struct PostgresCertificatePeerTests {
   private static func postgres() throws -> Credentials {
     try TestManager.authority.issuePostgres(node: "zone-2", addresses: ["127.0.0.1"])

@@ -2,9 +2,10 @@ import ClusterAuthority
 import Eventually
 import Peers
 import Raft
+import TestTraits
 import Testing
 
-@Suite("links come and go")
+@Suite("links come and go", .timed(.servers))
 struct ReconnectTests {
   @Test("a peer that has moved is reached at an alternative address")
   func moved() async throws {

@@ -3,10 +3,11 @@ import Eventually
 import NIOSSL
 import Peers
 import Raft
+import TestTraits
 import Testing
 
 /// A connection from outside the cluster is closed, the reason is logged, and valid links are unaffected.
-@Suite("unrecognized peers at the port")
+@Suite("unrecognized peers at the port", .timed(.servers))
 struct UnrecognizedManagerTests {
   /// Two managers whose link works before and after `body`, without a break between; n3 is a member that
   /// never came.

@@ -1,7 +1,8 @@
 import Support
+import TestTraits
 import Testing
 
-@Suite("Deadlines")
+@Suite("Deadlines", .timed(.servers))
 struct DeadlineTests {
   private struct Late: Error {}
 

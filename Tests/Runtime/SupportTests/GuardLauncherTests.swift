@@ -3,9 +3,10 @@ import Glibc
 import Guards
 import Logging
 import Support
+import TestTraits
 import Testing
 
-@Suite("Guard launcher")
+@Suite("Guard launcher", .timed(.servers))
 struct GuardLauncherTests {
   @Test("a guard starts once, in its supervisor's session, and inherits no descriptor or blocked signal")
   func startsAlone() async throws {

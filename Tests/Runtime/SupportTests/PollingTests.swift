@@ -1,8 +1,9 @@
 import Dispatch
 import Support
+import TestTraits
 import Testing
 
-@Suite("Polling")
+@Suite("Polling", .timed(.servers))
 struct PollingTests {
   private struct Failure: Error, Equatable { let attempt: Int }
 

@@ -1,10 +1,10 @@
 import CMalloc
-import Repository
 import Support
+import TestTraits
 import Testing
 
 /// Each runs in a process of its own, whose heap no other test uses.
-@Suite("Memory that repeated operations keep")
+@Suite("Memory that repeated operations keep", .timed(.servers))
 struct RetainedMemoryTests {
   @Test("an empty file is read without a leak, and differs from one that cannot be read")
   func emptyFile() async {
@@ -17,7 +17,7 @@ struct RetainedMemoryTests {
     }
   }
 
-  @Test("operations that end long before their deadline release their timers", .tags(.long))
+  @Test("operations that end long before their deadline release their timers", .long)
   func deadlines() async {
     await #expect(processExitsWith: .success) {
       let before = mallinfo2().uordblks

@@ -1,7 +1,8 @@
 import Simulation
+import TestTraits
 import Testing
 
-@Suite("Exhaustive search of the database protocol")
+@Suite("Exhaustive search of the database protocol", .slow)
 struct DatabaseSearchTests {
   private func search(_ change: (inout DatabaseSearchBounds.Budget) -> Void) -> DatabaseSearch {
     var bounds = DatabaseSearchBounds()

@@ -1,9 +1,12 @@
 import Simulation
+import TestTraits
 import Testing
 
 @Suite("Clusters with workers")
 struct WorkerTests {
-  @Test("they converge after faults, and no worker learns another task's secrets", arguments: UInt64(1)...20)
+  @Test(
+    "they converge after faults, and no worker learns another task's secrets", .slow,
+    arguments: UInt64(1)...20)
   func faults(seed: UInt64) {
     var run = WorkerRun(workers: 3, services: 3, replicas: 3, seed: seed)
     run.runFaults()

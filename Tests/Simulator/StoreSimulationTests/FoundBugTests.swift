@@ -1,10 +1,11 @@
 import LogStore
 import Raft
 import StoreSimulation
+import TestTraits
 import Testing
 
 /// Minimal reproductions of bugs that the store simulation found.
-@Suite("The log store", .timeLimit(.minutes(2)))
+@Suite("The log store", .timeLimit(.minutes(2)), .timed(.blocking))
 struct FoundBugTests {
   @Test("writes ahead, or is not opened, whichever call fails while it is made")
   func failedCreation() throws {

@@ -1,10 +1,11 @@
 import LogStore
 import Raft
 import StoreSimulation
+import TestTraits
 import Testing
 
 /// Frames of the write-ahead log that are hit where it is hard to tell what happened.
-@Suite("A frame of the write-ahead log", .timeLimit(.minutes(3)))
+@Suite("A frame of the write-ahead log", .timeLimit(.minutes(3)), .timed(.blocking))
 struct FrameTests {
   private static func start(_ frame: Int) -> Int { 32 + frame * 4120 }
 

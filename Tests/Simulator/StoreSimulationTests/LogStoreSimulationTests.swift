@@ -1,9 +1,10 @@
 import StoreSimulation
+import TestTraits
 import Testing
 
-@Suite("Simulations of the log store", .timeLimit(.minutes(2)))
+@Suite("Simulations of the log store", .timeLimit(.minutes(2)), .timed(.blocking))
 struct LogStoreSimulationTests {
-  @Test("keep every invariant, and cover every kind of fault and damage")
+  @Test("keep every invariant, and cover every kind of fault and damage", .slow)
   func range() {
     var counts = StoreCounts()
     for seed in 1...400 as ClosedRange<UInt64> {

@@ -1,9 +1,10 @@
 import CSQLite
 import Foundation
 import StoreSimulation
+import TestTraits
 import Testing
 
-@Suite("A disk in memory", .timeLimit(.minutes(3)))
+@Suite("A disk in memory", .timeLimit(.minutes(3)), .timed(.blocking))
 struct SimulatedDiskTests {
   private static let path = SimulatedDisk.directory + "/file"
 

@@ -1,4 +1,0 @@
-import Repository
-import Testing
-
-@Suite(.tags(.clients)) enum WholeTarget {}
