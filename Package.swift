@@ -131,7 +131,8 @@ add(
   .target(name: "CFiles"),
   module("StandardStreams", []),
   module("Support", [logging]),
-  module("Guards", ["Support", subprocess, system]),
+  module("ProgramRunner", ["Support", subprocess, system]),
+  module("Guards", ["ProgramRunner"]),
   module("ImageFingerprint", ["Support", crypto]))
 add(
   in: "Sources/Core",
@@ -153,16 +154,13 @@ add(
     "DockerEngine",
     ["Cluster", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation]),
   module("PostgresServer", ["Cluster", "Guards", "CPostgres", "CProcess", crypto]),
-  module("VarnishCache", ["Cluster", "Support", nio, nioPosix, crypto, subprocess, system]),
-  module("LoadBalancer", ["Cluster", "Support", nio, nioPosix, subprocess, system]),
+  module("VarnishCache", ["Cluster", "ProgramRunner", nio, nioPosix, crypto]),
+  module("LoadBalancer", ["Cluster", "ProgramRunner", nio, nioPosix]),
   module("NodeNetwork", ["Cluster", "Guards", "CMount", crypto, httpClient, nio, nioHTTP1, nioPosix]),
   module(
     "LegoClient",
-    [
-      "Cluster", "Support", x509, crypto, asn1, httpClient, nio, nioHTTP1, nioPosix, nioSSL, subprocess,
-      system,
-    ]),
-  module("VolumeStore", ["Cluster", "Support", "CFiles", subprocess, system]))
+    ["Cluster", "ProgramRunner", x509, crypto, asn1, httpClient, nio, nioHTTP1, nioPosix, nioSSL]),
+  module("VolumeStore", ["Cluster", "ProgramRunner", "CFiles"]))
 add(
   in: "Sources/Runtime",
   module("LogStore", ["Raft", "CSQLite"]),
@@ -218,8 +216,8 @@ add(
   program(
     "tercet",
     [
-      "StackFile", "ClusterAuthority", "StandardStreams", "Dashboard", "ImageFingerprint", arguments,
-      subprocess, system,
+      "StackFile", "ClusterAuthority", "StandardStreams", "Dashboard", "ImageFingerprint", "ProgramRunner",
+      arguments,
     ]),
   program("tercet-sim", ["LabRunner", "StoreSimulation", "StandardStreams", arguments]))
 add(

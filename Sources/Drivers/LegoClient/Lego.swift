@@ -2,15 +2,14 @@
 
 package import Cluster
 import Foundation
-import Subprocess
+import ProgramRunner
 import Support
-import SystemPackage
 
 /// Runs lego once for each order. It keeps nothing between orders: the account's key comes from the log.
 package struct Lego: Sendable {
   /// lego runs as this user and group if the daemon is root. No account has the number, which neither Debian nor
   /// systemd assigns, so lego can read only public files and no other process can read its environment.
-  private static let user = 61_080
+  private static let user: UInt32 = 61_080
   private static let missing = OrderFailure(
     "lego is not installed; run `apt-get install lego` on every manager")
 
@@ -174,7 +173,7 @@ package struct Lego: Sendable {
     }
     guard geteuid() == 0 else { return }
     // The top directory goes last: until then nobody else can put a link into it.
-    for path in created.reversed() where chown(path, uid_t(Self.user), gid_t(Self.user)) != 0 {
+    for path in created.reversed() where chown(path, Self.user, Self.user) != 0 {
       throw OrderFailure("the owner of \(path) cannot be set: \(String(cString: strerror(errno)))")
     }
   }
@@ -182,30 +181,21 @@ package struct Lego: Sendable {
   private func launch(_ program: String, _ invocation: LegoInvocation, in scratch: String) async throws
     -> (isSuccess: Bool, output: LegoOutput)
   {
-    let user = ["--reuid", "\(Self.user)", "--regid", "\(Self.user)", "--clear-groups"]
-    let arguments = (geteuid() == 0 ? user : []) + ["--no-new-privs", "--", program] + invocation.arguments
-    var variables: [Environment.Key: String] = [:]
-    for (name, value) in invocation.environment { variables[Environment.Key(stringLiteral: name)] = value }
-    let result = try await Subprocess.run(
-      .path("/usr/bin/setpriv"), arguments: Arguments(arguments), environment: .custom(variables),
-      workingDirectory: FilePath(scratch), output: .string(limit: 4 << 20), error: .string(limit: 4 << 20))
+    var lego = Program([program] + invocation.arguments, environment: invocation.environment, in: scratch)
+    if geteuid() == 0 { lego.user = (Self.user, Self.user) }
+    lego.forbidsNewPrivileges = true
+    let ending = try await lego.run(outputLimit: 4 << 20, errorLimit: 4 << 20)
     // lego 5 logs to its standard output, where lego 4 only advises a backup.
-    let log = (invocation.version == .five ? result.standardOutput : "") + result.standardError
-    return (result.terminationStatus.isSuccess, LegoOutput(log))
+    let log = (invocation.version == .five ? ending.text : "") + ending.error
+    return (ending.code == 0, LegoOutput(log))
   }
 
   private static func program(in searchPath: String) throws -> String {
-    let path = searchPath + ":/usr/bin"
-    let candidates = path.split(separator: ":").filter { $0.hasPrefix("/") }.map { "\($0)/lego" }
-    guard let found = candidates.first(where: { FileManager.default.isExecutableFile(atPath: $0) }) else {
-      throw missing
-    }
+    guard let found = Program.find("lego", in: searchPath, fallback: "/usr/bin") else { throw missing }
     return found
   }
 
   private static func output(of program: String, _ arguments: [String]) async throws -> String {
-    try await Subprocess.run(
-      .path(FilePath(program)), arguments: Arguments(arguments), output: .string(limit: 1 << 20)
-    ).standardOutput
+    try await Program([program] + arguments).run(outputLimit: 1 << 20).text
   }
 }

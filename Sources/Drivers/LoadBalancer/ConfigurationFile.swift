@@ -1,8 +1,7 @@
 import Foundation
 import NIOPosix
-import Subprocess
+import ProgramRunner
 import Support
-import SystemPackage
 
 /// HAProxy's configuration file. It is replaced atomically, and only with a text that HAProxy accepts.
 struct ConfigurationFile: Sendable {
@@ -57,16 +56,13 @@ struct ConfigurationFile: Sendable {
   }
 
   private func check(_ draft: String, with program: String) async throws {
-    let diagnostic: String?
+    let ending: Program.Ending
     do {
-      let result = try await run(
-        program.contains("/") ? .path(FilePath(program)) : .name(program), arguments: ["-c", "-f", draft],
-        output: .discarded, error: .string(limit: 1 << 16))
-      diagnostic = result.terminationStatus.isSuccess ? nil : result.standardError
+      ending = try await Program([program, "-c", "-f", draft]).run(errorLimit: 1 << 16)
     } catch {
       throw LoadBalancerError.programUnusable(program, reason: "\(error)")
     }
-    if let diagnostic { throw LoadBalancerError.fileRefused(path: draft, output: diagnostic) }
+    if ending.code != 0 { throw LoadBalancerError.fileRefused(path: draft, output: ending.error) }
   }
 
   /// Not on a thread of the cooperative pool, which a slow disk would hold up.

@@ -1,6 +1,5 @@
 import Foundation
-import Subprocess
-import SystemPackage
+import ProgramRunner
 
 /// The programs that the network is set up with.
 enum Tool: String, CaseIterable {
@@ -22,11 +21,7 @@ enum Tool: String, CaseIterable {
   }
 
   func path() throws(NetworkError) -> String {
-    let searchPath = ProcessInfo.processInfo.environment["PATH"] ?? ""
-    let directories: [Substring] = "\(searchPath):/usr/sbin:/sbin".split(separator: ":")
-    guard
-      let path = directories.map({ "\($0)/\(rawValue)" }).first(where: FileManager.default.isExecutableFile)
-    else {
+    guard let path = Program.find(rawValue, fallback: "/usr/sbin:/sbin") else {
       throw .programMissing(rawValue, package: debianPackage)
     }
     return path
@@ -35,19 +30,12 @@ enum Tool: String, CaseIterable {
   /// Returns the standard output.
   @discardableResult
   func run(_ arguments: [String], input: String = "") async throws(NetworkError) -> String {
-    let path = try path()
+    let program = Program([try path()] + arguments, environment: ["LC_ALL": "C"])
     let failure: String
     do {
-      let result = try await Subprocess.run(
-        .path(FilePath(path)), arguments: Arguments(arguments), environment: .custom(["LC_ALL": "C"]),
-        input: .inputWriter, output: .string(limit: 64 << 20), error: .string(limit: 4 << 20)
-      ) {
-        // A program may fail before it has read everything, at which Subprocess' own inputs trap. Its status tells why.
-        if !input.isEmpty { _ = try? await $0.standardInputWriter.write(Array(input.utf8)) }
-      }
-      if result.terminationStatus.isSuccess { return result.standardOutput }
-      failure =
-        result.standardError.split(separator: "\n").first.map(String.init) ?? "\(result.terminationStatus)"
+      let ending = try await program.run(input: Array(input.utf8), outputLimit: 64 << 20, errorLimit: 4 << 20)
+      if ending.code == 0 { return ending.text }
+      failure = ending.errorLines.first ?? ending.status
     } catch {
       failure = "\(error)"
     }

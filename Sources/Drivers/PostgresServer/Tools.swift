@@ -1,8 +1,7 @@
 internal import Glibc
-internal import Subprocess
-internal import SystemPackage
+internal import ProgramRunner
 
-/// Runs Postgres' programs as the servers' user, in the C locale, with no descriptor of this process.
+/// The programs of one Postgres installation. They run as the servers' user, in the C locale.
 package struct Tools: Sendable {
   let binaries: String
   let owner: Owner?
@@ -33,14 +32,10 @@ package struct Tools: Sendable {
   /// lines of output.
   @discardableResult
   package func run(_ tool: String, _ arguments: [String], in directory: String) async throws -> String {
-    let result = try await Subprocess.run(
-      try configuration(tool, arguments, in: directory), output: .string(limit: outputLimitBytes),
-      error: .string(limit: 1 << 20))
+    let ending = try await program(tool, arguments, in: directory).run(outputLimit: outputLimitBytes, errorLimit: 1 << 20)
     try Task.checkCancellation()
-    guard result.terminationStatus.isSuccess else {
-      throw failure(tool, result.terminationStatus, result.standardError + result.standardOutput)
-    }
-    return result.standardOutput
+    try check(ending, of: tool)
+    return ending.text
   }
 
   /// Runs a program and passes each line of its output to `progress`. Throwing there ends the program.
@@ -48,79 +43,40 @@ package struct Tools: Sendable {
     _ tool: String, _ arguments: [String], in directory: String,
     progress: @escaping @Sendable (String) throws -> Void
   ) async throws {
-    let result = try await Subprocess.run(
-      try configuration(tool, arguments, in: directory), input: .none, output: .sequence,
-      error: .combinedWithOutput
-    ) { execution in
-      var last: [String] = []
-      for try await line in execution.standardOutput.strings() {
-        for part in line.split(whereSeparator: { $0 == "\r" || $0 == "\n" }) {
-          try progress(String(part))
-          last = Array((last + [String(part)]).suffix(6))
-        }
-      }
-      return last
-    }
-    try Task.checkCancellation()
-    guard result.terminationStatus.isSuccess else {
-      throw failure(tool, result.terminationStatus, result.closureResult.joined(separator: "\n"))
-    }
+    try check(await program(tool, arguments, in: directory).streamLines(progress), of: tool)
   }
 
-  private func configuration(
-    _ tool: String, _ arguments: [String], in directory: String
-  ) throws -> Subprocess.Configuration {
+  private func program(_ tool: String, _ arguments: [String], in directory: String) throws -> Program {
     let path = binaries + "/" + tool
     guard access(path, X_OK) == 0 else { throw PostgresError.toolMissing(path: path) }
-    var options = PlatformOptions()
-    // A new session keeps the server from being hit by this process's exit or by signals to its group.
-    options.createSession = true
-    options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
-    let command = (tool == "pg_ctl" ? [] : Self.unprotected) + commandPrefix + [path] + arguments
-    var variables: [Environment.Key: String] = ["LC_ALL": "C", "PATH": "/usr/bin:/bin"]
+    var variables = ["LC_ALL": "C", "PATH": "/usr/bin:/bin"]
     // Not for a long-running server, whose users' outgoing connections would inherit them.
     if ["pg_upgrade", "vacuumdb"].contains(tool) {
       variables["PGOPTIONS"] = SessionOptions.text(SessionOptions.writing)
     }
     if tool == "pg_ctl" {
       variables["PG_OOM_ADJUST_FILE"] = "/proc/self/oom_score_adj"
-      variables["PG_OOM_ADJUST_VALUE"] = Self.outOfMemoryScore
+      variables["PG_OOM_ADJUST_VALUE"] = "\(Self.outOfMemoryScore)"
     }
-    for (name, value) in environment { variables[Environment.Key(stringLiteral: name)] = value }
-    return Subprocess.Configuration(
-      executable: .path(FilePath(command[0])), arguments: Arguments(Array(command.dropFirst())),
-      environment: .custom(variables), workingDirectory: FilePath(directory),
-      platformOptions: options)
+    var program = Program([path] + arguments, environment: variables.merging(environment) { $1 }, in: directory)
+    program.user = owner.map { ($0.user, $0.group) }
+    // A server must outlive this process.
+    (program.isDetached, program.teardown) = (true, .terminate(grace: .seconds(2)))
+    if tool != "pg_ctl", Self.dropsProtection { program.outOfMemoryScore = Self.outOfMemoryScore }
+    return program
   }
 
   /// The `oom_score_adj` of everything but a postmaster: above that one's even where tercetd has 0, and far below a
   /// task's. It is small because the containers of earlier releases have 0 until they are replaced.
-  private static let outOfMemoryScore = "10"
+  private static let outOfMemoryScore = 10
 
   /// Keeps a backup or a copy from inheriting tercetd's protection against the OOM killer.
-  private static let unprotected: [String] = {
-    let isProtected = DurableFile.text("/proc/self/oom_score_adj")?.hasPrefix("-") == true
-    return isProtected && access("/usr/bin/choom", X_OK) == 0
-      ? ["/usr/bin/choom", "-n", outOfMemoryScore, "--"] : []
-  }()
+  private static let dropsProtection =
+    DurableFile.text("/proc/self/oom_score_adj")?.hasPrefix("-") == true && access("/usr/bin/choom", X_OK) == 0
 
-  /// Changes the user with util-linux's `setpriv`, which every Debian has. Subprocess's own `userID` forks
-  /// behind glibc's back, so `setuid` in the child can wait for ever for a thread that was just being
-  /// created.
-  private var commandPrefix: [String] {
-    guard let owner else { return [] }
-    return [
-      "/usr/bin/setpriv", "--reuid", "\(owner.user)", "--regid", "\(owner.group)", "--clear-groups", "--",
-    ]
-  }
-
-  private func failure(_ tool: String, _ status: TerminationStatus, _ output: String) -> PostgresError {
-    let lines = output.split(separator: "\n").suffix(6).joined(separator: "; ")
-    let ending =
-      switch status {
-      case .exited(let code): "status \(code)"
-      case .signaled(let signal): "signal \(signal)"
-      }
-    return .toolFailed(tool: tool, status: ending, message: lines)
+  private func check(_ ending: Program.Ending, of tool: String) throws {
+    guard ending.code != 0 else { return }
+    let lines = (ending.error + ending.text).split(separator: "\n").suffix(6).joined(separator: "; ")
+    throw PostgresError.toolFailed(tool: tool, status: ending.status, message: lines)
   }
 }

@@ -1,7 +1,6 @@
 import Cluster
 import Foundation
-import Subprocess
-import SystemPackage
+import ProgramRunner
 
 /// Reads Varnish's counters with `varnishstat`; the command line does not provide them.
 ///
@@ -32,14 +31,12 @@ actor StatisticsReader {
 
   private func read() async throws -> CacheCounts? {
     // Resolve the path first. Otherwise each directory of the search path would cost a fork.
-    let program = try await Executable.name("varnishstat").resolveExecutablePath(in: .inherit)
+    guard let program = Program.find("varnishstat") else { return nil }
     let instance = directory.map { ["-n", $0] } ?? []
-    let result = try await Subprocess.run(
-      .path(program),
-      arguments: Arguments(["-1", "-j", "-t", "1"] + instance + Self.fields.flatMap { ["-f", $0] }),
-      output: .bytes(limit: 1 << 20), error: .discarded)
-    guard case .exited(0) = result.terminationStatus else { return nil }
-    let counters = try JSONDecoder().decode(Answer.self, from: Data(result.standardOutput)).counters
+    let command = [program, "-1", "-j", "-t", "1"] + instance + Self.fields.flatMap { ["-f", $0] }
+    let ending = try await Program(command).run(outputLimit: 1 << 20)
+    guard ending.code == 0 else { return nil }
+    let counters = try JSONDecoder().decode(Answer.self, from: Data(ending.output)).counters
     let values = Self.fields.compactMap { counters[$0]?.value }
     guard values.count == Self.fields.count else { return nil }
     return CacheCounts(objects: values[0], hits: values[1], misses: values[2])

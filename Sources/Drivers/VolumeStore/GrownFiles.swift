@@ -1,4 +1,5 @@
 internal import Foundation
+internal import ProgramRunner
 
 /// The files that may have grown while restic read them.
 ///

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import ProgramRunner
 internal import Support
 internal import Synchronization
 
@@ -22,7 +23,7 @@ struct Restic: Sendable {
     self.root = root
     self.stallLimit = stallLimit
     var program = Program(
-      [try Program.find("restic"), "--cache-dir", root + "/cache", "--cleanup-cache"], owner: root)
+      [try Program.installed("restic"), "--cache-dir", root + "/cache", "--cleanup-cache"], owner: root)
     let place = Self.place(ofVolume: "\(stack)/\(volume.name)")
     program.environment["RESTIC_REPOSITORY"] = "local:" + settings.repository + place
     program.environment["RESTIC_PASSWORD"] =
@@ -63,8 +64,8 @@ struct Restic: Sendable {
     errorLine: @escaping @Sendable (String) throws -> Void = { _ in }
   ) async throws -> Program.Ending {
     let watch = Watch()
-    var program = command
-    program.traffic = { bytesRead, bytesWritten in
+    @Sendable func measure(_ process: pid_t) {
+      guard let (bytesRead, bytesWritten) = Program.traffic(of: process) else { return }
       written(bytesWritten)
       let megabytes = (bytesRead &+ bytesWritten) >> 20
       watch.seen.withLock { seen in
@@ -72,8 +73,8 @@ struct Restic: Sendable {
         seen.done = megabytes
       }
     }
-    return try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) { [program] in
-      try await program.run(errorLine: errorLine)
+    return try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
+      try await command.stream(errorLine: errorLine, eachSecond: measure)
     }
   }
 
@@ -85,15 +86,15 @@ struct Restic: Sendable {
     return try await withDeadline(limit, throwing: silence) {
       // It is never created, so that a missing mount does not fill the root disk.
       if settings.bucket == nil,
-        try await Program(["test", "-d", settings.repository], owner: root).run().code != 0
+        try await Program(["test", "-d", settings.repository], owner: root).stream().code != 0
       {
         throw VolumeError(
           "the directory \(settings.repository) does not exist on this node; create or mount it")
       }
       let output = Collected()
-      let ending = try await program(["snapshots", "--json", "--no-lock"]).run(output: { output.append($0) })
+      let ending = try await program(["snapshots", "--json", "--no-lock"]).stream(output: { output.append($0) })
       guard ending.code != 0 else { return try VolumeCatalog(snapshots: output.bytes) }
-      let isAbsent = ending.errors.contains {
+      let isAbsent = ending.errorLines.contains {
         $0.contains("unable to open config file")
           && ($0.contains("no such file or directory") || $0.contains("The specified key does not exist"))
       }
@@ -133,7 +134,7 @@ struct Restic: Sendable {
     let watch = Watch()
     let dump = program(["dump", "--no-lock", snapshot, String(name.dropFirst())])
     let ending = try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
-      try await dump.run(output: { bytes in
+      try await dump.stream(output: { bytes in
         watch.pulse.beat()
         watch.seen.withLock { $0.done += UInt64(bytes.count) }
       })
@@ -222,7 +223,7 @@ struct Restic: Sendable {
     }
     let backup = program(["backup", "--json", "--host", "tercet"] + arguments).reading(directory)
     let ending = try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
-      try await unlocking { try await backup.run(errorLine: errorLine, output: { try lines.take($0) }) }
+      try await unlocking { try await backup.stream(errorLine: errorLine, output: { try lines.take($0) }) }
     }
     let seen = watch.seen.withLock { $0 }
     if let item = seen.unreadable {
@@ -239,7 +240,7 @@ struct Restic: Sendable {
   private struct Fatal: Decodable { let message: String }
 
   private func failure(_ verb: String, _ ending: Program.Ending) -> VolumeError {
-    let lines = ending.errors.map {
+    let lines = ending.errorLines.map {
       (try? JSONDecoder().decode(Fatal.self, from: Data($0.utf8)))?.message ?? $0
     }
     var text =

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import ProgramRunner
 internal import Support
 
 /// One step of a volume's backup.
@@ -255,7 +256,7 @@ struct VolumeBackup: Sendable {
     var program = workspace.program("find", ".", "-ignore_readdir_race", "-mindepth", "1")
     program.command += test
     let output = Collected()
-    let ending = try await program.reading(path).run(
+    let ending = try await program.reading(path).stream(
       errorLine: { line in
         guard line.hasPrefix("find: "), !FindError.concernsVanishedEntry(line) else { return }
         throw VolumeError("cannot read \(path): \(line.prefix(300))")

@@ -3,6 +3,7 @@
 public import Cluster
 internal import Foundation
 public import Logging
+internal import ProgramRunner
 internal import Support
 
 /// Carries out a node's `VolumePlan`. Steps on the same storage run one after the other, and a step that was cancelled
@@ -158,7 +159,7 @@ public actor VolumeDriver {
     switch step.work {
     case .findRepository(let directory, let volume):
       let path = directory + Restic.place(ofVolume: volume)
-      guard try await workspace.program("test", "-e", path + "/config").run().code == 0 else {
+      guard try await workspace.program("test", "-e", path + "/config").stream().code == 0 else {
         throw VolumeError("has no repository in \(path)")
       }
     case .backUp(let job, let pass):
@@ -237,7 +238,7 @@ public actor VolumeDriver {
 
   /// In restic's own words.
   public nonisolated func resticVersion() async throws -> String {
-    let program = Program([try Program.find("restic"), "version"], owner: directory)
+    let program = Program([try Program.installed("restic"), "version"], owner: directory)
     return String(decoding: try await program.output(toDo: "run restic"), as: UTF8.self)
   }
 

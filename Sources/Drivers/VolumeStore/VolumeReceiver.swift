@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import ProgramRunner
 
 /// The node that a service's data moves to. Each session is an rsync daemon that is confined to the incoming directory.
 ///
@@ -12,7 +13,7 @@ struct VolumeReceiver: Sendable {
   }
 
   func prepare(_ storage: [Mount], images: [ImageRequest]) async throws {
-    _ = try Program.find("rsync")
+    _ = try Program.installed("rsync")
     for mount in storage {
       let directory = try await workspace.directory(of: mount, creating: true)
       try await blocking {
@@ -58,9 +59,9 @@ struct VolumeReceiver: Sendable {
       try Data((lines.joined(separator: "\n") + "\n").utf8).write(to: URL(fileURLWithPath: configuration))
     }
     let daemon = workspace.program(
-      try Program.find("rsync"), "--server", "--daemon", "--config", configuration, ".")
+      try Program.installed("rsync"), "--server", "--daemon", "--config", configuration, ".")
     try await workspace.watchingRoom(of: directory) {
-      let ending = try await daemon.run(read: link.read, output: link.write)
+      let ending = try await daemon.stream(read: link.read, output: link.write)
       guard ending.code == 0 || !isLast && [23, 24].contains(ending.code) else {
         throw Interruption(description: "rsync: \(ending.message)")
       }

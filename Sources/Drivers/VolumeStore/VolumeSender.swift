@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import ProgramRunner
 internal import Support
 
 /// The node that a service's data leaves. Each session is an rsync client whose connection is the link to the receiver.
@@ -15,7 +16,7 @@ struct VolumeSender: Sendable {
   private static let attempts = 12
 
   func send(_ storage: [Mount], isLast: Bool) async throws {
-    _ = try Program.find("rsync")
+    _ = try Program.installed("rsync")
     var directories: [DataDirectory] = []
     for mount in storage {
       let directory = try await workspace.directory(of: mount, creating: true)
@@ -73,8 +74,8 @@ struct VolumeSender: Sendable {
     if try await blocking({ DataDirectory.exists(mark) }) {
       // It fails if a directory is deleted meanwhile, and has listed the others.
       let ending = try await workspace.program("find", ".", "-type", "f", "-cnewer", mark, "-fprint0", list)
-        .reading(directory.path).run()
-      guard ending.code == 0 || !isLast && ending.errors.allSatisfy({ $0.contains("No such file") }) else {
+        .reading(directory.path).stream()
+      guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") }) else {
         throw VolumeError("cannot read \(directory.path): \(ending.message)")
       }
       if try await blocking({ DataDirectory.status(of: list)?.size != 0 }) {
@@ -99,7 +100,7 @@ struct VolumeSender: Sendable {
   {
     // rsync's own output goes to standard error, and the helper joins its connection to standard input and output.
     var program = workspace.program(
-      "sh", "-c", #"exec "$@" 3<&0 4>&1 </dev/null >&2"#, "sh", try Program.find("rsync"))
+      "sh", "-c", #"exec "$@" 3<&0 4>&1 </dev/null >&2"#, "sh", try Program.installed("rsync"))
     // The end of the input ends both directions: rsync's keep-alives would put its own timeout off for ever.
     program.environment["RSYNC_CONNECT_PROG"] = "(exec 4>&- 2>/dev/null; cat <&3; kill $$) & exec cat >&4"
     program.command += [
@@ -110,7 +111,7 @@ struct VolumeSender: Sendable {
     let client = program.reading(directory.path)
     try await connector(node, VolumeTransfer(token: workspace.token, source: source, isLast: completes)) {
       link in
-      let ending = try await client.run(read: link.read, output: link.write)
+      let ending = try await client.stream(read: link.read, output: link.write)
       // 23 and 24: files have shrunk or vanished meanwhile. The last pass must have neither.
       guard ending.code == 0 || isLive && [23, 24].contains(ending.code) else {
         throw VolumeError("rsync: \(ending.message)")

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import ProgramRunner
 internal import Raft
 internal import Support
 

@@ -1,6 +1,7 @@
 import ClusterAuthority
 import Foundation
 import NodeNetwork
+import ProgramRunner
 import Raft
 
 // Checks across keys, and checks against this machine.
@@ -156,7 +157,8 @@ extension DaemonConfiguration {
         "secret",
         "varnish.secret: \(varnish.secret) cannot be read; name the file that varnishd was given with -S")
     }
-    if haproxy != nil, !Self.searchPath.contains(where: { Self.isProgram("\($0)/haproxy") }) {
+    // `/usr/sbin` is on the daemon's `PATH`, but may not be on the user's.
+    if haproxy != nil, Program.find("haproxy", fallback: "/usr/sbin") == nil {
       root.report(
         "haproxy",
         "haproxy: the program is not on the search path; install it (on Debian: apt install haproxy)")
@@ -179,11 +181,6 @@ extension DaemonConfiguration {
       "binaries",
       "postgres.binaries: there is no program \(missing) in \(postgres.binaries); install Postgres 15 or later (on Debian: "
         + "apt install postgresql) or name the directory of its programs")
-  }
-
-  /// Includes `/usr/sbin`, which is on the daemon's `PATH` but may not be on the user's.
-  private static var searchPath: [Substring] {
-    (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":") + ["/usr/sbin"]
   }
 
   private static func isDirectory(_ path: String) -> Bool {

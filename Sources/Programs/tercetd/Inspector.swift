@@ -7,9 +7,9 @@ import ManagerRuntime
 import Monitoring
 import NIOCore
 import NIOPosix
+import ProgramRunner
 import Raft
 import ServerSupport
-import Subprocess
 import SystemPackage
 
 /// Measures this node, and its paths to the cluster's other nodes, for `tercet doctor`.
@@ -84,8 +84,7 @@ struct Inspector: Sendable {
 
   private static func isOnSearchPath(_ program: HostProgram) -> Bool {
     guard let command = program.row.command else { return false }
-    let path = (ProcessInfo.processInfo.environment["PATH"] ?? "") + ":/usr/local/bin:/usr/sbin:/usr/bin"
-    return path.split(separator: ":").contains { access("\($0)/\(command)", X_OK) == 0 }
+    return Program.find(command, fallback: "/usr/local/bin:/usr/sbin:/usr/bin") != nil
   }
 
   // MARK: Disks
@@ -165,7 +164,6 @@ struct Inspector: Sendable {
   private static func pings(_ address: String, size: Int) async -> Bool {
     let payload = size - (address.contains(":") ? 48 : 28)
     let arguments = ["-nq", "-c", "2", "-i", "0.2", "-W", "1", "-M", "do", "-s", "\(payload)", "--", address]
-    let result = try? await Subprocess.run(.name("ping"), arguments: Arguments(arguments), output: .discarded)
-    return result?.terminationStatus.isSuccess == true
+    return (try? await Program(["ping"] + arguments).run())?.code == 0
   }
 }

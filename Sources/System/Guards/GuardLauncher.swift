@@ -1,9 +1,8 @@
 import Glibc
 package import Logging
-import Subprocess
+import ProgramRunner
 import Support
 import Synchronization
-import SystemPackage
 
 /// Starts a directory's guard as `PROGRAM COMMAND DIRECTORY`, in a session of its own and under a shell that starts it
 /// again if it is killed. A guard that runs already is kept, unless it runs other files than this process would start.
@@ -63,14 +62,10 @@ package final class GuardLauncher: Sendable {
   }
 
   private nonisolated(nonsending) func start() async {
-    let environment = Environment.inherit.updating([
-      "GUARD_PROGRAM": program, "GUARD_COMMAND": command, "GUARD_DIRECTORY": directory,
-    ])
+    var launcher = Program(["/usr/bin/setsid", "--fork", "/bin/sh", "-c", Self.supervisor], in: "/")
+    launcher.environment = ["GUARD_PROGRAM": program, "GUARD_COMMAND": command, "GUARD_DIRECTORY": directory]
     do {
-      _ = try await Subprocess.run(
-        .path(FilePath("/usr/bin/setsid")), arguments: ["--fork", "/bin/sh", "-c", Self.supervisor],
-        environment: environment,
-        workingDirectory: FilePath("/"), output: .discarded, error: .discarded)
+      _ = try await launcher.run()
     } catch {
       logger.error("the guard of \(directory) cannot be started, so \(risk): \(error)")
     }

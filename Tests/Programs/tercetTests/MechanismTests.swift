@@ -40,6 +40,16 @@ struct MechanismTests {
       testDescription: "start a guard with GuardLauncher", marks: ["/setsid"],
       allowed: ["Guards/GuardLauncher.swift": 1]),
     Rule(
+      testDescription: "run a program with Program",
+      marks: ["import Subprocess", " Process()", "posix_spawn(", "posix_spawnp(", "popen("],
+      allowed: [
+        "ProgramRunner/Program.swift": 1, "ProgramRunner/Program+Ending.swift": 1, "ProgramRunner/Program+Streams.swift": 1,
+        // The command hands its terminal or its open files to these programs.
+        "Database/ForegroundProgram.swift": 1, "Transfer/PostgresClient.swift": 1, "Maintain/MaintenanceRun.swift": 1,
+        // An HTTP request pulls the output of `docker save`.
+        "Images/LocalImage.swift": 1, "Commands/ImageCommand.swift": 1,
+      ]),
+    Rule(
       testDescription: "read an address with IPAddress", marks: ["inet_pton(", "inet_aton(", "inet_addr("],
       // Certificates do not depend on the core.
       allowed: ["ClusterAuthority/GeneralName+Address.swift": 1]),

@@ -1,8 +1,7 @@
 import Cluster
 import Foundation
-import Subprocess
+import ProgramRunner
 import Support
-import SystemPackage
 
 /// The operator's registry logins, found as Docker's CLI finds them: in `credHelpers`, `credsStore` or `auths`.
 /// No error quotes the file or a helper's output.
@@ -89,29 +88,16 @@ struct DockerLogins {
     let failure = CommandFailure(
       .error, "\(helper) gave no login for \(registry); see why with `echo \(registry) | \(helper) get`")
     // A helper may ask for a passphrase.
-    let (succeeded, output) = try await withDeadline(.seconds(120), throwing: failure) {
-      do { return try await Self.run(path, input: registry) } catch { throw failure }
+    let ending = try await withDeadline(.seconds(120), throwing: failure) {
+      do { return try await Program([path, "get"]).run(input: Array(registry.utf8), outputLimit: 1 << 20) } catch { throw failure }
     }
-    if !succeeded, output.contains("credentials not found") { return nil }
-    guard succeeded, let answer = try? JSONDecoder().decode(HelperAnswer.self, from: Data(output.utf8)) else {
+    if ending.code != 0, ending.text.contains("credentials not found") { return nil }
+    guard ending.code == 0, let answer = try? JSONDecoder().decode(HelperAnswer.self, from: Data(ending.output)) else {
       throw failure
     }
     guard !answer.secret.isEmpty else { return nil }
     return RegistryLogin(
       registry: registry, username: answer.username == "<token>" ? "" : answer.username, secret: answer.secret
     )
-  }
-
-  /// The input is in the pipe before the helper starts: Subprocess traps when it writes to a child that has exited.
-  private static func run(_ path: String, input: String) async throws -> (succeeded: Bool, output: String) {
-    let pipe = try FileDescriptor.pipe()
-    defer { try? pipe.readEnd.close() }
-    // No host name is longer, and every pipe holds as much.
-    _ = try pipe.writeEnd.closeAfter { try pipe.writeEnd.writeAll(input.utf8.prefix(4_096)) }
-    let result = try await Subprocess.run(
-      .path(FilePath(path)), arguments: ["get"],
-      input: .fileDescriptor(pipe.readEnd, closeAfterSpawningProcess: false), output: .string(limit: 1 << 20),
-      error: .discarded)
-    return (result.terminationStatus.isSuccess, result.standardOutput)
   }
 }

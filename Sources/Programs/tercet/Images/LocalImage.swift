@@ -4,6 +4,7 @@ import Cluster
 import Foundation
 import ImageFingerprint
 import NIOCore
+import ProgramRunner
 import Subprocess
 import SystemPackage
 
@@ -34,19 +35,15 @@ struct LocalImage: Sendable {
         .error, "an image is pushed by its tag, not its digest or ID; run `docker tag` first")
     }
     name = parsed.canonical
-    let arguments = ["image", "inspect", "--", name]
-    guard
-      let result = try? await Subprocess.run(
-        .name("docker"), arguments: Arguments(arguments), output: .string(limit: 16 << 20),
-        error: .string(limit: 1 << 16))
+    let inspect = Program(["docker", "image", "inspect", "--", name])
+    guard let ending = try? await inspect.run(outputLimit: 16 << 20, errorLimit: 1 << 16)
     else { throw CommandFailure(.error, "cannot run `docker`, which reads the image; install Docker's CLI") }
-    let output = Data(result.standardOutput.utf8)
-    guard result.terminationStatus.isSuccess,
-      let details = try? JSONDecoder().decode([Details].self, from: output).first
+    let output = Data(ending.output)
+    guard ending.code == 0, let details = try? JSONDecoder().decode([Details].self, from: output).first
     else {
       throw CommandFailure(
         .error,
-        "cannot read the local image \(name) (\(Self.reason(result.standardError))); see `docker image ls`")
+        "cannot read the local image \(name) (\(Self.reason(ending.error))); see `docker image ls`")
     }
     let fingerprint = try? JSONDecoder().decode([ImageFingerprint].self, from: output).first?.value
     build = NodeImage(id: details.id, fingerprint: fingerprint)

@@ -4,8 +4,7 @@ import Cluster
 import ClusterAuthority
 import Foundation
 import NIOCore
-import Subprocess
-import SystemPackage
+import ProgramRunner
 
 /// How `init` and `join` set this machine up.
 struct NodeOptions: ParsableArguments {
@@ -168,14 +167,12 @@ struct NodeOptions: ParsableArguments {
     guard directory == usualDirectory,
       FileManager.default.fileExists(atPath: "/run/systemd/system")
     else { return false }
-    let result = try? await Subprocess.run(
-      .name("systemctl"), arguments: Arguments(verb + ["--quiet", "tercetd"]), output: .discarded,
-      error: .string(limit: 1 << 16))
-    guard result?.terminationStatus.isSuccess == true else {
+    let ending = try? await Program(["systemctl"] + verb + ["--quiet", "tercetd"]).run(errorLimit: 1 << 16)
+    guard ending?.code == 0 else {
       throw CommandFailure(
         .error,
         "\(directory) is written, but tercetd did not start: see `tercetd --check` and `journalctl -u tercetd`, then "
-          + "run `systemctl \(verb.joined(separator: " ")) tercetd`\n\(result?.standardError ?? "")")
+          + "run `systemctl \(verb.joined(separator: " ")) tercetd`\n\(ending?.error ?? "")")
     }
     return true
   }

@@ -1,6 +1,6 @@
 import ClusterAuthority
 import Foundation
-import Subprocess
+import ProgramRunner
 import Support
 import SystemPackage
 
@@ -206,11 +206,9 @@ extension VarnishSetup {
     let reason: String
     do {
       // `varnishd -C` prints the whole C program as diagnostics.
-      let result = try await Subprocess.run(
-        program.hasPrefix("/") ? .path(FilePath(program)) : .name(program), arguments: Arguments(arguments),
-        output: .string(limit: 64 << 20), error: .string(limit: 64 << 20))
-      if result.terminationStatus.isSuccess { return result.standardOutput }
-      reason = result.standardError.split(separator: "\n").suffix(15).joined(separator: "\n")
+      let ending = try await Program([program] + arguments).run(outputLimit: 64 << 20, errorLimit: 64 << 20)
+      if ending.code == 0 { return ending.text }
+      reason = ending.errorLines.suffix(15).joined(separator: "\n")
     } catch {
       reason = "\(error)"
     }

@@ -1,4 +1,5 @@
 import Foundation
+import ProgramRunner
 
 /// Runs scripts on a machine.
 struct MachineShell: Sendable {
@@ -81,14 +82,26 @@ struct MachineShell: Sendable {
     let remote = command.map { "'" + $0.replacing("'", with: "'\\''") + "'" }.joined(separator: " ")
     let result =
       if let ssh { try await ssh.run(remote, input: input) } else {
-        try await ProgramRun(command, input: input)
+        try await runLocally(command, input: input)
       }
-    guard result.status != 0 else { return result.output }
+    guard result.code != 0 else { return result.output }
     let lines = result.error.split(whereSeparator: \.isNewline).filter {
       !$0.hasPrefix("Warning: Permanently added")
     }
     let text = lines.suffix(15).map { $0.trimmingPrefix("tercet: ") }.joined(separator: "\n")
     throw CommandFailure(.error, "\(name): \(step) failed: \(text.isEmpty ? result.text : text)")
+  }
+}
+
+/// Runs `ssh` or a script on this machine.
+///
+/// - Throws: `CommandFailure` if the program cannot be run.
+func runLocally(_ command: [String], input: [UInt8] = [], isDetached: Bool = false) async throws -> Program.Ending {
+  var program = Program(command)
+  program.isDetached = isDetached
+  do { return try await program.run(input: input, outputLimit: 1 << 30, errorLimit: 1 << 24) } catch {
+    let remedy = command[0] == "ssh" ? "; it needs openssh-client" : ""
+    throw CommandFailure(.error, "\(command[0]) did not run to its end (\(error))\(remedy)")
   }
 }
 

@@ -1,5 +1,6 @@
 import ClusterAuthority
 import Foundation
+import ProgramRunner
 
 /// One connection of the system's `ssh`, so that its configuration, agents and jump hosts apply. All scripts and tunnels
 /// share it, and so do commands that follow within a minute: `ufw limit` admits only five connections in 30 seconds.
@@ -21,7 +22,7 @@ struct SSHConnection: Sendable {
     all += [
       "ControlMaster=auto", "ControlPersist=60", "ClearAllForwardings=yes", "StreamLocalBindUnlink=yes",
     ]
-    let settings = try await ProgramRun(["ssh", "-G"] + all.flatMap { ["-o", $0] } + ["--", destination]).text
+    let settings = try await runLocally(["ssh", "-G"] + all.flatMap { ["-o", $0] } + ["--", destination]).text
     // ssh's own %C ignores the jump host, behind which one address may be another machine.
     let prefix = "\(try Self.socketDirectory())/\(fingerprint(of: settings).prefix(16))"
     // Nobody can be asked here. Any stricter setting stays, and a key that has changed is always refused.
@@ -42,16 +43,16 @@ struct SSHConnection: Sendable {
   /// - Parameter command: for the user's shell there.
   /// - Throws: `CommandFailure` if ssh itself fails.
   @discardableResult
-  func run(_ command: String, input: [UInt8] = [], isDetached: Bool = false) async throws -> ProgramRun {
-    let result = try await ProgramRun(
+  func run(_ command: String, input: [UInt8] = [], isDetached: Bool = false) async throws -> Program.Ending {
+    let result = try await runLocally(
       ["ssh", "-T"] + options + ["--", destination, command], input: input, isDetached: isDetached)
-    guard result.status == 255 else { return result }
+    guard result.code == 255 || result.wasKilled else { return result }
     throw CommandFailure(.error, Self.explain(result.error, of: destination))
   }
 
   /// Whether the machine forwards a connection to a server, which must close it.
   func forwards(to address: String, port: Int) async throws -> Bool {
-    try await ProgramRun(["ssh", "-W", "[\(address)]:\(port)"] + options + ["--", destination]).status == 0
+    try await runLocally(["ssh", "-W", "[\(address)]:\(port)"] + options + ["--", destination]).code == 0
   }
 
   /// A Unix socket that leads to a port for as long as the connection lasts; nil if that is not open.
@@ -63,12 +64,12 @@ struct SSHConnection: Sendable {
     let command = [
       "ssh", "-F", "/dev/null", "-S", control, "-O", "forward", "-L", "\(path):\(target)", "tercet",
     ]
-    var result = try await ProgramRun(command)
+    var result = try await runLocally(command)
     // A connection that the user has opened does not replace the socket of an earlier one.
     if result.error.contains("forwarding request failed"), unlink(path) == 0 {
-      result = try await ProgramRun(command)
+      result = try await runLocally(command)
     }
-    return result.status == 0 ? path : nil
+    return result.code == 0 ? path : nil
   }
 
   /// Its sockets give root on the machines. The operator's directory may be read-only, or too deep for a socket.

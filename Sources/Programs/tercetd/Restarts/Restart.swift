@@ -1,5 +1,5 @@
 import Foundation
-import Subprocess
+import ProgramRunner
 
 /// One step that makes programs run their installed files.
 enum Restart: Hashable {
@@ -65,11 +65,10 @@ enum Restart: Hashable {
       kill(pid, SIGTERM)
       return
     }
-    let result = try await Subprocess.run(
-      .name("systemctl"), arguments: Arguments((waits ? [] : ["--no-block"]) + arguments), output: .discarded,
-      error: .string(limit: 1 << 16))
-    guard !result.terminationStatus.isSuccess else { return }
-    let reason = result.standardError.split(separator: "\n").joined(separator: " ")
+    let systemctl = Program(["systemctl"] + (waits ? [] : ["--no-block"]) + arguments)
+    let ending = try await systemctl.run(errorLimit: 1 << 16)
+    guard ending.code != 0 else { return }
+    let reason = ending.errorLines.joined(separator: " ")
     throw Failure(description: "`systemctl \(arguments[0]) \(arguments[2])` failed: \(reason)")
   }
 }

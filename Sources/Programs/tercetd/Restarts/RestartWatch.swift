@@ -5,10 +5,9 @@ import Logging
 import Manager
 import ManagerRuntime
 import NIOPosix
+import ProgramRunner
 import ServiceLifecycle
-import Subprocess
 import Support
-import SystemPackage
 
 /// Reports the node's programs that run replaced files, and restarts them when `tercet maintain` asks.
 struct RestartWatch: ServiceLifecycle.Service {
@@ -83,9 +82,7 @@ extension [HostProcess] {
   func installedVersion(of program: HostProcess.Program, option: String) async -> String? {
     let replaced = filter { $0.program == program && $0.replacedFiles.contains($0.executable) }
     guard let process = replaced.first(where: \.isSafeToRun) else { return nil }
-    let result = try? await Subprocess.run(
-      .path(FilePath(process.executable)), arguments: [option], output: .string(limit: 1 << 16),
-      error: .string(limit: 1 << 16))
-    return result.map { $0.standardOutput + $0.standardError }
+    let ending = try? await Program([process.executable, option]).run(outputLimit: 1 << 16, errorLimit: 1 << 16)
+    return ending.map { $0.text + $0.error }
   }
 }
