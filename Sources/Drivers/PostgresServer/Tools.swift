@@ -32,7 +32,8 @@ package struct Tools: Sendable {
   /// lines of output.
   @discardableResult
   package func run(_ tool: String, _ arguments: [String], in directory: String) async throws -> String {
-    let ending = try await program(tool, arguments, in: directory).run(outputLimit: outputLimitBytes, errorLimit: 1 << 20)
+    let ending = try await program(tool, arguments, in: directory).run(
+      outputLimit: outputLimitBytes, errorLimit: 1 << 20)
     try Task.checkCancellation()
     try check(ending, of: tool)
     return ending.text
@@ -58,7 +59,8 @@ package struct Tools: Sendable {
       variables["PG_OOM_ADJUST_FILE"] = "/proc/self/oom_score_adj"
       variables["PG_OOM_ADJUST_VALUE"] = "\(Self.outOfMemoryScore)"
     }
-    var program = Program([path] + arguments, environment: variables.merging(environment) { $1 }, in: directory)
+    var program = Program(
+      [path] + arguments, environment: variables.merging(environment) { $1 }, in: directory)
     program.user = owner.map { ($0.user, $0.group) }
     // A server must outlive this process.
     (program.isDetached, program.teardown) = (true, .terminate(grace: .seconds(2)))
@@ -72,7 +74,8 @@ package struct Tools: Sendable {
 
   /// Keeps a backup or a copy from inheriting tercetd's protection against the OOM killer.
   private static let dropsProtection =
-    DurableFile.text("/proc/self/oom_score_adj")?.hasPrefix("-") == true && access("/usr/bin/choom", X_OK) == 0
+    DurableFile.text("/proc/self/oom_score_adj")?.hasPrefix("-") == true
+    && access("/usr/bin/choom", X_OK) == 0
 
   private func check(_ ending: Program.Ending, of tool: String) throws {
     guard ending.code != 0 else { return }

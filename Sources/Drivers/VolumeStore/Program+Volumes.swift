@@ -10,7 +10,8 @@ extension Program {
 
   /// - Parameter owner: the driver's directory.
   init(_ command: [String], owner: String) {
-    self.init(command, environment: ["LC_ALL": "C", "PATH": Self.systemPath, Self.ownerVariable: owner], in: "/")
+    self.init(
+      command, environment: ["LC_ALL": "C", "PATH": Self.systemPath, Self.ownerVariable: owner], in: "/")
     // The OOM killer takes it before the services' tasks. restic removes its lock on SIGINT.
     (outOfMemoryScore, isDetached, teardown) = (600, true, .interruptGroup(grace: .seconds(3)))
   }

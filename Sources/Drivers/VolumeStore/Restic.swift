@@ -92,7 +92,9 @@ struct Restic: Sendable {
           "the directory \(settings.repository) does not exist on this node; create or mount it")
       }
       let output = Collected()
-      let ending = try await program(["snapshots", "--json", "--no-lock"]).stream(output: { output.append($0) })
+      let ending = try await program(["snapshots", "--json", "--no-lock"]).stream(output: {
+        output.append($0)
+      })
       guard ending.code != 0 else { return try VolumeCatalog(snapshots: output.bytes) }
       let isAbsent = ending.errorLines.contains {
         $0.contains("unable to open config file")

@@ -75,7 +75,8 @@ struct VolumeSender: Sendable {
       // It fails if a directory is deleted meanwhile, and has listed the others.
       let ending = try await workspace.program("find", ".", "-type", "f", "-cnewer", mark, "-fprint0", list)
         .reading(directory.path).stream()
-      guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") }) else {
+      guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") })
+      else {
         throw VolumeError("cannot read \(directory.path): \(ending.message)")
       }
       if try await blocking({ DataDirectory.status(of: list)?.size != 0 }) {

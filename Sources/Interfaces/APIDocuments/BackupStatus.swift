@@ -113,7 +113,7 @@ public struct BackupStatus: Hashable, Codable, Sendable {
     if let backupWithBadPages {
       add(
         .backupBadPages,
-        "backup \(backupWithBadPages) found pages with wrong checksums; switch to the secondary with `tercet promote` "
+        "backup \(backupWithBadPages) found pages with wrong checksums; switch to the secondary with `tercet db promote` "
           + "and `tercet db reinit` the damaged node, or restore an earlier backup")
     }
     if let last = lastBackup, !last.hasSucceeded, last.outcome != .cancelled {

@@ -38,10 +38,9 @@ struct Tercet: AsyncParsableCommand {
           Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self,
           MoveCommand.self, ReleaseCommand.self,
         ]),
-      CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
+      CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),
-      CommandGroup(
-        name: "Node", subcommands: [NodeCommand.self, Drain.self, Activate.self, Maintain.self, Forget.self]),
+      CommandGroup(name: "Node", subcommands: [NodeCommand.self, Maintain.self]),
       CommandGroup(
         name: "Cluster",
         subcommands: [
@@ -55,7 +54,7 @@ struct Tercet: AsyncParsableCommand {
   @concurrent
   static func start() async {
     do {
-      var command = try parseAsRoot(WaitOptions.rewritingDetach(in: Array(CommandLine.arguments.dropFirst())))
+      var command = try parseAsRoot(resolvingSynonyms(in: Array(CommandLine.arguments.dropFirst())))
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {

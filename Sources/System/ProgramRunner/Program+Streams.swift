@@ -5,7 +5,9 @@ import Support
 extension Program {
   /// Passes on the lines of both outputs in their order; a carriage return ends one too. Throwing ends the program.
   package func streamLines(_ each: @Sendable (String) throws -> Void) async throws -> Ending {
-    let result = try await Subprocess.run(configuration, input: .none, output: .sequence, error: .combinedWithOutput) {
+    let result = try await Subprocess.run(
+      configuration, input: .none, output: .sequence, error: .combinedWithOutput
+    ) {
       var last: [String] = []
       for try await line in $0.standardOutput.strings() where !line.isEmpty {
         try each(line)
@@ -40,11 +42,15 @@ extension Program {
           return false
         }
         group.addTask {
-          for try await buffer in execution.standardOutput { try await output(buffer.withUnsafeBytes { Array($0) }) }
+          for try await buffer in execution.standardOutput {
+            try await output(buffer.withUnsafeBytes { Array($0) })
+          }
           return true
         }
         group.addTask {
-          for try await buffer in execution.standardError { try errors.take(buffer.withUnsafeBytes { Array($0) }) }
+          for try await buffer in execution.standardError {
+            try errors.take(buffer.withUnsafeBytes { Array($0) })
+          }
           return true
         }
         if let eachSecond {

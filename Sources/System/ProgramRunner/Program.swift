@@ -44,7 +44,9 @@ package struct Program: Sendable {
   /// Runs it to its end, also if it leaves a daemon behind. A stream whose argument is nil is `/dev/null`.
   ///
   /// - Throws: if it cannot be started, or writes more bytes than a limit. Cancellation shows only in the status.
-  package func run(input: [UInt8]? = nil, outputLimit: Int? = nil, errorLimit: Int? = nil) async throws -> Ending {
+  package func run(input: [UInt8]? = nil, outputLimit: Int? = nil, errorLimit: Int? = nil) async throws
+    -> Ending
+  {
     func collect(_ output: some OutputProtocol, _ error: some ErrorOutputProtocol) async throws -> Ending {
       let result =
         if let input {
@@ -71,7 +73,8 @@ package struct Program: Sendable {
       switch teardown {
       case .kill: []
       case .terminate(let grace): [.gracefulShutDown(allowedDurationToNextStep: grace)]
-      case .interruptGroup(let grace): [.send(signal: .interrupt, toProcessGroup: true, allowedDurationToNextStep: grace)]
+      case .interruptGroup(let grace):
+        [.send(signal: .interrupt, toProcessGroup: true, allowedDurationToNextStep: grace)]
       }
     // Subprocess's own `userID` forks behind glibc's back, so `setuid` in the child can wait for ever for a thread that
     // was just being created. Every Debian has util-linux's `setpriv` and `choom`.

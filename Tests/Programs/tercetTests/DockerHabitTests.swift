@@ -24,10 +24,10 @@ struct DockerHabitTests {
     "-d and --detach=true detach, and --detach=false waits",
     arguments: ["-d", "--detach=true", "--detach=false"])
   func detach(option: String) throws {
-    let words = WaitOptions.rewritingDetach(in: ["deploy", option, "-c", "stack.yml", "shop"])
+    let words = Tercet.resolvingSynonyms(in: ["deploy", option, "-c", "stack.yml", "shop"])
     let command = try #require(try Tercet.parseAsRoot(words) as? Deploy)
     #expect(command.waiting.detach == (option != "--detach=false"))
     let passed = ["exec", "shop_web", "tool", option]
-    #expect(WaitOptions.rewritingDetach(in: passed) == passed)
+    #expect(Tercet.resolvingSynonyms(in: passed) == passed)
   }
 }

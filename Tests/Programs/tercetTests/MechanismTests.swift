@@ -43,9 +43,11 @@ struct MechanismTests {
       testDescription: "run a program with Program",
       marks: ["import Subprocess", " Process()", "posix_spawn(", "posix_spawnp(", "popen("],
       allowed: [
-        "ProgramRunner/Program.swift": 1, "ProgramRunner/Program+Ending.swift": 1, "ProgramRunner/Program+Streams.swift": 1,
+        "ProgramRunner/Program.swift": 1, "ProgramRunner/Program+Ending.swift": 1,
+        "ProgramRunner/Program+Streams.swift": 1,
         // The command hands its terminal or its open files to these programs.
-        "Database/ForegroundProgram.swift": 1, "Transfer/PostgresClient.swift": 1, "Maintain/MaintenanceRun.swift": 1,
+        "Database/ForegroundProgram.swift": 1, "Transfer/PostgresClient.swift": 1,
+        "Maintain/MaintenanceRun.swift": 1,
         // An HTTP request pulls the output of `docker save`.
         "Images/LocalImage.swift": 1, "Commands/ImageCommand.swift": 1,
       ]),

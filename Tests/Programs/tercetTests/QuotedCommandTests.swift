@@ -54,10 +54,10 @@ struct QuotedCommandTests {
   @Test(
     "a wrong command is noticed",
     arguments: [
-      "Run `tercet explode`.", "Run `tercet network status`.", "Run `tercet promote --explode`.",
+      "Run `tercet explode`.", "Run `tercet network status`.", "Run `tercet db promote --explode`.",
       "Run `tercet db restart NAME [--explode]`.", "Run `tercet\nstatus now`.",
       "Run `tercet scale shop/web`.",
-      "Run `tercet db reinit NAME`.", "    tercet promote", "```sh\ntercet status --explode\n```",
+      "Run `tercet db reinit NAME`.", "    tercet db promote", "```sh\ntercet status --explode\n```",
       "    sudo tercet explode",
     ])
   func wrong(_ text: String) async { #expect(await Self.errors(in: text).count == 1) }
@@ -91,7 +91,7 @@ struct QuotedCommandTests {
     "STACK": "shop", "SERVICE": "web", "=N": "=2", "NAME": "shop", "NEW_ADDRESS": "10.0.1.21",
   ]
 
-  /// Whether the words are a command's name followed only by options that it has, such as `promote --on`.
+  /// Whether the words are a command's name followed only by options that it has, such as `db promote --node`.
   private static func isReference(_ words: [String]) -> Bool {
     var command: any ParsableCommand.Type = Tercet.self
     var rest = words[...]

@@ -13,12 +13,15 @@ struct ProgramRunnerTests {
 
   private func shell(_ script: String) -> Program { Program(["sh", "-c", script]) }
 
-  private func text(of program: Program) async throws -> String { try await program.run(outputLimit: 1 << 20).text }
+  private func text(of program: Program) async throws -> String {
+    try await program.run(outputLimit: 1 << 20).text
+  }
 
   @Test("input, output, errors and the status arrive, and a signal differs from its exit code")
   func ending() async throws {
     let input = (0..<300_000).map { UInt8(truncatingIfNeeded: $0) }
-    let failed = try await shell(#"cat; printf 'a\n\nb' >&2; exit 137"#).run(input: input, outputLimit: input.count, errorLimit: 4)
+    let failed = try await shell(#"cat; printf 'a\n\nb' >&2; exit 137"#).run(
+      input: input, outputLimit: input.count, errorLimit: 4)
     #expect(failed.output == input && failed.errorLines == ["a", "b"])
     #expect(failed.status == "status 137" && !failed.wasKilled)
     let killed = try await shell("kill -9 $$").run()
@@ -41,7 +44,8 @@ struct ProgramRunnerTests {
 
   @Test("unused streams are /dev/null, which a guard can go on writing to")
   func unusedStreams() async throws {
-    #expect(try await shell("for n in 0 1 2; do [ /proc/$$/fd/$n -ef /dev/null ] || exit 1; done").run().code == 0)
+    #expect(
+      try await shell("for n in 0 1 2; do [ /proc/$$/fd/$n -ef /dev/null ] || exit 1; done").run().code == 0)
   }
 
   @Test("a daemon that keeps the output open is neither awaited nor ended")
@@ -63,7 +67,8 @@ struct ProgramRunnerTests {
 
   @Test("it gets its session, its OOM score, no new privileges and, from root, its user")
   func confinement() async throws {
-    var program = shell(#"cd /proc/$$; [ "$(cut -d' ' -f6 stat)" = $$ ] && cat oom_score_adj && grep NoNew status"#)
+    var program = shell(
+      #"cd /proc/$$; [ "$(cut -d' ' -f6 stat)" = $$ ] && cat oom_score_adj && grep NoNew status"#)
     #expect(try await text(of: program) == "")
     (program.isDetached, program.outOfMemoryScore, program.forbidsNewPrivileges) = (true, 1_000, true)
     #expect(try await text(of: program) == "1000\nNoNewPrivs:\t1\n")
@@ -76,12 +81,14 @@ struct ProgramRunnerTests {
     "cancellation sends the teardown's signal, and kills a program that ignores it",
     arguments: [
       (Program.Teardown.kill, "exit 5", "signal 9"), (.terminate(grace: .seconds(60)), "exit 5", "status 5"),
-      (.terminate(grace: .milliseconds(50)), "", "signal 9"), (.interruptGroup(grace: .seconds(60)), "exit 5", "status 6"),
+      (.terminate(grace: .milliseconds(50)), "", "signal 9"),
+      (.interruptGroup(grace: .seconds(60)), "exit 5", "status 6"),
     ])
   func cancellation(teardown: Program.Teardown, onTerminate: String, status: String) async throws {
     let ready = NSTemporaryDirectory() + "/tercet-" + UUID().uuidString
     defer { unlink(ready) }
-    var program = shell("trap '\(onTerminate)' TERM; trap 'exit 6' INT; : >'\(ready)'; while :; do sleep 0.05; done")
+    var program = shell(
+      "trap '\(onTerminate)' TERM; trap 'exit 6' INT; : >'\(ready)'; while :; do sleep 0.05; done")
     (program.isDetached, program.teardown) = (true, teardown)
     let task = Task { [program] in try await program.run() }
     defer { task.cancel() }
@@ -110,7 +117,9 @@ struct ProgramRunnerTests {
   @Test("streams pass on every line, and keep the last")
   func lines() async throws {
     let seen = Mutex([String]())
-    let both = try await shell(#"printf '1\r2\n\n'; seq 3 7 >&2; printf 8"#).streamLines { line in seen.withLock { $0.append(line) } }
+    let both = try await shell(#"printf '1\r2\n\n'; seq 3 7 >&2; printf 8"#).streamLines { line in
+      seen.withLock { $0.append(line) }
+    }
     #expect(seen.withLock { $0 } == (1...8).map { "\($0)" })
     #expect(both.error == "3\n4\n5\n6\n7\n8")
     #expect(try await shell("seq 5 >&2; echo no; printf 6 >&2").stream().error == "3\n4\n5\n6")

@@ -108,7 +108,7 @@ extension Steps {
       token: token, configuration: configuration, files: backupFiles, owner: tools.owner)
     guard isValidName(token), FileState(scratch.marker) != nil, Directory.exists(scratch.data) else {
       throw BackupError(
-        "the restored data in \(scratch.data) is gone; restore again with --on \(configuration.node)")
+        "the restored data in \(scratch.data) is gone; restore again with --node \(configuration.node)")
     }
     (settingsRecord.password, hasUnknownPassword) = (nil, true)
     try configure(scratch.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)

@@ -141,7 +141,9 @@ struct Diagnosis {
 
   private func condition(of node: ClusterStatus.Node) -> [Problem] {
     if node.removed == true {
-      return [node.problem(.nodeLost, "was removed; stop its programs, and run `tercet forget \(node.name)`")]
+      return [
+        node.problem(.nodeLost, "was removed; stop its programs, and run `tercet node forget \(node.name)`")
+      ]
     }
     return (node.health == .lost ? [node.problem(.nodeLost, "in zone \(node.zone) is lost")] : [])
       + (node.availability == .drained ? [node.problem(.nodeDrained, "is drained")] : [])

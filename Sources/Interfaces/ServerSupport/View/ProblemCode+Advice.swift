@@ -21,7 +21,7 @@ extension Problem {
     case .nodeLost:
       "Check the machine, its links and its tercetd; it rejoins by itself. If it is gone for good, run "
         + "`tercet machine add root@HOST --zone ZONE --replace \(subject)` or `tercet machine remove \(subject)`."
-    case .nodeDrained: "When the work on it is done, run `tercet activate \(subject)`."
+    case .nodeDrained: "When the work on it is done, run `tercet node activate \(subject)`."
     case .nodeAddressMissing:
       "Give \(node) its address back, or run `tercet node move NEW_ADDRESS` there as root."
     case .nodeCertificateInvalid:
@@ -34,7 +34,7 @@ extension Problem {
       "Find the firewall or network manager on \(node) that does this, and make it leave Tercet's settings alone."
     case .hostUnfit: "Apply the remedy in the message on \(node)."
     case .dockerNetworkMissing:
-      "Run `tercet drain \(node)`, then `systemctl restart docker` there, then `tercet activate \(node)`. Remove "
+      "Run `tercet node drain \(node)`, then `systemctl restart docker` there, then `tercet node activate \(node)`. Remove "
         + "`flush ruleset` from its /etc/nftables.conf."
     case .outsideUnreachable:
       "Check the uplink and `outside.targets`, and send visitors to a zone that is reachable."

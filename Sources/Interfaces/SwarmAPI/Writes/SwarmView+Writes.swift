@@ -39,7 +39,7 @@ extension SwarmView {
     case .create(.networks): return try createNetwork(body)
     case .remove(.networks, let text): return try removeNetwork(text)
     case .update(.nodes, let text): return try update(node(text), request, body)
-    case .remove(.nodes, _): throw .unsupported("use `tercet node remove` or `tercet forget`")
+    case .remove(.nodes, _): throw .unsupported("use `tercet node remove` or `tercet node forget`")
     default: throw .unsupported("it has no such request")
     }
   }

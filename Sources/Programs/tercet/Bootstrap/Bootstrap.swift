@@ -31,9 +31,7 @@ struct Bootstrap: AsyncParsableCommand {
   @Option(name: .customLong("operator"), help: "The name of the first operator, as the history will show it.")
   var operatorName = "admin"
 
-  @Option(
-    name: [.long, .customLong("data-folder")],
-    help: ArgumentHelp("The managers' data directory.", valueName: "path"))
+  @Option(help: ArgumentHelp("The managers' data directory.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
   @Flag(help: "Print a JSON document.")

@@ -11,8 +11,8 @@ struct Drain: ClusterCommand {
       service that is pinned to the node stays, unless you add --move-volumes.
 
       Example:
-        tercet drain a && ssh a reboot
-        tercet activate a                 # when it is back
+        tercet node drain a && ssh a reboot
+        tercet node activate a                 # when it is back
       """)
 
   @Argument(help: "The node's name.")
@@ -51,7 +51,7 @@ struct Drain: ClusterCommand {
     if moveVolumes { try await movePinnedServices(client) }
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .drain(node: node),
-      interrupted: "\(node) is still draining; `tercet activate \(node)` takes it back"
+      interrupted: "\(node) is still draining; `tercet node activate \(node)` takes it back"
     ) { DrainGoal(index: $0.index, node: node, managers: client.managers.map(\.name)) }
   }
 }
@@ -61,7 +61,7 @@ struct Activate: ClusterCommand {
     abstract: "Lets a drained node take tasks again.",
     discussion: """
       Example:
-        tercet activate a
+        tercet node activate a
       """)
 
   @Argument(help: "The node's name.")
@@ -85,7 +85,7 @@ struct Forget: ClusterCommand {
       `tercet manager remove` and `tercet manager replace`.
 
       Example:
-        tercet forget d
+        tercet node forget d
       """)
 
   @Argument(help: "The node's name.")

@@ -8,6 +8,8 @@ struct LogCommand: ClusterCommand {
     commandName: "log",
     abstract: "Shows the history of changes.",
     discussion: """
+      For the output of a service's containers, see `tercet logs`.
+
       Examples:
         tercet log --limit 50
         tercet log --follow
@@ -20,9 +22,14 @@ struct LogCommand: ClusterCommand {
     parsing: .unconditional, help: ArgumentHelp("How many of the last intents to show.", valueName: "n"))
   var limit = 20
 
+  @Argument(help: .private) var mistakenServices: [String] = []
+
   @OptionGroup var cluster: ClusterOptions
 
   func validate() throws {
+    if let word = mistakenServices.first {
+      throw ValidationError("Unexpected argument '\(word)'; for a service's output, use `tercet logs`")
+    }
     guard limit >= 0 else {
       throw ValidationError("--limit must be a whole number of 0 or more, not \(limit)")
     }

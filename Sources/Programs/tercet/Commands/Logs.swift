@@ -9,14 +9,15 @@ struct Logs: ClusterCommand {
     discussion: """
       Lines are in the order of their time. They include those of each slot's last five ended tasks, with the \
       reason for each failure. Nodes that cannot be reached are named, and the exit code is 1; the others' lines \
-      are shown.
+      are shown. For the history of changes, see `tercet log`.
 
       Examples:
         tercet logs shop/web --tail 100
         tercet logs shop/web --follow --since 10m
       """)
 
-  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"))
+  @Argument(
+    help: ArgumentHelp("The service. `tercet log` shows the cluster's changes.", valueName: "stack/service"))
   var service: ServiceArgument
 
   @Flag(name: .shortAndLong, help: "Keep showing new output.")

@@ -110,7 +110,7 @@ struct ManagerCommand: AsyncParsableCommand {
         data. `tercet machine remove` also stops its programs and forgets it.
 
         Example:
-          tercet drain d && tercet manager remove d
+          tercet node drain d && tercet manager remove d
         """)
 
     @Argument(help: "The manager's name.")
@@ -129,7 +129,7 @@ struct ManagerCommand: AsyncParsableCommand {
         cluster.json
           ? JSON.text(reply)
           : "\(name) is being removed; when `tercet manager ls` does not show it any more, stop its tercetd "
-            + "and run `tercet forget \(name)`")
+            + "and run `tercet node forget \(name)`")
     }
   }
 }
@@ -144,9 +144,7 @@ struct JoiningOptions: ParsableArguments {
     help: ArgumentHelp("The new manager's directory to create; it must not exist.", valueName: "directory"))
   var output: String
 
-  @Option(
-    name: [.long, .customLong("data-folder")],
-    help: ArgumentHelp("The new manager's data directory.", valueName: "path"))
+  @Option(help: ArgumentHelp("The new manager's data directory.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
   /// Makes the directory.

@@ -44,7 +44,8 @@ extension NodeCommand {
           return try await forget(client, isLast: ContinuousClock.now >= deadline)
         } catch {
           throw CommandFailure(
-            .unfinished, "\(node) is revoked, but not forgotten: \(error); run `tercet forget \(node)` later")
+            .unfinished,
+            "\(node) is revoked, but not forgotten: \(error); run `tercet node forget \(node)` later")
         }
       }
       Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : "\(node) is removed; stop its tercetd")

@@ -5,8 +5,8 @@ import Cluster
 
 struct NodeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "node", abstract: "Lists the nodes, sets their labels, moves them and removes workers.",
-    subcommands: [List.self, Label.self, Move.self, Remove.self])
+    commandName: "node", abstract: "Lists, labels, drains, activates, moves and removes nodes.",
+    subcommands: [List.self, Label.self, Drain.self, Activate.self, Move.self, Remove.self, Forget.self])
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(

@@ -12,18 +12,18 @@ struct Promote: ClusterCommand {
       If the secondary is not in sync or cannot be promoted, it is refused. If its WAL replay lags, the command \
       first waits for that, also with --detach.
 
-      If the only copy with every commit is permanently lost or has failed, --on promotes an incomplete \
+      If the only copy with every commit is permanently lost or has failed, --node promotes an incomplete \
       copy. The commits that it lacks are lost.
 
       Examples:
-        tercet promote plone
-        tercet promote plone --on b --accept-lost-commits
+        tercet db promote plone
+        tercet db promote plone --node b --accept-lost-commits
       """)
 
   @Argument(help: "The database's name.")
   var database: String
 
-  @Option(name: .customLong("on"), help: "The node whose incomplete copy takes over.")
+  @Option(help: "The node whose incomplete copy takes over.")
   var node: String?
 
   @Flag(
@@ -37,7 +37,7 @@ struct Promote: ClusterCommand {
   func validate() throws {
     guard acceptLostCommits == (node != nil) else {
       throw ValidationError(
-        "--on NODE and --accept-lost-commits go together; without them the synchronous secondary is promoted"
+        "--node NODE and --accept-lost-commits go together; without them the synchronous secondary is promoted"
       )
     }
   }

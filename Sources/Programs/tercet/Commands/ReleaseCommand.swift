@@ -32,13 +32,13 @@ struct ReleaseCommand: ClusterCommand {
   @Option(
     help: ArgumentHelp(
       "With --restore, the new node; the one with the fewest tasks if left out.", valueName: "node"))
-  var on: String?
+  var node: String?
 
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
   func validate() throws {
-    if on != nil, !restore { throw ValidationError("--on is only for --restore") }
+    if node != nil, !restore { throw ValidationError("--node is only for --restore") }
     if restore, waiting.detach { throw ValidationError("--restore cannot be combined with --detach") }
   }
 
@@ -91,7 +91,7 @@ struct ReleaseCommand: ClusterCommand {
         "nothing was changed: \(names[0]) has its data on node \(node), which is not lost. `tercet move \(names[0])` "
           + "takes that along, and `tercet backup restore \(first.name) --in-place` replaces it")
     }
-    guard let target = isResumed ? node : on ?? first.spareNode else {
+    guard let target = isResumed ? node : self.node ?? first.spareNode else {
       throw CommandFailure(.error, "nothing was changed: no other node can take \(names[0])")
     }
     func age(_ milliseconds: Int64) -> String {

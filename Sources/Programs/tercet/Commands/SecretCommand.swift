@@ -40,8 +40,7 @@ struct ConfigCommand: AsyncParsableCommand, SecretNamespace {
 struct ListSecrets<Namespace: SecretNamespace>: ClusterCommand {
   static var configuration: CommandConfiguration {
     CommandConfiguration(
-      commandName: "ls", abstract: "Lists the \(Namespace.kind.rawValue)s and their users.", aliases: ["list"]
-    )
+      commandName: "ls", abstract: "Lists the \(Namespace.kind.rawValue)s and their users.")
   }
 
   @OptionGroup var cluster: ClusterOptions
@@ -127,8 +126,7 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
 struct RemoveSecrets<Namespace: SecretNamespace>: ClusterCommand {
   static var configuration: CommandConfiguration {
     CommandConfiguration(
-      commandName: "rm", abstract: "Removes \(Namespace.kind.rawValue)s that nothing uses.",
-      aliases: ["remove"])
+      commandName: "remove", abstract: "Removes \(Namespace.kind.rawValue)s that nothing uses.")
   }
 
   @Argument(help: ArgumentHelp("The names to remove.", valueName: "name"))

@@ -21,7 +21,7 @@ struct StackCertificateCommand: ParsableCommand {
         Examples:
           tercet certificate ls
           tercet certificate ls --json
-        """, aliases: ["list"])
+        """)
 
     @OptionGroup var cluster: ClusterOptions
 

@@ -89,10 +89,14 @@ struct DockerLogins {
       .error, "\(helper) gave no login for \(registry); see why with `echo \(registry) | \(helper) get`")
     // A helper may ask for a passphrase.
     let ending = try await withDeadline(.seconds(120), throwing: failure) {
-      do { return try await Program([path, "get"]).run(input: Array(registry.utf8), outputLimit: 1 << 20) } catch { throw failure }
+      do {
+        return try await Program([path, "get"]).run(input: Array(registry.utf8), outputLimit: 1 << 20)
+      } catch { throw failure }
     }
     if ending.code != 0, ending.text.contains("credentials not found") { return nil }
-    guard ending.code == 0, let answer = try? JSONDecoder().decode(HelperAnswer.self, from: Data(ending.output)) else {
+    guard ending.code == 0,
+      let answer = try? JSONDecoder().decode(HelperAnswer.self, from: Data(ending.output))
+    else {
       throw failure
     }
     guard !answer.secret.isEmpty else { return nil }

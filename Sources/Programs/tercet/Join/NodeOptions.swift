@@ -40,9 +40,7 @@ struct NodeOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Where the configuration and the certificates go.", valueName: "path"))
   var directory = usualDirectory
 
-  @Option(
-    name: [.long, .customLong("data-folder")],
-    help: ArgumentHelp("Where the node keeps its data.", valueName: "path"))
+  @Option(help: ArgumentHelp("Where the node keeps its data.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
   @Flag(help: "Write the files, but do not start tercetd.")

@@ -96,7 +96,9 @@ struct MachineShell: Sendable {
 /// Runs `ssh` or a script on this machine.
 ///
 /// - Throws: `CommandFailure` if the program cannot be run.
-func runLocally(_ command: [String], input: [UInt8] = [], isDetached: Bool = false) async throws -> Program.Ending {
+func runLocally(_ command: [String], input: [UInt8] = [], isDetached: Bool = false) async throws
+  -> Program.Ending
+{
   var program = Program(command)
   program.isDetached = isDetached
   do { return try await program.run(input: input, outputLimit: 1 << 30, errorLimit: 1 << 24) } catch {

@@ -42,7 +42,7 @@ struct NodeRetirement {
         .wait(for: DrainGoal(index: index, node: name, managers: managers))
     } catch let failure as CommandFailure {
       let note =
-        "\n\(name) is not removed. Run the command again, or end its drain with `tercet activate \(name)`."
+        "\n\(name) is not removed. Run the command again, or end its drain with `tercet node activate \(name)`."
       throw CommandFailure(failure.code, (failure.message ?? "") + note)
     }
   }
@@ -101,12 +101,12 @@ extension ClusterStatus {
       let remedy =
         isReady
         ? "give it a secondary in another zone, or see `tercet db remove`"
-        : "bring \(name) back, or see `tercet promote --accept-lost-commits` and `tercet backup restore`"
+        : "bring \(name) back, or see `tercet db promote --accept-lost-commits` and `tercet backup restore`"
       return "\(name) has the only current copy of database \(database.name); \(remedy)"
     }
     guard let service = services.first(where: { $0.pin?.node == name })?.name else { return nil }
     let remedy =
-      isReady ? "move it with `tercet drain \(name) --move-volumes`" : "see `tercet release --help`"
+      isReady ? "move it with `tercet node drain \(name) --move-volumes`" : "see `tercet release --help`"
     return "\(name) holds the data of \(service); \(remedy)"
   }
 

@@ -76,7 +76,7 @@ struct MaintenanceRun {
     let status = try await client.status(isCurrent: true)
     guard status.nodes.contains(where: { $0.name == node && $0.availability == .drained }) else {
       throw CommandFailure(
-        .error, "\(node) is not drained any more; run `tercet drain \(node)`, or resume with --skip")
+        .error, "\(node) is not drained any more; run `tercet node drain \(node)`, or resume with --skip")
     }
     var others = status.nodes.filter { $0.name != node }.flatMap { status.obstacles(toUsing: $0.name) }
     if !record.allowsDowntime { others += status.shortServices }

@@ -16,21 +16,6 @@ struct WaitOptions: ParsableArguments {
     (options.detach, options.timeout) = (false, timeout)
     return options
   }
-
-  /// A command line with Docker's `--detach=true` and `--detach=false` rewritten, which the parser does not
-  /// take for a flag. The arguments of a command that Tercet passes on stay as they are.
-  static func rewritingDetach(in arguments: [String]) -> [String] {
-    guard !["exec", "run"].contains(arguments.first ?? "") else { return arguments }
-    let own = arguments.prefix { $0 != "--" }
-    let rewritten = own.compactMap { argument -> String? in
-      switch argument {
-      case "--detach=true", "-d=true": "--detach"
-      case "--detach=false", "-d=false": nil
-      default: argument
-      }
-    }
-    return rewritten + Array(arguments[own.endIndex...])
-  }
 }
 
 /// A duration on the command line, such as `90s`.

@@ -82,7 +82,8 @@ extension [HostProcess] {
   func installedVersion(of program: HostProcess.Program, option: String) async -> String? {
     let replaced = filter { $0.program == program && $0.replacedFiles.contains($0.executable) }
     guard let process = replaced.first(where: \.isSafeToRun) else { return nil }
-    let ending = try? await Program([process.executable, option]).run(outputLimit: 1 << 16, errorLimit: 1 << 16)
+    let ending = try? await Program([process.executable, option]).run(
+      outputLimit: 1 << 16, errorLimit: 1 << 16)
     return ending.map { $0.text + $0.error }
   }
 }

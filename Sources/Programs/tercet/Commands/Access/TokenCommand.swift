@@ -63,7 +63,7 @@ struct TokenCommand: ParsableCommand {
   }
 
   struct Remove: ClusterCommand {
-    static let configuration = CommandConfiguration(commandName: "rm", abstract: "Revokes a token.")
+    static let configuration = CommandConfiguration(commandName: "remove", abstract: "Revokes a token.")
 
     @Argument(help: "The token's ID, from `tercet token ls`.")
     var id: String

@@ -61,7 +61,7 @@ extension BackupCommand {
       help: ArgumentHelp(
         "The node that restores, if the primary's is lost. Before --in-place, make sure that machine is off.",
         valueName: "node"))
-    var on: String?
+    var node: String?
 
     @Flag(help: "Leave the volume's `database` as it is.")
     var volumeOnly = false
@@ -85,7 +85,7 @@ extension BackupCommand {
 
     func run(with client: OperatorClient) async throws {
       var order = BackupOrder(database: database, action: inPlace ? .restoreInPlace : .restore)
-      (order.label, order.node, order.into, order.port) = (backup, on, into, port)
+      (order.label, order.node, order.into, order.port) = (backup, node, into, port)
       order.history = history
       (order.toBackup, order.toMilliseconds) = (to == "backup", to.flatMap(RestoreTime.milliseconds))
       let subject = try await BackupCommand.status(of: database, client)

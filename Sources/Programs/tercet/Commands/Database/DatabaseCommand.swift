@@ -6,11 +6,10 @@ import ArgumentParser
 struct DatabaseCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "db", abstract: "Inspects and operates the Postgres databases.",
-    discussion:
-      "Databases are created and configured by `tercet deploy`. For a switchover, see `tercet promote`.",
+    discussion: "Databases are created and configured by `tercet deploy`.",
     subcommands: [
-      Status.self, History.self, Psql.self, Restart.self, Reinit.self, Pause.self, Resume.self, Remove.self,
-      Copy.self, Dump.self, Import.self, Upgrade.self, CertificateCommand.self,
+      Status.self, History.self, Psql.self, Promote.self, Restart.self, Reinit.self, Pause.self, Resume.self,
+      Remove.self, Copy.self, Dump.self, Import.self, Upgrade.self, CertificateCommand.self,
     ])
 }
 

@@ -1,0 +1,50 @@
+import ArgumentParser
+
+// Commands declare one spelling, which help, man pages and completions show. The others are rewritten here, because
+// the parser would show its own aliases.
+extension Tercet {
+  private static let commandSynonyms = [
+    "list": ["ls"], "rm": ["remove"], "promote": ["db", "promote"], "drain": ["node", "drain"],
+    "activate": ["node", "activate"], "forget": ["node", "forget"],
+  ]
+  private static let optionSynonyms = [
+    "--on": "--node", "--rm": "--remove", "--data-folder": "--data-directory",
+  ]
+  /// Docker's flags take a value, and the parser's do not.
+  private static let flagValues = [
+    "--detach=true": ["--detach"], "-d=true": ["--detach"], "--detach=false": [], "-d=false": [],
+  ]
+
+  /// A command line in the spellings that the commands declare.
+  static func resolvingSynonyms(in arguments: [String]) -> [String] {
+    var resolved = arguments.first == "help" ? ["help"] : []
+    var rest = arguments.dropFirst(resolved.count)
+    var command: any ParsableCommand.Type = self
+    func subcommand(_ name: String) -> (any ParsableCommand.Type)? {
+      command.configuration.subcommands.first { $0._commandName == name }
+    }
+    while let word = rest.first {
+      let names = subcommand(word) == nil ? commandSynonyms[word] ?? [word] : [word]
+      guard let next = subcommand(names[0]) else { break }
+      (command, rest) = (next, names.dropFirst() + rest.dropFirst())
+      resolved.append(names[0])
+    }
+    while let word = rest.first, word != "--" {
+      let replacement = flagValues[word] ?? option(for: word, of: command)
+      // If the line parses as it is, the word belongs to a program that `exec` or `run` starts.
+      if replacement != nil, (try? parseAsRoot(resolved + rest)) != nil { break }
+      resolved += replacement ?? [word]
+      rest.removeFirst()
+    }
+    return resolved + rest
+  }
+
+  /// Nil if the command lacks the option, so that the error quotes what was typed.
+  private static func option(for word: String, of command: any ParsableCommand.Type) -> [String]? {
+    let name = word.prefix { $0 != "=" }
+    guard let own = optionSynonyms[String(name)], helpMessage(for: command).contains("\(own) <") else {
+      return nil
+    }
+    return [own + word[name.endIndex...]]
+  }
+}
