@@ -7,7 +7,7 @@ public import WireFormat
 extension Report: WireRecord {
   /// The large fields of one node's last report. Most of them are the same in its next one.
   package struct Memos: Sendable {
-    fileprivate var description = WireMemo<Indirect<NodeDescription>>()
+    fileprivate var description = WireMemo<NodeDescription>()
     fileprivate var tasks = WireMemo<[TaskReport]>()
     fileprivate var databases = WireMemo<[DatabaseObservation]>()
     fileprivate var caches = WireMemo<[CacheReport]>()
@@ -19,15 +19,11 @@ extension Report: WireRecord {
     package init() {}
   }
 
-  private static let blankDescription = Indirect(wrappedValue: NodeDescription.blank)
-
-  public static var blank: Self { Self(sharing: blankDescription, process: 0, sequence: 0, appliedIndex: 0) }
+  public static var blank: Self { Self(description: .blank, process: 0, sequence: 0, appliedIndex: 0) }
 
   package mutating func describe(to coder: inout WireCoder, memos: inout Memos) {
-    // A copy, because writing would replace the shared description.
-    var description = sharedDescription
     coder.field(1, &description, memo: &memos.description) {
-      $0.field(1, &$1.wrappedValue, required: "a report's node")
+      $0.field(1, &$1, required: "a report's node")
     }
     coder.field(2, &sequence)
     coder.field(3, &appliedIndex)
@@ -57,7 +53,6 @@ extension Report: WireRecord {
     coder.field(100, &holds, unless: .blank)
     coder.skipUnknownFields()
     guard coder.isReading else { return }
-    sharedDescription = description
     problems = [Problem](messages: messages, tags: tags)
   }
 

@@ -84,12 +84,6 @@ public struct State: Hashable, Sendable {
 }
 
 extension State {
-  /// `network` as one reference.
-  var sharedNetwork: Indirect<ClusterNetwork?> {
-    get { _network }
-    set { _network = newValue }
-  }
-
   /// The tasks of a service, by slot, then identity.
   public func tasks(of service: ServiceName) -> [Task] {
     tasks.values.filter { $0.service == service }

@@ -21,7 +21,7 @@ package final class StateExcerpt: Equatable, Sendable {
     state.certificates = whole.certificates
     state.purgers = whole.purgers
     state.ingresses = whole.ingresses
-    state.sharedNetwork = whole.sharedNetwork
+    state.network = whole.network
     state.access.workers = whole.access.workers
     state.access.removedWorkers = whole.access.removedWorkers
     self.state = state
@@ -37,7 +37,7 @@ package final class StateExcerpt: Equatable, Sendable {
       && state.volumeRecords == whole.volumeRecords && state.registryLogins == whole.registryLogins
       && state.databases == whole.databases && state.certificates == whole.certificates
       && state.purgers == whole.purgers && state.ingresses == whole.ingresses
-      && state.sharedNetwork == whole.sharedNetwork && state.access.workers == whole.access.workers
+      && state.network == whole.network && state.access.workers == whole.access.workers
       && state.access.removedWorkers == whole.access.removedWorkers
   }
 

@@ -49,9 +49,6 @@ extension Manager {
       self.control = control
     }
 
-    /// `node` as one reference.
-    var sharedNode: Indirect<NodeDescription> { _node }
-
     /// How many bytes early the first snapshot under load is taken. This staggers the managers' snapshots, so
     /// that a majority of disks is free while one is busy.
     var snapshotLead: Int { snapshotBytes / 3 * Int(id.rawValue % 3) }

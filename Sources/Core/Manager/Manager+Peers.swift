@@ -168,7 +168,7 @@ extension Manager {
   /// Sends this node's report to all managers: at once after a change, otherwise periodically.
   mutating func report(at now: Instant, into effects: inout [Effect]) {
     var report = Report(
-      sharing: configuration.sharedNode, process: clients.requests.process,
+      description: configuration.node, process: clients.requests.process,
       sequence: reporting.reportSequence + 1,
       appliedIndex: state.appliedIndex)
     reconciler.fill(&report, state)

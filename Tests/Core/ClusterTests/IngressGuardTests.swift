@@ -60,16 +60,16 @@ struct IngressGuardTests {
     let key = [UInt8](repeating: 7, count: 32)
     report.guardKey = key
     replica.accept(.raise(.runsIngresses))
-    #expect(replica.state.description(from: report.description, guardKey: report.guardKey).guardKey == [])
+    #expect(replica.state.description(from: report).guardKey == [])
     #expect(!IngressPlan(for: "a", in: replica.state, mayTake: true).addressesExpire)
     replica.accept(.raise(.current))
     let keyed = Intent.register(
-      replica.state.description(from: report.description, guardKey: report.guardKey))
+      replica.state.description(from: report))
     #expect(keyed.requiredLevel == .authenticatesGuards)
     replica.accept(keyed)
     for unusable: [UInt8] in [[], [1, 2, 3]] {
       report.guardKey = unusable
-      #expect(replica.state.description(from: report.description, guardKey: report.guardKey).guardKey == key)
+      #expect(replica.state.description(from: report).guardKey == key)
     }
     var worker = NodeDescription(name: "w", zone: "a", address: "10.0.0.4")
     worker.isManager = false

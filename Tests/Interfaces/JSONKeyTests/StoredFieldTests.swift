@@ -16,16 +16,12 @@ struct StoredFieldTests {
     "Identity.LastReport": "Identity", "Admission.Acquaintance": "Admission",
     "DatabaseObservation.Primary": "DatabaseObservation",
     "DatabaseObservation.Follower": "DatabaseObservation",
-    "DatabaseObservation.Fields": "DatabaseObservation", "Database.Fields": "Database",
-    "Report.Fields": "Report",
   ]
 
   private static let withoutField: Set = [
     // Computed from other fields.
     "PurgeQueue.count", "PurgeQueue.byteCount", "Schedule.pattern", "ClusterNetwork.range",
-    "DatabaseObservation.Fields.responsiveness",
-    // Their members are checked as parts.
-    "DatabaseObservation.fields", "Database.fields", "Report.fields",
+    "DatabaseObservation.responsiveness",
     // The absence of every other case.
     "JoinToken.Purpose.worker", "VolumeRecord.Binding.unbound",
     // Only drivers are told it.
@@ -43,8 +39,7 @@ struct StoredFieldTests {
       let words = [name, Self.parts[name]].flatMap {
         descriptions[Self.key($0 ?? "", in: descriptions)] ?? []
       }
-      // A description names the members of `Fields` as its own properties.
-      let isPart = Self.parts[name] != nil && !name.hasSuffix(".Fields")
+      let isPart = Self.parts[name] != nil
       // A property wrapper's storage has the property's name after an underscore.
       let missing = members.map { String($0.trimmingPrefix("_")) }.filter { member in
         let forms = isEnumeration ? ["case ." + member] : isPart ? [member, "." + member] : [member]

@@ -2,47 +2,42 @@
 /// another epoch is refused. The secondary may be promoted only from `sync` or `stopped`.
 public struct Database: Hashable, Sendable {
   @Indirect public var specification: DatabaseSpecification
+  /// The stack whose file holds it.
+  public var stack: String
   /// Invariant: it never falls. `incarnation` and `lineage.since` are at most this.
   public var epoch: UInt64 {
     didSet { condition = .normal }
   }
+  /// Invariant: it changes only with the epoch. Its nodes differ, and its primary is not among
+  /// `lineage.formerCopies`.
+  public var mode: Mode
+  /// Holds within one epoch.
+  /// Invariant: a conflict is between the primary and another copy.
+  public var condition = Condition.normal
   /// The epoch at which the present secondary began to follow: part of its standby name.
   public var incarnation: UInt64
   /// Postgres' own identity of the data (pg_control), known once the first primary is up; every copy has it.
   public var systemIdentifier: UInt64?
+  public var lineage = Lineage()
   /// No failover, and no automatic start, stop or copy. It is set only in a mode with a primary.
   public var isPaused = false
   /// The major version of Postgres; nil until the first upgrade.
   public var majorVersion: Int?
+  @Indirect public var upgrade: DatabaseUpgrade?
+  public var vacuum: VacuumRun?
+  public var parameterChange: ParameterChange?
+  public var request: DatabaseRequest?
+  /// The latest changes of mode, oldest first.
+  /// Invariant: at most `DatabaseTransition.capacity`.
+  public var transitions: [DatabaseTransition] = []
   @Indirect public var backups = Backups()
-  @usableFromInline var fields: CopyOnWrite<Fields>
-
-  /// The other properties. They are one reference, because databases are copied often.
-  @usableFromInline
-  struct Fields: Hashable, Sendable {
-    /// The stack whose file holds it.
-    @usableFromInline var stack: String
-    /// Invariant: it changes only with the epoch. Its nodes differ, and its primary is not among
-    /// `lineage.formerCopies`.
-    @usableFromInline var mode: Mode
-    /// Holds within one epoch.
-    /// Invariant: a conflict is between the primary and another copy.
-    @usableFromInline var condition = Condition.normal
-    @usableFromInline var lineage = Lineage()
-    @usableFromInline var upgrade: DatabaseUpgrade?
-    @usableFromInline var vacuum: VacuumRun?
-    @usableFromInline var parameterChange: ParameterChange?
-    @usableFromInline var request: DatabaseRequest?
-    /// The latest changes of mode, oldest first.
-    /// Invariant: at most `DatabaseTransition.capacity`.
-    @usableFromInline var transitions: [DatabaseTransition] = []
-  }
 
   public init(specification: DatabaseSpecification, stack: String, epoch: UInt64, mode: Mode) {
     self.specification = specification
+    self.stack = stack
     self.epoch = epoch
+    self.mode = mode
     incarnation = 0
-    fields = CopyOnWrite(Fields(stack: stack, mode: mode))
   }
 
   /// The replication mode. The strings are node names.

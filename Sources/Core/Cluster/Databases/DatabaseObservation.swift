@@ -2,44 +2,41 @@ public import Raft
 
 /// One database server of the node, running or not.
 public struct DatabaseObservation: Hashable, Sendable {
-  @usableFromInline var fields: CopyOnWrite<Fields>
-
-  /// The properties. They are one reference, because observations are copied often.
-  @usableFromInline
-  struct Fields: Hashable, Sendable {
-    @usableFromInline var database: String
-    @usableFromInline var data: Data
-    @usableFromInline var server: Server
-    /// The highest epoch an action was taken under, across restarts.
-    @usableFromInline var epoch: UInt64
-    /// The data may have been exchanged unseen: since the node's manager started, it has neither run as the primary nor
-    /// caught up with it. The reconciler sets this.
-    @usableFromInline var isUnproven = false
-    /// The result of the health probe, which commits on a new connection.
-    @usableFromInline var responsiveness = Responsiveness.normal
-    /// Damage is recorded here and nowhere else.
-    @usableFromInline var findings: [ServerFinding] = []
-    /// Messages for operators, a line each.
-    @usableFromInline var warnings: [String] = []
-    @usableFromInline var maintenance = MaintenanceObservation()
-    /// Nil for a database without backups.
-    @usableFromInline var backup: BackupObservation?
-    /// The last `DatabaseRequest` that the node has carried out; 0 if none.
-    @usableFromInline var completedRequest: Index = 0
-    /// Parameters whose new values need a restart, sorted; then files, each after `replacedFilePrefix`.
-    @usableFromInline var pendingRestart: [String] = []
-    /// The node's result for the current `ParameterChange`.
-    @usableFromInline var verdict: ParameterVerdict?
-    /// The server's settings differ from those that the manager gave it, or have to change: `configure` corrects that.
-    @usableFromInline var needsConfiguration = false
-    /// The versions of the libraries that compare text, by the names `glibc` and `ICU`; an unknown one is missing.
-    @usableFromInline var collationVersions: [Setting] = []
-    /// The names that `ALTER SYSTEM` has set, each with a checksum of its value, which may be a secret. Nil if unknown.
-    @usableFromInline var overrides: [Setting]?
-  }
+  public var database: String
+  public var data: Data
+  public var server: Server
+  /// The highest epoch an action was taken under, across restarts.
+  public var epoch: UInt64
+  /// The data may have been exchanged unseen: since the node's manager started, it has neither run as the primary nor
+  /// caught up with it. The reconciler sets this.
+  public var isUnproven = false
+  /// The result of the health probe, which commits on a new connection.
+  public var responsiveness = Responsiveness.normal
+  /// Damage is recorded here and nowhere else.
+  public var findings: [ServerFinding] = []
+  /// Messages for operators, a line each.
+  public var warnings: [String] = []
+  @Indirect public var maintenance = MaintenanceObservation()
+  /// Nil for a database without backups.
+  @Indirect public var backup: BackupObservation?
+  /// The last `DatabaseRequest` that the node has carried out; 0 if none.
+  public var completedRequest: Index = 0
+  /// Parameters whose new values need a restart, sorted; then files, each after `replacedFilePrefix`.
+  public var pendingRestart: [String] = []
+  /// The node's result for the current `ParameterChange`.
+  public var verdict: ParameterVerdict?
+  /// The server's settings differ from those that the manager gave it, or have to change: `configure` corrects that.
+  public var needsConfiguration = false
+  /// The versions of the libraries that compare text, by the names `glibc` and `ICU`; an unknown one is missing.
+  public var collationVersions: [Setting] = []
+  /// The names that `ALTER SYSTEM` has set, each with a checksum of its value, which may be a secret. Nil if unknown.
+  public var overrides: [Setting]?
 
   public init(database: String, data: Data, server: Server, epoch: UInt64) {
-    fields = CopyOnWrite(Fields(database: database, data: data, server: server, epoch: epoch))
+    self.database = database
+    self.data = data
+    self.server = server
+    self.epoch = epoch
   }
 
   /// The content of the data directory.

@@ -96,17 +96,15 @@ extension State {
   ) {
     for name in old.keys where !services.has(name) { forget(.service(name)) }
     for (name, new) in services {
-      let (known, isWritten) = (old[name, \.sharedSpecification], write?.object == .service(name))
-      let isChanged = known != new.sharedSpecification
+      let (known, isWritten) = (old[name, \.specification], write?.object == .service(name))
+      let isChanged = known != new.specification
       guard isWritten || isChanged || old[name, \.revision] != new.revision else { continue }
       touch(.service(name), isNew: known == nil, at: time) {
         let (earlier, isOfDeploy) = ($0, write?.deployingStack == name.stack)
         if isWritten {
-          ($0.previous, $0.previousDocument, $0.document) = (
-            known?.wrappedValue, $0.document, write?.document
-          )
+          ($0.previous, $0.previousDocument, $0.document) = (known, $0.document, write?.document)
         } else if let known, isChanged {
-          $0.follow(from: known.wrappedValue, to: new)
+          $0.follow(from: known, to: new)
         }
         if earlier.awaitsWrite, isOfDeploy || isWritten && write?.isRollback == false {
           ($0.previous, $0.previousDocument) = (earlier.previous, earlier.previousDocument)

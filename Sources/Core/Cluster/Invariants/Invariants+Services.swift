@@ -15,9 +15,7 @@ extension State {
   func checkVersionTransition(from old: State, _ check: InvariantCheck) {
     guard old.featureLevel >= .recordsObjects else { return }
     for (name, service) in services {
-      guard let known = old.services[name, \.sharedSpecification], known != service.sharedSpecification else {
-        continue
-      }
+      guard let known = old.services[name, \.specification], known != service.specification else { continue }
       check(
         version(ofService: name) ?? 0 > old.version(ofService: name) ?? 0,
         "a change of a service raises its version")

@@ -128,7 +128,7 @@ private struct ChangedParts {
       || old.volumeMoves != new.volumeMoves
     databases = old.databases != new.databases || old.removedDatabases != new.removedDatabases
     secrets = old.secrets != new.secrets || old.certificates != new.certificates
-    network = old.sharedNetwork != new.sharedNetwork
+    network = old.network != new.network
     ingresses = old.ingresses != new.ingresses
     cacheMembers = !old.caches.values.elementsEqual(new.caches.values) {
       $0.name == $1.name && $0.node == $1.node && $0.task == $1.task

@@ -79,9 +79,6 @@ public struct Node: Hashable, Sendable {
     self.health = health
   }
 
-  /// Compares without a copy of either description.
-  func hasDescription(_ other: Indirect<NodeDescription>) -> Bool { _description == other }
-
   public var name: String { description.name }
   public var zone: String { description.zone }
   /// Whether new tasks may be placed on it.

@@ -8,10 +8,10 @@ extension State {
   }
 
   /// The description to record for a reporting node. Its guard's key stays until it reports another.
-  public func description(from reported: NodeDescription, guardKey: [UInt8]) -> NodeDescription {
-    var description = reported
-    let isUsable = featureLevel >= .authenticatesGuards && guardKey.count == IngressPlan.guardKeyBytes
-    description.guardKey = isUsable ? guardKey : nodes[description.name, \.description.guardKey] ?? []
+  public func description(from report: Report) -> NodeDescription {
+    var description = report.description
+    let isUsable = featureLevel >= .authenticatesGuards && report.guardKey.count == IngressPlan.guardKeyBytes
+    description.guardKey = isUsable ? report.guardKey : nodes[description.name, \.description.guardKey] ?? []
     return description
   }
 

@@ -104,9 +104,6 @@ public struct ServiceState: Hashable, Sendable {
   /// `specification.isOver` without a copy of the specification.
   public func isOver(succeeded: Bool) -> Bool { specification.isOver(succeeded: succeeded) }
 
-  /// `specification` as one reference.
-  var sharedSpecification: Indirect<Service> { _specification }
-
   func keeps(_ revision: UInt64) -> Bool { place(of: revision) != nil }
 
   /// Whether the revision in force has the template of `specification`.

@@ -4,12 +4,9 @@ import Raft
 extension Controllers {
   /// Registers new nodes and changed descriptions, and marks nodes as lost or ready.
   mutating func decideNodes(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    let reports = input.reports.values
-    for (place, name) in input.reports.keys.enumerated() {
-      let (known, guardKey) = (input.state.nodes[name], reports[place].guardKey)
-      if let known, guardKey.isEmpty, reports[place].describes(known) { continue }
-      let description = input.state.description(from: reports[place].description, guardKey: guardKey)
-      if let known, known.description == description { continue }
+    for (name, report) in input.reports {
+      let description = input.state.description(from: report)
+      guard input.state.nodes[name, { $0.description == description }] != true else { continue }
       // A report from before a loss is stale, even if this manager has only just begun to listen.
       guard input.silence(of: name) < settings.nodeLostAfter, input.hasHeard(name) else { continue }
       if let diagnostic = input.state.diagnostic(of: description) {

@@ -6,7 +6,6 @@ struct ReportFrames: Sendable {
   private var sent = Report.Memos()
   private var received: [(peer: NodeID, memos: Report.Memos)] = []
 
-  /// Call it before the report is stored: coding a shared report copies it.
   mutating func encode(_ report: inout Report) -> [UInt8] { PeerMessage.frame(&report, memos: &sent) }
 
   /// Nil leaves the frame to `PeerMessage.init(decoding:)`.

@@ -6,7 +6,7 @@ struct DatabaseAssignment: Hashable, Sendable {
   /// The name under which this node's server connects as a standby.
   let standbyName: String
   /// `Database.effectiveSpecification`.
-  let specification: Indirect<DatabaseSpecification>
+  @Indirect var specification: DatabaseSpecification
   /// `State.ownNetworks`.
   let ownNetworks: [IPPrefix]
 
@@ -14,6 +14,6 @@ struct DatabaseAssignment: Hashable, Sendable {
     self.ownNetworks = ownNetworks
     duty = database.duty(of: node)
     standbyName = database.standbyName(of: node)
-    specification = Indirect(wrappedValue: database.effectiveSpecification)
+    specification = database.effectiveSpecification
   }
 }

@@ -73,12 +73,7 @@ struct DatabaseMemory: Hashable, Sendable {
     var at: Instant
 
     func fulfills(_ assignment: DatabaseAssignment) -> Bool {
-      _specification == assignment.specification && ownNetworks == assignment.ownNetworks
-    }
-
-    /// Takes the assignment's copy of an equal specification, so that further comparisons take constant time.
-    mutating func share(with assignment: DatabaseAssignment) {
-      if fulfills(assignment) { _specification = assignment.specification }
+      specification == assignment.specification && ownNetworks == assignment.ownNetworks
     }
   }
 

@@ -133,7 +133,6 @@ struct DatabaseReconciler: Sendable {
     }
     // A step of a later epoch cancels an abandoned stop.
     if attempts.isStopping(name, before: database.epoch) { memory.configured = nil }
-    memory.configured?.share(with: assignment)
     if database.primary == node, seen.isPrimary { memory.proof = .given }
     if let primary = database.primary, primary != node {
       if memory.joining.notePrimary(isHeard: copies[primary, \.epoch] != nil, at: now) {

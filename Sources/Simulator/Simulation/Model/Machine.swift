@@ -1,4 +1,4 @@
-import Cluster
+public import Cluster
 public import Manager
 import Raft
 
@@ -6,7 +6,7 @@ import Raft
 ///
 /// Binding a machine to a name or passing it to a closure copies it. Code that runs often reads `machines[index].field`.
 public struct Machine: Sendable {
-  @Boxed public private(set) var configuration: Manager.Configuration
+  @Indirect public private(set) var configuration: Manager.Configuration
   /// Duplicated from the configuration, so that frequent reads do not copy the machine.
   private(set) var id: NodeID
   public let name: String
@@ -28,9 +28,9 @@ public struct Machine: Sendable {
   /// The removed managers that its link rejects.
   var refused: [NodeID] = []
   /// The observations that its drivers last reported.
-  @Boxed var lastObservations = LastObservations()
+  @Indirect var lastObservations = LastObservations()
   /// By node: the source of a view in which its manager took the node's drain for unfinished.
-  @Boxed var unfinishedDrains = SmallMap<String, Manager.DrainSource>()
+  @Indirect var unfinishedDrains = SmallMap<String, Manager.DrainSource>()
   /// The manager's next wake-up, and the number of that event: events with an earlier number are obsolete.
   var wake = Instant.never
   var wakeNumber: UInt64 = 0
@@ -54,13 +54,13 @@ public struct Machine: Sendable {
   var ingress = IngressModel()
   /// Whether its engine has created the store's volume.
   var hasVolume = false
-  @Boxed var snapshot: MachineSnapshot? = nil
+  @Indirect var snapshot: MachineSnapshot? = nil
   /// The last process generation before a revert: none of its steps reaches the reverted data.
   var revertedInLife = 0
   private let anchor = Anchor()
 
   init(_ configuration: Manager.Configuration, place: Int, clock: Clock) {
-    _configuration = Boxed(wrappedValue: configuration)
+    _configuration = Indirect(wrappedValue: configuration)
     id = configuration.id
     name = configuration.node.name
     zone = configuration.node.zone
@@ -117,11 +117,11 @@ extension CacheModel {
 
 /// A manager that runs.
 struct Process: Sendable {
-  @Boxed var manager: Manager
+  @Indirect var manager: Manager
   /// As the manager last told its drivers; they end with the process.
-  @Boxed var drivers = DriverSettings()
+  @Indirect var drivers = DriverSettings()
   /// HAProxy ends it soon after the process has ended.
-  @Boxed var hold = HoldModel()
+  @Indirect var hold = HoldModel()
 
   /// A part of the manager. Inlining this would copy the manager, and a method of `Machine` the machine.
   @inline(never)

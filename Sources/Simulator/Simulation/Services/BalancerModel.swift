@@ -10,7 +10,7 @@ public struct BalancerModel: Sendable {
   var isFailing = false
   var isHalfDone = false
   /// The configuration that it starts with.
-  @Boxed private var file = Balancing()
+  @Indirect private var file = Balancing()
   /// The configuration in force.
   public private(set) var balancing = Balancing()
   /// The servers of `balancing` that are named after a task, sorted by name.

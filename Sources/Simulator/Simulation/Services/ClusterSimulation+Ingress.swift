@@ -5,7 +5,7 @@ import Raft
 /// The example's ingress address on one machine, and its guard. Both outlive the manager, and end with the
 /// power.
 struct IngressModel: Sendable {
-  @Boxed var plan: IngressPlan? = nil
+  @Indirect var plan: IngressPlan? = nil
   /// The machine answers for the address on its link.
   var isHeld = false
   /// When the kernel removes the address, if the plan gives it a lifetime.

@@ -47,7 +47,7 @@ public struct DatabaseModel: Sendable {
   var completedRequest: Index = 0
   /// The epoch of the last copy.
   var copiedIn: UInt64 = 0
-  @Boxed var upgrade = UpgradeModel()
+  @Indirect var upgrade = UpgradeModel()
   /// No server has run on the data since it was copied.
   private(set) var isFreshCopy = false
   var identifier: UInt64?
@@ -84,7 +84,7 @@ public struct DatabaseModel: Sendable {
   var upstream = ""
   var epoch: UInt64 = 0
   /// The specification that it was last configured with, if any.
-  @Boxed var configuration: DatabaseSpecification? = nil
+  @Indirect var configuration: DatabaseSpecification? = nil
   /// The process generation of the manager that configured it.
   var configuredInLife = 0
   /// Rows committed here whose clients wait for the flush or the standby, oldest first.
