@@ -132,7 +132,7 @@ extension Intent {
         $0.change(backupsOf: database, change, $1.proposal, at: $1.index)
       }
     case .purge(let purges):
-      IntentRule(Self.summary(purging: purges), needs: .first) {
+      IntentRule("purge \(Self.summary(of: purges))", needs: .first) {
         $0.purge(purges, proposedAt: $1.time, at: $1.index)
       }
     case .cachePositions(let positions):

@@ -8,7 +8,7 @@ extension Intent {
   /// In Unicode scalars.
   public static let maximumSummaryLength = 200
 
-  static func summary(purging purges: [Purge]) -> String {
+  static func summary(of purges: [Purge]) -> String {
     var (addresses, bans, keys) = (0, 0, 0)
     for purge in purges {
       switch purge {
@@ -17,21 +17,18 @@ extension Intent {
       case .key: keys += 1
       }
     }
-    if addresses == purges.count {
-      return addresses == 1 ? "purge 1 address" : "purge \(addresses) addresses"
-    }
+    if addresses == purges.count { return counted(addresses, "address", "addresses") }
     let parts = [
       (addresses, "address", "addresses"), (bans, "ban", "bans"), (keys, "key", "keys"),
     ].filter { $0.0 > 0 }.map { counted($0, $1, $2) }
-    return "purge " + parts.joined(separator: " and ")
+    return parts.joined(separator: " and ")
   }
 
   static func summary(removing removed: [TaskID], adding added: [Assignment]) -> String {
-    guard !added.isEmpty || !removed.isEmpty else { return "assign nothing" }
-    var text = ""
-    if !added.isEmpty { text = added.list(after: "run ") { "\($0.service).\($0.slot) on \($0.node)" } }
-    if !removed.isEmpty { text += removed.list(after: added.isEmpty ? "stop " : "; stop ", \.description) }
-    return text
+    var parts: [String] = []
+    if !added.isEmpty { parts.append("run " + added.list { "\($0.service).\($0.slot) on \($0.node)" }) }
+    if !removed.isEmpty { parts.append("stop " + removed.list(\.description)) }
+    return parts.isEmpty ? "assign nothing" : parts.joined(separator: "; ")
   }
 }
 
@@ -70,30 +67,22 @@ private func counted(_ count: Int, _ one: String, _ many: String) -> String {
 
 extension Array {
   /// Lists the first elements, and the number of the others.
-  func list(after start: String = "", _ words: (Element) -> String) -> String {
+  func list(_ words: (Element) -> String) -> String {
     let shown = 8
-    var text = start
-    for place in indices.prefix(shown) {
-      if place > 0 { text += ", " }
-      text += words(self[place])
-    }
-    return count > shown ? text + " and \(count - shown) more" : text
+    let rest = count > shown ? [" and \(count - shown) more"] : []
+    return prefix(shown).map(words).joined(separator: ", ") + rest.joined()
   }
 }
 
 extension String {
   /// Truncated, and without control characters, so that a line of the history cannot control a terminal.
   fileprivate func asOneLine(atMost limit: Int) -> String {
-    // Unicode's category Cc, which never changes.
-    func isControl(_ scalar: Unicode.Scalar) -> Bool { scalar.value < 0x20 || 0x7F...0x9F ~= scalar.value }
-    // The fast path: nearly all summaries are short, and most are printable ASCII.
-    if utf8.count <= limit, allBytes({ 0x20...0x7E ~= $0 }) || !unicodeScalars.contains(where: isControl) {
-      return self
-    }
+    // The fast path: nearly all summaries are short, printable ASCII.
+    if utf8.count <= limit, allBytes({ 0x20...0x7E ~= $0 }) { return self }
     let isTooLong = unicodeScalars.dropFirst(limit).first != nil
     var line = UnicodeScalarView()
     for scalar in unicodeScalars.prefix(isTooLong ? limit - 1 : limit) {
-      line.append(isControl(scalar) ? " " : scalar)
+      line.append(scalar.properties.generalCategory == .control ? " " : scalar)
     }
     return isTooLong ? String(line) + "…" : String(line)
   }

@@ -14,12 +14,6 @@ extension SortedMap {
   }
 
   @inlinable
-  public mutating func reserveCapacity(_ count: Int) {
-    storedKeys.reserveCapacity(count)
-    storedValues.reserveCapacity(count)
-  }
-
-  @inlinable
   public func mapValues<Other>(_ transform: (Value) -> Other) -> SortedMap<Key, Other> {
     var result = SortedMap<Key, Other>()
     (result.storedKeys, result.storedValues) = (storedKeys, storedValues.map(transform))

@@ -57,10 +57,9 @@ public struct ControllerInput: Sendable {
     min(silence(of: node), now - leadingSince)
   }
 
-  /// A part of the node's last report; nil if the node has been silent for `limit`.
-  @inline(__always)
-  func report<Part>(of node: String, within limit: Duration, _ part: (Report) -> Part) -> Part? {
-    silence(of: node) < limit ? reports[node, part] : nil
+  /// The node's last report; nil if the node has been silent for `limit`.
+  func report(of node: String, within limit: Duration) -> Report? {
+    silence(of: node) < limit ? reports[node] : nil
   }
 
   /// See `TaskIndex.engineless`.
@@ -69,32 +68,16 @@ public struct ControllerInput: Sendable {
   /// See `TaskIndex.phase(of:)`.
   func phase(of task: Task) -> TaskReport.Phase? { index.phase(of: task) }
 
-  /// The copies on the nodes that were heard within `limit`. Positions stay true when a report is old.
+  /// The copies on the nodes that were heard within `limit`.
   func copies(of database: Database, within limit: Duration) -> DatabaseCopies {
     var copies = DatabaseCopies(database)
-    for (place, node) in reports.keys.enumerated() {
-      for heard in reports.values[place].acknowledged { copies.add(heard) }
-      guard silence(of: node) < limit, let seen = self.database(database.specification.name, on: node) else {
-        continue
-      }
-      copies.add(seen, on: reports.values[place].description.name)
-    }
+    for (node, report) in reports { copies.add(report, isFresh: silence(of: node) < limit) }
     return copies
   }
 
   func database(_ name: String, on node: String) -> DatabaseObservation? {
-    let all = reports[node, \.databases] ?? []
-    return all.indices.first { all[$0].database == name }.map { all[$0] }
+    reports[node]?.databases.first { $0.database == name }
   }
-}
-
-// A plan that called these through `input.state` would copy the state each time.
-extension ControllerInput {
-  func pinnedNode(of name: ServiceName) -> String? { state.pinnedNode(of: name) }
-  func previousNode(of name: ServiceName, slot: Int) -> String? { state.previousNode(of: name, slot: slot) }
-  func desiredTasks(of service: ServiceState) -> Int { state.desiredTasks(of: service) }
-  func awaitedImage(of name: ServiceName) -> String? { state.awaitedImage(of: name) }
-  func isNeededByVisitors(_ task: Task) -> Bool { state.isNeededByVisitors(task) }
 }
 
 /// The controllers' timeouts. They only bound waiting; none decides who may write.

@@ -39,7 +39,7 @@ public struct Controllers: Hashable, Sendable {
     var pass = ControllerPass(nextPass: input.now + .seconds(1))
     pass.checksAssertions = input.checksAssertions
     var engineless: [String] = []
-    for (place, node) in input.reports.keys.enumerated() where input.reports.values[place].lacksEngine {
+    for (node, report) in input.reports where report.lacksEngine {
       if timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &pass) {
         engineless.append(node)
       }
@@ -61,7 +61,7 @@ public struct Controllers: Hashable, Sendable {
       // timers.
       timers.forgetUnused()
     }
-    problems = pass.problems.count > 1 ? pass.problems.sorted { $0.message < $1.message } : pass.problems
+    problems = pass.problems.sorted { $0.message < $1.message }
     nextPass = pass.nextPass
     failedAssertion = pass.failedAssertion
     return pass.intents

@@ -55,8 +55,7 @@ struct HeldAppends: Sendable {
     return gap < Self.streamGap && now - purges.first >= length
   }
 
-  /// Takes an outgoing message, and either holds it or passes it to `send`. A message may bypass this only while none
-  /// is held.
+  /// Takes every outgoing message, and either holds it or passes it to `send`.
   ///
   /// - Parameter spare: if the message follows from a commit in a stream, the managers that lacked the entry;
   ///   otherwise nil.

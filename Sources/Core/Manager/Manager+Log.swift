@@ -21,33 +21,23 @@ extension Manager {
   mutating func stepRaft(
     _ input: Raft.Input, isDecision: Bool = false, at now: Instant, into effects: inout [Effect]
   ) -> Refusal? {
-    // Handling an effect may step Raft again.
-    var raftEffects = exchange(&spareRaftEffects, with: [])
+    var raftEffects: [Raft.Effect] = []
     raft.step(input, at: now, into: &raftEffects)
-    let refusal = handle(&raftEffects, isDecision: isDecision, at: now, into: &effects)
-    spareRaftEffects = raftEffects
-    return refusal
+    return handle(raftEffects, isDecision: isDecision, at: now, into: &effects)
   }
 
-  /// Leaves `raftEffects` empty, with its capacity.
   @discardableResult
   mutating func handle(
-    _ raftEffects: inout [Raft.Effect], isDecision: Bool = false, at now: Instant,
-    into effects: inout [Effect]
+    _ raftEffects: [Raft.Effect], isDecision: Bool = false, at now: Instant, into effects: inout [Effect]
   ) -> Refusal? {
     var refusal: Refusal?
     var spare: [NodeID]?
-    for place in raftEffects.indices {
-      // Moves the effect out of the array, which is cheaper than a copy.
-      switch exchange(&raftEffects[place], with: .apply([])) {
+    for effect in raftEffects {
+      switch effect {
       case .write(let write):
         effects.append(.write(write))
       case .send(let message):
-        if spare == nil, contact.heldAppends.isEmpty {
-          effects.append(.raft(message))
-        } else {
-          contact.heldAppends.pass(message, spare: spare, at: now) { effects.append(.raft($0)) }
-        }
+        contact.heldAppends.pass(message, spare: spare, at: now) { effects.append(.raft($0)) }
       case .apply(let entries):
         apply(entries, at: now, into: &effects)
         spare = spareManagers(after: entries, at: now)
@@ -69,8 +59,6 @@ extension Manager {
         halt(reason, into: &effects)
       }
     }
-    // Cheaper than `removeAll`, which is not specialised.
-    while !raftEffects.isEmpty { raftEffects.removeLast() }
     if needsSnapshot { snapshot(at: now, into: &effects) }
     return refusal
   }

@@ -135,7 +135,6 @@ extension Manager {
   func freshReports(at now: Instant) -> [Report] {
     let limit = configuration.control.nodeHeardWithin
     var fresh: [Report] = []
-    fresh.reserveCapacity(reporting.reports.count)
     for (name, report) in reporting.reports where name != configuration.node.name {
       if let last = contact.heard[name], now - last < limit { fresh.append(report) }
     }
@@ -153,7 +152,7 @@ extension Manager {
     for peer in others where peer.name != configuration.node.name && !silent.contains(peer.name) {
       if now - (contact.heard[peer.name] ?? .origin) >= control.nodeHeardWithin { silent.append(peer.name) }
     }
-    return silent.count > 1 ? silent.sorted() : silent
+    return silent.sorted()
   }
 
   /// Drops the last report of a forgotten node, unless the node is still heard.
@@ -190,17 +189,16 @@ extension Manager {
     reporting.reports[configuration.node.name] = report
     contact.heard[configuration.node.name] = now
     if isChange { changes.needsPass = true }
-    var announcement: [UInt8]?
+    var frames = [frame]
     if configuration.featureLevel > .first, now >= reporting.nextLevelAnnouncement {
       // The interval is shorter than that of reports: a manager that stops announcing its level counts as an
       // older program.
       reporting.nextLevelAnnouncement =
         now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
-      announcement = PeerMessage.understands(configuration.featureLevel).encoded()
+      frames.append(PeerMessage.understands(configuration.featureLevel).encoded())
     }
     for peer in others {
-      effects.append(.send(to: peer.id, frame))
-      if let announcement { effects.append(.send(to: peer.id, announcement)) }
+      for frame in frames { effects.append(.send(to: peer.id, frame)) }
     }
   }
 }

@@ -20,11 +20,9 @@ extension Manager {
       renewProcessIdentity(salt: raft.revertCount)
     }
     guard raft.knowsOfReverts || !managers.reverted.isEmpty else { return }
-    for place in managers.roster.indices {
-      let id = managers.roster[place].id
-      let isReverted = raft.revert(of: id) != nil
-      guard isReverted != managers.reverted.contains(id) else { continue }
-      let peer = managers.roster[place]
+    for peer in managers.roster {
+      let isReverted = raft.revert(of: peer.id) != nil
+      guard isReverted != managers.reverted.contains(peer.id) else { continue }
       changes.needsPass = true
       if isReverted {
         managers.reverted.append(peer.id)

@@ -21,8 +21,6 @@ public struct Manager: Sendable {
   var contact: Contact
   package var reporting: Reporting
   var reportFrames = ReportFrames()
-  /// Always empty. It keeps its capacity for Raft's next step.
-  var spareRaftEffects: [Raft.Effect] = []
   /// Nil unless this manager leads.
   var leading: Leading?
   var leaderBackoff = LeaderBackoff()
@@ -63,7 +61,7 @@ public struct Manager: Sendable {
   public mutating func start(at now: Instant, into effects: inout [Effect]) {
     var raftEffects: [Raft.Effect] = []
     raft.start(into: &raftEffects)
-    handle(&raftEffects, at: now, into: &effects)
+    handle(raftEffects, at: now, into: &effects)
     quarantineIfWithdrawn(into: &effects)
     beAdmittedIfAllAgree(at: now, into: &effects)
     finish(at: now, into: &effects)

@@ -7,19 +7,16 @@ package struct ByMember<Value: Hashable & Sendable>: Hashable, Sendable {
     get { members.firstIndex(of: node).map { values[$0] } }
     set {
       let place = members.firstIndex { $0 >= node } ?? members.count
-      let isKnown = place < members.count && members[place] == node
-      if let value = newValue {
-        if isKnown { values[place] = value } else { insert(value, for: node, at: place) }
-      } else if isKnown {
+      switch (place < members.count && members[place] == node, newValue) {
+      case (true, let value?): values[place] = value
+      case (true, nil):
         members.remove(at: place)
         values.remove(at: place)
+      case (false, let value?):
+        members.insert(node, at: place)
+        values.insert(value, at: place)
+      case (false, nil): break
       }
     }
-  }
-
-  @inline(never)
-  private mutating func insert(_ value: Value, for node: NodeID, at place: Int) {
-    members.insert(node, at: place)
-    values.insert(value, at: place)
   }
 }

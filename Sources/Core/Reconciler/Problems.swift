@@ -35,7 +35,6 @@ struct Problems {
   }
 
   func all(on node: String) -> [Problem] {
-    guard !outages.isEmpty || !failures.isEmpty || !notices.isEmpty else { return others }
     var all = outages.map { Problem($1.code, "\($0) on \(node): \($1.message)") }
     all += failures.map { Problem($0.kind.failure, "\($0): \($1)", subject: $0.name) }
     all += notices.map { Problem(.fallbackUsed, "\($0): \($1)", subject: $0.name) }

@@ -186,8 +186,7 @@ package struct Reconciler: Sendable {
     if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
     report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.all(on: report.description.name)
-    if !hostProblems.isEmpty { report.problems += hostProblems }
+    report.problems = problems.all(on: report.description.name) + hostProblems
   }
 
   /// Whether this process has configured the load balancer, and it answers.

@@ -39,7 +39,7 @@ extension ResourceReconciler {
     attempts.notices.forget(at: pass.now)
     var desired: [Action] = []
     plan(pass, state, &desired)
-    if !desired.isEmpty { start(desired, at: pass.now, into: &batch) }
+    start(desired, at: pass.now, into: &batch)
   }
 
   /// Starts each action, unless it must wait for another or is in backoff.

@@ -49,10 +49,7 @@ public struct TextTemplate {
   public var hasActions: Bool { parts.count > 1 }
 
   /// Whether a text can have an action. It is much quicker than parsing.
-  public static func mayHaveActions(_ text: String) -> Bool {
-    var text = text
-    return text.withUTF8 { $0.contains(UInt8(ascii: "{")) }
-  }
+  public static func mayHaveActions(_ text: String) -> Bool { text.utf8.contains(UInt8(ascii: "{")) }
 
   /// The result, in which an action that fails stays as it is written.
   ///

@@ -18,7 +18,7 @@ public struct Policy {
 
   public func verdict(on intent: Intent) -> Verdict {
     switch (grant.role, intent.rule.scope) {
-    case (.admin, _): Self.refusal(ofOwnDemotion: intent, by: name).map { .forbidden(reason: $0) } ?? .allowed
+    case (.admin, _): refusal(ofOwnDemotion: intent).map { .forbidden(reason: $0) } ?? .allowed
     case (.viewer, _): forbid("this needs a deployer or an admin")
     case (.deployer, .cluster): forbid("this needs an admin")
     case (.deployer, .secret(let id)):
@@ -43,8 +43,7 @@ public struct Policy {
   }
 
   /// The author of a change is an admin when it is applied, and stays one. So one admin always remains.
-  /// An admin's only limit.
-  fileprivate static func refusal(ofOwnDemotion intent: Intent, by name: String) -> String? {
+  private func refusal(ofOwnDemotion intent: Intent) -> String? {
     guard case .access(let change) = intent else { return nil }
     var new = Grant.admin
     switch change {
@@ -250,11 +249,7 @@ extension State {
     let name = String(proposal.origin.dropFirst(prefix.count))
     let record = access.operators[name]
     guard record?.isRevoked != true else { return "operator \(name) was revoked meanwhile" }
-    // A policy copies the state, which an admin's verdict does not read.
-    guard let grant = record?.grant, grant.role != .admin else {
-      return Policy.refusal(ofOwnDemotion: proposal.intent, by: name)
-    }
-    switch Policy(forOperator: name, grant, in: self).verdict(on: proposal.intent) {
+    switch Policy(forOperator: name, record?.grant ?? .admin, in: self).verdict(on: proposal.intent) {
     case .allowed: return nil
     case .forbidden(let reason), .invalid(let reason): return reason
     }

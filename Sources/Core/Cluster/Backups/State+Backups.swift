@@ -143,11 +143,7 @@ extension State {
 extension Database {
   /// Whether it has backup settings, a run or a generation. Otherwise there is nothing to begin, move on or close.
   public var usesBackups: Bool {
-    if case .none = specification.backup, case .none = backups.run, case .none = backups.generation {
-      false
-    } else {
-      true
-    }
+    specification.backup != nil || backups.run != nil || backups.generation != nil
   }
 
   fileprivate func followingBackups(isHistoryBroken: Bool, time: Int64) -> Backups? {

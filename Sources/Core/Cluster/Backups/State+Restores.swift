@@ -11,8 +11,9 @@ import Raft
 extension State {
   /// Whether an in-place restore keeps the stack's tasks stopped. Their caches would be ahead of the restored data.
   public func isStoppedForRestore(stack: String) -> Bool {
-    let all = databases.values
-    return all.indices.contains { all[$0].stack == stack && all[$0].stopsStack }
+    databases.values.contains {
+      $0.stack == stack && ($0.backups.run?.phase == .stopping || $0.backups.seed?.isInPlace == true)
+    }
   }
 
   /// Whether a task was placed before an in-place restore stopped its stack.
@@ -129,9 +130,9 @@ extension State {
   /// Once the restored data serves, the stack's tasks may start, and the caches are flushed of the old data's
   /// pages.
   mutating func openRestoredData(of name: String, time: Int64) {
-    guard let seed = databases[name, \.backups.seed] ?? nil, let database = databases[name],
-      database.primary != nil
-    else { return }
+    guard let database = databases[name], let seed = database.backups.seed, database.primary != nil else {
+      return
+    }
     databases.update(name) { $0.backups.seed = nil }
     if seed.isInPlace { flushCaches(sparing: database.backups.run.flatMap { source(of: $0.request)?.stack }) }
   }
@@ -145,18 +146,10 @@ extension State {
   }
 
   mutating func endOpenedRestore(of name: String, time: Int64) {
-    guard databases[name, \.backups.run?.phase] == .opening, let run = databases[name]?.backups.run else {
-      return
-    }
+    guard let run = databases[name, \.backups.run] ?? nil, run.phase == .opening else { return }
     guard let target = databases[run.request.copy ?? name] else {
       return endRun(of: name, BackupOutcome(.failed, "the new database was removed meanwhile"), time: time)
     }
     if target.backups.seed == nil { endRun(of: name, BackupOutcome(.succeeded, run.message), time: time) }
-  }
-}
-
-extension Database {
-  fileprivate var stopsStack: Bool {
-    if case .stopping? = backups.run?.phase { true } else { backups.seed?.isInPlace == true }
   }
 }

@@ -62,9 +62,9 @@ extension Service {
   public static let cacheLabel = ServiceLabel.cache.rawValue
 
   /// The port of Varnish's command line in the service's containers; nil if they are not caches.
-  public var cachePort: Int? { Self.cachePort(in: labels) }
-
-  static func cachePort(in labels: [Setting]) -> Int? { labels[cacheLabel].flatMap(cachePort(of:)) }
+  public var cachePort: Int? {
+    labels[Self.cacheLabel].flatMap(Self.cachePort(of:))
+  }
 
   /// The port for a value of the label; nil if the value does not give one.
   public static func cachePort(of label: String) -> Int? {

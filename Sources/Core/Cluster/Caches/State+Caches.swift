@@ -71,21 +71,14 @@ extension State {
 
   /// Whether a service's tasks are caches: by its label, or because its stack's purger names it.
   public func isCache(_ name: ServiceName) -> Bool {
-    services[name, \.specification.labels].flatMap(Service.cachePort(in:)) != nil
+    services[name, { $0.specification.cachePort != nil }] == true
       || purgers[name.stack, \.cache] == name.service
-  }
-
-  var cacheServices: [ServiceName] {
-    var names: [ServiceName] = []
-    for name in services.keys where isCache(name) { names.append(name) }
-    return names
   }
 
   /// Registers each desired task of a cache service as a cache, and removes the caches of other tasks.
   mutating func setServiceCaches(at index: Index) {
-    let labelled = cacheServices
-    let desired = labelled.isEmpty ? [] : tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
-    if desired.isEmpty, caches.values.indices.allSatisfy({ caches.values[$0].task == nil }) { return }
+    let labelled = services.keys.filter(isCache)
+    let desired = tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     let known = caches.values.compactMap(\.task).sorted()
     guard desired.map(\.id) != known else { return }
     caches.removeAll { _, cache in

@@ -144,13 +144,8 @@ extension Database {
   /// joined, so that no other server, and no earlier incarnation of this one, counts as the synchronous
   /// secondary.
   public static func standbyName(node: String, epoch: UInt64) -> String {
-    let safe = String(unsafeUninitializedCapacity: node.utf8.count) { bytes in
-      for (place, byte) in node.utf8.enumerated() {
-        bytes[place] = byte.isWordCharacter ? byte : UInt8(ascii: "_")
-      }
-      return node.utf8.count
-    }
-    return "tercet_" + safe + "_" + String(epoch)
+    let safe = node.utf8.map { $0.isWordCharacter ? $0 : UInt8(ascii: "_") }
+    return "tercet_\(String(decoding: safe, as: UTF8.self))_\(epoch)"
   }
 
   /// The name under which a primary's data is copied. No standby has this name.

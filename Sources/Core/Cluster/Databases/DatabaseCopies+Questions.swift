@@ -3,11 +3,11 @@
 extension DatabaseCopies {
   /// The reason why a copy that has stopped receiving WAL must not serve; nil if it may, or may yet catch up.
   public func lack(of node: String, as role: Role = .primary) -> CopyObstacle? {
-    guard self[node, \.isSettled] == true, let obstacle = verdict(on: node, as: role).obstacle else {
+    guard let seen = self[node], seen.isSettled, let obstacle = verdict(on: node, as: role).obstacle else {
       return nil
     }
     // The report of a primary that is starting may be older than what others have heard from it.
-    if role == .primary, self[node, \.isBusy] == true { return nil }
+    if role == .primary, seen.isBusy { return nil }
     // A primary with an unacknowledged tail may take minutes to recover.
     if role == .successor, case .behindCopy(let primary) = obstacle, self[primary]?.isBusy == true {
       return nil
@@ -17,8 +17,7 @@ extension DatabaseCopies {
 
   /// Whether the primary is not started because its secondary cannot be compared with it.
   public func awaitsComparison(_ primary: String) -> Bool {
-    guard self[primary, \.server] == .stopped, case .serveUncompared = verdict(on: primary, as: .primary)
-    else {
+    guard self[primary]?.server == .stopped, case .serveUncompared = verdict(on: primary, as: .primary) else {
       return false
     }
     return true
@@ -26,27 +25,23 @@ extension DatabaseCopies {
 
   /// Whether a primary says that its secondary follows it; nil while it is not up.
   public func isFollowed(_ primary: String, by secondary: String) -> Bool? {
-    observed(on: primary)?.seen.primary.map { $0.follower(database.standbyName(of: secondary)) != nil }
+    self[primary]?.primary.map { $0.follower(database.standbyName(of: secondary)) != nil }
   }
 
   /// Whether both servers report synchronous replication, and the secondary can be promoted.
   public func areInStep(_ primary: String, _ secondary: String) -> Bool {
     let standby = database.standbyName(of: secondary)
-    guard let server = observed(on: primary)?.seen.primary,
-      let follower = observed(on: secondary)?.seen.follower
-    else { return false }
+    guard let server = self[primary]?.primary, let seen = self[secondary] else { return false }
     return server.synchronousStandby == standby && server.follower(standby)?.isSynchronous == true
-      && follower.isStreaming && follower.name == standby
-      && observed(on: secondary)?.seen.promotionObstacle == nil
+      && seen.follower?.isStreaming == true && seen.follower?.name == standby && seen.promotionObstacle == nil
   }
 
   /// Whether a node's server takes commits, however slowly.
   public func serves(on node: String) -> Bool {
-    guard let copy = observed(on: node) else { return false }
-    let health = copy.seen.health
-    guard let server = copy.seen.primary else { return copy.seen.isBusy && health == .overloaded }
+    guard let seen = self[node] else { return false }
+    guard let server = seen.primary else { return seen.isBusy && seen.health == .overloaded }
     if server.synchronousStandby != nil, case .solo = database.mode { return false }
-    return health == .healthy || health == .overloaded
+    return seen.health == .healthy || seen.health == .overloaded
   }
 
   /// Whether the old primary of a promotion is stopped with the data that it had.

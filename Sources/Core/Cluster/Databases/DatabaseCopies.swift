@@ -5,61 +5,30 @@ public struct DatabaseCopies: Sendable {
   public var name: String { database.specification.name }
   /// The log's record, or a later position from a report.
   public private(set) var acknowledged: WALPosition?
-  private var observations: [Observed] = []
-
-  /// One node's observation. A class, so that the many questions about it copy nothing.
-  @usableFromInline
-  final class Observed: Sendable {
-    let node: String
-    @usableFromInline let seen: DatabaseObservation
-
-    init(_ seen: consuming DatabaseObservation, on node: String) {
-      self.node = node
-      self.seen = seen
-    }
-  }
+  private var observations: [(node: String, seen: DatabaseObservation)] = []
 
   public init(_ database: Database) {
     self.database = database
     acknowledged = database.lineage.acknowledged
-    observations.reserveCapacity(2)
   }
 
-  public mutating func add(fresh reports: [Report]) {
-    for place in reports.indices {
-      for heard in reports[place].acknowledged { add(heard) }
-      add(reports[place].databases, on: reports[place].description.name)
-    }
+  /// Takes a report's positions, which stay true when it is old, and its observation if it is fresh.
+  public mutating func add(_ report: Report, isFresh: Bool) {
+    for heard in report.acknowledged { add(heard) }
+    guard isFresh, let seen = report.databases.first(where: { $0.database == name }) else { return }
+    add(seen, on: report.description.name)
   }
 
-  private mutating func add(_ servers: [DatabaseObservation], on node: String) {
-    if let place = servers.firstIndex(where: { $0.database == name }) { add(servers[place], on: node) }
-  }
-
-  public mutating func add(_ seen: consuming DatabaseObservation, on node: String) {
-    observations.append(Observed(seen, on: node))
-  }
+  public mutating func add(_ seen: DatabaseObservation, on node: String) { observations.append((node, seen)) }
 
   public mutating func add(_ heard: AcknowledgedPosition) {
     if heard.isNews(for: database) { acknowledged = max(acknowledged ?? heard.position, heard.position) }
   }
 
-  public subscript(node: String) -> DatabaseObservation? { observed(on: node)?.seen }
-
-  /// A part of a node's observation, as in `copies[node, \.health]`. `copies[node]?.health` copies all of it first.
-  @inlinable
-  public subscript<Part>(node: String, part: (DatabaseObservation) -> Part) -> Part? {
-    @inline(__always) get {
-      guard let copy = observed(on: node) else { return nil }
-      return part(copy.seen)
-    }
-  }
-
-  @usableFromInline
-  func observed(on node: String) -> Observed? { observations.first { $0.node == node } }
+  public subscript(node: String) -> DatabaseObservation? { observations.first { $0.node == node }?.seen }
 
   /// The nodes that report a copy of this database.
-  public var holders: [String] { observations.compactMap { isOwn($0.seen) ? $0.node : nil } }
+  public var holders: [String] { observations.filter { isOwn($0.seen) }.map(\.node) }
 
   /// The use that a copy is considered for.
   public enum Role: Hashable, Sendable {
@@ -85,12 +54,8 @@ public struct DatabaseCopies: Sendable {
   }
 
   public func verdict(on node: String, as role: Role) -> Verdict {
-    guard let copy = observed(on: node) else { return .wait(.notReported) }
-    guard case .secondary(let needsCopy) = role else { return verdict(onServing: node, copy.seen, as: role) }
-    return verdict(onSecondary: node, copy.seen, needsCopy: needsCopy)
-  }
-
-  private func verdict(onServing node: String, _ seen: DatabaseObservation, as role: Role) -> Verdict {
+    guard let seen = self[node] else { return .wait(.notReported) }
+    if case .secondary(let needsCopy) = role { return verdict(onSecondary: node, seen, needsCopy: needsCopy) }
     if case .conflict(let other) = database.condition { return .wait(.conflict(with: other)) }
     guard let contents = seen.contents else { return .wait(.noData) }
     if let expected = database.systemIdentifier, contents.systemIdentifier != expected {
@@ -108,9 +73,8 @@ public struct DatabaseCopies: Sendable {
     let isSecondary = role == .successor || seen.isMarkedAsStandby && seen.primary == nil
     guard role == .primary && seen.server == .stopped || isSecondary && seen.isUnproven else { return .serve }
     // The last commits before an interruption are in no report. Only another copy can show them.
-    for copy in observations where copy.node != node && isOwn(copy.seen) && !isOverruled(copy.node, copy.seen)
-    {
-      let (other, theirs) = (copy.node, copy.seen)
+    for (other, theirs) in observations
+    where other != node && isOwn(theirs) && !isOverruled(other, theirs) {
       let isComparable =
         other == partner(of: node) || database.mode == .solo(primary: node) && theirs.isMarkedAsStandby
       // The old primary's commits wait for a secondary until its promotion begins.
@@ -127,7 +91,7 @@ public struct DatabaseCopies: Sendable {
 
   private func verdict(onSecondary node: String, _ seen: DatabaseObservation, needsCopy: Bool) -> Verdict {
     guard seen.data != .absent else { return .replace(keepingData: false) }
-    let source = database.primary.flatMap { observed(on: $0) }
+    let source = database.primary.flatMap { self[$0] }
     // It was promoted behind the log's back: by hand, or by entries that the log has lost.
     let hasOwnTimeline = isOwn(seen) && isOnLaterTimeline(seen, than: source)
     if !isOverruled(node, seen),
@@ -135,20 +99,20 @@ public struct DatabaseCopies: Sendable {
     {
       return .wait(.conflict(with: node))
     }
-    let isWorse = seen.isDamaged && source?.seen.health == .healthy
+    let isWorse = seen.isDamaged && source?.health == .healthy
     if isOwn(seen), !needsCopy, !mustYield(node, seen), !isWorse { return .follow }
     // The data here may be the only intact copy.
-    if source?.seen.isDamaged == true { return .wait(.sourceDamaged) }
+    if source?.isDamaged == true { return .wait(.sourceDamaged) }
     return .replace(keepingData: holdsLostCommits(node, seen) || hasOwnTimeline)
   }
 
-  private func isOnLaterTimeline(_ seen: DatabaseObservation, than source: Observed?) -> Bool {
+  private func isOnLaterTimeline(_ seen: DatabaseObservation, than source: DatabaseObservation?) -> Bool {
     guard let acknowledged, let contents = seen.contents else { return false }
-    return contents.timeline > max(acknowledged.timeline, source?.seen.contents?.timeline ?? 0)
+    return contents.timeline > max(acknowledged.timeline, source?.contents?.timeline ?? 0)
   }
 
   /// Whether a former secondary has WAL that the primary no longer had when it went on alone.
-  private func wasSentLostWAL(_ node: String, _ seen: DatabaseObservation, _ source: Observed?)
+  private func wasSentLostWAL(_ node: String, _ seen: DatabaseObservation, _ source: DatabaseObservation?)
     -> Bool
   {
     guard let uncompared = database.lineage.uncompared, uncompared.node == node, !uncompared.wasPrimary,
@@ -156,7 +120,7 @@ public struct DatabaseCopies: Sendable {
     else { return false }
     // A primary that began alone admits no standby. If this one streams, the two were compared at the last moment.
     return seen.exceeds(uncompared.position)
-      && source?.seen.primary?.standbys.contains(where: \.isStreaming) != true
+      && source?.primary?.standbys.contains(where: \.isStreaming) != true
   }
 
   /// Whether the copy is replaced even if it seems to follow: two histories may share a timeline and its positions.

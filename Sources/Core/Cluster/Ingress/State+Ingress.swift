@@ -5,9 +5,9 @@ import Raft
 extension State {
   /// The services that publish ports, of one stack or of all.
   public func publishers(ofStack stack: String?) -> [(name: ServiceName, ports: [Port])] {
-    services.values.indices.compactMap { place in
-      let (name, ports) = (services.keys[place], services.values[place].specification.template.ports)
-      guard !ports.isEmpty, name.stack == stack ?? name.stack, services.values[place].specification.job == nil
+    services.keys.compactMap { name -> (name: ServiceName, ports: [Port])? in
+      guard name.stack == stack ?? name.stack, services[name, \.isJob] == false,
+        let ports = services[name, \.specification.template.ports], !ports.isEmpty
       else { return nil }
       return (name, ports)
     }

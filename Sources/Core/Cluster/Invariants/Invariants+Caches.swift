@@ -11,7 +11,7 @@ extension State {
       own.count == nodes.values.count { $0.description.cache != nil }
         && own.allSatisfy { cache in nodes[cache.node, { $0.description.cache == cache.name }] == true },
       "exactly the caches that nodes describe are registered")
-    let labelled = cacheServices
+    let labelled = services.keys.filter(isCache)
     let desired = labelled.isEmpty ? [] : tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     check(
       desired.count == caches.count - own.count

@@ -42,7 +42,8 @@ extension ServiceState {
       check((0...Service.maximumReplicas).contains(count), "a service's replicas stay within their limit")
     }
     check(revisions.lazy.map(\.number).ascends(), "a service's revisions are sorted, each number once")
-    check(hasCurrentTemplate, "the revision in force has the service's template")
+    check(
+      template(of: revision) == specification.template, "the revision in force has the service's template")
     check(
       keeps(previousRevision ?? revision) && keeps(rollbackRevision ?? revision),
       "a revision to roll back to is kept")

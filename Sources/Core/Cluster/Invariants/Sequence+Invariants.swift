@@ -14,10 +14,7 @@ extension Sequence where Element: Comparable {
 }
 
 extension Array where Element: Hashable {
-  var isUnique: Bool {
-    // A few comparisons cost less than a set.
-    count > 16 ? Set(self).count == count : indices.allSatisfy { !self[..<$0].contains(self[$0]) }
-  }
+  var isUnique: Bool { count < 2 || Set(self).count == count }
 }
 
 extension SortedMap {

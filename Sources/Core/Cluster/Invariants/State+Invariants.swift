@@ -113,7 +113,7 @@ private struct ChangedParts {
   let managers, access, nodes, stacks, services, tasks, jobs, volumes: Bool
   let databases, secrets, network, ingresses, cacheMembers: Bool
 
-  init(from old: borrowing State, to new: borrowing State) {
+  init(from old: State, to new: State) {
     managers = old.managers != new.managers
     access = old.access != new.access
     nodes = old.nodes != new.nodes

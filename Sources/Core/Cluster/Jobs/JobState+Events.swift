@@ -10,7 +10,7 @@ extension JobState {
     var servers: [String]
   }
 
-  public var latestEventRun: JobRun? { runs.indices.last { runs[$0].trigger.isEvent }.map { runs[$0] } }
+  public var latestEventRun: JobRun? { runs.last { $0.trigger.isEvent } }
 
   /// The observed services that are in an outage. A run is due when they return.
   public var awaitedServices: [String] { observed.filter { $0.servers.isEmpty }.map(\.name) }
@@ -57,10 +57,9 @@ extension State {
     let ingress = job.runsAfterIngressMove == true ? ingresses[name.stack] : nil
     let generation = ingress?.holder == nil ? 0 : ingress?.generation ?? 0
     let services = job.runsAfterOutageOf ?? []
-    let isOutdated =
-      jobs[name, \.ingressGeneration] != generation
-      || jobs[name, \.observed]?.contains { !services.contains($0.name) } == true
-    guard isOutdated, var state = jobs[name] else { return nil }
+    guard var state = jobs[name],
+      state.ingressGeneration != generation || state.observed.contains(where: { !services.contains($0.name) })
+    else { return nil }
     state.observed.removeAll { !services.contains($0.name) }
     if let holder = ingress?.holder, state.ingressGeneration != generation {
       state.appendEvent(.ingress, cause: "\(holder) holds the ingress", at: milliseconds)

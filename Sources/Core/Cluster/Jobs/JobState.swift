@@ -40,7 +40,7 @@ public struct JobState: Hashable, Sendable {
     var run: Int
   }
 
-  public var activeRuns: [JobRun] { runs.indices.compactMap { runs[$0].phase.isActive ? runs[$0] : nil } }
+  public var activeRuns: [JobRun] { runs.filter(\.phase.isActive) }
 
   mutating func append(_ trigger: JobRun.Trigger, due: Int64, _ phase: JobRun.Phase, reason: String = "") {
     lastNumber += 1

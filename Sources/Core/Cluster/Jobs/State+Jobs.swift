@@ -3,8 +3,7 @@ import Raft
 // MARK: Reading
 
 extension ServiceState {
-  /// `specification.job != nil` would copy the job to compare it.
-  public var isJob: Bool { if case .some = specification.job { true } else { false } }
+  public var isJob: Bool { specification.job != nil }
 }
 
 extension State {
@@ -147,20 +146,15 @@ extension State {
 
   /// Stores a job's state, and removes the tasks of the service that no recent run needs.
   private mutating func store(_ state: consuming JobState, of name: ServiceName) {
-    var kept = Set<TaskID>(minimumCapacity: Self.finishedTasksKept)
-    for run in state.activeRuns { for task in run.tasks { kept.insert(task.id) } }
-    let runs = state.runs
-    // Newest first.
-    let finished = runs.indices.reversed().filter { !runs[$0].phase.isActive && !runs[$0].tasks.isEmpty }
-    var candidates = Array(finished.prefix(1))
-    if let lastFailure = finished.first(where: { runs[$0].phase == .failed }) {
-      candidates.append(lastFailure)
-    }
-    candidates += finished.prefix(Self.runsWithLogs)
+    var kept = Set(state.activeRuns.flatMap(\.tasks).map(\.id))
+    let finished = state.runs.filter { !$0.phase.isActive && !$0.tasks.isEmpty }
     var room = Self.finishedTasksKept
-    for (rank, place) in candidates.enumerated() where !kept.contains(runs[place].tasks[0].id) {
-      room -= runs[place].tasks.count
-      if rank == 0 || room >= 0 { for task in runs[place].tasks { kept.insert(task.id) } }
+    let lastFailure = finished.last { $0.phase == .failed }.map { [$0] } ?? []
+    let recent: [JobRun] = Array(finished.reversed().prefix(Self.runsWithLogs))
+    let candidates: [JobRun] = Array(recent.prefix(1)) + lastFailure + recent
+    for (rank, run) in candidates.enumerated() where !kept.contains(run.tasks[0].id) {
+      room -= run.tasks.count
+      if rank == 0 || room >= 0 { kept.formUnion(run.tasks.map(\.id)) }
     }
     tasks.removeAll { $1.service == name && !kept.contains($0) }
     state.trim { tasks.has($0) }
@@ -170,11 +164,11 @@ extension State {
   /// Keeps `jobs` in step with `services`, whichever intent changed those.
   mutating func recordJobs(after proposal: Proposal) {
     guard !proposal.intent.isPurge else { return }
-    for name in jobs.keys where services[name, \.isJob] != true {
+    for name in jobs.keys where services[name]?.isJob != true {
       jobs[name] = nil
       tasks.removeAll { $1.service == name }
     }
-    for (place, name) in services.keys.enumerated() where services.values[place].isJob {
+    for name in services.keys {
       guard let job = services[name, \.specification.job] ?? nil, let revision = services[name, \.revision]
       else { continue }
       defer {
@@ -183,10 +177,8 @@ extension State {
         }
       }
       // A running task keeps its revision; the next run takes the new one.
-      if case .some = services.values[place].rollout { services.update(name) { $0.rollout = nil } }
-      if case nil = job.schedule, case .some? = jobs[name, \.schedule] {
-        jobs.update(name) { $0.schedule = nil }
-      }
+      if services[name]?.rollout != nil { services.update(name) { $0.rollout = nil } }
+      if job.schedule == nil, jobs[name]?.schedule != nil { jobs.update(name) { $0.schedule = nil } }
       // Without replicas no revision has run, so the first replica starts a run.
       let isIdle = job.runsOnDeploy && services[name, \.specification.mode] == .replicated(0)
       guard jobs[name, \.revision] != (isIdle ? 0 : revision) else { continue }

@@ -9,9 +9,9 @@ public struct AddressPool: Hashable, Sendable {
   public var capacity: Int { subnet.count - 3 }
 
   /// Nil when all addresses are in use.
-  mutating func next(besides used: some Collection<IPAddress>) -> IPAddress? {
-    // Looked up only, never iterated. The first candidate is nearly always free, and then no set is needed.
-    let taken = used.contains(subnet[2 + cursor]) ? Set(used) : []
+  mutating func next(besides used: some Sequence<IPAddress>) -> IPAddress? {
+    // Looked up only, never iterated.
+    let taken = Set(used)
     for _ in 0..<capacity {
       let address = subnet[2 + cursor]
       cursor = (cursor + 1) % capacity

@@ -159,7 +159,6 @@ struct NameTable: Sendable {
 private func canonicalHostName(_ name: String) -> String? {
   guard isValidHostName(name) else { return nil }
   // A valid name is ASCII, and `lowercased()` looks up each character in Unicode's tables.
-  var name = name
-  let hasUpperCase = name.withUTF8 { $0.contains { $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") } }
+  let hasUpperCase = name.utf8.contains { $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") }
   return hasUpperCase ? name.lowercased() : name
 }

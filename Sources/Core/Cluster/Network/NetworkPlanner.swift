@@ -83,10 +83,8 @@ package struct NetworkPlanner: Equatable, Sendable {
       },
       datagramPorts: targets.flatMap(datagramPorts),
       views: views(of: clients, targets, &names),
-      clientsWithNameServers: local.filter { id, _ in
-        fromTemplate(of: id, { $0.nameServers.isEmpty }) == false
-      }
-      .map(\.1.address),
+      clientsWithNameServers: local.filter { id, _ in template(of: id)?.nameServers.isEmpty == false }
+        .map(\.1.address),
       isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address),
       databasePorts: state.databasePorts, confinesTraffic: state.confinesTraffic)
   }
@@ -98,14 +96,13 @@ package struct NetworkPlanner: Equatable, Sendable {
       return false
     }
     let ports =
-      fromTemplate(of: id, { $0.ports }) ?? state.services[attachment.service, \.specification.template.ports]
+      template(of: id)?.ports ?? state.services[attachment.service, \.specification.template.ports]
     return ports?.contains { $0.mode == .balanced } != true
   }
 
   private func attachments(thatAre condition: Health) -> SortedMap<ServiceName, [NetworkAttachment]> {
     var byService = SortedMap<ServiceName, [NetworkAttachment]>()
-    for place in health.indices where health[place] == condition {
-      let attachment = network.attachments.values[place]
+    for (attachment, health) in zip(network.attachments.values, health) where health == condition {
       byService[attachment.service, default: []].append(attachment)
     }
     return byService
@@ -114,7 +111,6 @@ package struct NetworkPlanner: Equatable, Sendable {
   private var targets: [Target] {
     let (healthy, uncertain) = (attachments(thatAre: .healthy), attachments(thatAre: .uncertain))
     var targets: [Target] = []
-    targets.reserveCapacity(network.serviceAddresses.count)
     for (name, service) in state.services {
       guard let address = network.serviceAddresses[name] else { continue }
       let endpoint = service.specification.endpoint
@@ -167,7 +163,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     return ports.filter(\.isForwarded).map { port in
       var listeners: [(task: NetworkAttachment, port: Int)] = []
       for (id, task) in network.attachments where target.candidates.contains(task) {
-        let own = (fromTemplate(of: id, { $0.ports }) ?? ports).first(where: port.isSameListener)
+        let own = (template(of: id)?.ports ?? ports).first(where: port.isSameListener)
         if let own { listeners.append((task, own.target)) }
       }
       let near = nearest(listeners.map { $0.task })
@@ -181,24 +177,16 @@ package struct NetworkPlanner: Equatable, Sendable {
 
   private func segments(of clients: [NetworkAttachment]) -> [[IPAddress]] {
     var members = SortedMap<String, [IPAddress]>()
-    for client in clients {
-      for name in client.networks { members[name] = [] }
-    }
+    for name in clients.flatMap(\.networks) { members[name] = [] }
     for attachment in network.attachments.values {
       for name in attachment.networks { members.update(name) { $0.append(attachment.address) } }
     }
     return members.values
   }
 
-  /// A part of a task's template, which is too large to copy.
-  @inline(__always)
-  private func fromTemplate<Part>(of id: TaskID, _ part: (TaskTemplate) -> Part) -> Part? {
+  private func template(of id: TaskID) -> TaskTemplate? {
     guard let task = state.tasks[id] ?? state.oneOffs[id] else { return nil }
-    return revision(of: task)?.fromTemplate(part)
-  }
-
-  private func revision(of task: Task) -> ServiceState.Revision? {
-    state.services[task.service, \.revisions]?.first { $0.number == task.revision }
+    return state.services[task.service]?.template(of: task.revision)
   }
 
   // MARK: Names
@@ -227,30 +215,19 @@ package struct NetworkPlanner: Equatable, Sendable {
 
   /// By task.
   private var hosts: [NameTable.Host] {
-    var hosts: [NameTable.Host] = []
-    hosts.reserveCapacity(network.attachments.count)
-    for (id, attachment) in network.attachments {
-      guard let task = state.tasks[id], !task.isDone else { continue }
-      hosts.append(NameTable.Host(task: task, attachment: attachment, hostname: hostname(of: task)))
+    network.attachments.compactMap { id, attachment in
+      guard let task = state.tasks[id], !task.isDone else { return nil }
+      return NameTable.Host(task: task, attachment: attachment, hostname: hostname(of: task))
     }
-    return hosts
   }
 
   private func hostname(of task: Task) -> String? {
-    guard let revision = revision(of: task), revision.fromTemplate({ $0.hostname != nil }),
+    guard let template = template(of: task.id), template.hostname != nil,
       let host = state.nodes[task.node]
     else { return nil }
     let labels = state.services[task.service, \.specification.labels] ?? []
-    return revision.fromTemplate {
-      $0.filled(for: task, on: host.description, serviceLabels: labels).hostname
-    }
+    return template.filled(for: task, on: host.description, serviceLabels: labels).hostname
   }
-}
-
-extension ServiceState.Revision {
-  /// Reading the template of a local value would copy it.
-  @inline(never)
-  fileprivate func fromTemplate<Part>(_ part: (TaskTemplate) -> Part) -> Part { part(template) }
 }
 
 extension State {
@@ -267,9 +244,7 @@ extension State {
     var topology = NetworkPlan.Topology(
       settings: network.settings, range: network.range, serviceRange: network.servicePool.subnet, local: own,
       peers: peers, encryption: network.encryption)
-    for place in nodes.keys.indices where !network.nodes.has(nodes.keys[place]) {
-      topology.otherNodes.append(nodes.values[place].description.address)
-    }
+    topology.otherNodes = nodes.filter { !network.nodes.has($0.0) }.map(\.1.description.address)
     return topology
   }
 

@@ -168,7 +168,7 @@ extension State {
   }
 
   private func networks(of task: Task) -> [String] {
-    services[task.service]?.networks(of: task.revision, inStack: task.service.stack) ?? []
+    services[task.service]?.template(of: task.revision)?.networks(inStack: task.service.stack) ?? []
   }
 
   /// Nil for a task that is not on the cluster network.

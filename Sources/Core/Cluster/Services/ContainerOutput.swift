@@ -18,9 +18,9 @@ extension ContainerObservation {
 
   /// An exit message, or a text that ends with one, without the container's output.
   public static func withoutOutput(_ text: String) -> String {
-    let bytes = text.utf8
-    guard let start = text.byteOffset(of: failurePrefix),
-      let end = bytes.dropFirst(start).firstIndex(of: UInt8(ascii: ":"))
+    let bytes = Array(text.utf8)
+    guard let start = bytes.firstRange(of: Array(failurePrefix.utf8))?.upperBound,
+      let end = bytes[start...].firstIndex(of: UInt8(ascii: ":"))
     else { return text }
     return String(decoding: bytes[..<end], as: UTF8.self)
   }

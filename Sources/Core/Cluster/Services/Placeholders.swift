@@ -71,11 +71,9 @@ struct TemplateContext: TemplateFields {
     return labels[String(path.dropFirst(prefix.count + 1))].map { .string($0) }
   }
 
-  private static let longestName = String(repeating: "x", count: 63)
-
   /// An imaginary task, for checking templates before any task is placed.
   static func sample(image: String, serviceLabels: [Setting]) -> TemplateContext {
-    let name = longestName
+    let name = String(repeating: "x", count: 63)
     let task = Task(
       id: TaskID(.max), service: ServiceName(stack: name, service: name), slot: 1, node: name, revision: 1,
       attempt: 0)

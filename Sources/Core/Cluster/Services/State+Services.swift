@@ -305,17 +305,9 @@ extension State {
 
   private mutating func forgetUnusedRevisions() {
     for (name, service) in services where service.revisions.count > 2 {
-      var unused: [UInt64] = []
-      for revision in service.revisions {
-        let number = revision.number
-        func runs(_ all: [Task]) -> Bool {
-          all.indices.contains { all[$0].revision == number && all[$0].service == name }
-        }
-        let isKept =
-          number == service.revision || number == service.previousRevision
-          || number == service.rollbackRevision
-        if !isKept, !runs(tasks.values), !runs(oneOffs.values) { unused.append(number) }
-      }
+      let used = (tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision)
+      let named = [service.revision, service.previousRevision, service.rollbackRevision]
+      let unused = service.revisions.map(\.number).filter { !named.contains($0) && !used.contains($0) }
       guard !unused.isEmpty else { continue }
       services.update(name) { service in service.revisions.removeAll { unused.contains($0.number) } }
     }

@@ -78,10 +78,6 @@ public struct ServiceState: Hashable, Sendable {
       self.number = number
       self.template = template
     }
-
-    // Calls on the template of an array's element would copy the template.
-    fileprivate func has(_ other: TaskTemplate) -> Bool { template == other }
-    fileprivate func networks(inStack stack: String) -> [String] { template.networks(inStack: stack) }
   }
 
   public init(specification: Service, revision: UInt64) {
@@ -101,20 +97,7 @@ public struct ServiceState: Hashable, Sendable {
     place(of: revision).map { revisions[$0].template.ports } ?? []
   }
 
-  /// `specification.isOver` without a copy of the specification.
-  public func isOver(succeeded: Bool) -> Bool { specification.isOver(succeeded: succeeded) }
-
   func keeps(_ revision: UInt64) -> Bool { place(of: revision) != nil }
-
-  /// Whether the revision in force has the template of `specification`.
-  var hasCurrentTemplate: Bool {
-    place(of: revision).map { revisions[$0].has(specification.template) } ?? false
-  }
-
-  /// The networks of a revision's template; none if the revision is not kept.
-  func networks(of revision: UInt64, inStack stack: String) -> [String] {
-    place(of: revision).map { revisions[$0].networks(inStack: stack) } ?? []
-  }
 
   private func place(of revision: UInt64) -> Int? {
     revisions.indices.first { revisions[$0].number == revision }

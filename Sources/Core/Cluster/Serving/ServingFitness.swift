@@ -37,9 +37,7 @@ public struct ServingFitness: Hashable, Sendable {
   }
 
   static func worst(of all: [Self?]) -> Self {
-    var worst: Self?
-    for case let fitness? in all where worst?.isBetter(than: fitness) ?? true { worst = fitness }
-    return worst ?? .fit
+    all.compactMap(\.self).max { $0.isBetter(than: $1) } ?? .fit
   }
 }
 

@@ -19,9 +19,8 @@ public struct ServingJudge: Sendable {
   private static let silenceOfCutOffNode = Duration.seconds(5)
 
   private let state: State
-  private let evidence: [Evidence]
-  /// Each node's place in `evidence`.
-  private var places = SortedMap<String, Int>()
+  /// Looked up only, never iterated.
+  private let evidence: [String: Evidence]
   private let maximumAge: Duration
   /// Nil for the visitors of all stacks.
   private let ingress: String?
@@ -37,19 +36,13 @@ public struct ServingJudge: Sendable {
   ///   - ingress: the stack whose visitors count; nil for those of all stacks.
   public init(_ state: State, _ evidence: [Evidence], maximumAge: Duration, ingress: String? = nil) {
     (self.state, self.maximumAge, self.ingress) = (state, maximumAge, ingress)
-    self.evidence = evidence
+    self.evidence = Dictionary(evidence.map { ($0.report.description.name, $0) }) { $1 }
     publishers = state.publishers(ofStack: ingress)
-    places.reserveCapacity(evidence.count)
-    for place in evidence.indices { places[evidence[place].report.description.name] = place }
-    judgeLinks()
-  }
-
-  private mutating func judgeLinks() {
     var probes: [String: DataPathReport] = [:]
     for node in state.nodes.keys {
-      guard let place = currentPlace(of: node) else { continue }
-      if let probe = dataPath(of: node) { probes[node] = probe }
-      for other in evidence[place].report.unheard ?? [] where isRunning(other) { cuts.append((node, other)) }
+      probes[node] = dataPath(of: node)
+      let unheard = (report(of: node)?.unheard ?? []).filter { isRunning($0) }
+      cuts += unheard.map { (node, $0) }
     }
     guard !cuts.isEmpty || probes.values.contains(where: { !$0.faults.isEmpty }) else {
       paths = DataPathVerdicts(probes)
@@ -121,7 +114,7 @@ public struct ServingJudge: Sendable {
   /// Whether a node that the judge does not hear still runs its manager, but is not heard by the node of a primary
   /// that its visitors need.
   public func isStranded(_ node: String) -> Bool {
-    guard silence(of: node).map({ $0 >= Self.vouchedAfter }) ?? false, isVouchedFor(node) else {
+    guard evidence[node].map({ $0.silence >= Self.vouchedAfter }) ?? false, isVouchedFor(node) else {
       return false
     }
     return ServingDependencies(of: publishers.map(\.name.stack), in: state).databases.contains { name in
@@ -131,14 +124,11 @@ public struct ServingJudge: Sendable {
 
   /// A node's probe, without the faults that a silent node at the other end explains.
   public func dataPath(of node: String) -> DataPathReport? {
-    guard let place = currentPlace(of: node), var probe = evidence[place].report.network?.dataPath else {
-      return nil
-    }
-    guard !probe.faults.isEmpty else { return probe }
+    guard var probe = report(of: node)?.network?.dataPath else { return nil }
     probe.faults.removeAll { fault in
       let primary = fault.step.database.flatMap { state.databases[$0]?.primary }
       guard let otherEnd = fault.step.peer ?? primary else { return false }
-      return silence(of: otherEnd).map { $0 > Self.silenceOfCutOffNode } ?? true
+      return evidence[otherEnd].map { $0.silence > Self.silenceOfCutOffNode } ?? true
     }
     return probe
   }
@@ -219,26 +209,19 @@ public struct ServingJudge: Sendable {
 
   // MARK: Evidence
 
-  private func silence(of node: String) -> Duration? { places[node].map { evidence[$0].silence } }
-
-  /// Nil unless the node's report is recent enough.
-  private func currentPlace(of node: String) -> Int? {
-    guard let place = places[node], evidence[place].silence <= maximumAge else { return nil }
-    return place
+  private func report(of node: String) -> Report? {
+    evidence[node].flatMap { $0.silence <= maximumAge ? $0.report : nil }
   }
 
-  private func report(of node: String) -> Report? { currentPlace(of: node).map { evidence[$0].report } }
-
   private func isLeaving(_ node: String) -> Bool {
-    state.nodes[node, \.availability] == .drained
-      || currentPlace(of: node).map { evidence[$0].report.isShuttingDown } == true
+    state.nodes[node, \.availability] == .drained || report(of: node)?.isShuttingDown == true
   }
 
   /// Whether the judge hears the node, or a manager does that the judge hears. A node that nobody hears is out of
   /// everybody's reach, which counts against none of the others.
   private func isRunning(_ node: String) -> Bool {
     guard state.nodes[node, \.health] == .ready else { return false }
-    if let silence = silence(of: node), silence < Self.vouchedAfter {
+    if let silence = evidence[node]?.silence, silence < Self.vouchedAfter {
       return silence < Self.heardWithin
     }
     return isVouchedFor(node)
@@ -247,10 +230,10 @@ public struct ServingJudge: Sendable {
   private func isVouchedFor(_ node: String) -> Bool {
     state.nodes[node, \.description.isManager] == true
       && state.nodes.keys.contains { other in
-        guard other != node, let witness = places[other], evidence[witness].silence < Self.heardWithin else {
+        guard other != node, let witness = evidence[other], witness.silence < Self.heardWithin else {
           return false
         }
-        return evidence[witness].report.unheard?.contains(node) == false
+        return witness.report.unheard?.contains(node) == false
       }
   }
 }

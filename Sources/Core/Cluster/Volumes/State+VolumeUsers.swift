@@ -161,9 +161,8 @@ extension State {
   }
 
   private var mayHoldServices: Bool {
-    let (moves, volumes) = (volumeMoves.values, volumes.values)
-    return moves.indices.contains { moves[$0].stopsServices }
-      || volumes.indices.contains { volumes[$0].awaitsRestore || volumes[$0].backups.run?.id != nil }
+    volumeMoves.values.contains(where: \.stopsServices)
+      || volumes.values.contains { $0.awaitsRestore || $0.backups.run != nil }
   }
 
   /// Packing a ZODB deletes blobs that the copied FileStorage still refers to.

@@ -90,40 +90,13 @@ extension VolumeSpecification: BackupSubject {}
 
 extension BackupRun {
   /// For a volume's run.
-  public var stepID: String { "\(token)/\(phase.name)" }
-}
-
-// Interpolating a case finds its name by reflection, which is too slow for every pass.
-
-extension BackupRun.Phase {
-  fileprivate var name: String {
-    switch self {
-    case .working: "working"
-    case .stopping: "stopping"
-    case .opening: "opening"
-    case .lastPass: "lastPass"
-    case .finishing: "finishing"
-    case .waiting: "waiting"
-    }
-  }
-}
-
-extension VolumeMove.Phase {
-  fileprivate var name: String {
-    switch self {
-    case .preparing: "preparing"
-    case .copying: "copying"
-    case .stopping: "stopping"
-    case .installing: "installing"
-    case .ended: "ended"
-    }
-  }
+  public var stepID: String { "\(token)/\(phase)" }
 }
 
 extension VolumeMove {
-  public var stepID: String { "\(token)/\(phase.name)" }
+  public var stepID: String { "\(token)/\(phase)" }
   /// The receiver keeps this step until the data is complete, and reports its later failures there.
-  public var receiverStepID: String { "\(token)/\(Phase.preparing.name)" }
+  public var receiverStepID: String { "\(token)/\(Phase.preparing)" }
   /// The node that runs the step of this phase.
   public var activeNode: String { phase == .copying || phase == .stopping ? from : to }
 }

@@ -9,9 +9,7 @@ extension Controllers {
 
   /// Begins the backups and drills that are due, and moves each run on when its node has done its part.
   mutating func decideBackups(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    let databases = input.state.databases
-    for (place, name) in databases.keys.enumerated() where databases.values[place].usesBackups {
-      let database = databases.values[place]
+    for (name, database) in input.state.databases where database.usesBackups {
       if let conflict = conflict(of: database, input) {
         pass.propose(.backup(name, .diverge(conflict)))
       } else if let run = database.backups.run, run.phase == .opening, let copy = run.request.copy {

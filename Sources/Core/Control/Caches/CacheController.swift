@@ -11,12 +11,11 @@ extension Controllers {
   mutating func decideCaches(_ input: ControllerInput, _ pass: inout ControllerPass) {
     var moved: [CachePosition] = []
     // Only the slowest cache keeps purges in the queue.
-    let caches = input.state.caches
-    let last = caches.values.lazy.map(\.position).min()
-    for (name, cache) in caches {
-      guard let report = input.reports[cache.node, \.caches]?.first(where: { $0.cache == name }) else {
-        continue
-      }
+    let last = input.state.caches.values.map(\.position).min()
+    for (name, cache) in input.state.caches {
+      guard let node = input.reports[cache.node],
+        let report = node.caches.first(where: { $0.cache == name })
+      else { continue }
       if !report.isReachable {
         pass.note(
           .cacheUnreachable, "cache \(name) does not answer; its pages may be stale", subject: name,
@@ -37,13 +36,13 @@ extension Controllers {
       } else {
         settled =
           input.state.purges.isLong && isLast
-          ? reached : settledPosition(of: cache, at: reached, input, &pass)
+          ? reached : settledPosition(of: cache, at: reached, node, input, &pass)
       }
       if settled > cache.position || cache.isNew {
         moved.append(CachePosition(cache: name, position: settled))
       }
     }
-    cacheMarks.removeAll { name, _ in !caches.has(name) }
+    cacheMarks.removeAll { name, _ in input.state.caches[name] == nil }
     guard !moved.isEmpty else { return }
     if timers.hasHeld(.cachesMoved, for: settings.cachePositionInterval, &pass) {
       pass.propose(.cachePositions(moved))
@@ -53,9 +52,9 @@ extension Controllers {
   /// Estimates the settled position when the node does not report one: the position that the cache had
   /// `secondPassWithin` ago, if the same process has run ever since.
   private mutating func settledPosition(
-    of cache: Cache, at reached: Index, _ input: ControllerInput, _ pass: inout ControllerPass
+    of cache: Cache, at reached: Index, _ report: Report, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> Index {
-    guard let report = input.reports[cache.node] else { return cache.position }
     var mark = cacheMarks[cache.name]
     // A new process has lost the pending passes, and a paused leader cannot tell whether the node kept
     // running.

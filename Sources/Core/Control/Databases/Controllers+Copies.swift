@@ -52,7 +52,7 @@ extension Controllers {
   ) -> String? {
     let (database, name) = (copies.database, copies.name)
     guard !database.isPaused else { return nil }
-    guard let server = copies[primary, \.primary] ?? nil else {
+    guard let server = copies[primary]?.primary else {
       pass.note(
         .databaseNotWritable, "database \(name): its only server, on \(primary), is not up", subject: name,
         node: primary)
@@ -93,7 +93,7 @@ extension Controllers {
           + copies.takeover(on: secondary), subject: name, node: primary)
       return nil
     }
-    let (copying, server) = (input.state.nodes[secondary], copies[primary, \.primary] ?? nil)
+    let (copying, server) = (input.state.nodes[secondary], copies[primary]?.primary)
     if copying.map({ $0.availability == .drained }) ?? true { return .solo(primary: primary) }
     if releasesSecondary(copies, of: primary, input) { return .solo(primary: primary) }
     // A copy may take hours, so it continues as long as the primary's server still lists it.
@@ -113,15 +113,14 @@ extension Controllers {
     }
     // Commits may wait for it already.
     guard server?.synchronousStandby != nil || copies.awaitsComparison(primary) else { return nil }
-    let isFollowed = copies.isFollowed(primary, by: secondary)
-    return withoutSecondary(copies, primary, secondary, isFollowed: isFollowed, input, &pass)
+    return withoutSecondary(copies, primary, secondary, input, &pass)
   }
 
   /// Whether a running standby that is behind has neither received nor replayed anything for a while.
   private mutating func isStalled(_ secondary: String, _ copies: DatabaseCopies, _ pass: inout ControllerPass)
     -> Bool
   {
-    guard let follower = copies[secondary, \.follower] ?? nil,
+    guard let follower = copies[secondary]?.follower,
       let end = copies.database.primary.flatMap({ copies[$0]?.primary?.position }), follower.received < end
     else { return false }
     let condition = Condition.secondaryStalled(

@@ -6,12 +6,11 @@ extension Controllers {
   func decideParameters(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
     guard let change = database.parameterChange, change.rejection == nil else { return }
     let name = database.specification.name
-    func isAsked(_ node: Node) -> Bool {
-      database.isValidated(on: node) && input.silence(of: node.name) < settings.nodeLostAfter
+    let nodes = input.state.nodes.values.filter {
+      database.isValidated(on: $0) && input.silence(of: $0.name) < settings.nodeLostAfter
     }
-    let nodes = input.state.nodes.values
     var accepted = 0
-    for node in nodes where isAsked(node) {
+    for node in nodes {
       guard let verdict = input.database(name, on: node.name)?.verdict, verdict.change == change.id else {
         continue
       }
@@ -21,12 +20,9 @@ extension Controllers {
       }
       accepted += 1
     }
-    guard accepted > 0 else { return }
     // A node that cannot run the trial, such as one with a full disk, must not block a change.
-    let able = nodes.count {
-      isAsked($0) && input.database(name, on: $0.name).map { $0.health != .diskFull } ?? false
-    }
-    guard accepted >= able else { return }
+    let able = nodes.count { input.database(name, on: $0.name).map { $0.health != .diskFull } ?? false }
+    guard accepted > 0, accepted >= able else { return }
     pass.propose(.databaseChange(name, .validated(ParameterVerdict(change: change.id, rejection: nil))))
   }
 

@@ -43,7 +43,7 @@ extension Controllers {
   mutating func mustReplaceDamaged(
     _ secondary: String, of copies: DatabaseCopies, _ primary: String, _ pass: inout ControllerPass
   ) -> Bool {
-    copies.database.specification.relaxAfter != nil && copies[secondary, \.health] == .damaged
+    copies.database.specification.relaxAfter != nil && copies[secondary]?.health == .damaged
       && copies[primary]?.health == .healthy
       && timers.hasHeld(.secondaryDamaged(database: copies.name), for: settings.databaseRestartWithin, &pass)
   }

@@ -16,7 +16,7 @@ extension Controllers {
       let heard = copies.acknowledged, heard != database.lineage.acknowledged
     else { return }
     if let logged = database.lineage.acknowledged, logged.timeline == heard.timeline,
-      copies[primary, { $0.primary != nil }] == true,
+      copies[primary]?.primary != nil,
       input.silence(of: primary) < settings.nodeHeardWithin
     {
       let isIdle = heard.lsn.rawValue - logged.lsn.rawValue < Self.idleBytes

@@ -6,10 +6,9 @@ extension Controllers {
   ///
   /// `Database.Mode.maySucceed` and `DatabaseCopies.verdict` ensure that no commit is lost. This decides only the timing.
   mutating func decideDatabases(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    let databases = input.state.databases
-    flapDampers.removeAll { name, _ in !databases.has(name) }
-    outsideMoves.removeAll { name, _ in !databases.has(name) }
-    for (name, database) in databases {
+    flapDampers.removeAll { name, _ in !input.state.databases.has(name) }
+    outsideMoves.removeAll { name, _ in !input.state.databases.has(name) }
+    for (name, database) in input.state.databases {
       if !flapDampers.has(name) { flapDampers[name] = FlapDamper() }
       flapDampers.update(name) { $0.observe(database, at: input.now) }
       decideParameters(of: database, input, &pass)
@@ -89,7 +88,7 @@ extension Controllers {
     let isFollowed = copies.isFollowed(primary, by: secondary)
     if releasesSecondary(copies, of: primary, input) { return .solo(primary: primary) }
     guard !database.isPaused else {
-      return withoutSecondary(copies, primary, secondary, isFollowed: isFollowed, input, &pass)
+      return withoutSecondary(copies, primary, secondary, input, &pass)
     }
     let failure = failure(of: primary, copies, secondary, input, &pass)
     let isLost = failure == .primaryLost || failure == .primaryManagerLost
@@ -124,9 +123,9 @@ extension Controllers {
     {
       return .switching(from: primary, to: secondary)
     }
-    let alone = withoutSecondary(copies, primary, secondary, isFollowed: isFollowed, input, &pass)
+    let alone = withoutSecondary(copies, primary, secondary, input, &pass)
     guard let isFollowed else { return alone }
-    let follows = isFollowed && copies.standbySilence(at: primary) == nil
+    let follows = isFollowed && copies[primary]?.primary?.standbySilence == nil
     return switch decideOutside(of: copies, primary, secondary, follows: follows, input, &pass) {
     case .none: alone
     case .wait: nil
@@ -181,16 +180,16 @@ extension Controllers {
     return false
   }
 
-  /// - Parameter isFollowed: see `DatabaseCopies.isFollowed(_:by:)`.
   mutating func withoutSecondary(
-    _ copies: DatabaseCopies, _ primary: String, _ secondary: String, isFollowed: Bool?,
-    _ input: ControllerInput,
+    _ copies: DatabaseCopies, _ primary: String, _ secondary: String, _ input: ControllerInput,
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     let (database, name) = (copies.database, copies.name)
     // Postgres lists a silent standby until `wal_sender_timeout`; commits have waited since its last reply.
-    let silence = copies.standbySilence(at: primary)
-    guard silence != nil || isFollowed == false || copies.awaitsComparison(primary) else { return nil }
+    let silence = copies[primary]?.primary?.standbySilence
+    guard
+      silence != nil || copies.isFollowed(primary, by: secondary) == false || copies.awaitsComparison(primary)
+    else { return nil }
     guard let patience = database.specification.relaxAfter else {
       let isEmpty = copies[secondary]?.data == .absent
       pass.note(
@@ -213,12 +212,6 @@ extension Controllers {
       "database \(name): \(primary) waits \(wait.milliseconds / 1_000) s to compare its data with that of \(secondary)",
       subject: name, node: secondary)
     return nil
-  }
-}
-
-extension DatabaseCopies {
-  fileprivate func standbySilence(at primary: String) -> Duration? {
-    self[primary, \.primary]??.standbySilence
   }
 }
 

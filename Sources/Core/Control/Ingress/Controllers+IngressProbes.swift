@@ -6,7 +6,7 @@ extension Controllers {
     guard !ingress.unprobedAddresses.isEmpty else { return nil }
     let reports = input.reports.keys.compactMap { node -> IngressReport? in
       guard input.hasHeard(node), input.state.mayHold(node, ingressOf: stack) else { return nil }
-      return input.report(of: node, within: settings.nodeLostAfter, \.ingresses)?.first { $0.stack == stack }
+      return input.report(of: node, within: settings.nodeLostAfter)?.ingress(of: stack)
     }
     let free = ingress.unprobedAddresses.first { address in
       reports.contains { $0.freeAddresses.contains(address) }

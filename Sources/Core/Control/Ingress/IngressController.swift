@@ -11,15 +11,12 @@ extension Controllers {
   private static let takenWithin = Duration.seconds(4)
 
   mutating func decideIngresses(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    let ingresses = input.state.ingresses
-    unsteadyIngresses.removeAll { ingresses[$0, \.failovers] ?? 0 == 0 }
-    guard !ingresses.isEmpty else { return }
-    var evidence: [ServingJudge.Evidence] = []
-    evidence.reserveCapacity(input.reports.count)
-    for (node, report) in input.reports where input.hasHeard(node) {
-      evidence.append(ServingJudge.Evidence(report, silence: input.silence(of: node)))
+    unsteadyIngresses.removeAll { input.state.ingresses[$0, \.failovers] ?? 0 == 0 }
+    guard !input.state.ingresses.isEmpty else { return }
+    let evidence = input.reports.filter { node, _ in input.hasHeard(node) }.map {
+      ServingJudge.Evidence($1, silence: input.silence(of: $0))
     }
-    for (stack, ingress) in ingresses {
+    for (stack, ingress) in input.state.ingresses {
       let judge = ServingJudge(input.state, evidence, maximumAge: settings.nodeLostAfter, ingress: stack)
       // Both run in every pass, to keep their timers.
       let move = nextHolder(of: stack, ingress, judge, input, &pass)
@@ -112,7 +109,7 @@ extension Controllers {
     let services = input.state.publishers(ofStack: stack).map(\.name)
     let zone = holder.flatMap { input.state.nodes[$0, \.zone] }
     return input.state.ingressNodes(ofStack: stack).filter { $0.name != holder }.map { node in
-      let report = recentReport(of: node.name, input, \.self)
+      let report = recentReport(of: node.name, input)
       let hasTasks = services.allSatisfy { report?.serves($0) == true }
       // The holder's neighbours may be about to fall silent too.
       let flaws = [node.zone == zone, !hasTasks, !node.description.isManager]
@@ -179,14 +176,11 @@ extension Controllers {
     return HolderCondition(fitness: fitness, patience: patience, isUnheld: !seen.isHeld)
   }
 
-  @inline(__always)
-  private func recentReport<Part>(of node: String, _ input: ControllerInput, _ part: (Report) -> Part)
-    -> Part?
-  {
-    input.hasHeard(node) ? input.report(of: node, within: settings.databaseFailoverAfter, part) : nil
+  private func recentReport(of node: String, _ input: ControllerInput) -> Report? {
+    input.hasHeard(node) ? input.report(of: node, within: settings.databaseFailoverAfter) : nil
   }
 
   func reports(on stack: String, _ input: ControllerInput) -> [IngressReport] {
-    input.reports.keys.compactMap { recentReport(of: $0, input, \.ingresses)?.first { $0.stack == stack } }
+    input.reports.keys.compactMap { recentReport(of: $0, input)?.ingress(of: stack) }
   }
 }

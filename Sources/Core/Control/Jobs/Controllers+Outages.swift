@@ -16,10 +16,11 @@ extension Controllers {
         $0 != recordedLeaderless && $0 + settings.nodeLostAfter >= input.leadingSince
       } ?? false
     let before = pass.intents.count
-    for name in input.state.jobs.keys {
-      for service in input.state.services[name, { $0.specification.job?.runsAfterOutageOf ?? [] }] ?? [] {
+    for (name, state) in input.state.jobs {
+      let job = input.state.services[name, \.specification.job] ?? nil
+      for service in job?.runsAfterOutageOf ?? [] {
         let observed = ServiceName(stack: name.stack, service: service)
-        let known = input.state.jobs[name]?.servers(of: service) ?? []
+        let known = state.servers(of: service) ?? []
         let found: [String]? = wasUnobserved ? [] : servers(of: observed, known: known, input, &pass)
         guard let found, found != known else { continue }
         pass.propose(.job(name, .observe(service: service, servers: found)))
@@ -66,10 +67,9 @@ extension Controllers {
   ) -> Bool {
     guard let network = input.state.network, network.isActive, !nodes.isEmpty else { return true }
     var isReached = true
-    for client in input.reports.keys
+    for (client, report) in input.reports
     where !nodes.contains(client) && input.state.nodes[client, \.takesTasks] == true {
-      guard let reached = input.reports[client, \.network?.reached] ?? nil,
-        !nodes.contains(where: { reached.contains($0) }),
+      guard let reached = report.network?.reached, !nodes.contains(where: { reached.contains($0) }),
         input.state.tasks(on: client).contains(where: { $0.service.stack == name.stack && !$0.isDone })
       else { continue }
       if timers.hasHeld(.unreached(name, from: client), for: Self.unreachedAfter, &pass) { isReached = false }

@@ -5,7 +5,7 @@ extension Controllers {
   mutating func decideNetwork(_ input: ControllerInput, _ pass: inout ControllerPass) {
     guard let network = input.state.network else { return }
     let limit = settings.nodeLostAfter
-    func report(of node: String) -> NetworkReport? { input.report(of: node, within: limit, \.network) ?? nil }
+    func report(of node: String) -> NetworkReport? { input.report(of: node, within: limit)?.network }
     let nodes = network.nodes.keys.filter { !input.state.isRemovedNode($0) }
     if network.encryption != .off {
       for node in nodes {
@@ -51,11 +51,9 @@ extension Controllers {
       }
       return
     }
-    var unused: [TaskID] = []
-    for node in nodes {
-      for task in input.report(of: node, within: limit, { $0.network?.unused ?? [] }) ?? []
-      where network.attachments[task, \.node] == node && !input.state.tasks.has(task) {
-        unused.append(task)
+    let unused = nodes.flatMap { node in
+      (report(of: node)?.unused ?? []).filter {
+        network.attachments[$0, \.node] == node && !input.state.tasks.has($0)
       }
     }
     if !unused.isEmpty { pass.propose(.network(.release(unused))) }

@@ -6,7 +6,7 @@ extension Controllers {
   mutating func decideNodes(_ input: ControllerInput, _ pass: inout ControllerPass) {
     for (name, report) in input.reports {
       let description = input.state.description(from: report)
-      guard input.state.nodes[name, { $0.description == description }] != true else { continue }
+      guard input.state.nodes[name]?.description != description else { continue }
       // A report from before a loss is stale, even if this manager has only just begun to listen.
       guard input.silence(of: name) < settings.nodeLostAfter, input.hasHeard(name) else { continue }
       if let diagnostic = input.state.diagnostic(of: description) {

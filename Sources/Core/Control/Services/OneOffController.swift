@@ -11,8 +11,8 @@ extension Controllers {
     for task in input.state.oneOffs.values {
       if !input.state.nodes.has(task.node) {
         ended.append(task.id)
-      } else if let report = input.report(of: task.node, within: settings.nodeLostAfter, \.self),
-        !report.lacksEngine, report.appliedIndex >= task.id.placedAt, !report.oneOffs.contains(task.id),
+      } else if let report = input.report(of: task.node, within: settings.nodeLostAfter), !report.lacksEngine,
+        report.appliedIndex >= task.id.placedAt, !report.oneOffs.contains(task.id),
         timers.hasHeld(.done(task.id), for: Self.oneOffPatience, &pass)
       {
         ended.append(task.id)

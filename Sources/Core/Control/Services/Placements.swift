@@ -17,8 +17,6 @@ struct Placements: Sendable {
   private var attached = SortedMap<String, Int>()
 
   init(_ sources: TaskLayout.Sources) {
-    loads.reserveCapacity(sources.nodes.count)
-    nodesByService.reserveCapacity(sources.services.count)
     for (name, service) in sources.services {
       let own = service.specification.template.resources
       if own.reservedMemoryBytes != 0 || own.reservedNanoCPUs != 0 { resources[name] = own }
@@ -71,7 +69,6 @@ struct Spread {
 
   init(of hosts: [String], over names: [String], _ known: SortedMap<String, Node>) {
     labels = names.map { ($0, [:]) }
-    nodes.reserveCapacity(min(hosts.count, known.count))
     for host in hosts {
       guard let zone = known[host, \.zone] else { continue }
       zones[zone, default: 0] += 1

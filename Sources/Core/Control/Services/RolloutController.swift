@@ -33,7 +33,7 @@ extension ServicePlan {
     }
     // No place can be updated.
     if present == 0, !places.isEmpty, missing == 0 { return }
-    if updated == present, isQuiet, places.count >= input.desiredTasks(of: service) {
+    if updated == present, isQuiet, places.count >= input.state.desiredTasks(of: service) {
       // Watch the last ones for a while before the update counts as a success.
       if timers.hasHeld(
         .rolloutComplete(name, to: rollout.to), for: places.isEmpty ? .zero : policy.monitor, &pass)
@@ -114,7 +114,7 @@ extension ServicePlan {
   }
 
   private var awaitedImage: String? {
-    input.state.featureLevel >= .prefetchesImages ? input.awaitedImage(of: name) : nil
+    input.state.featureLevel >= .prefetchesImages ? input.state.awaitedImage(of: name) : nil
   }
 
   /// Up to `limit` places whose tasks may stop now. Their successors must fit on nodes that have the new
@@ -157,7 +157,7 @@ extension ServicePlan {
     guard input.hasImageFailures, let image = awaitedImage else { return nil }
     let failing = input.reports.keys.filter { report(of: image, on: $0)?.failure != nil }
     guard !failing.isEmpty else { return nil }
-    if mayMove || input.desiredTasks(of: service) == 1 {
+    if mayMove || input.state.desiredTasks(of: service) == 1 {
       // Repeated in every pass, or the avoidance could expire while a slow predecessor stops.
       for node in failing { avoid(node) }
     }
@@ -230,10 +230,6 @@ extension ServicePlan {
 extension ControllerInput {
   /// Whether any node reports that it cannot pull an image.
   fileprivate var hasImageFailures: Bool {
-    let all = reports.values
-    return all.indices.contains { place in
-      let images = all[place].images
-      return images.indices.contains { images[$0].failure != nil }
-    }
+    reports.values.contains { $0.images.contains { $0.failure != nil } }
   }
 }

@@ -89,7 +89,7 @@ struct Scheduler {
   mutating func place(_ name: ServiceName, _ service: ServiceState, slot: Int? = nil) -> Result<
     String, Unplaceable
   > {
-    let previous = slot.flatMap { input.previousNode(of: name, slot: $0) }
+    let previous = slot.flatMap { input.state.previousNode(of: name, slot: $0) }
     let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state.nodes)
     var reasons: [String] = []
     var best: Rank?
@@ -141,7 +141,7 @@ struct Scheduler {
 
   /// The obstacles that also apply to a task that has its address already.
   func misfit(of name: ServiceName, _ service: ServiceState, on node: Node) -> String? {
-    if let pinned = input.pinnedNode(of: name), pinned != node.name {
+    if let pinned = input.state.pinnedNode(of: name), pinned != node.name {
       return "does not hold its data"
     }
     if node.zone == excludedZone { return "is lost" }
@@ -190,7 +190,7 @@ struct Scheduler {
       guard otherName != name, other.isSingle, other.template.sharesVolume(with: service.template) else {
         return false
       }
-      let host = input.pinnedNode(of: otherName) ?? nodes(of: otherName).last
+      let host = input.state.pinnedNode(of: otherName) ?? nodes(of: otherName).last
       return host.map { $0 != node.name } ?? !node.satisfies(other.placement.constraints)
     }
   }

@@ -6,10 +6,9 @@ extension Controllers {
   mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
-    for (position, name) in input.state.services.keys.enumerated()
-    where !input.state.services.values[position].isJob {
+    for (position, (name, service)) in input.state.services.enumerated() where !service.isJob {
       guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeHold(on: name) == nil,
-        let survey = taskCache.survey(at: position, pinnedTo: input.pinnedNode(of: name))
+        let survey = taskCache.survey(at: position, pinnedTo: input.state.pinnedNode(of: name))
       else { continue }
       failingPlacements.observe(survey, at: input.now)
       // A second reference would make the plan's first change copy the scheduler's tables.
@@ -121,7 +120,8 @@ struct ServicePlan: ~Copyable {
         "a task goes to an active, ready node with an engine")
       pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
       pass.check(
-        input.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data")
+        input.state.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data"
+      )
       pass.check(task.slot >= 1 && task.attempt >= 0, "slots count from 1, and attempts from 0")
       pass.check(
         scheduler.takenPort(of: name, service, on: task.node) == nil,
@@ -157,7 +157,9 @@ extension ServicePlan {
   private func over(
     succeeded: Bool, since level: FeatureLevel, _ timers: inout Timers, _ pass: inout ControllerPass
   ) -> [TaskID] {
-    guard input.state.featureLevel >= level, service.isOver(succeeded: succeeded) else { return [] }
+    guard input.state.featureLevel >= level, service.specification.isOver(succeeded: succeeded) else {
+      return []
+    }
     var over: [TaskID] = []
     for place in places {
       for entry in place.tasks where !entry.task.isDone {

@@ -163,7 +163,7 @@ extension ServicePlan {
   }
 
   private func staysForVisitors(_ entry: Place.Entry) -> Bool {
-    entry.standing == .leaving && input.isNeededByVisitors(entry.task)
+    entry.standing == .leaving && input.state.isNeededByVisitors(entry.task)
   }
 
   /// A task of such a service may have begun its work, so only a new revision takes its place. A server has no
@@ -270,7 +270,7 @@ extension ServicePlan {
   }
 
   /// How many places are to be filled yet.
-  var missing: Int { max(0, input.desiredTasks(of: service) - places.count) }
+  var missing: Int { max(0, input.state.desiredTasks(of: service) - places.count) }
 
   /// The revision for an added place: the previous one while a rollout is paused.
   var revisionOfNewPlaces: UInt64 {

@@ -18,7 +18,6 @@ final class ServiceSurvey: Sendable {
     let isGlobal = service.specification.mode == .global
     let tasks = index.tasks(of: name)
     var places: [Place] = []
-    places.reserveCapacity(tasks.count)
     for (position, task) in tasks.enumerated() {
       let entry = Place.Entry(
         task, at: position, phase: index.phase(of: task),

@@ -13,14 +13,14 @@ struct TaskCache: Hashable, Sendable, CustomReflectable {
   private var surveys: [ServiceSurvey?] = []
 
   mutating func index(for input: ControllerInput, engineless: [String]) -> TaskIndex {
-    let new = input.taskSources
+    let new = TaskLayout.Sources(of: input.state)
     let layout = new == sources ? index.layout : TaskLayout(new)
+    let reported = input.reports.mapValues(\.tasks)
     // Equal ones may have new storage, which the next pass compares faster.
-    sources = new
-    if updateReported(from: input.reports) || layout !== index.layout || engineless != index.engineless {
+    defer { (sources, self.reported) = (new, reported) }
+    if reported != self.reported || layout !== index.layout || engineless != index.engineless {
       index = TaskIndex(layout, reported: reported, engineless: engineless)
-      surveys.removeAll(keepingCapacity: true)
-      for _ in 0..<new.services.count { surveys.append(nil) }
+      surveys = Array(repeating: nil, count: new.services.count)
     }
     return index
   }
@@ -31,22 +31,6 @@ struct TaskCache: Hashable, Sendable, CustomReflectable {
     let survey = ServiceSurvey(of: sources.services.keys[position], in: index, pinnedTo: node)
     surveys[position] = survey
     return survey
-  }
-
-  /// Returns whether the reported tasks have changed.
-  private mutating func updateReported(from reports: SortedMap<String, Report>) -> Bool {
-    guard reported.keys == reports.keys else {
-      reported = reports.mapValues(\.tasks)
-      return true
-    }
-    var (place, hasChanged) = (0, false)
-    reported.updateAll { known in
-      let tasks = reports.values[place].tasks
-      hasChanged = hasChanged || known != tasks
-      known = tasks
-      place += 1
-    }
-    return hasChanged
   }
 
   static func == (left: Self, right: Self) -> Bool { true }

@@ -17,12 +17,12 @@ final class TaskIndex: Sendable {
     let (tasks, positions) = (layout.tasks, layout.positions)
     var phases: [TaskReport.Phase?] = tasks.map { _ in nil }
     var orphans: [(node: String, container: String)] = []
-    for (node, seen) in reported {
-      for index in seen.indices {
-        if let position = positions[seen[index].task] {
-          if tasks[position].node == node { phases[position] = seen[index].phase }
-        } else if !seen[index].phase.hasEnded {
-          orphans.append((node, seen[index].name))
+    for (node, reports) in reported {
+      for seen in reports {
+        if let position = positions[seen.task] {
+          if tasks[position].node == node { phases[position] = seen.phase }
+        } else if !seen.phase.hasEnded {
+          orphans.append((node, seen.name))
         }
       }
     }

@@ -27,7 +27,6 @@ final class TaskLayout: Sendable {
   init(_ sources: Sources) {
     (services, nodes, tasks) = (sources.services, sources.nodes, sources.tasks)
     var positions = SortedMap<TaskID, Int>()
-    positions.reserveCapacity(tasks.count)
     var tasksByService = SortedMap<ServiceName, [Task]>()
     for (position, task) in sources.tasks.enumerated() {
       positions[task.id] = position
@@ -49,8 +48,4 @@ extension TaskLayout.Sources {
       tasks: state.tasks.values, services: state.services, nodes: state.nodes,
       attachments: state.network?.attachments.values ?? [])
   }
-}
-
-extension ControllerInput {
-  var taskSources: TaskLayout.Sources { TaskLayout.Sources(of: state) }
 }

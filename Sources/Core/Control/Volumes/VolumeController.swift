@@ -29,7 +29,7 @@ extension Controllers {
   }
 
   private func outcome(of step: String, on node: String, _ input: ControllerInput) -> BackupOutcome? {
-    input.report(of: node, within: settings.nodeHeardWithin, \.volumeSteps)?.first { $0.id == step }?.outcome
+    input.report(of: node, within: settings.nodeHeardWithin)?.volumeSteps.first { $0.id == step }?.outcome
   }
 
   /// A manager that returns in time does the work again.
@@ -97,7 +97,7 @@ extension Controllers {
     guard !volume.awaitsRestore, !input.state.heldStacks.contains(volume.stack),
       input.state.movedService(using: volume) == nil,
       let node = input.state.holder(of: volume), input.state.nodes[node, \.health] == .ready,
-      input.report(of: node, within: settings.nodeHeardWithin, \.lacksEngine) == false,
+      input.report(of: node, within: settings.nodeHeardWithin)?.lacksEngine == false,
       input.state.obstacle(toStoppingWritersOf: volume, on: node) == nil
     else { return nil }
     // Docker creates the volume with the first container, and a command needs one that runs.

@@ -26,10 +26,7 @@ extension DatabaseReconciler {
 
 extension Database {
   fileprivate var hasBackupWork: Bool {
-    // `!= nil` would copy each several times.
-    if case .some = specification.backup { return true }
-    if case .some = backups.run { return true }
-    return if case .some = backups.seed { true } else { false }
+    specification.backup != nil || backups.run != nil || backups.seed != nil
   }
 
   fileprivate func work(for run: BackupRun, in state: State) -> BackupWork {
@@ -53,8 +50,7 @@ extension Database {
   }
 
   fileprivate func spoolWork(on node: String) -> SpoolWork? {
-    var stanzas = backups.formerStanzas
-    if let current = backups.generation?.stanza { stanzas.append(current) }
+    let stanzas = backups.formerStanzas + [backups.generation?.stanza].compactMap(\.self)
     guard let settings = specification.backup, !stanzas.isEmpty else { return nil }
     return SpoolWork(
       database: specification.name, settings: settings, stanzas: stanzas, isIdle: !members.contains(node))
@@ -62,14 +58,13 @@ extension Database {
 
   /// Nothing is written into a repository that may be another database's.
   fileprivate func repositoryWork(on node: String, others: [Report]) -> RepositoryWork? {
-    guard specification.zones.count > 1, backups.ownsRepository, members.contains(node),
+    guard specification.zones.count > 1, members.contains(node), backups.ownsRepository,
       let settings = effectiveSpecification.backup, settings.stanza != nil
     else { return nil }
     let name = specification.name
     let marks = members.sorted().compactMap { member in
-      let servers = others.firstIndex { $0.description.name == member }.map { others[$0].databases } ?? []
-      let mark = servers.firstIndex { $0.database == name }.flatMap { servers[$0].backup?.mark }
-      return mark.map { Setting(member, $0) }
+      let seen = others.first { $0.description.name == member }?.databases.first { $0.database == name }
+      return seen?.backup?.mark.map { Setting(member, $0) }
     }
     return RepositoryWork(database: name, settings: settings, marks: marks)
   }

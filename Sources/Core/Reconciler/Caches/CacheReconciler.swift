@@ -94,8 +94,7 @@ package struct CacheReconciler: Sendable {
   mutating func purge(_ state: State, at now: Instant, _ desired: inout [Action]) {
     cachesNeedPass = false
     nextCachePass = .never
-    for place in state.caches.values.indices where state.caches.values[place].node == node {
-      let cache = state.caches.values[place]
+    for cache in state.caches.values where cache.node == node {
       // Purges that arrive meanwhile form the next batch.
       guard !attempts.isUnderWay(.cache(cache.name)) else { continue }
       if attempts.hasFailures, let due = attempts.retryTime(of: Action.retryKey(ofCache: cache.name)),
@@ -186,8 +185,7 @@ package struct CacheReconciler: Sendable {
   }
 
   var cacheProblems: [Problem] {
-    guard cacheMemories.values.contains(where: { $0.gap != nil }) else { return [] }
-    return cacheMemories.compactMap { name, memory in
+    cacheMemories.compactMap { name, memory in
       memory.gap.map {
         Problem(
           .cacheStale,
@@ -251,9 +249,9 @@ package struct CacheReconciler: Sendable {
         return nil
       }
       let purger = state.httpPurger(of: cache)
-      guard let port = purger?.port ?? state.services[service, \.labelledCachePort] ?? nil,
-        let place = containers.place(of: id), case .running = containers[place].condition,
-        let address = containers[place].address
+      guard let port = purger?.port ?? state.services[service, \.specification.cachePort] ?? nil,
+        let container = containers.first(where: { $0.task == id }), container.condition == .running,
+        let address = container.address
       else { return nil }
       return CacheEndpoint(cache: cache.name, host: address, port: port, sites: purger?.sites)
     }
@@ -265,15 +263,10 @@ extension State {
   fileprivate func httpPurger(of cache: Cache) -> Purger? {
     guard !purgers.isEmpty, let id = cache.task, let name = tasks[id, \.service],
       let purger = purgers[name.stack],
-      purger.cache == name.service, services[name, { $0.labelledCachePort == nil }] == true
+      purger.cache == name.service, services[name, { $0.specification.cachePort == nil }] == true
     else { return nil }
     return purger
   }
-}
-
-extension ServiceState {
-  /// Reading it from the specification of a local value would copy the specification.
-  fileprivate var labelledCachePort: Int? { specification.cachePort }
 }
 
 extension [Purge] {

@@ -3,8 +3,7 @@ import Raft
 
 extension DatabaseReconciler: ResourceReconciler {
   var problems: [Problem] {
-    guard databaseMemories.values.contains(where: { $0.joining.failedCopies != nil }) else { return [] }
-    return databaseMemories.compactMap { name, memory in
+    databaseMemories.compactMap { name, memory in
       memory.joining.failedCopies.map {
         Problem(
           .databaseCopyFailed,

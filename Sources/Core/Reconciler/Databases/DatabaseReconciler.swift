@@ -96,7 +96,7 @@ struct DatabaseReconciler: Sendable {
     if step == .stop, awaitsHolds(name), stop != .unentitled { return nil }
     var action = action(step, of: database, state)
     let primaryVersion = database.primary.flatMap {
-      $0 == node ? nil : turn.copies[$0, \.maintenance.version]
+      $0 == node ? nil : turn.copies[$0]?.maintenance.version
     }
     if action.majorVersion == nil, primaryVersion != 0 { action.majorVersion = primaryVersion }
     action.seed = database.backups.seed?.token
@@ -123,7 +123,7 @@ struct DatabaseReconciler: Sendable {
       remember(AcknowledgedPosition(database: name, epoch: database.epoch, position: position), of: database)
     }
     if let known = acknowledged[name] { copies.add(known) }
-    copies.add(fresh: others)
+    for report in others { copies.add(report, isFresh: true) }
     memory.hungSince = seen.health == .hung ? memory.hungSince ?? now : nil
     if memory.epoch != database.epoch {
       (memory.epoch, memory.admitted) = (database.epoch, nil)
@@ -135,7 +135,7 @@ struct DatabaseReconciler: Sendable {
     if attempts.isStopping(name, before: database.epoch) { memory.configured = nil }
     if database.primary == node, seen.isPrimary { memory.proof = .given }
     if let primary = database.primary, primary != node {
-      if memory.joining.notePrimary(isHeard: copies[primary, \.epoch] != nil, at: now) {
+      if memory.joining.notePrimary(isHeard: copies[primary] != nil, at: now) {
         attempts.forgetFailures(of: .database(name))
       }
       let isFollowed = copies.isFollowed(primary, by: node)
@@ -148,9 +148,9 @@ struct DatabaseReconciler: Sendable {
     let isUnproven = memory.proof != .given
     memory.unprovenSince = isUnproven ? memory.unprovenSince ?? now : nil
     memory.awaitsReport = isUnproven && database.members.contains(node)
-    databaseMemories[name, default: DatabaseMemory()] = memory
+    databaseMemories[name] = memory
     var own = seen
-    if own.isUnproven != isUnproven { own.isUnproven = isUnproven }
+    own.isUnproven = isUnproven
     copies.add(own, on: node)
     return DatabaseTurn(
       node: node, copies: copies, seen: seen, memory: memory, nodes: state.nodes, now: now,
@@ -159,7 +159,7 @@ struct DatabaseReconciler: Sendable {
 
   func action(_ step: DatabaseAction.Step, of database: Database, _ state: State) -> DatabaseAction {
     let members = database.members.compactMap { [nodes = state.nodes] member in
-      nodes[member, \.description.address].map { DatabaseAction.Member(node: member, address: $0) }
+      nodes[member].map { DatabaseAction.Member(node: member, address: $0.description.address) }
     }
     var action = DatabaseAction(
       specification: database.effectiveSpecification, epoch: database.epoch,
@@ -242,37 +242,31 @@ struct DatabaseReconciler: Sendable {
     return known != seen
   }
 
-  /// Makes an observation the one to report. A standby counts as synchronous only once it also holds every commit from
+  /// The observation to report. A standby counts as synchronous only once it also holds every commit from
   /// before synchronous replication began.
-  private func amend(_ reported: inout DatabaseObservation, _ state: State) {
-    let name = reported.database
-    let memory = databaseMemories[name] ?? DatabaseMemory()
-    // Each assignment copies the observation.
-    let isUnproven = memory.proof != .given && state.featureLevel >= .recordsCommitPositions
-    if reported.isUnproven != isUnproven { reported.isUnproven = isUnproven }
-    if reported.verdict != memory.verdict { reported.verdict = memory.verdict }
-    if let warning = stopWarnings[name] { reported.warnings.append(warning.message) }
-    let (verdict, vacuumed) = (memory.maintenance.verdict, memory.maintenance.vacuumed)
-    if reported.maintenance.verdict != verdict { reported.maintenance.verdict = verdict }
-    if reported.maintenance.vacuumed != vacuumed { reported.maintenance.vacuumed = vacuumed }
-    guard var server = reported.primary, server.synchronousStandby != nil else { return }
+  private func report(_ seen: DatabaseObservation, _ state: State) -> DatabaseObservation {
+    let memory = databaseMemories[seen.database] ?? DatabaseMemory()
+    var reported = seen
+    reported.isUnproven = memory.proof != .given && state.featureLevel >= .recordsCommitPositions
+    reported.verdict = memory.verdict
+    if let warning = stopWarnings[seen.database] { reported.warnings.append(warning.message) }
+    reported.maintenance.verdict = memory.maintenance.verdict
+    reported.maintenance.vacuumed = memory.maintenance.vacuumed
+    guard let server = seen.primary, server.synchronousStandby != nil else { return reported }
     let isCertain = memory.synchrony.isCertain(of: server)
-    if !isCertain { server.synchronousStandby = "" }
+    if !isCertain { reported.primary?.synchronousStandby = "" }
     // A joining secondary holds nothing up: commits made before it were acknowledged without it.
-    if case .sync? = state.databases[name, \.mode] {
-      server.awaitsStandby = !isCertain && !memory.synchrony.hasCaughtUp
+    if case .sync? = state.databases[seen.database, \.mode] {
+      reported.primary?.awaitsStandby = !isCertain && !memory.synchrony.hasCaughtUp
     }
-    if reported.primary != server { reported.primary = server }
+    return reported
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.acknowledged = acknowledged.values.filter { state.databases[$0.database, $0.isNews] == true }
-    report.databases = databases.values
-    for place in report.databases.indices {
-      amend(&report.databases[place], state)
-      if state.featureLevel < .skipsUnknownFields {
-        report.databases[place] = report.databases[place].atFirstLevel
-      }
+    report.databases = databases.values.map {
+      let seen = self.report($0, state)
+      return state.featureLevel >= .skipsUnknownFields ? seen : seen.atFirstLevel
     }
   }
 }

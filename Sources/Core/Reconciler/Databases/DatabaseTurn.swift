@@ -20,7 +20,7 @@ struct DatabaseTurn {
   let assignment: DatabaseAssignment
 
   var duty: Database.Duty { assignment.duty }
-  private var database: Database { _read { yield copies.database } }
+  private var database: Database { copies.database }
 
   /// The operator's request, if it is this node's turn.
   var request: DatabaseRequest? {
@@ -81,7 +81,7 @@ struct DatabaseTurn {
       return seen.primary == nil && mayServe ? .promote : nil
     case .handOver(let target):
       // The leader abandons the switchover on the same report.
-      if copies[target, \.allowsSwitchover] == false, seen.isPrimary { return nil }
+      if copies[target]?.allowsSwitchover == false, seen.isPrimary { return nil }
       return seen.server == .stopped ? nil : .stop
     case .standDown:
       return seen.server == .stopped ? nil : .stop
@@ -177,6 +177,5 @@ struct DatabaseTurn {
 }
 
 extension DatabaseObservation {
-  /// Unlike `primary != nil`, it copies nothing.
   var isPrimary: Bool { if case .primary = server { true } else { false } }
 }

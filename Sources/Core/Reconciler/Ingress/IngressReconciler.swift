@@ -53,12 +53,10 @@ struct IngressReconciler: Sendable {
     }
     silentSince = silent
     let blocked = silent.filter { pass.now - $1 >= Self.guardTimeout }.map(\.0)
-    problems = []
-    guard !blocked.isEmpty else { return }
     let message =
       "ingress: no answer from tercet-guard on \(blocked.joined(separator: ", ")), so the address may not "
       + "outlast a restart of tercetd; allow UDP port \(IngressPlan.guardPort) between the nodes"
-    problems = [Problem(.ingressUnguarded, message)]
+    problems = blocked.isEmpty ? [] : [Problem(.ingressUnguarded, message)]
   }
 }
 
@@ -104,13 +102,13 @@ extension IngressReconciler: ResourceReconciler {
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     if !state.ingresses.isEmpty { report.guardKey = observed.guardKey }
-    report.ingresses = []
-    for var seen in observed.reports where state.ingresses.has(seen.stack) {
+    report.ingresses = observed.reports.filter { state.ingresses.has($0.stack) }.map { seen in
+      var seen = seen
       seen.isSettled = isSettled
       if facts.isBalancerDown, state.publishesPorts(.balanced, inStack: seen.stack) {
         seen.obstacle = "HAProxy does not answer"
       }
-      report.ingresses.append(seen)
+      return seen
     }
   }
 }

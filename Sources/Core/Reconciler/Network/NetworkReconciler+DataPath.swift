@@ -10,7 +10,6 @@ extension NetworkReconciler {
     else { return nil }
     let service = [plan.topology.serviceRange.probeServiceAddress]
     var addresses = SortedMap<DataPathStep, [IPAddress]>()
-    addresses.reserveCapacity(2 + state.databases.count + others.count)
     addresses[.name] = service
     if facts.balancing?.routing?.gateway != nil || facts.isBalancerDown { addresses[.service] = service }
     for name in state.databases.keys {
@@ -18,11 +17,11 @@ extension NetworkReconciler {
         addresses[.database(name)] = [address]
       }
     }
-    for place in others.indices {
-      let name = others[place].description.name
-      guard let subnet = probedSubnet(of: name, others[place].network, plan, state) else { continue }
+    for report in others {
+      let name = report.description.name
+      guard let subnet = probedSubnet(of: name, report.network, plan, state) else { continue }
       // Real tasks are preferred to the peer's probe, because Docker has firewall rules for each container's address.
-      let tasks = others[place].lacksEngine ? [] : Self.someAddresses(of: others[place].tasks, state)
+      let tasks = report.lacksEngine ? [] : Self.someAddresses(of: report.tasks, state)
       addresses[.peer(name)] = tasks.isEmpty ? [subnet.probeAddress] : tasks
     }
     return DataPathTargets(
@@ -33,18 +32,14 @@ extension NetworkReconciler {
   private func address(ofDatabase name: String, _ state: State, others: [Report], _ facts: LocalFacts)
     -> IPAddress?
   {
-    guard let service = state.databases[name, \.serviceName] ?? nil,
-      let primary = state.databases[name, \.primary] ?? nil,
+    guard let database = state.databases[name], let service = database.serviceName,
+      let primary = database.primary,
       let address = state.network?.serviceAddresses[service], let routes = facts.balancing?.routing?.databases
     else { return nil }
     let text = address.description
-    guard routes.firstIndex(where: { $0.address == text }).flatMap({ routes[$0].primary }) == primary else {
-      return nil
-    }
+    guard routes.first(where: { $0.address == text })?.primary == primary else { return nil }
     let servers =
-      primary == node
-      ? facts.databases
-      : others.firstIndex { $0.description.name == primary }.map { others[$0].databases } ?? []
+      primary == node ? facts.databases : others.first { $0.description.name == primary }?.databases ?? []
     return servers.contains { $0.database == name && $0.acceptsClients } ? address : nil
   }
 
@@ -52,22 +47,21 @@ extension NetworkReconciler {
   private func probedSubnet(
     of peer: String, _ theirs: NetworkReport?, _ plan: NetworkPlan, _ state: State
   ) -> IPPrefix? {
-    guard let place = plan.topology.peers.firstIndex(where: { $0.name == peer }),
+    guard let host = plan.topology.peers.first(where: { $0.name == peer }),
       state.nodes[peer, \.health] == .ready,
       let theirs, theirs.settings == plan.topology.settings,
       theirs.isEncrypted == (plan.topology.encryption == .on),
       let probe = theirs.dataPath, probe.error == nil
     else { return nil }
-    return plan.topology.peers[place].subnet
+    return host.subnet
   }
 
   /// Of the first three tasks that serve.
   private static func someAddresses(of tasks: [TaskReport], _ state: State) -> [IPAddress] {
     guard let attachments = state.network?.attachments else { return [] }
     var addresses: [IPAddress] = []
-    addresses.reserveCapacity(3)
-    for place in tasks.indices where addresses.count < 3 && tasks[place].phase == .serving {
-      if let address = attachments[tasks[place].task, \.address] { addresses.append(address) }
+    for report in tasks where addresses.count < 3 && report.phase == .serving {
+      if let address = attachments[report.task, \.address] { addresses.append(address) }
     }
     return addresses
   }

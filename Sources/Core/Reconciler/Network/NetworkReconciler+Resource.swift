@@ -3,10 +3,8 @@ import Raft
 
 extension NetworkReconciler: ResourceReconciler {
   var problems: [Problem] {
-    var problems = network.host.problems
-    if !linkProblems.isEmpty { problems += linkProblems }
-    if let own = network.problem { problems.append(Problem(.networkFailed, "cluster network: \(own)")) }
-    return problems
+    let own = network.problem.map { [Problem(.networkFailed, "cluster network: \($0)")] } ?? []
+    return network.host.problems + linkProblems + own
   }
 
   func share(_ facts: inout LocalFacts) { facts.networkedTasks = network.applied?.tasks ?? [] }

@@ -83,9 +83,7 @@ struct NetworkReconciler: Sendable {
     let planner = planners.stableValue(for: pass.excerpt) { [node] in NetworkPlanner(for: node, in: $0.state)
     }
     guard planner != nil || network.applied != nil || network.needsRepair else { return }
-    for place in others.indices {
-      network.reportedTasks[others[place].description.name] = others[place].tasks
-    }
+    for report in others { network.reportedTasks[report.description.name] = report.tasks }
     network.reportedTasks.removeAll { [nodes = state.nodes] name, _ in !nodes.has(name) }
     network.problem = nil
     if let topology = planner?.topology {
@@ -106,9 +104,8 @@ struct NetworkReconciler: Sendable {
     guard let attachments = state.network?.attachments else { return [] }
     let containers = facts.containers ?? facts.lastContainers
     var health: [NetworkPlanner.Health] = []
-    health.reserveCapacity(attachments.count)
-    for place in attachments.keys.indices {
-      let (task, host) = (attachments.keys[place], attachments.values[place].node)
+    for (task, attachment) in attachments {
+      let host = attachment.node
       let isDesired = state.tasks[task, \.isDone] == false
       if host == node {
         let isHealthy = containers?.contains { $0.task == task && $0.isHealthy } ?? true
@@ -126,11 +123,11 @@ struct NetworkReconciler: Sendable {
 
   /// A node's tasks serve on while its `tercetd` or its engine is down, and so do its stranded ones.
   private static func mayServe(_ task: TaskID, on host: String, others: [Report]) -> Bool {
-    guard let place = others.firstIndex(where: { $0.description.name == host }), !others[place].lacksEngine
+    guard let report = others.first(where: { $0.description.name == host }), !report.lacksEngine
     else {
       return true
     }
-    return others[place].tasks.contains { $0.task == task && ($0.phase == .serving || $0.phase == .healthy) }
+    return report.tasks.contains { $0.task == task && ($0.phase == .serving || $0.phase == .healthy) }
   }
 
   private mutating func diagnose(
@@ -140,14 +137,12 @@ struct NetworkReconciler: Sendable {
       return "service addresses need HAProxy; install it and add `haproxy` to tercetd.yaml"
     }
     var silent = SortedMap<String, Instant>()
-    for place in others.indices {
-      let peer = others[place].description.name
-      guard !network.reached.contains(peer), others[place].network?.settings == topology.settings else {
-        continue
+    if network.applied?.topology == topology {
+      for report in others where report.network?.settings == topology.settings {
+        let peer = report.description.name
+        if !network.reached.contains(peer) { silent[peer] = network.silentSince[peer] ?? now }
       }
-      silent[peer] = network.silentSince[peer] ?? now
     }
-    if !silent.isEmpty, network.applied?.topology != topology { silent = SortedMap() }
     network.silentSince = silent
     let blocked = silent.filter { now - $1 >= Self.tunnelTimeout }.map(\.0)
     guard !blocked.isEmpty else { return nil }
@@ -158,19 +153,17 @@ struct NetworkReconciler: Sendable {
   }
 
   func networkReport(_ state: State, _ facts: LocalFacts) -> NetworkReport? {
-    guard state.network?.nodes.has(node) == true, let attachments = state.network?.attachments else {
-      return nil
-    }
+    guard let cluster = state.network, cluster.nodes.has(node) else { return nil }
     var report = NetworkReport()
     report.settings = network.applied?.topology.settings
     (report.reached, report.dataPath) = (network.reached, network.dataPath)
     (report.publicKey, report.isEncrypted) = (network.publicKey, network.applied?.isEncrypted == true)
     report.error = network.failure ?? network.problem
     if let containers = facts.containers {
-      for task in attachments.keys where !state.tasks.has(task) && attachments[task, \.node] == node {
-        if facts.launching.contains(task) || state.oneOffs.has(task) { continue }
-        if !containers.contains(where: { $0.task == task }) { report.unused.append(task) }
-      }
+      report.unused = cluster.attachments.filter { task, attachment in
+        attachment.node == node && !state.tasks.has(task) && !facts.launching.contains(task)
+          && !state.oneOffs.has(task) && !containers.contains { $0.task == task }
+      }.map(\.0)
     }
     return report
   }

@@ -28,7 +28,7 @@ extension BalancingPlanner {
 
   private func route(to name: ServiceName, _ network: ClusterNetwork) -> ServiceRouting.ServiceRoute? {
     guard let route = network.route(name.stack, name.service),
-      var protocols = state.services[name, \.declaredProtocols]
+      var protocols = state.services[name, \.specification.declaredProtocols]
     else { return nil }
     if let purger = state.purgers[name.stack], purger.cache == name.service { protocols[purger.port] = .http }
     let servers = containers.compactMap { container -> Balancing.Server? in

@@ -25,8 +25,8 @@ struct BalancingPlanner: Equatable, Sendable {
           servers: servers(of: name, service, at: port), elsewhere: balancersElsewhere(port: port.published))
         frontend.targetPort = port.target
         frontend.isProxy = state.isProxy(name)
-        frontend.applicationProtocol = service.declaredProtocols[port.target]
-        frontend.sendsProxyProtocol = service.proxyProtocolPorts.contains(port.target)
+        frontend.applicationProtocol = service.specification.declaredProtocols[port.target]
+        frontend.sendsProxyProtocol = service.specification.proxyProtocolPorts.contains(port.target)
         state.addIngress(ofStack: name.stack, to: &frontend, on: node)
         frontends.append(frontend)
       }
@@ -65,12 +65,6 @@ struct BalancingPlanner: Equatable, Sendable {
   func isNeededOrphan(_ container: ContainerObservation, of name: ServiceName) -> Bool {
     orphans[name]?.contains(container) == true
   }
-}
-
-// Calling these on the specification of a local value would copy the specification.
-extension ServiceState {
-  var declaredProtocols: SortedMap<Int, ApplicationProtocol> { specification.declaredProtocols }
-  fileprivate var proxyProtocolPorts: [Int] { specification.proxyProtocolPorts }
 }
 
 extension ContainerObservation {

@@ -26,7 +26,7 @@ final class OwnTask: Equatable, Sendable {
     startsOnce = !task.isDone && service?.startsOnce == true
     containerName = task.containerName
     let revision = service?.revisions.first { $0.number == task.revision }
-    imageKey = revision?.imageKey
+    imageKey = revision?.template.imageKey
     stopGracePeriod = revision?.template.stopGracePeriod
     server = Balancing.serverName(task.id)
     publishedServers = service?.balancedPorts(of: task.revision).map { Balancing.serverName(task.id, $0) }
@@ -44,23 +44,10 @@ final class OwnTask: Equatable, Sendable {
     ///
     /// - Parameter known: only saves work.
     func ownTasks(reusing known: [OwnTask]) -> [OwnTask] {
-      var own: [OwnTask] = []
-      own.reserveCapacity(known.count + 1)
-      for place in tasks.values.indices where tasks.values[place].node == node {
-        let task = tasks.values[place]
+      tasks.values.filter { $0.node == node }.map { task in
         let service = services[task.service]
-        if let same = known.first(where: { $0.id == task.id }), same.task == task, same.service == service {
-          own.append(same)
-        } else {
-          own.append(OwnTask(task, of: service))
-        }
+        return known.first { $0.task == task && $0.service == service } ?? OwnTask(task, of: service)
       }
-      return own
     }
   }
-}
-
-extension ServiceState.Revision {
-  /// Calling it on the template of a local value would copy the template.
-  fileprivate var imageKey: String { template.imageKey }
 }

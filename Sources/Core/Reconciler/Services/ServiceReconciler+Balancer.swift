@@ -41,12 +41,8 @@ extension Balancing {
 
   func contains(_ task: TaskID) -> Bool {
     let prefix = "\(task)_"
-    func isAmong(_ servers: [Server]) -> Bool {
-      servers.indices.contains { servers[$0].name.hasPrefix(prefix) }
-    }
-    if frontends.indices.contains(where: { isAmong(frontends[$0].servers) }) { return true }
-    let routes = routing?.services ?? []
-    return routes.indices.contains { isAmong(routes[$0].servers) }
+    return frontends.contains { $0.servers.contains { $0.name.hasPrefix(prefix) } }
+      || routing?.services.contains { $0.servers.contains { $0.name.hasPrefix(prefix) } } == true
   }
 }
 

@@ -18,19 +18,16 @@ extension ServiceReconciler {
     for own in tasks {
       guard let imageKey = own.imageKey else { continue }
       gracePeriods[own.id] = own.stopGracePeriod
-      let place = containers.place(of: own.id)
-      if place != nil { images[imageKey] = now }
+      let condition = containers.first { $0.task == own.id }?.condition
+      if condition != nil { images[imageKey] = now }
       if own.startsOnce, holdsBack(job: own.task, containers, state, at: now) { continue }
       // An exited container stays until the leader replaces its task. A done task needs no container.
-      guard place.map({ containers[$0].isUnstarted }) ?? true, !launchFailures.has(own.id), !own.task.isDone,
+      guard condition == nil || condition == .created, !launchFailures.has(own.id), !own.task.isDone,
         !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, among: tasks, state, facts)
       else { continue }
       if let launch = state.launch(of: own.task, cluster: cluster) { desired.append(.runTask(launch)) }
     }
-    for place in containers.indices {
-      let task = containers[place].task
-      guard !tasks.contains(where: { $0.id == task }) else { continue }
-      let container = containers[place]
+    for container in containers where !tasks.contains(where: { $0.id == container.task }) {
       if needed.values.contains(where: { $0.contains(container) }) {
         leavingSince[container.task] = nil
         drained[container.task] = nil
@@ -141,8 +138,7 @@ extension ServiceReconciler {
     var reports = ownReports.stableValue(for: reporter, \.reports)
     guard let containers else { return reports }
     let count = reports.count
-    for place in containers.indices where !state.tasks.has(containers[place].task) {
-      let container = containers[place]
+    for container in containers where !state.tasks.has(container.task) {
       // An orphan behind an unreachable load balancer does not count as serving.
       let serves = servesOn(container, state) && !isUnavailable("balancer")
       let phase: TaskReport.Phase =
@@ -154,14 +150,7 @@ extension ServiceReconciler {
   }
 }
 
-extension [ContainerObservation] {
-  /// Unlike `first(where:)`, it copies no observation.
-  func place(of task: TaskID) -> Int? { indices.first { self[$0].task == task } }
-}
-
 extension ContainerObservation {
-  var isUnstarted: Bool { if case .created = condition { true } else { false } }
-
   /// Corrects an observation after an engine restart. The engine restarts the health check of a container
   /// that kept running (moby/moby#47051), so a healthy one stays healthy until the first result. A container
   /// that ended with the engine counts as failed even with code 0, at the risk of repeating a job that

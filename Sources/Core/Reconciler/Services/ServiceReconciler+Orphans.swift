@@ -22,12 +22,10 @@ extension ServiceReconciler {
     guard let containers = containers ?? lastContainers else { return }
     let isFirstPass = !hasSeenContainers
     hasSeenContainers = true
-    for place in containers.indices {
-      let task = containers[place].task
-      guard !state.tasks.has(task), !orphans.has(task) else { continue }
-      orphans[task] = wasAway || isFirstPass ? .retained(since: now) : .abandoned
+    for container in containers where !state.tasks.has(container.task) && orphans[container.task] == nil {
+      orphans[container.task] = wasAway || isFirstPass ? .retained(since: now) : .abandoned
     }
-    orphans.removeAll { task, _ in containers.place(of: task) == nil }
+    orphans.removeAll { task, _ in !containers.contains { $0.task == task } }
   }
 
   /// Excludes a pause of the process, or a suspension of the machine, from the timeouts.
@@ -65,10 +63,9 @@ extension ServiceReconciler {
     let here = own.filter { !state.tasks.has($0.task) && $0.phase == .serving }
     for name in state.services.keys where retained.contains(where: { name.named($0.name) }) {
       guard let service = state.services[name] else { continue }
-      var working = state.workingTasks(in: own, of: name, service)
-      for place in others.indices {
-        working += state.workingTasks(in: others[place].tasks, of: name, service)
-      }
+      let working = (own + others.flatMap(\.tasks)).compactMap { report in
+        report.phase.doesItsWork(in: service.specification) ? state.tasks[report.task] : nil
+      }.filter { $0.service == name }
       let missing = emptyPlaces(of: service, besides: working, state)
       guard missing > 0 || isCatchingUp else { continue }
       // Only the newest orphans in the cluster stay: every node computes the same list and keeps its own.
@@ -110,8 +107,7 @@ extension ServiceReconciler {
     var retained: [TaskReport] = []
     var known = SortedMap<TaskID, Index>()
     for report in others {
-      for place in report.tasks.indices where !state.tasks.has(report.tasks[place].task) {
-        let task = report.tasks[place]
+      for task in report.tasks where !state.tasks.has(task.task) {
         let since = undesiredElsewhere[task.task] ?? state.appliedIndex
         known[task.task] = since
         if task.phase == .serving, report.appliedIndex >= since {
@@ -166,20 +162,8 @@ enum Orphan: Hashable, Sendable {
   case retained(since: Instant)
 }
 
-extension State {
-  fileprivate func workingTasks(in reports: [TaskReport], of name: ServiceName, _ service: ServiceState)
-    -> [Task]
-  {
-    var working: [Task] = []
-    for place in reports.indices where reports[place].phase.doesItsWork(in: service) {
-      if let task = tasks[reports[place].task], task.service == name { working.append(task) }
-    }
-    return working
-  }
-}
-
 extension TaskReport.Phase {
-  fileprivate func doesItsWork(in service: ServiceState) -> Bool {
+  fileprivate func doesItsWork(in service: Service) -> Bool {
     switch self {
     case .serving: true
     case .ended(let succeeded, _): service.isOver(succeeded: succeeded)
@@ -190,7 +174,7 @@ extension TaskReport.Phase {
 
 extension Balancing {
   fileprivate func has(_ server: String) -> Bool {
-    frontends.indices.contains { frontends[$0].servers.contains { $0.name == server } }
+    frontends.contains { $0.servers.contains { $0.name == server } }
   }
 }
 
@@ -201,15 +185,8 @@ extension ContainerObservation {
 extension ServiceName {
   /// Whether a container is named after the service, its slot and its task: it was made for one of its tasks.
   func named(_ container: String) -> Bool {
-    let underscore = stack.utf8.count
-    let dot = underscore + 1 + service.utf8.count
-    var container = container
-    return container.withUTF8 { bytes in
-      guard bytes.count > dot, bytes[underscore] == UInt8(ascii: "_"), bytes[dot] == UInt8(ascii: ".") else {
-        return false
-      }
-      return bytes[(underscore + 1)..<dot].elementsEqual(service.utf8) && bytes.starts(with: stack.utf8)
-        && bytes[(dot + 1)...].count { $0 == UInt8(ascii: ".") } == 1
-    }
+    let prefix = "\(stack)_\(service)."
+    return container.hasPrefix(prefix)
+      && container.utf8.dropFirst(prefix.utf8.count).count { $0 == UInt8(ascii: ".") } == 1
   }
 }

@@ -69,7 +69,7 @@ struct ServiceReconciler: Sendable {
   /// Drops the memory of removed tasks, whose actions never recur.
   mutating func forgetTasks(besides tasks: [OwnTask], _ containers: [ContainerObservation]) {
     func isGone(_ task: TaskID) -> Bool {
-      !tasks.contains { $0.id == task } && containers.place(of: task) == nil
+      !tasks.contains { $0.id == task } && !containers.contains { $0.task == task }
     }
     launchFailures.removeAll { task, _ in isGone(task) }
     gracePeriods.removeAll { task, _ in isGone(task) }
@@ -204,11 +204,7 @@ extension ServiceReconciler: ResourceReconciler {
   mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
     report.images = fetched.values
-    let frontends = balancing?.frontends ?? []
-    report.challenges = []
-    for place in frontends.indices where !frontends[place].challenges.isEmpty {
-      report.challenges += frontends[place].challenges.map(\.digest)
-    }
+    report.challenges = balancing?.frontends.flatMap(\.challenges).map(\.digest) ?? []
     if state.featureLevel >= .skipsUnknownFields {
       (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
     }

@@ -48,8 +48,7 @@ struct VolumeReconciler: ResourceReconciler {
 
   /// The leader ends any other step that fails.
   var problems: [Problem] {
-    guard steps.contains(where: { ($0.outcome?.verdict ?? .succeeded) != .succeeded }) else { return [] }
-    return (applied?.steps ?? []).compactMap { step in
+    (applied?.steps ?? []).compactMap { step in
       guard step.work == .setAside, let outcome = steps.first(where: { $0.id == step.id })?.outcome,
         outcome.verdict != .succeeded
       else { return nil }

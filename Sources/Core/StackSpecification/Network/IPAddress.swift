@@ -65,7 +65,7 @@ public struct IPAddress: Hashable, Comparable, Sendable, LosslessStringConvertib
 
   /// IPv6 as RFC 5952 writes it.
   public var description: String {
-    guard isIPv6 else { return dottedDecimal }
+    guard isIPv6 else { return "\(low >> 24).\(low >> 16 & 255).\(low >> 8 & 255).\(low & 255)" }
     let bytes = bytes
     let groups = (0..<8).map { Int(bytes[$0 * 2]) << 8 | Int(bytes[$0 * 2 + 1]) }
     func text(_ part: ArraySlice<Int>) -> String { part.map { String($0, radix: 16) }.joined(separator: ":") }
@@ -76,22 +76,6 @@ public struct IPAddress: Hashable, Comparable, Sendable, LosslessStringConvertib
     }
     guard zeros.count > 1 else { return text(groups[...]) }
     return text(groups[..<zeros.lowerBound]) + "::" + text(groups[zeros.upperBound...])
-  }
-
-  /// Interpolation takes ten times as long.
-  private var dottedDecimal: String {
-    String(unsafeUninitializedCapacity: 15) { text in
-      var count = 0
-      func append(_ byte: UInt8) { (text[count], count) = (byte, count + 1) }
-      for shift in stride(from: 24, through: 0, by: -8) {
-        let octet = UInt8(truncatingIfNeeded: low >> shift)
-        if octet >= 100 { append(UInt8(ascii: "0") + octet / 100) }
-        if octet >= 10 { append(UInt8(ascii: "0") + octet / 10 % 10) }
-        append(UInt8(ascii: "0") + octet % 10)
-        if shift > 0 { append(UInt8(ascii: ".")) }
-      }
-      return count
-    }
   }
 
   public static func < (left: IPAddress, right: IPAddress) -> Bool {

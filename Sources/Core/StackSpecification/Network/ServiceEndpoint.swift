@@ -95,19 +95,16 @@ extension TaskTemplate {
 
 /// Whether a text can be looked up in DNS: dot-separated labels of 1 to 63 letters, digits, `-` or `_`.
 public func isValidHostName(_ text: String) -> Bool {
-  var text = text
-  return text.withUTF8 { bytes in
-    guard bytes.count <= 253 else { return false }
-    var labelLength = 0
-    for byte in bytes {
-      if byte == UInt8(ascii: ".") {
-        guard labelLength > 0 else { return false }
-        labelLength = 0
-      } else {
-        guard labelLength < 63, byte.isWordCharacter || byte == UInt8(ascii: "-") else { return false }
-        labelLength += 1
-      }
+  guard text.utf8.count <= 253 else { return false }
+  var labelLength = 0
+  for byte in text.utf8 {
+    if byte == UInt8(ascii: ".") {
+      guard labelLength > 0 else { return false }
+      labelLength = 0
+    } else {
+      guard labelLength < 63, byte.isWordCharacter || byte == UInt8(ascii: "-") else { return false }
+      labelLength += 1
     }
-    return labelLength > 0
   }
+  return labelLength > 0
 }

@@ -54,12 +54,6 @@ extension [String] {
   }
 }
 
-// A loop over revisions that asked their templates would copy each.
-extension ServiceState.Revision {
-  var localVolumes: [String] { template.localVolumes }
-  var hasLocalVolumes: Bool { template.hasLocalVolumes }
-}
-
 extension ServiceState {
   /// The writable local storage of the revisions from which tasks may still be made; sorted.
   public var localVolumes: [String] {
@@ -72,10 +66,10 @@ extension ServiceState {
     specification.template.hasLocalVolumes || outgoing?.hasLocalVolumes == true
   }
 
-  /// The earlier revision from which tasks may still be made.
-  private var outgoing: Revision? {
+  /// The earlier template from which tasks may still be made.
+  private var outgoing: TaskTemplate? {
     guard let rollout, rollout.phase == .updating || rollout.isPaused else { return nil }
-    return revisions.first { $0.number == rollout.from }
+    return template(of: rollout.from)
   }
 
   /// Whether the service has to stay on the node where its first task runs.

@@ -44,14 +44,9 @@ extension State {
   ///
   /// - Parameter own: the service's tasks.
   private func tasksWithData(of name: ServiceName, among own: [Task]) -> [Task] {
-    let revisions = services[name, \.revisions] ?? []
-    var found: [Task] = []
-    for task in own where nodes.has(task.node) {
-      if revisions.contains(where: { $0.number == task.revision && $0.hasLocalVolumes }) {
-        found.append(task)
-      }
-    }
-    return found.count > 1 ? found.sorted { ($0.slot, $0.id) < ($1.slot, $1.id) } : found
+    let revisions = services[name]?.revisions.filter { $0.template.hasLocalVolumes }.map(\.number) ?? []
+    return own.filter { revisions.contains($0.revision) && nodes.has($0.node) }
+      .sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
   }
 }
 
@@ -98,8 +93,7 @@ extension State {
     }
     var users = SortedMap<ServiceName, [Task]>()
     for (name, service) in services where service.hasLocalVolumes { users[name] = [] }
-    for (place, name) in volumeRecords.keys.enumerated()
-    where volumeRecords.values[place].unusedSince == nil && !users.has(name) {
+    for (name, record) in volumeRecords where record.unusedSince == nil && !users.has(name) {
       volumeRecords.update(name) { $0.unusedSince = index }
     }
     if !users.isEmpty { for task in tasks.values { users.update(task.service) { $0.append(task) } } }

@@ -123,7 +123,7 @@ struct RequestHolds: Sendable {
           users.insert(task.service)
         }
       }
-      for service in users where state.holdLabel(of: service) == false { users.remove(service) }
+      users = users.filter { state.holdLabel(of: $0) != false }
       holds.update(name) { $0.users = users }
       // A request may enter on a node that has no task of its service.
       let held = users.union(pass.others.flatMap { $0.holds.hold(for: id)?.services ?? [] })
@@ -189,9 +189,8 @@ extension Database {
 extension State {
   /// Whether clients connect to the service's tasks themselves.
   fileprivate func bypassesBalancer(_ service: ServiceName) -> Bool {
-    services[service] {
-      $0.specification.endpoint?.resolvesToTasks == true
-        || $0.specification.template.ports.contains { !$0.isProxied }
+    services[service, \.specification].map {
+      $0.endpoint?.resolvesToTasks == true || $0.template.ports.contains { !$0.isProxied }
     } ?? false
   }
 
