@@ -1,5 +1,5 @@
 public import Cluster
-package import Raft
+import Raft
 
 extension ClusterView {
   /// The voters, and a spare that would take the vote from a drained one. A witness takes it only from a witness.
@@ -11,7 +11,7 @@ extension ClusterView {
     return managers.filter { $0.isVoter || $0.isSpare && !(hasData && isWitness($0)) }.map(\.name)
   }
 
-  /// The input of a node's `DrainStatus`. `Manager.DrainSource` must hold everything that it reads.
+  /// The input of a node's `DrainStatus`.
   public func drainInput(of node: String) -> DrainInput {
     var input = DrainInput(
       node: node, isDrained: state.nodes[node, \.availability] == .drained,
@@ -47,44 +47,6 @@ extension ClusterView {
       received.age <= maximumReportAge || state.nodes[node, \.health] == .ready
     else { return [] }
     return received.report.tasks.filter { !$0.phase.hasEnded && !state.tasks.has($0.task) }.map(\.name)
-  }
-}
-
-extension Manager {
-  /// The parts of a view that `drainInput` reads for everything but the ingresses. Views with equal sources give the
-  /// same input, and comparing two sources costs far less than making one view.
-  package struct DrainSource: Equatable, Sendable {
-    fileprivate struct Reported: Equatable, Sendable {
-      let node: String
-      let tasks: [TaskReport]
-      let isFresh: Bool
-    }
-
-    fileprivate let nodes: SortedMap<String, Node>
-    fileprivate let services: SortedMap<ServiceName, ServiceState>
-    fileprivate let tasks: SortedMap<TaskID, Task>
-    fileprivate let databases: SortedMap<String, Database>
-    /// One for each service.
-    fileprivate let pinnedNodes: [String?]
-    fileprivate let leader: NodeID?
-    fileprivate let roster: [Peer]
-    fileprivate let membership: Membership
-    fileprivate let spares: [NodeID]
-    fileprivate let reports: [Reported]
-  }
-
-  @inline(never)  // See `anchor`.
-  package func drainSource(at now: Instant) -> DrainSource {
-    let (nodes, received, maximumAge) = (reporting.reports.keys, reporting.reports.values, maximumReportAge)
-    let reports = nodes.indices.map {
-      DrainSource.Reported(
-        node: nodes[$0], tasks: received[$0].tasks, isFresh: reportAge(of: nodes[$0], at: now) <= maximumAge)
-    }
-    return DrainSource(
-      nodes: state.nodes, services: state.services, tasks: state.tasks, databases: state.databases,
-      pinnedNodes: state.services.keys.map { state.pinnedNode(of: $0) }, leader: raft.leader,
-      roster: managers.roster, membership: raft.membership, spares: raft.membership.learners.filter(isSpare),
-      reports: reports)
   }
 }
 

@@ -45,31 +45,6 @@ struct DrainStories {
     #expect(simulation.violation == nil)
   }
 
-  @Test("a drain's input changes only together with its source", arguments: [0, 2])
-  func sourceCoversInput(machine: Int) {
-    var simulation = Self.deployed(seed: 4)
-    let node = simulation.machines[machine].name
-    var last: (source: Manager.DrainSource, input: DrainInput)?
-    var (changes, repeats) = (0, 0)
-    func compare(_ simulation: ClusterSimulation) -> Bool {
-      guard let manager = simulation.machines[1].manager else { return true }
-      let local = simulation.machines[1].clock.local(at: simulation.now)
-      let (source, input) = (manager.drainSource(at: local), manager.view(at: local).drainInput(of: node))
-      if source == last?.source {
-        #expect(input == last?.input)
-        repeats += 1
-      }
-      if input != last?.input { changes += 1 }
-      last = (source, input)
-      return false
-    }
-    simulation.submit(.drain(node: node), to: 0)
-    simulation.run(within: .seconds(3), until: compare)
-    simulation.kill(machine)
-    simulation.run(within: .seconds(4), until: compare)
-    #expect(changes > 2 && repeats > changes)
-  }
-
   @Test("the simulator objects if a container still serves on a node whose drain has finished")
   func checkObjects() {
     var simulation = Self.deployed(seed: 5)

@@ -37,9 +37,8 @@ extension RaftInvariants {
         .ownTermCommit, "\(node) commits entry \(index) of term \(entry.term) by counting in term \(term)",
         [node], index, term: term)
     }
-    var holds = known.holders(of: entry)
-    if !lost.isEmpty { holds += lost.holders(of: entry) }
-    if !known[slot].hadQuorumInStep(holds) {
+    let holds = known.holders(of: entry) + lost.holders(of: entry)
+    if !known[slot].membershipsOfStep.contains(where: { $0.isQuorum(holds) }) {
       fail(
         .durableQuorum,
         "\(node) commits entry \(index) of term \(entry.term), which is on the disks of \(holds)",
@@ -56,21 +55,18 @@ extension RaftInvariants {
 extension [RaftInvariants.Known] {
   /// The nodes that have the entry on disk.
   fileprivate func holders(of entry: Position) -> [NodeID] {
-    var holders: [NodeID] = []
-    holders.reserveCapacity(count)
-    for place in indices where self[place].durable.holds(entry) { holders.append(self[place].id) }
-    return holders
+    indices.compactMap { self[$0].durable.holds(entry) ? self[$0].id : nil }
   }
 }
 
 extension RaftInvariants.Known {
-  /// Whether the nodes are a quorum of any membership in force during the last step: a commit under one membership
-  /// may let the leader begin the next in the same step.
-  fileprivate func hadQuorumInStep(_ nodes: [NodeID]) -> Bool {
-    guard let first = newMemberships.first else { return submitted.membership.isQuorum(nodes) }
+  /// The memberships in force during the last step: a commit under one membership may let the leader begin
+  /// the next in the same step.
+  fileprivate var membershipsOfStep: [Membership] {
+    guard let first = newMemberships.first else { return [submitted.membership] }
     let before = submitted.memberships.last { $0.index < first }
     let since = submitted.memberships.filter { $0.index >= first }
-    return ([before].compactMap(\.self) + since).contains { $0.membership.isQuorum(nodes) }
+    return ([before].compactMap(\.self) + since).map(\.membership)
   }
 }
 
@@ -78,9 +74,6 @@ extension Membership {
   /// Whether these nodes are a majority of the voters and, during a joint change, one of the outgoing voters.
   /// The checker counts for itself: Raft's own counting may be what is wrong.
   func isQuorum(_ nodes: [NodeID]) -> Bool {
-    func hasMajority(of members: [NodeID]) -> Bool {
-      members.isEmpty || 2 * members.count(where: nodes.contains) > members.count
-    }
-    return hasMajority(of: voters) && hasMajority(of: outgoing)
+    [voters, outgoing].allSatisfy { $0.isEmpty || 2 * $0.count(where: nodes.contains) > $0.count }
   }
 }

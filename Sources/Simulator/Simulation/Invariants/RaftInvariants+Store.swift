@@ -108,9 +108,7 @@ extension RaftInvariants {
   // MARK: Messages
 
   /// A message leaves its sender.
-  public mutating func sent(_ message: Message) { sent(SentMessage(message)) }
-
-  mutating func sent(_ message: SentMessage) {
+  public mutating func sent(_ message: Message) {
     guard let slot = slot(message.from) else { return }
     let node = message.from
     let hardState = known[slot].durable.hardState
@@ -119,14 +117,15 @@ extension RaftInvariants {
         .durableBeforeSent, "\(node) speaks in term \(message.term) with term \(hardState.term) on disk",
         [node], term: message.term)
     }
-    switch message.commitment {
-    case .vote(let candidate): voted(for: candidate, message, hardState)
-    case .entries(let matched): acknowledged(matched, message, at: slot)
-    case nil: break
+    switch message.body {
+    case .voteReply(granted: true): voted(for: message.to, message, hardState)
+    case .voteRequest: voted(for: node, message, hardState)
+    case .appendAccepted(let matched, _): acknowledged(matched, message, at: slot)
+    default: break
     }
   }
 
-  private mutating func voted(for candidate: NodeID, _ message: SentMessage, _ hardState: HardState) {
+  private mutating func voted(for candidate: NodeID, _ message: Message, _ hardState: HardState) {
     let node = message.from
     if hardState.term != message.term || hardState.vote != candidate {
       fail(
@@ -142,16 +141,15 @@ extension RaftInvariants {
     votes[ballot] = candidate
   }
 
-  private mutating func acknowledged(_ matched: Index, _ message: SentMessage, at slot: Int) {
-    let (node, last) = (message.from, known[slot].durable.last.index)
-    if last < matched {
+  private mutating func acknowledged(_ matched: Index, _ message: Message, at slot: Int) {
+    let (node, image) = (message.from, known[slot].durable)
+    if image.last.index < matched {
       fail(
-        .durableBeforeSent, "\(node) acknowledges \(matched) with \(last) on disk", [node],
+        .durableBeforeSent, "\(node) acknowledges \(matched) with \(image.last.index) on disk", [node],
         matched)
     }
     guard let leader = self.slot(message.to), known[leader].isLeader, known[leader].term == message.term,
-      let there = known[leader].submitted.term(at: matched), let here = known[slot].durable.term(at: matched),
-      here != there
+      let there = known[leader].submitted.term(at: matched), let here = image.term(at: matched), here != there
     else { return }
     fail(
       .durableBeforeSent,

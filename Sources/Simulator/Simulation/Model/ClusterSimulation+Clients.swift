@@ -48,7 +48,7 @@ extension ClusterSimulation {
   }
 
   mutating func take(_ answer: Manager.Answer, for token: UInt64, at index: Int) {
-    guard calls.has(token) else { return }
+    guard calls[token] != nil else { return }
     checkIndex(of: answer, for: token, at: index)
     guard !machines[index].isUnanswered else { return }
     if calls[token]?.answer != nil {
@@ -69,7 +69,7 @@ extension ClusterSimulation {
   /// Runs whether or not the client receives the answer.
   private mutating func checkIndex(of answer: Manager.Answer, for token: UInt64, at index: Int) {
     guard case .applied(let applied) = answer, !applied.outcome.isRefused else { return }
-    if applied.index > (machines[index].process?.read { $0.state.appliedIndex } ?? 0) {
+    if applied.index > (machines[index].process?.manager.state.appliedIndex ?? 0) {
       violate(
         .acknowledgedIsCommitted, "\(machines[index].name) answered for index \(applied.index) before it")
     }

@@ -33,10 +33,7 @@ extension ClusterSimulation {
     guard isUpToDate(viewer), let nodes = machines[viewer].process?.read({ $0.state.nodes }) else { return }
     let local = machines[viewer].clock.local(at: now)
     for index in machines.indices where nodes[machines[index].name, \.availability] == .drained {
-      let node = machines[index].name
-      if !machines[viewer].repeatsUnfinishedDrain(of: node, at: local) {
-        checkDrain(of: index, seenBy: viewer, at: local)
-      }
+      checkDrain(of: index, seenBy: viewer, at: local)
     }
   }
 
@@ -46,16 +43,9 @@ extension ClusterSimulation {
     let (role, running) = (role(of: index, in: state), runningWork(on: index, in: state))
     // An idle machine passes whatever the manager says, and a view is expensive.
     guard leader == index || role != nil || running != nil,
-      let view = machines[viewer].process?.manager.currentView(at: local), view.isConfirmed
+      let view = machines[viewer].process?.read({ $0.view(at: local) }), view.isConfirmed,
+      DrainStatus(view.drainInput(of: node)).phase == .finished
     else { return }
-    let status = DrainStatus(view.drainInput(of: node))
-    guard status.phase == .finished else {
-      if !status.obstacles.allSatisfy(\.isOfIngress) {
-        let source = machines[viewer].process?.manager.currentDrainSource(at: local)
-        machines[viewer].unfinishedDrains[node] = source
-      }
-      return
-    }
     let leads = leader == index && view.possibleLeaders.count > 1
     guard let work = leads ? "it leads" : role ?? (isObserved(index, in: view) ? running : nil) else {
       return
@@ -82,10 +72,9 @@ extension ClusterSimulation {
       if state.tasks[container.task, \.isDone] == false { return "\(container.name) runs" }
     }
     // After a recovery or a forced takeover, the log may name another primary than the one that last ran.
-    for name in state.databases.keys where !hasRecovered && takesWrites(name, on: index) {
-      if state.databases[name, { $0.lineage.completeness == .complete && $0.primary != nil }] == true {
-        return "its server of \(name) takes writes"
-      }
+    for (name, database) in state.databases
+    where !hasRecovered && database.lineage.completeness == .complete && database.primary != nil {
+      if takesWrites(name, on: index) { return "its server of \(name) takes writes" }
     }
     return nil
   }
@@ -144,34 +133,6 @@ extension ClusterSimulation {
         status == nil || obstacles.allSatisfy { $0 == .leadershipTransfer || $0 == .election }
       guard now - start > Self.drainWithin + (isTransferring ? Self.transferWithin : .zero) else { continue }
       violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
-    }
-  }
-}
-
-extension Machine {
-  /// Whether its manager took the drain for unfinished before, and nothing has changed that this depends on.
-  fileprivate mutating func repeatsUnfinishedDrain(of node: String, at local: Instant) -> Bool {
-    guard unfinishedDrains.has(node), let source = process?.manager.currentDrainSource(at: local) else {
-      return false
-    }
-    let isSame = !unfinishedDrains[node].change(to: source)
-    // The newer of two equal sources shares more storage with the next.
-    unfinishedDrains[node] = isSame ? source : nil
-    return isSame
-  }
-}
-
-extension Manager {
-  /// Mutating only to avoid a copy of the manager, like `live`.
-  fileprivate mutating func currentDrainSource(at now: Instant) -> DrainSource { drainSource(at: now) }
-}
-
-extension DrainStatus.Obstacle {
-  /// `Manager.DrainSource` does not cover these.
-  fileprivate var isOfIngress: Bool {
-    switch self {
-    case .movingIngress, .noIngressSuccessor, .onlyIngressNode: true
-    default: false
     }
   }
 }

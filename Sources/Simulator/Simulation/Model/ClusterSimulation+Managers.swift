@@ -82,7 +82,6 @@ extension ClusterSimulation {
     let before = machines[index].status
     let checked = invariants.appliedAnywhere
     var effects: [Manager.Effect] = []
-    swap(&effects, &spareEffects)
     guard
       let status = machines[index].process?.manager.live(
         input, at: local, &effects, on: index, &invariants, now)
@@ -105,8 +104,6 @@ extension ClusterSimulation {
     }
     if losses.isActive { noteKnowledge(of: index) }
     carryOut(effects, of: index)
-    while !effects.isEmpty { effects.removeLast() }
-    swap(&effects, &spareEffects)
   }
 
   private mutating func tellApplied(_ applied: Index, by index: Int) {
@@ -170,16 +167,13 @@ extension ClusterSimulation {
       return
     }
     let flights = network.send(from: index, to: to, at: now)
-    trace?.sent(now, from: index, to: to, arrives: flights.map { now + $0.first.delay }, frame)
-    guard let (first, copy) = flights else { return }
-    let (sender, disk) = (machines[index].id, machines[index].disk.incarnation)
-    func delivery() -> Event {
-      .deliver(
-        Delivery(
-          from: index, sender: sender, disk: disk, to: to, addressee: peer, epoch: first.epoch, frame: frame))
+    trace?.sent(now, from: index, to: to, arrives: flights.first.map { now + $0.delay }, frame)
+    for flight in flights {
+      let delivery = Delivery(
+        from: index, sender: machines[index].id, disk: machines[index].disk.incarnation,
+        to: to, addressee: peer, epoch: flight.epoch, frame: frame)
+      schedule(.deliver(delivery), after: flight.delay)
     }
-    schedule(delivery(), after: first.delay)
-    if let copy { schedule(delivery(), after: copy.delay) }
   }
 
   /// A frame in flight. Managers identify each other by certificate, so a frame is never delivered to, or
@@ -199,8 +193,7 @@ extension ClusterSimulation {
       machines[delivery.to].process != nil, machines[delivery.to].id == delivery.addressee
     else { return }
     guard !machines[delivery.to].refused.contains(delivery.sender) else { return dismiss(delivery) }
-    deliveredFrames[0] = delivery.frame
-    step(delivery.to, .received(from: delivery.sender, disk: delivery.disk, frames: deliveredFrames))
+    step(delivery.to, .received(from: delivery.sender, disk: delivery.disk, frames: [delivery.frame]))
   }
 
   /// The link rejects a removed manager and tells it so.

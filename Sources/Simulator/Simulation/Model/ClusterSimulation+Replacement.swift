@@ -55,10 +55,10 @@ extension ClusterSimulation {
   }
 
   /// Whether any node is drained in the newest state.
-  var hasDrained: Bool { newestNodes?.values.contains { $0.availability == .drained } == true }
+  var hasDrained: Bool { newestState?.nodes.values.contains { $0.availability == .drained } == true }
 
   private func hasJoined(_ index: Int) -> Bool {
-    guard let managers = newest({ $0.state.managers }) else { return false }
+    guard let managers = newestState?.managers else { return false }
     return managers.joined[machines[index].id] != nil && managers.change == nil
   }
 }

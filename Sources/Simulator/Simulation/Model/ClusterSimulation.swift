@@ -14,7 +14,7 @@ public struct ClusterSimulation: Sendable {
   /// How often each kind of fault was injected.
   public internal(set) var faults: [String: Int] = [:]
   /// Answers to clients, by token.
-  public internal(set) var calls = Calls()
+  public internal(set) var calls: [UInt64: Call] = [:]
   /// The first invariant violation.
   public private(set) var violation: Violation?
   /// Read after every event; `violation == nil` would copy the violation.
@@ -75,9 +75,7 @@ public struct ClusterSimulation: Sendable {
   private var queue = EventQueue<Event>()
   /// The number of events scheduled so far.
   var sequence: UInt64 { queue.added }
-  /// Buffers that every step uses again, to save their allocation.
-  var spareEffects: [Manager.Effect] = []
-  var deliveredFrames: [[UInt8]] = [[]]
+  private var nextToken: UInt64 = 1
 
   // MARK: Ground truth, independent of the managers' state
   /// By database.
@@ -350,7 +348,9 @@ public struct ClusterSimulation: Sendable {
   // MARK: Clients
 
   mutating func drawToken(at machine: Int) -> UInt64 {
-    calls.add(Call(machine: machine, called: now))
+    defer { nextToken += 1 }
+    calls[nextToken] = Call(machine: machine, called: now)
+    return nextToken
   }
 
   /// The machine that leads in the highest term.

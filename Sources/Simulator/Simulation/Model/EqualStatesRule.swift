@@ -88,7 +88,7 @@ private struct ListDigest<Element: Hashable & Sendable>: Sendable {
       elements.removeFirst(dropped)
       digests.removeFirst(dropped)
     }
-    let kept = Self.commonPrefixLength(list, elements)
+    let kept = elements.indices.first { $0 == list.count || list[$0] != elements[$0] } ?? elements.count
     elements.removeLast(elements.count - kept)
     digests.removeLast(digests.count - kept)
     for place in kept..<list.count {
@@ -96,17 +96,6 @@ private struct ListDigest<Element: Hashable & Sendable>: Sendable {
       digests.append(UInt64(digestOf: list[place]))
     }
     return digests.reduce(0) { $0.followed(by: $1) }
-  }
-
-  /// Inlined, it would copy each element.
-  @inline(never)
-  private static func commonPrefixLength(_ list: Deque<Element>, _ other: [Element]) -> Int {
-    var length = 0
-    for element in list {
-      guard length < other.count, element == other[length] else { break }
-      length += 1
-    }
-    return length
   }
 }
 

@@ -1,6 +1,7 @@
 import Cluster
 import Manager
 import Raft
+import WireFormat
 
 /// The rules about managers and their replicated state, checked after every step of a manager at a cost that does not
 /// grow with the log.
@@ -72,7 +73,8 @@ struct Invariants: Sendable {
         raft.wrote(write, by: id)
         requests.wrote(write.entries)
       case .send(_, let frame):
-        if let message = SentMessage(frame: frame) { raft.sent(message) }
+        guard PeerMessage.Kind(of: frame) == .raft else { continue }
+        if case .raft(let message)? = try? PeerMessage(decoding: frame) { raft.sent(message) }
       default: break
       }
     }
@@ -94,9 +96,7 @@ struct Invariants: Sendable {
   }
 
   private mutating func checkReports(_ machine: Int, _ manager: Manager) {
-    let received = manager.reporting.reports
-    for (place, name) in received.keys.enumerated() {
-      let report = (process: received.values[place].process, sequence: received.values[place].sequence)
+    for (name, report) in manager.reporting.reports {
       let known = reports[machine][name]
       if let known, known.process == report.process, report.sequence <= known.sequence {
         guard report.sequence < known.sequence else { continue }
@@ -105,7 +105,7 @@ struct Invariants: Sendable {
           "\(manager.raft.id) takes report \(report.sequence) of \(name) for newer than \(known.sequence)",
           [manager.raft.id])
       }
-      reports[machine][name] = report
+      reports[machine][name] = (report.process, report.sequence)
     }
   }
 

@@ -29,8 +29,6 @@ public struct Machine: Sendable {
   var refused: [NodeID] = []
   /// The observations that its drivers last reported.
   @Indirect var lastObservations = LastObservations()
-  /// By node: the source of a view in which its manager took the node's drain for unfinished.
-  @Indirect var unfinishedDrains = SmallMap<String, Manager.DrainSource>()
   /// The manager's next wake-up, and the number of that event: events with an earlier number are obsolete.
   var wake = Instant.never
   var wakeNumber: UInt64 = 0
@@ -145,9 +143,6 @@ extension Manager {
     ManagerStatus(
       isLeader: isLeader, term: raft.term, appliedIndex: state.appliedIndex, nextDeadline: nextDeadline)
   }
-
-  /// Mutating only to avoid a copy of the manager, like `live`.
-  mutating func currentView(at now: Instant) -> ClusterView { view(at: now) }
 }
 
 /// The last observations of a machine's drivers. Like the real drivers, they report only changes.

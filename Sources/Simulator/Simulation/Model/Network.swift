@@ -35,21 +35,22 @@ struct Network: Sendable {
     var epoch: UInt64
   }
 
-  /// Sends the next message: returns nil if it is lost, and a copy if it is duplicated.
-  mutating func send(from: Int, to: Int, at now: Instant) -> (first: Flight, copy: Flight?)? {
+  /// Sends the next message: returns no flight if it is lost, two if it is duplicated.
+  mutating func send(from: Int, to: Int, at now: Instant) -> [Flight] {
     let number = number(from, to)
     links[number].sent += 1
     let link = links[number]
     let identity = UInt64(number)
     guard link.cuts == 0, !chance.occurs(link.quality.lost, .loss, identity, link.sent) else {
       lost += 1
-      return nil
+      return []
     }
-    let first = Flight(delay: delay(link, identity, link.sent, at: now), epoch: link.epoch)
-    guard chance.occurs(link.quality.duplicated, .duplication, identity, link.sent) else {
-      return (first, nil)
+    var flights = [Flight(delay: delay(link, identity, link.sent, at: now), epoch: link.epoch)]
+    if chance.occurs(link.quality.duplicated, .duplication, identity, link.sent) {
+      let later = delay(link, identity, link.sent | 1 << 63, at: now)
+      flights.append(Flight(delay: later, epoch: link.epoch))
     }
-    return (first, Flight(delay: delay(link, identity, link.sent | 1 << 63, at: now), epoch: link.epoch))
+    return flights
   }
 
   private func delay(_ link: Link, _ identity: UInt64, _ message: UInt64, at now: Instant) -> Duration {

@@ -16,20 +16,10 @@ struct RequestRule: Sendable {
   }
 
   private static func request(of entry: Entry) -> RequestID? {
-    guard case .command(let command) = entry.payload, hasOwnRequest(command) else { return nil }
-    return (try? Proposal(decoding: command))?.request
-  }
-
-  /// False for decisions and shared purges, which are most entries. The field numbers are those of `Proposal.describe`.
-  static func hasOwnRequest(_ proposal: [UInt8]) -> Bool {
-    var fields = Skimmer(proposal)
-    var hasRequest = false
-    while let field = fields.next() {
-      if field.number == 2 { hasRequest = true }
-      if field.number == 6, field.value != 0 { return false }
-      fields.skipContent(of: field)
-    }
-    return hasRequest
+    guard case .command(let command) = entry.payload, let proposal = try? Proposal(decoding: command),
+      !proposal.isShared
+    else { return nil }
+    return proposal.request
   }
 
   /// Forgets the requests applied after an index, whose entries are lost.

@@ -14,7 +14,7 @@ extension ClusterSimulation {
     case .primaryReachable: hasReachablePrimary
     case .desiredIsActual: runsDesiredState
     case .allPurged: hasPurgedAll
-    case .levelRaised: newest { $0.state.featureLevel } == understoodByAll
+    case .levelRaised: newestState?.featureLevel == understoodByAll
     case .networkReady: networkShortfall == nil
     case .freshIntent, .freshRow: true
     }
@@ -120,7 +120,7 @@ extension ClusterSimulation {
   /// A machine whose server is configured differently from its database's specification; nil if there is
   /// none.
   private var misconfigured: String? {
-    for (name, database) in newestDatabases ?? SortedMap() {
+    for (name, database) in newestState?.databases ?? SortedMap() {
       let machine = machines.first { machine in
         machine.name == database.primary
           && machine.databases[name]?.configuration != database.effectiveSpecification
@@ -133,7 +133,7 @@ extension ClusterSimulation {
 
   /// No zone has two tasks more than another, unless a node of it is drained.
   private func isSpread(_ counts: [Int]) -> Bool {
-    let isDrained = newestNodes?.values.contains { $0.availability == .drained } ?? false
+    let isDrained = newestState?.nodes.values.contains { $0.availability == .drained } ?? false
     guard !isDrained else { return true }
     let zones = dataZones.map { zone in
       machines.indices.filter { machines[$0].zone == zone }.reduce(0) { $0 + counts[$1] }
@@ -150,12 +150,9 @@ extension ClusterSimulation {
 
   /// A page that some cache still holds though its purge was acknowledged; nil if there is none.
   var stalePage: (path: String, machine: String)? {
-    let cached = machines.filter { $0.node.cache != nil }.map {
-      (name: $0.name, caches: [$0.cache] + $0.contained.values)
-    }
     for edit in edits where answer(to: edit.token) == .purged {
-      for machine in cached {
-        let versions = machine.caches.compactMap { $0.version(of: edit.path) }
+      for machine in machines where machine.node.cache != nil {
+        let versions = ([machine.cache] + machine.contained.values).compactMap { $0.version(of: edit.path) }
         if versions.contains(where: { $0 < edit.edition }) { return (edit.path, machine.name) }
       }
     }

@@ -111,7 +111,7 @@ struct LoadGenerator: Sendable {
 
   /// Drains a node, or takes one that is drained into service again.
   private func drain(_ simulation: inout ClusterSimulation, _ draw: UInt64, at index: Int) -> UInt64 {
-    if let drained = simulation.newestNodes?.values.first(where: { $0.availability == .drained }) {
+    if let drained = simulation.newestState?.nodes.values.first(where: { $0.availability == .drained }) {
       return simulation.submit(.activate(node: drained.name), to: index)
     }
     let node = simulation.machines[Int(draw % UInt64(simulation.machines.count))].name

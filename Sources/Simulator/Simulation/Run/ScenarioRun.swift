@@ -119,7 +119,7 @@ public struct ScenarioRun: Sendable {
   private mutating func settle() {
     let limit = Duration.seconds(60)
     simulation.run(within: limit) { simulation in
-      simulation.leader != nil && simulation.newestNodes?.count == simulation.machines.count
+      simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
     if scenario.settings.contains(.network) { enableNetwork(within: limit) }
     if simulation.eventJob != nil || simulation.updateCommands != nil {

@@ -44,7 +44,7 @@ extension ClusterSimulation {
   mutating func runOrders(on index: Int) {
     let local = machines[index].clock.local(at: now)
     guard issuer != nil, !machines[index].isPaused,
-      let view = machines[index].process?.manager.currentView(at: local)
+      let view = machines[index].process?.read({ $0.view(at: local) })
     else { return }
     guard view.isCurrent else { return }
     let life = machines[index].life

@@ -16,7 +16,7 @@ extension ClusterSimulation {
   /// The real guard checks ten times a second. The model does so only while a lease is running out.
   mutating func wakeGuards(on index: Int) {
     let name = ExampleStack.database
-    guard machines[index].databases[name, { $0.server == .primary && !$0.isGuardAwake }] == true else {
+    guard let model = machines[index].databases[name], model.server == .primary, !model.isGuardAwake else {
       return
     }
     machines[index].databases[name]?.isGuardAwake = true

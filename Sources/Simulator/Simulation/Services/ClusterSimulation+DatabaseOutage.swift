@@ -18,7 +18,7 @@ extension ClusterSimulation {
     outage.nextCheck = now + .seconds(1)
     let name = ExampleStack.database
     guard !machines.indices.contains(where: { takesWrites(name, on: $0) }), let leader,
-      let state = machines[leader].process?.read({ $0.state }), state.featureLevel >= .abandonsPromotions,
+      let state = machines[leader].process?.manager.state, state.featureLevel >= .abandonsPromotions,
       let database = state.databases[name], hasQuorum(leader),
       machines.indices.contains(where: {
         hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader)
@@ -40,8 +40,8 @@ extension ClusterSimulation {
   }
 
   func takesWrites(_ name: String, on index: Int) -> Bool {
-    guard machines[index].databases[name, \.takesClients] == true else { return false }
-    return machines[index].databases[name, { $0.synchronousStandby == nil }] == true
+    guard let model = machines[index].databases[name], model.takesClients else { return false }
+    return model.synchronousStandby == nil
       || machines.indices.contains { source(of: name, standby: $0) == index }
   }
 

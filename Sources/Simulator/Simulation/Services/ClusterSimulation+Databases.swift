@@ -45,20 +45,18 @@ extension ClusterSimulation {
 
   /// The machine from whose server a standby receives; nil if it cannot.
   func source(of database: String, standby index: Int) -> Int? {
-    guard machines[index].databases[database, { $0.server == .standby && !$0.isFrozen }] == true,
-      let source = upstream(of: database, standby: index),
-      network.silence(source, index, at: now) < Self.replicationTimeout,
-      machines[source].databases[database, \.identifier] == machines[index].databases[database, \.identifier]
+    guard let model = machines[index].databases[database], model.server == .standby, !model.isFrozen,
+      let source = machines.indices.first(where: { machines[$0].address == model.upstream }),
+      let primary = machines[source].databases[database], primary.isServing,
+      primary.identifier == model.identifier,
+      network.silence(source, index, at: now) < Self.replicationTimeout
     else { return nil }
-    if hasHistory(of: database, standby: index, primary: source) { return source }
-    guard let model = machines[index].databases[database], let primary = machines[source].databases[database]
-    else { return nil }
-    return seemsToLead(model, to: primary) ? source : nil
+    return primary.wal.begins(with: model.wal.mark) || seemsToLead(model, to: primary) ? source : nil
   }
 
   /// The machine that a standby is set to connect to, if the server there is a primary that answers.
   private func upstream(of database: String, standby index: Int) -> Int? {
-    machines[index].databases[database, \.upstream].flatMap { primary(of: database, at: $0) }
+    machines[index].databases[database].flatMap { primary(of: database, at: $0.upstream) }
   }
 
   private func primary(of database: String, at address: String) -> Int? {
@@ -66,12 +64,6 @@ extension ClusterSimulation {
       machines[index].databases[database, \.isServing] == true
     else { return nil }
     return index
-  }
-
-  /// False if the standby has records that the primary does not have at their positions.
-  private func hasHistory(of database: String, standby: Int, primary: Int) -> Bool {
-    guard let own = machines[standby].databases[database, \.wal.mark] else { return true }
-    return machines[primary].databases[database, { $0.wal.begins(with: own) }] != false
   }
 
   /// Postgres compares only timelines and positions. A reverted primary writes other records at positions that it had used,
@@ -84,7 +76,9 @@ extension ClusterSimulation {
 
   /// Whether a standby that streams from a primary has the beginning of its WAL, as it must.
   mutating func checkHistory(of database: String, standby: Int, primary: Int) -> Bool {
-    if hasHistory(of: database, standby: standby, primary: primary) { return true }
+    guard let own = machines[standby].databases[database]?.wal.mark,
+      machines[primary].databases[database]?.wal.begins(with: own) == false
+    else { return true }
     violate(
       .historiesStayApart,
       "\(machines[standby].name) streams from \(machines[primary].name), which has other records at its positions"

@@ -73,7 +73,7 @@ extension ClusterSimulation {
     guard action.step == .stop, !action.isUrgent, action.specification.service != nil,
       let server = machines[index].databases[name], server.server == .primary, server.isServing,
       !server.isFenced, !server.isOverloaded, !server.isDiskFull, !server.isDamaged,
-      let state = machines[index].process?.read({ $0.state }), state.featureLevel >= .holdsRequests,
+      let state = machines[index].manager?.state, state.featureLevel >= .holdsRequests,
       state.network?.isActive == true, state.databases[name]?.mayServe(on: machines[index].name) == true
     else { return }
     if let own = machines[index].process?.hold, own.plan != nil,

@@ -68,12 +68,13 @@ extension ClusterSimulation {
 
   /// Runs after each step of a manager.
   mutating func noteKnowledge(of index: Int) {
-    guard machines[index].process?.manager.hasExampleDatabase() == true else { return }
+    guard machines[index].process?.read({ $0.state.databases.has(ExampleStack.database) }) == true,
+      let reports = machines[index].process?.read({ $0.reporting.reports })
+    else { return }
     let before = losses.known[index]?.last?.row ?? 0
     var row = before
     for source in losses.observed.keys {
-      let name = machines[source].name
-      let position = machines[index].process?.manager.reportedPosition(of: name)
+      let position = reports[machines[source].name]?.databases.first?.primary?.position
       row = max(row, position.flatMap { losses.observed[source]?[$0] } ?? 0)
     }
     if row > before {
@@ -114,18 +115,19 @@ extension ClusterSimulation {
   private mutating func noteUndetectable(seenBy leader: Int) {
     let local = machines[leader].clock.local(at: now)
     guard let last = acknowledgedRows[ExampleStack.database]?.mark,
-      let databases = machines[leader].process?.read({ $0.state.databases }),
-      let relaxAfter = databases[ExampleStack.database, \.specification.relaxAfter],
-      let recent = machines[leader].process?.manager.recentReports(at: local)
+      let manager = machines[leader].manager, let database = manager.state.databases[ExampleStack.database]
     else { return }
     func report(of index: Int) -> [DatabaseObservation]? {
-      machines[index].process == nil ? nil : recent[machines[index].name]
+      let node = machines[index].name
+      let isRecent =
+        machines[index].process != nil && manager.reportAge(of: node, at: local) < .milliseconds(500)
+      return isRecent ? manager.reporting.reports[node]?.databases : nil
     }
     let known = machines.indices.filter { report(of: $0) != nil }.reduce(losses.recorded) { known, index in
       let delay = index == leader ? .zero : Self.positionTravelsWithin
       return max(known, losses.known[index]?.last { now - $0.at >= delay }?.row ?? 0)
     }
-    let wait = min(relaxAfter ?? .seconds(5), .seconds(5))
+    let wait = min(database.specification.relaxAfter ?? .seconds(5), .seconds(5))
     for (index, copy) in losses.reverted.sorted(by: { $0.key < $1.key }) {
       let own = wal(on: index)
       guard !own.begins(with: last) else {
@@ -194,27 +196,5 @@ extension ClusterSimulation {
     violate(
       .acknowledgedDataIsKept,
       "\(machines[index].name) discarded data with acknowledged rows that its primary lacks")
-  }
-}
-
-extension Manager {
-  /// Mutating only to avoid a copy of the manager, like `Manager.live`.
-  fileprivate mutating func hasExampleDatabase() -> Bool { state.databases.has(ExampleStack.database) }
-
-  /// The databases in each node's report, unless that is old. Mutating for the same reason.
-  fileprivate mutating func recentReports(at now: Instant) -> SmallMap<String, [DatabaseObservation]> {
-    var recent = SmallMap<String, [DatabaseObservation]>()
-    for node in reporting.reports.keys where reportAge(of: node, at: now) < .milliseconds(500) {
-      recent[node] = reporting.reports[node, \.databases]
-    }
-    return recent
-  }
-
-  /// Mutating for the same reason.
-  fileprivate mutating func reportedPosition(of node: String) -> LSN? {
-    guard let databases = reporting.reports[node, \.databases], !databases.isEmpty,
-      case .primary(let primary) = databases[0].server
-    else { return nil }
-    return primary.position
   }
 }

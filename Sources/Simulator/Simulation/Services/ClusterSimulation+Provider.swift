@@ -97,7 +97,8 @@ extension ClusterSimulation {
 
   /// The ingress does not stay on a machine that is cut off from the primary, if the primary's could have it.
   mutating func checkHolderReachesPrimary() {
-    guard provider == nil, let leader, let holder = machine(named: ingressHolder),
+    guard provider == nil, let leader,
+      let holder = machine(named: newest({ $0.state.ingresses })?.values.first?.holder),
       let name = newestDatabases?[ExampleStack.database, \.primary] ?? nil,
       let primary = machine(named: name), holder != primary,
       !network.connects(holder, primary), newestNodes?[name, \.availability] == .active,
@@ -113,11 +114,6 @@ extension ClusterSimulation {
     if now - since > .seconds(isDrawn || logged.failovers > 0 ? 45 : 4) {
       violate(.ingressReachesPrimary, "\(machines[holder].name) keeps the ingress, cut off from \(name)")
     }
-  }
-
-  private var ingressHolder: String? {
-    guard let ingresses = newest({ $0.state.ingresses }), !ingresses.isEmpty else { return nil }
-    return ingresses.values[0].holder
   }
 }
 

@@ -128,15 +128,14 @@ extension ClusterSimulation {
   /// Sends the WAL that was committed while there was no connection.
   mutating func resumeStreaming(of database: String, standby: Int) {
     guard let index = source(of: database, standby: standby), network.connects(index, standby),
-      let flushed = machines[index].databases[database, \.flushed],
-      let written = machines[standby].databases[database, \.wal.count],
+      let primary = machines[index].databases[database], let model = machines[standby].databases[database],
       checkHistory(of: database, standby: standby, primary: index)
     else { return }
-    if written < flushed {
+    if model.wal.count < primary.flushed {
       schedule(
-        .walArrives(database, from: index, to: standby, flushed),
+        .walArrives(database, from: index, to: standby, primary.flushed),
         after: network.delay(from: index, to: standby))
-    } else if machines[index].databases[database, { $0.waiting.isEmpty }] == false {
+    } else if !primary.waiting.isEmpty {
       reportFlush(of: database, standby: standby)
     }
   }

@@ -6,8 +6,7 @@ import Manager
 extension ClusterSimulation {
   /// Each release after the first gives the web service a secret whose content is the image's name.
   func addingSecret(to stack: Stack, image: String, via index: Int) -> Stack {
-    guard image != "shop:1",
-      machines[index].process?.read({ $0.state.featureLevel }) ?? .first >= .storesSecrets,
+    guard image != "shop:1", machines[index].manager?.state.featureLevel ?? .first >= .storesSecrets,
       let web = stack.services.firstIndex(where: { $0.name == ExampleStack.web.service })
     else { return stack }
     let id = SecretID(.secret, "example_release")

@@ -7,19 +7,20 @@ import Raft
 extension ClusterSimulation {
   /// The simulated duration of an action.
   private func duration(of action: Action, on index: Int, _ id: Manager.ActionID) -> Duration {
+    let machine = machines[index]
     let usual: Duration =
       switch action {
-      case .runTask: .milliseconds(400) + machines[index].containers.extraTime
+      case .runTask: .milliseconds(400) + machine.containers.extraTime
       case .drainTask: .milliseconds(20)
-      case .removeTask: .milliseconds(300) + machines[index].containers.extraTime
-      case .fetchImage: .milliseconds(400) + machines[index].containers.extraTime
+      case .removeTask: .milliseconds(300) + machine.containers.extraTime
+      case .fetchImage: .milliseconds(400) + machine.containers.extraTime
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
       case .backups, .volumes: .milliseconds(1)
       case .ingress: .milliseconds(10)
-      case .cache: .milliseconds(machines[index].cache.isSlow ? 3_000 : 2)
+      case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
       case .balance: .milliseconds(50)
-      case .network: .milliseconds(50) + machines[index].network.extraTime
+      case .network: .milliseconds(50) + machine.network.extraTime
       }
     let jitter = chance.below(UInt64(usual.nanoseconds / 4) + 1, .action, UInt64(index), id)
     return usual + Duration(nanoseconds: Int64(jitter))
