@@ -33,15 +33,6 @@ public struct SortedMap<Key: Comparable & Hashable & Sendable, Value: Hashable &
     }
   }
 
-  /// A part of a value, as in `nodes[name, \.zone]`. `nodes[name]?.zone` copies the whole value first.
-  @inlinable
-  public subscript<Part>(key: Key, part: (Value) -> Part) -> Part? {
-    @inline(__always) get {
-      guard let index = index(of: key) else { return nil }
-      return part(storedValues[index])
-    }
-  }
-
   /// Whether there is a value under the key.
   @inlinable
   public func has(_ key: Key) -> Bool { index(of: key) != nil }

@@ -97,7 +97,7 @@ extension State {
 
   /// The key of the image that nodes need before a task is stopped to make way for a new one; nil when none is.
   public func awaitedImage(of name: ServiceName) -> String? {
-    guard services[name, \.replacement.order] == .stopFirst, let service = services[name],
+    guard services[name]?.replacement.order == .stopFirst, let service = services[name],
       let rollout = service.rollout, !rollout.isPaused,
       rollout.isMoving
         || tasks.values.contains(where: { $0.service == name && $0.revision != service.revision })

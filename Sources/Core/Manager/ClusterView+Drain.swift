@@ -5,7 +5,7 @@ extension ClusterView {
   /// The voters, and a spare that would take the vote from a drained one. A witness takes it only from a witness.
   public var possibleLeaders: [String] {
     func isWitness(_ manager: ManagerStatus) -> Bool {
-      state.nodes[manager.name, \.description.isWitness] == true
+      state.nodes[manager.name]?.description.isWitness == true
     }
     let hasData = managers.contains { $0.isVoter && !isWitness($0) }
     return managers.filter { $0.isVoter || $0.isSpare && !(hasData && isWitness($0)) }.map(\.name)
@@ -14,7 +14,7 @@ extension ClusterView {
   /// The input of a node's `DrainStatus`.
   public func drainInput(of node: String) -> DrainInput {
     var input = DrainInput(
-      node: node, isDrained: state.nodes[node, \.availability] == .drained,
+      node: node, isDrained: state.nodes[node]?.availability == .drained,
       leader: managers.first { $0.id == leadership.leader }?.name,
       managers: possibleLeaders)
     input.unavailableNodes = Set(
@@ -44,7 +44,7 @@ extension ClusterView {
   /// its node is lost.
   public func orphans(on node: String) -> [String] {
     guard let received = reports.first(where: { $0.report.description.name == node }),
-      received.age <= maximumReportAge || state.nodes[node, \.health] == .ready
+      received.age <= maximumReportAge || state.nodes[node]?.health == .ready
     else { return [] }
     return received.report.tasks.filter { !$0.phase.hasEnded && !state.tasks.has($0.task) }.map(\.name)
   }

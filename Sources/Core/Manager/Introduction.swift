@@ -35,7 +35,7 @@ extension Manager {
 
   /// When the next introduction to a silent manager is due.
   var nextIntroduction: Instant {
-    guard state.managers.joined[configuration.id, \.disk] == disk, raft.isAdmitted else { return .never }
+    guard state.managers.joined[configuration.id]?.disk == disk, raft.isAdmitted else { return .never }
     var silent = Instant.never
     for peer in others { silent = min(silent, lastKnown(by: peer)) }
     return max(managers.acquaintances.nextIntroduction, silent + configuration.control.nodeLostAfter)

@@ -12,7 +12,7 @@ extension Manager {
 
   /// The disk by which a manager is known; a frame from another one is not taken.
   func knownDisk(of manager: NodeID) -> Incarnation? {
-    (state.managers.joined[manager, \.disk] ?? nil) ?? raft.admission?[manager]
+    (state.managers.joined[manager]?.disk) ?? raft.admission?[manager]
       ?? managers.acquaintances.introduced[manager]?.disk
   }
 

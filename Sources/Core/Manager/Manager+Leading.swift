@@ -91,7 +91,7 @@ extension Manager {
 
   /// A lower rank is preferred as the leader.
   private func rank(_ node: String) -> Int {
-    state.nodes[node, { $0.availability == .drained ? 2 : $0.description.isWitness ? 0 : 1 }] ?? 1
+    state.nodes[node].map { $0.availability == .drained ? 2 : $0.description.isWitness ? 0 : 1 } ?? 1
   }
 }
 

@@ -70,7 +70,7 @@ extension Manager {
     _ report: Report, from sender: Peer, at now: Instant, into effects: inout [Effect]
   ) {
     take(report, from: sender, at: now)
-    let last = reporting.reports[sender.name] {
+    let last = reporting.reports[sender.name].map {
       Identity.LastReport(process: $0.process, sequence: $0.sequence)
     }
     if let last, last.sequence > report.sequence {

@@ -45,7 +45,7 @@ extension Manager {
   /// Only the nodes' reports show which of them hold a copy.
   private func refusal(ofTakingOver name: String, on node: String) -> String? {
     guard let database = state.databases[name] else { return nil }
-    let seen = reporting.reports[node, \.databases]?.first { $0.database == name }
+    let seen = reporting.reports[node]?.databases.first { $0.database == name }
     if let identifier = seen?.systemIdentifier, identifier == database.systemIdentifier { return nil }
     return "node \(node) holds no copy of database \(name)"
   }

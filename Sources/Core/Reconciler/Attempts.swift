@@ -72,7 +72,7 @@ struct Attempts: Sendable {
   }
 
   /// Likewise, whatever the action.
-  func retryTime(of retryKey: Action.RetryKey) -> Instant? { failures[retryKey, \.retryAt] }
+  func retryTime(of retryKey: Action.RetryKey) -> Instant? { failures[retryKey]?.retryAt }
 
   /// The number of consecutive failures under the action's retry key.
   func failureCount(of action: Action) -> Int { failures[action.retryKey]?.count ?? 0 }
@@ -86,7 +86,7 @@ struct Attempts: Sendable {
   }
 
   /// The newest action under way on it.
-  func action(on target: Action.Target) -> Action? { newest[target].flatMap { underWay[$0, \.action] } }
+  func action(on target: Action.Target) -> Action? { newest[target].flatMap { underWay[$0]?.action } }
 
   /// A part of each action under way.
   func compactMapUnderWay<Part>(_ part: (Action) -> Part?) -> [Part] {
@@ -100,7 +100,7 @@ struct Attempts: Sendable {
   mutating func end(
     _ number: ActionID, _ result: ActionResult, at now: Instant
   ) -> (action: Action, event: ClusterEvent?)? {
-    guard let action = underWay[number, \.action] else { return nil }
+    guard let action = underWay[number]?.action else { return nil }
     underWay[number] = nil
     let retryKey = action.retryKey
     let target = retryKey.target

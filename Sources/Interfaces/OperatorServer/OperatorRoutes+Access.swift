@@ -184,12 +184,12 @@ extension OperatorRoutes {
     -> Response
   {
     let (identity, view) = (try context.requireCaller().identity, await gateway.view())
-    var isMember = view.state.nodes[identity.name, \.health] == .ready
+    var isMember = view.state.nodes[identity.name]?.health == .ready
     if case .manager(_, let id, _) = identity {
       isMember = isMember && view.managers.contains { $0.id == NodeID(id) && ($0.isVoter || $0.isSpare) }
     }
     var membership = NodeMembership(isMember: isMember)
-    membership.address = view.state.nodes[identity.name, \.description.address]
+    membership.address = view.state.nodes[identity.name]?.description.address
     membership.appliedIndex = view.state.appliedIndex
     membership.reportedIndex =
       view.reports.first { $0.report.description.name == identity.name }?.report.appliedIndex

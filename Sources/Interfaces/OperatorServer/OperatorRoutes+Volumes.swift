@@ -29,7 +29,7 @@ extension OperatorRoutes {
     }
     // The same path on another node may be another directory.
     if volume.specification.backup?.bucket == nil, let holder = reader.state.holder(of: volume),
-      holder != reader.view.node, reader.state.nodes[holder, \.health] == .ready
+      holder != reader.view.node, reader.state.nodes[holder]?.health == .ready
     {
       throw GatewayError.unavailable(reason: "node \(holder) has the data of volume \(name)")
     }

@@ -52,7 +52,7 @@ struct LinkUpkeep: ServiceLifecycle.Service {
       alternatives = known
       let nodes = managers + (view.isWorker ? [] : view.state.access.workers.values)
       probe.configure(
-        nodes.filter { $0.name != configuration.name && view.state.nodes[$0.name, \.health] != nil }
+        nodes.filter { $0.name != configuration.name && view.state.nodes.has($0.name) }
           .map { .init(node: $0.name, address: $0.address, port: $0.peersPort) })
       let latest = runtime.links.compactMap(Self.problem) + dropped.problems.withLock { $0 }
       if latest != faults { runtime.report(linkFaults: latest) }

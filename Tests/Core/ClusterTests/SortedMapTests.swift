@@ -12,7 +12,7 @@ struct SortedMapTests {
       let kept = (0..<5).filter { removed >> $0 & 1 == 0 }
       #expect(map.keys == kept)
       #expect((0..<5).filter(map.has) == kept)
-      #expect((0..<5).compactMap { map[$0, \.description] } == kept.map(\.description))
+      #expect((0..<5).compactMap { map[$0]?.description } == kept.map(\.description))
     }
   }
 }

@@ -35,7 +35,7 @@ public struct Policy {
 
   /// A stack's deployer can read and write its databases anyway, from a container.
   private func hasStack(ofDatabase name: String) -> Bool {
-    before.databases[name, \.stack].map(grant.stacks.contains) ?? false
+    before.databases[name].map { grant.stacks.contains($0.stack) } ?? false
   }
 
   private func forbid(_ reason: String) -> Verdict {
@@ -129,9 +129,9 @@ public struct Policy {
   /// New content of a secret reaches every stack that uses it.
   private func otherStacks(changedIn after: State, besides stack: String) -> [String] {
     let services = after.services.filter {
-      $0.0.stack != stack && before.services[$0.0, \.revision] != $0.1.revision
+      $0.0.stack != stack && before.services[$0.0]?.revision != $0.1.revision
     }
-    let databases = after.databases.filter { before.databases[$0.0, \.specification] != $0.1.specification }
+    let databases = after.databases.filter { before.databases[$0.0]?.specification != $0.1.specification }
     let certificates = after.certificates.values.filter { certificate in
       certificate.specification.usedSecrets.contains {
         before.secrets[$0]?.current != after.secrets[$0]?.current
@@ -212,7 +212,7 @@ public struct Policy {
       }
       return firstUse(of: "volume \(name)", isOwn: isPrivileged || isOwn == true)
     case .startsBackup(let database):
-      let isOwn = after.databases[database, \.stack].map(grant.stacks.contains) ?? false
+      let isOwn = after.databases[database].map { grant.stacks.contains($0.stack) } ?? false
       return firstUse(of: "database \(database)", isOwn: isPrivileged || isOwn)
     case .hostPrivilege(let privileged): return privilege(privileged)
     case .parameters(let database, let parameters):

@@ -35,7 +35,7 @@ struct Reach {
     for (name, var service) in state.services where name.stack == stack {
       // As in `State.launch`, the placeholders of an update command are those of its service.
       if let owner = state.updatedService(of: name),
-        let labels = state.services[owner, \.specification.labels]
+        let labels = state.services[owner]?.specification.labels
       {
         (service.specification.name, service.specification.labels) = (owner.service, labels)
       }

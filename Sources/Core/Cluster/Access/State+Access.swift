@@ -12,7 +12,7 @@ extension State {
       setGrant(grant, of: name, key: key)
     case .revoke(let name):
       if let reason = refusal(of: .admin, for: name) { return .refused(reason: reason) }
-      let grant = access.operators[name, \.grant] ?? .admin
+      let grant = access.operators[name]?.grant ?? .admin
       access.operators[name] = OperatorRecord(grant: grant, keys: [], wasRevoked: true)
       removeTokens(of: name)
     case .addToken(let token):
@@ -43,8 +43,8 @@ extension State {
 
   /// A removed worker or manager stays in `nodes` until it is forgotten, but is no peer on the cluster network.
   public func isRemovedNode(_ node: String) -> Bool {
-    if nodes[node, { $0.isRemovedManager == true }] == true { return true }
-    return !access.removedWorkers.isEmpty && nodes[node, \.description.isManager] == false
+    if nodes[node]?.isRemovedManager == true { return true }
+    return !access.removedWorkers.isEmpty && nodes[node]?.description.isManager == false
       && access.worker(named: node) == nil
   }
 

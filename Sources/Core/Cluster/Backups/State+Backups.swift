@@ -62,8 +62,8 @@ extension State {
       return "it is \(database.mode.summary); try again when it has a primary"
         + (request.kind == .restore ? ", or name a node with --on" : "")
     }
-    guard nodes[node, \.description.runsDatabases] == true else { return "node \(node) runs no databases" }
-    guard nodes[node, \.health] == .ready else {
+    guard nodes[node]?.description.runsDatabases == true else { return "node \(node) runs no databases" }
+    guard nodes[node]?.health == .ready else {
       return "node \(node) is lost" + (request.kind == .restore ? "; name another with --on" : "")
     }
     if let reason = refusal(of: request, of: database, on: node) { return reason }
@@ -92,7 +92,7 @@ extension State {
   private func node(for request: BackupRequest, of database: Database) -> String? {
     if request.kind == .restore, let node = request.node { return node }
     if request.kind == .drill, case .sync(_, let secondary) = database.mode,
-      nodes[secondary, \.health] == .ready
+      nodes[secondary]?.health == .ready
     {
       return secondary
     }
@@ -127,7 +127,7 @@ extension State {
         }
       default: break
       }
-      if databases[name, \.usesBackups] == true,
+      if databases[name]?.usesBackups == true,
         let backups = databases[name]?.followingBackups(isHistoryBroken: isHistoryBroken, time: time)
       {
         databases.update(name) { $0.backups = backups }

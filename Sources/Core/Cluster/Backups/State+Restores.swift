@@ -37,14 +37,14 @@ extension State {
       return refusal(of: copy, of: "")
     }
     if let reason = database.refusalWhilePaused ?? database.refusalWhileUpgrading { return reason }
-    guard database.specification.zones.contains(nodes[node, \.zone] ?? "") || database.members.contains(node)
+    guard database.specification.zones.contains(nodes[node]?.zone ?? "") || database.members.contains(node)
     else {
       return "node \(node) is in none of its zones"
     }
     // A node stops its own server before it starts the restored one. Any other primary might go on beside it.
     if database.primary == node { return nil }
     guard request.node != nil else { return "its primary is no longer on \(node); run the restore again" }
-    let other = database.completeCopies.first { $0 != node && nodes[$0, \.health] == .ready }
+    let other = database.completeCopies.first { $0 != node && nodes[$0]?.health == .ready }
     return other.map { "it is \(database.mode.summary), and \($0) is reachable; restore without --on" }
   }
 
@@ -63,7 +63,7 @@ extension State {
     }
     let needed = DatabaseParameters.standbyLimits.map(\.name) + ["shared_preload_libraries"]
     return DatabaseSpecification(
-      name: name, zones: [nodes[node, \.zone] ?? ""], port: port, owner: source.owner,
+      name: name, zones: [nodes[node]?.zone ?? ""], port: port, owner: source.owner,
       password: source.password,
       parameters: source.parameters.filter { needed.contains($0.name) }, clientNetworks: source.clientNetworks
     )
@@ -140,13 +140,13 @@ extension State {
   /// Any cache may hold a restored stack's pages, except those in the stack that was copied from.
   mutating func flushCaches(sparing spared: String? = nil) {
     for (name, cache) in caches
-    where spared == nil || cache.task.flatMap({ tasks[$0, \.service.stack] }) != spared {
+    where spared == nil || cache.task.flatMap({ tasks[$0]?.service.stack }) != spared {
       caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) }
     }
   }
 
   mutating func endOpenedRestore(of name: String, time: Int64) {
-    guard let run = databases[name, \.backups.run] ?? nil, run.phase == .opening else { return }
+    guard let run = databases[name]?.backups.run, run.phase == .opening else { return }
     guard let target = databases[run.request.copy ?? name] else {
       return endRun(of: name, BackupOutcome(.failed, "the new database was removed meanwhile"), time: time)
     }

@@ -71,8 +71,8 @@ extension State {
 
   /// Whether a service's tasks are caches: by its label, or because its stack's purger names it.
   public func isCache(_ name: ServiceName) -> Bool {
-    services[name, { $0.specification.cachePort != nil }] == true
-      || purgers[name.stack, \.cache] == name.service
+    services[name]?.specification.cachePort != nil
+      || purgers[name.stack]?.cache == name.service
   }
 
   /// Registers each desired task of a cache service as a cache, and removes the caches of other tasks.
@@ -87,7 +87,7 @@ extension State {
     for task in desired where !known.contains(task.id) {
       // A purger's cache cannot be flushed, and need not be when its container is yet to start.
       let isEmpty =
-        task.id.placedAt == index && services[task.service, { $0.specification.cachePort == nil }] == true
+        task.id.placedAt == index && services[task.service].map { $0.specification.cachePort == nil } == true
       caches[task.containerName] = Cache(
         name: task.containerName, node: task.node, position: index, isNew: !isEmpty, task: task.id)
     }

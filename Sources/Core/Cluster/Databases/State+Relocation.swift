@@ -22,7 +22,7 @@ extension Database {
       let pair = transitions.last(where: { $0.mode.members.count == 2 }),
       let former = pair.mode.members.first(where: { $0 != primary })
     else { return nil }
-    return nodes[former, belongs(on:)] == true ? nil : former
+    return nodes[former].map(belongs(on:)) == true ? nil : former
   }
 }
 
@@ -37,7 +37,7 @@ extension State {
 
   /// Nil if its copies are where they belong, and while it has no primary.
   public func relocation(of database: Database) -> Database.Relocation? {
-    func stays(_ node: String) -> Bool { nodes[node, database.belongs(on:)] != false }
+    func stays(_ node: String) -> Bool { nodes[node].map(database.belongs(on:)) != false }
     let members = database.members
     guard let primary = database.primary, !members.allSatisfy(stays) else { return nil }
     guard featureLevel >= .relocatesDatabases else { return .blocked("upgrade all managers first") }
@@ -45,11 +45,11 @@ extension State {
     if let secondary, nodes[secondary]?.isRemovedManager == true { return .release }
     if let reason = database.refusalWhilePaused { return .blocked(reason) }
     if let secondary, stays(secondary) {
-      return nodes[secondary, \.availability] == .active
+      return nodes[secondary]?.availability == .active
         ? .switchOver : .blocked("\(secondary) is drained; run `tercet activate \(secondary)`")
     }
     // A mistyped zone must not cost the second copy.
-    let zones = database.specification.zones.filter { $0 != nodes[primary, \.zone] }
+    let zones = database.specification.zones.filter { $0 != nodes[primary]?.zone }
     guard zones.isEmpty || zones.contains(where: { databaseHost(in: $0) != nil }) else {
       return .blocked(
         "no active node of zone \(zones.joined(separator: " or ")) runs databases; "
@@ -65,12 +65,12 @@ extension State {
         return "database \(name) is \(database.mode.summary); try again when it has a primary"
       }
       guard primary == node else {
-        if nodes[primary, \.health] == .ready, database.condition == .normal { continue }
+        if nodes[primary]?.health == .ready, database.condition == .normal { continue }
         return
           "database \(name) may need its copy on \(node), because \(primary) does not serve it; see `tercet status`"
       }
       let remedy =
-        if nodes[node, \.health] == .lost {
+        if nodes[node]?.health == .lost {
           "replace the manager, restore the database, or run `tercet promote \(name) --on NODE --accept-lost-commits`"
         } else if database.members.count > 1 {
           "run `tercet drain \(node)` first"

@@ -42,7 +42,7 @@ extension State {
   /// Below `FeatureLevel.recordsObjects` it is a hash of the content, cut to the 53 bits that every JSON reader
   /// holds exactly.
   private func version(of object: ObjectName, first: UInt64 = 1, content: () -> [UInt8]) -> UInt64 {
-    featureLevel >= .recordsObjects ? objectRecords[object.key, \.version] ?? first : fnv1a(content()) >> 11
+    featureLevel >= .recordsObjects ? objectRecords[object.key]?.version ?? first : fnv1a(content()) >> 11
   }
 }
 
@@ -96,9 +96,9 @@ extension State {
   ) {
     for name in old.keys where !services.has(name) { forget(.service(name)) }
     for (name, new) in services {
-      let (known, isWritten) = (old[name, \.specification], write?.object == .service(name))
+      let (known, isWritten) = (old[name]?.specification, write?.object == .service(name))
       let isChanged = known != new.specification
-      guard isWritten || isChanged || old[name, \.revision] != new.revision else { continue }
+      guard isWritten || isChanged || old[name]?.revision != new.revision else { continue }
       touch(.service(name), isNew: known == nil, at: time) {
         let (earlier, isOfDeploy) = ($0, write?.deployingStack == name.stack)
         if isWritten {

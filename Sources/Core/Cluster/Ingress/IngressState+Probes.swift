@@ -20,7 +20,7 @@ extension IngressState {
 extension State {
   /// Other nodes, such as a witness, may be on another network.
   public func mayHold(_ node: String, ingressOf stack: String) -> Bool {
-    ingresses[stack, \.holder] == node || ingressNodes(ofStack: stack).contains { $0.name == node }
+    ingresses[stack]?.holder == node || ingressNodes(ofStack: stack).contains { $0.name == node }
   }
 
   /// The conflicts in a node's report that still count. Once an address may be taken, only its holder can tell

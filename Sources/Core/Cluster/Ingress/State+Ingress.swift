@@ -6,8 +6,8 @@ extension State {
   /// The services that publish ports, of one stack or of all.
   public func publishers(ofStack stack: String?) -> [(name: ServiceName, ports: [Port])] {
     services.keys.compactMap { name -> (name: ServiceName, ports: [Port])? in
-      guard name.stack == stack ?? name.stack, services[name, \.isJob] == false,
-        let ports = services[name, \.specification.template.ports], !ports.isEmpty
+      guard name.stack == stack ?? name.stack, services[name]?.isJob == false,
+        let ports = services[name]?.specification.template.ports, !ports.isEmpty
       else { return nil }
       return (name, ports)
     }
@@ -103,7 +103,7 @@ extension State {
       }
       if featureLevel >= .pacesIngresses, let old = ingress.holder {
         let isIntended =
-          ingress.requestedHolder == node || nodes[old, \.availability] == .drained
+          ingress.requestedHolder == node || nodes[old]?.availability == .drained
           || !ingressNodes(ofStack: stack).contains { $0.name == old }
         ingress.failovers = isIntended ? 0 : ingress.failovers + 1
         if reroutingJobs(ofStack: stack).isEmpty { ingress.countAttempts(1, at: time) }

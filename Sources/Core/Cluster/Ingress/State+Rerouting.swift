@@ -23,7 +23,7 @@ extension State {
   }
 
   public func reroutes(_ job: ServiceName) -> Bool {
-    services[job, { $0.specification.job?.runsAfterIngressMove == true }] == true
+    services[job]?.specification.job?.runsAfterIngressMove == true
   }
 
   /// For how long visitors may reach a former holder after the jobs have succeeded. Nil if they follow the
@@ -65,13 +65,13 @@ extension State {
     guard let ingress = ingresses[stack], ingress.holder != nil, rerouting(ofStack: stack) != .done else {
       return false
     }
-    return ingress.handover.flatMap { nodes[$0.node, \.health] } != .ready
+    return ingress.handover.flatMap { nodes[$0.node]?.health } != .ready
   }
 
   /// Whether a task must stay on its drained node, because the visitors of an ingress still come there.
   public func isNeededByVisitors(_ task: Task) -> Bool {
     guard !ingresses.isEmpty,
-      nodes[task.node, { $0.availability == .drained && $0.health == .ready }] == true
+      nodes[task.node].map({ $0.availability == .drained && $0.health == .ready }) == true
     else { return false }
     return ingresses.contains { stack, ingress in
       let isReached =

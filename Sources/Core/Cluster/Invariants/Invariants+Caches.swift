@@ -9,14 +9,14 @@ extension State {
     let own = caches.values.filter { $0.task == nil }
     check(
       own.count == nodes.values.count { $0.description.cache != nil }
-        && own.allSatisfy { cache in nodes[cache.node, { $0.description.cache == cache.name }] == true },
+        && own.allSatisfy { cache in nodes[cache.node]?.description.cache == cache.name },
       "exactly the caches that nodes describe are registered")
     let labelled = services.keys.filter(isCache)
     let desired = labelled.isEmpty ? [] : tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     check(
       desired.count == caches.count - own.count
         && desired.allSatisfy { task in
-          caches[task.containerName, { $0.task == task.id && $0.node == task.node }] == true
+          caches[task.containerName].map { $0.task == task.id && $0.node == task.node } == true
         },
       "exactly the unfinished tasks of cache services are registered as caches")
   }

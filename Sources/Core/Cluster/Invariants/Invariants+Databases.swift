@@ -7,7 +7,7 @@ extension State {
     for (name, database) in databases {
       check(database.specification.name == name, "a database is stored under its name")
       check(
-        database.epoch > removedDatabases[name, \.epoch] ?? 0,
+        database.epoch > removedDatabases[name]?.epoch ?? 0,
         "a database's epoch is above that of a removed one of its name")
       database.checkInvariants(at: appliedIndex, check)
     }
@@ -18,8 +18,8 @@ extension State {
     // A node tells the data of a removed database from that of a new one by the epoch alone.
     let ended = old.databases.filter { !databases.has($0.0) }
     check(
-      ended.allSatisfy { removedDatabases[$0.0, \.epoch] ?? 0 > $0.1.epoch }
-        && old.removedDatabases.allSatisfy { removedDatabases[$0.0, \.epoch] ?? 0 >= $0.1.epoch },
+      ended.allSatisfy { removedDatabases[$0.0]?.epoch ?? 0 > $0.1.epoch }
+        && old.removedDatabases.allSatisfy { removedDatabases[$0.0]?.epoch ?? 0 >= $0.1.epoch },
       "a removed database's last epoch stays recorded")
   }
 }

@@ -22,10 +22,10 @@ extension State {
     }
     for (id, attachment) in network.attachments {
       check(
-        network.nodes[attachment.node, { $0.subnet.contains(attachment.address) }] == true,
+        network.nodes[attachment.node]?.subnet.contains(attachment.address) == true,
         "a task's address is from its node's subnet")
       check(
-        tasks[id, \.node] ?? oneOffs[id, \.node] ?? attachment.node == attachment.node,
+        tasks[id]?.node ?? oneOffs[id]?.node ?? attachment.node == attachment.node,
         "a task is attached on its own node")
     }
     check(
@@ -38,7 +38,7 @@ extension State {
     guard let before = old.network else { return }
     for (id, attachment) in before.attachments where nodes.has(attachment.node) {
       guard tasks.has(id) || oneOffs.has(id) else { continue }
-      check(network?.attachments[id, \.address] == attachment.address, "a task keeps its address")
+      check(network?.attachments[id]?.address == attachment.address, "a task keeps its address")
     }
     guard let network, network.settings == before.settings else { return }
     network.nodes.forEachKept(from: before.nodes) { check($0.subnet == $1.subnet, "a node keeps its subnet") }

@@ -21,7 +21,7 @@ extension ManagerRoster {
     check(removed.ascends() && excluded.ascends(), "removed and excluded managers are sorted")
     check(!removed.contains(where: joined.has), "a removed manager's identity is not in use")
     if let new = change?.change.adding {
-      check(joined[new.node, \.member] == new, "the manager that is being added is in the roster")
+      check(joined[new.node]?.member == new, "the manager that is being added is in the roster")
     }
   }
 
@@ -49,7 +49,7 @@ extension Access {
   func checkTransition(from old: Access, _ check: InvariantCheck) {
     check(Set(old.removedWorkers).isSubset(of: removedWorkers), "a removed worker stays removed")
     for (name, record) in old.operators where record.wasRevoked {
-      check(operators[name, \.wasRevoked] == true, "a revocation is never forgotten")
+      check(operators[name]?.wasRevoked == true, "a revocation is never forgotten")
     }
     tokens.forEachKept(from: old.tokens) { new, old in
       check(old.usedBy == nil || new.usedBy == old.usedBy, "a token is used once")

@@ -15,7 +15,7 @@ extension State {
   func checkVersionTransition(from old: State, _ check: InvariantCheck) {
     guard old.featureLevel >= .recordsObjects else { return }
     for (name, service) in services {
-      guard let known = old.services[name, \.specification], known != service.specification else { continue }
+      guard let known = old.services[name]?.specification, known != service.specification else { continue }
       check(
         version(ofService: name) ?? 0 > old.version(ofService: name) ?? 0,
         "a change of a service raises its version")
@@ -58,7 +58,7 @@ extension State {
     for (id, task) in tasks {
       check(task.id == id && !oneOffs.has(id), "a task has an ID of its own")
       check(
-        services[task.service, { $0.keeps(task.revision) }] == true, "a task's service and revision are kept")
+        services[task.service]?.keeps(task.revision) == true, "a task's service and revision are kept")
       check(task.isDone || nodes.has(task.node), "an unfinished task is on a known node")
       check(task.isDone || !task.hasFailed, "a failed task is done")
     }
@@ -69,7 +69,7 @@ extension State {
     for (id, task) in tasks {
       guard var before = old.tasks[id] else {
         check(id.placedAt == appliedIndex, "a new task's ID names the entry that placed it")
-        check(nodes[task.node, \.takesTasks] == true, "a new task is on a node that takes tasks")
+        check(nodes[task.node]?.takesTasks == true, "a new task is on a node that takes tasks")
         check(volumeHold(on: task.service) == nil, "a service that is held gets no task")
         if old.featureLevel >= .pinsVolumes {
           check(old.pinnedNode(of: task.service) ?? task.node == task.node, "a new task is with its data")
@@ -86,9 +86,9 @@ extension State {
 
 extension State {
   func checkJobs(_ check: InvariantCheck) {
-    let declared = services.keys.filter { services[$0, \.isJob] == true }
+    let declared = services.keys.filter { services[$0]?.isJob == true }
     check(jobs.keys == declared, "exactly the services that are jobs have a job's state")
-    for name in services.keys where services[name, \.gate] != .open {
+    for name in services.keys where services[name]?.gate != .open {
       let run = latestRun(.before, of: name)
       check(run?.phase.isActive == true || run?.hasFailed == true, "a closed gate has a command to wait for")
     }

@@ -70,7 +70,7 @@ extension State {
 
   /// A task's environment. A job on events also learns its run's trigger and the present holder of the ingress.
   public func environment(_ own: [Setting], of task: Task) -> [Setting] {
-    guard let job = services[task.service, \.specification.job] ?? nil, job.hasEvents else { return own }
+    guard let job = services[task.service]?.specification.job, job.hasEvents else { return own }
     var added = SortedMap<String, String>()
     added["TERCET_JOB_TRIGGER"] = run(of: task).map { "\($0.trigger)" }
     if let ingress = ingresses[task.service.stack], let holder = ingress.holder, let node = nodes[holder] {

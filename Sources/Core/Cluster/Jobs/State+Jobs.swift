@@ -169,7 +169,7 @@ extension State {
       tasks.removeAll { $1.service == name }
     }
     for name in services.keys {
-      guard let job = services[name, \.specification.job] ?? nil, let revision = services[name, \.revision]
+      guard let job = services[name]?.specification.job, let revision = services[name]?.revision
       else { continue }
       defer {
         if let state = recordingEvents(of: job, name, at: proposal.wallClockMilliseconds) {
@@ -180,8 +180,8 @@ extension State {
       if services[name]?.rollout != nil { services.update(name) { $0.rollout = nil } }
       if job.schedule == nil, jobs[name]?.schedule != nil { jobs.update(name) { $0.schedule = nil } }
       // Without replicas no revision has run, so the first replica starts a run.
-      let isIdle = job.runsOnDeploy && services[name, \.specification.mode] == .replicated(0)
-      guard jobs[name, \.revision] != (isIdle ? 0 : revision) else { continue }
+      let isIdle = job.runsOnDeploy && services[name]?.specification.mode == .replicated(0)
+      guard jobs[name]?.revision != (isIdle ? 0 : revision) else { continue }
       var state = jobs[name] ?? JobState()
       state.revision = isIdle ? 0 : revision
       // A secret that was changed elsewhere must not repeat a migration.

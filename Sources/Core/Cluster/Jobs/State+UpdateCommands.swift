@@ -36,7 +36,7 @@ extension ServiceState {
 extension State {
   /// The service whose update command the job runs; nil for any other job or service.
   public func updatedService(of job: ServiceName) -> ServiceName? {
-    (services[job, \.updatedService] ?? nil).map { ServiceName(stack: job.stack, service: $0) }
+    (services[job]?.updatedService).map { ServiceName(stack: job.stack, service: $0) }
   }
 
   /// A stack's services as its file has them: without the jobs of their update commands.
@@ -47,7 +47,7 @@ extension State {
   /// The latest run of a service's update command; nil if it has had none.
   public func latestRun(_ stage: UpdateCommands.Stage, of service: ServiceName) -> JobRun? {
     let job = stage.job(of: service)
-    return updatedService(of: job) == nil ? nil : jobs[job, \.runs.last] ?? nil
+    return updatedService(of: job) == nil ? nil : jobs[job]?.runs.last
   }
 
   func updateCommandRefusal(of service: Service, in stack: Stack) -> String? {
@@ -78,7 +78,7 @@ extension State {
   ///
   /// - Parameter former: the service before this entry; nil at its first deploy.
   mutating func deployUpdateCommands(of name: ServiceName, after former: ServiceState?, at index: Index) {
-    guard let service = services[name, \.specification] else { return }
+    guard let service = services[name]?.specification else { return }
     guard service.updateCommands != nil || former?.specification.updateCommands != nil else { return }
     let isNewVersion = former?.specification.template != service.template
     for stage in UpdateCommands.Stage.allCases {
@@ -109,15 +109,15 @@ extension State {
   mutating func recordUpdateCommands(after proposal: Proposal) {
     guard !proposal.intent.isPurge else { return }
     for job in jobs.keys {
-      guard let name = updatedService(of: job), let run = jobs[job, \.runs.last] ?? nil else { continue }
+      guard let name = updatedService(of: job), let run = jobs[job]?.runs.last else { continue }
       if run.due == 0 {
         let now = proposal.wallClockMilliseconds / 1_000
         jobs.update(job) { ($0.runs[$0.runs.count - 1].due, $0.runs[$0.runs.count - 1].lastDue) = (now, now) }
       }
-      if case .rollingBack? = services[name, \.rollout?.phase] ?? nil, services[name, \.gate] == .open {
+      if case .rollingBack? = services[name]?.rollout?.phase, services[name]?.gate == .open {
         followRollback(of: name, in: job, skipping: run.trigger == .deploy)
       }
-      guard job == UpdateCommands.Stage.before.job(of: name), services[name, \.gate] != .open else {
+      guard job == UpdateCommands.Stage.before.job(of: name), services[name]?.gate != .open else {
         continue
       }
       // The service's first task must find the data that the command writes.
@@ -137,7 +137,7 @@ extension State {
   private mutating func followRollback(of name: ServiceName, in job: ServiceName, skipping: Bool) {
     if skipping { jobs.update(job) { $0.skipWaitingRuns(because: "the update was rolled back") } }
     for stage in UpdateCommands.Stage.allCases where stage.job(of: name) == job {
-      guard let own = services[name]?.specification.job(for: stage), own != services[job, \.specification]
+      guard let own = services[name]?.specification.job(for: stage), own != services[job]?.specification
       else { continue }
       deploy(own, as: job, at: appliedIndex)
     }

@@ -96,7 +96,7 @@ package struct NetworkPlanner: Equatable, Sendable {
       return false
     }
     let ports =
-      template(of: id)?.ports ?? state.services[attachment.service, \.specification.template.ports]
+      template(of: id)?.ports ?? state.services[attachment.service]?.specification.template.ports
     return ports?.contains { $0.mode == .balanced } != true
   }
 
@@ -138,8 +138,8 @@ package struct NetworkPlanner: Equatable, Sendable {
 
   private func nearest(_ tasks: [NetworkAttachment]) -> [NetworkAttachment] {
     guard tasks.count > 1 else { return tasks }
-    let zone = state.nodes[node, \.zone]
-    let inZone = tasks.filter { state.nodes[$0.node, \.zone] == zone }
+    let zone = state.nodes[node]?.zone
+    let inZone = tasks.filter { state.nodes[$0.node]?.zone == zone }
     return inZone.isEmpty ? tasks : inZone
   }
 
@@ -159,7 +159,7 @@ package struct NetworkPlanner: Equatable, Sendable {
 
   /// A task of an old revision uses its own target port.
   private func datagramPorts(of target: Target) -> [NetworkPlan.DatagramPort] {
-    let ports = state.services[target.name, \.specification.template.ports] ?? []
+    let ports = state.services[target.name]?.specification.template.ports ?? []
     return ports.filter(\.isForwarded).map { port in
       var listeners: [(task: NetworkAttachment, port: Int)] = []
       for (id, task) in network.attachments where target.candidates.contains(task) {
@@ -225,7 +225,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     guard let template = template(of: task.id), template.hostname != nil,
       let host = state.nodes[task.node]
     else { return nil }
-    let labels = state.services[task.service, \.specification.labels] ?? []
+    let labels = state.services[task.service]?.specification.labels ?? []
     return template.filled(for: task, on: host.description, serviceLabels: labels).hostname
   }
 }
@@ -235,7 +235,7 @@ extension State {
     var own: NetworkPlan.Host?
     var peers: [NetworkPlan.Host] = []
     for (name, pool) in network.nodes {
-      guard !isRemovedNode(name), let address = nodes[name, \.description.address] else { continue }
+      guard !isRemovedNode(name), let address = nodes[name]?.description.address else { continue }
       let host = NetworkPlan.Host(
         name: name, address: address, subnet: pool.subnet, publicKey: network.publicKeys[name])
       if name == node { own = host } else { peers.append(host) }

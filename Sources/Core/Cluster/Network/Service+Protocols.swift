@@ -23,7 +23,7 @@ extension Service {
 extension State {
   /// Whether a service only passes requests on: a cache, or Traefik by the name of its image.
   public func isProxy(_ name: ServiceName) -> Bool {
-    guard let image = services[name, \.specification.template.image] else { return false }
+    guard let image = services[name]?.specification.template.image else { return false }
     let last = image.utf8.split(separator: UInt8(ascii: "/")).last?.prefix { $0 != UInt8(ascii: ":") }
     let words = last?.split { !$0.isWordCharacter } ?? []
     return words.contains { $0.elementsEqual("traefik".utf8) } || isCache(name)

@@ -90,7 +90,7 @@ extension State {
     guard let new = stack.providedServices.first(where: { !known.contains($0.name) }) else { return nil }
     let outside = stack.services.first { service in
       let name = ServiceName(stack: stack.name, service: service.name)
-      return services[name, \.specification.template] == service.template
+      return services[name]?.specification.template == service.template
         && tasks(of: name).contains { !$0.isDone && network?.attachments.has($0.id) != true }
     }
     return outside.map {

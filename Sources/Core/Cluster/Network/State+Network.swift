@@ -139,7 +139,7 @@ extension State {
   /// - Parameter attached: the number of the node's attachments, if the caller has counted them.
   public func addressShortage(on node: String, adding count: Int, attached: Int? = nil) -> String? {
     guard let network, network.isActive else { return nil }
-    guard let capacity = network.nodes[node, \.capacity] else {
+    guard let capacity = network.nodes[node]?.capacity else {
       return "has no subnet: the cluster network holds \(ClusterNetwork.maximumNodes) nodes"
     }
     let used = attached ?? network.attachments.values.count { $0.node == node }
@@ -174,7 +174,7 @@ extension State {
   /// Nil for a task that is not on the cluster network.
   public func interface(of task: TaskID) -> TaskInterface? {
     guard let network, let attachment = network.attachments[task],
-      let subnet = network.nodes[attachment.node, \.subnet]
+      let subnet = network.nodes[attachment.node]?.subnet
     else { return nil }
     return TaskInterface(
       address: attachment.address, subnet: subnet, mtu: network.settings.mtu,

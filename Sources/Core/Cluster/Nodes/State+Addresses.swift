@@ -60,7 +60,7 @@ extension State {
     }
     access.workers.update(id) { $0.address = address }
     nodes.update(worker.name) { $0.description.address = address }
-    if let node = nodes[worker.name, \.description] {
+    if let node = nodes[worker.name]?.description {
       replaceTasks(on: node, thatName: worker.address, at: index)
     }
     return .accepted

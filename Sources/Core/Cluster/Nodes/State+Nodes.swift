@@ -11,7 +11,7 @@ extension State {
   public func description(from report: Report) -> NodeDescription {
     var description = report.description
     let isUsable = featureLevel >= .authenticatesGuards && report.guardKey.count == IngressPlan.guardKeyBytes
-    description.guardKey = isUsable ? report.guardKey : nodes[description.name, \.description.guardKey] ?? []
+    description.guardKey = isUsable ? report.guardKey : nodes[description.name]?.description.guardKey ?? []
     return description
   }
 

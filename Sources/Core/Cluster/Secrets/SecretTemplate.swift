@@ -85,7 +85,7 @@ extension State {
       }
     if secret.isTemplate, isForTercet { throw .template(secret.id) }
     for name in services(using: secret.id) where name.stack != stack {
-      guard var service = services[name, \.specification] else { continue }
+      guard var service = services[name]?.specification else { continue }
       service.template.setVersion(secret.version, of: secret.id)
       try checkTemplates(of: service)
     }

@@ -27,12 +27,12 @@ extension State {
 
   /// Why a node cannot run a one-off container of a service; nil if it can.
   public func oneOffRefusal(of name: ServiceName, on node: String) -> String? {
-    guard let constraints = services[name, \.specification.placement.constraints] else {
+    guard let constraints = services[name]?.specification.placement.constraints else {
       return "there is no service \(name)"
     }
     if let pinned = pinnedNode(of: name), pinned != node { return "the data of \(name) is on node \(pinned)" }
     if let reason = volumeHold(on: name) { return reason }
-    if services[name, { mountsStaleCopy($0.specification.template, on: node) }] == true {
+    if services[name].map({ mountsStaleCopy($0.specification.template, on: node) }) == true {
       return "node \(node) has not set its old data aside yet"
     }
     if let reason = oneOffRefusal(on: node) { return reason }
@@ -53,7 +53,7 @@ extension State {
     switch change {
     case .run(let name, let node):
       if let reason = oneOffRefusal(of: name, on: node) { return .refused(reason: reason) }
-      let revision = services[name, \.revision] ?? 0
+      let revision = services[name]?.revision ?? 0
       let task = Task(id: id, service: name, slot: 0, node: node, revision: revision, attempt: 0)
       oneOffs[id] = task
       attach(task, to: services[name]?.specification.template.networks(inStack: name.stack) ?? [])

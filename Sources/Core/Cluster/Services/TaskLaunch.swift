@@ -34,18 +34,18 @@ extension TaskLaunch {
 
 extension State {
   /// Whether a service's tasks run to completion, so that starting one again would repeat its work.
-  public func startsOnce(_ name: ServiceName) -> Bool { services[name, \.startsOnce] == true }
+  public func startsOnce(_ name: ServiceName) -> Bool { services[name]?.startsOnce == true }
 
   /// Nil if the task's revision or node is unknown.
   public func launch(of task: Task, cluster: String) -> TaskLaunch? {
-    guard var template = services[task.service, { $0.template(of: task.revision) }] ?? nil,
-      let node = nodes[task.node, \.description]
+    guard var template = services[task.service]?.template(of: task.revision),
+      let node = nodes[task.node]?.description
     else { return nil }
     if task.isOneOff { template = template.withoutTraffic }
     // An update command gets its service's values for placeholders, and so its volumes.
     var subject = task
     subject.service = updatedService(of: task.service) ?? task.service
-    let labels = services[subject.service, \.specification.labels] ?? []
+    let labels = services[subject.service]?.specification.labels ?? []
     var launch = TaskLaunch(
       task: task, template: template.filled(for: subject, on: node, serviceLabels: labels),
       networks: template.networks(inStack: task.service.stack), cluster: cluster,

@@ -23,7 +23,7 @@ struct ServingDependencies: Sendable {
     var hosts = SortedMap<ServiceName, [String]>()
     for task in state.tasks.values
     where stacks.contains(task.service.stack) && !task.isDone && !state.isJob(task.service)
-      && state.nodes[task.node, \.health] == .ready
+      && state.nodes[task.node]?.health == .ready
     {
       hosts[task.service] = (hosts[task.service] ?? []) + [task.node]
     }

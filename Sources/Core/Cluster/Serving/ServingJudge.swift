@@ -214,13 +214,13 @@ public struct ServingJudge: Sendable {
   }
 
   private func isLeaving(_ node: String) -> Bool {
-    state.nodes[node, \.availability] == .drained || report(of: node)?.isShuttingDown == true
+    state.nodes[node]?.availability == .drained || report(of: node)?.isShuttingDown == true
   }
 
   /// Whether the judge hears the node, or a manager does that the judge hears. A node that nobody hears is out of
   /// everybody's reach, which counts against none of the others.
   private func isRunning(_ node: String) -> Bool {
-    guard state.nodes[node, \.health] == .ready else { return false }
+    guard state.nodes[node]?.health == .ready else { return false }
     if let silence = evidence[node]?.silence, silence < Self.vouchedAfter {
       return silence < Self.heardWithin
     }
@@ -228,7 +228,7 @@ public struct ServingJudge: Sendable {
   }
 
   private func isVouchedFor(_ node: String) -> Bool {
-    state.nodes[node, \.description.isManager] == true
+    state.nodes[node]?.description.isManager == true
       && state.nodes.keys.contains { other in
         guard other != node, let witness = evidence[other], witness.silence < Self.heardWithin else {
           return false

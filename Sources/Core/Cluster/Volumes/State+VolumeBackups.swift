@@ -99,12 +99,12 @@ extension State {
     guard let node = (request.kind == .restore ? request.node : nil) ?? holder ?? anyNode else {
       return backupObstacle(of: volume) ?? "no node has its data, or can take its services"
     }
-    guard nodes[node, \.health] == .ready else {
+    guard nodes[node]?.health == .ready else {
       let service = group.first { pinnedNode(of: $0) == node }
       let remedy = service.map { "; `tercet release \($0) --restore` starts from a backup on another node" }
       return nodes.has(node) ? "node \(node) is lost\(remedy ?? "")" : "there is no node \(node)"
     }
-    guard nodes[node, \.description.runsContainers] == true else { return "node \(node) runs no containers" }
+    guard nodes[node]?.description.runsContainers == true else { return "node \(node) runs no containers" }
     if request.isInPlace, let reason = misfit(of: node, for: group) { return reason }
     if request.kind == .backup, let reason = obstacle(toStoppingWritersOf: volume, on: node) { return reason }
     let suffix = runSuffix(at: index, time: time)
@@ -178,7 +178,7 @@ extension State {
     let (name, group, cluster) = (volume.name, group(of: volume), cluster)
     let writers = users(of: [volume.specification.source], writing: true)
     let old = dataNodes(ofVolume: volume.specification.source)
-    let isShared = writers.allSatisfy { services[$0, \.specification.isMovable] == true }
+    let isShared = writers.allSatisfy { services[$0]?.specification.isMovable == true }
     if !old.contains(run.node) || old.count > 1, nodes.has(run.node) {
       let storage = storage(of: group)
       for node in old where node != run.node && !isShared {

@@ -36,7 +36,7 @@ extension State {
   private func obstacle(
     toMoving storage: [Mount], of group: [ServiceName], from node: String, to target: String
   ) -> String? {
-    guard nodes[node, \.health] == .ready else {
+    guard nodes[node]?.health == .ready else {
       return "node \(node), which has its data, is lost; bring it back, or see `tercet release --help`"
     }
     if let odd = storage.first(where: { !$0.isPlainDirectory || $0.source.utf8.contains(UInt8(ascii: "{")) })
@@ -50,7 +50,7 @@ extension State {
       return "\(other) writes to the same storage and is not pinned with it"
     }
     for reader in users(of: names) where !group.contains(reader) {
-      let constraints = services[reader, \.specification.placement.constraints] ?? []
+      let constraints = services[reader]?.specification.placement.constraints ?? []
       guard nodes[node]?.satisfies(constraints) == true, nodes[target]?.satisfies(constraints) != true else {
         continue
       }

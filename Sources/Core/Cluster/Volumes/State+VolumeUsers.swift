@@ -5,7 +5,7 @@ import Raft
 extension State {
   /// The services of all stacks that mount one of these volumes or host paths.
   public func users(of names: [String], writing: Bool = false) -> [ServiceName] {
-    services.keys.filter { name in services[name, { $0.mounts(anyOf: names, writing: writing) }] == true }
+    services.keys.filter { name in services[name]?.mounts(anyOf: names, writing: writing) == true }
   }
 
   /// The nodes on which the volume's writers have their data, sorted. Jobs count only if nothing else writes.
@@ -30,8 +30,8 @@ extension State {
     guard found.count > 1 else { return found.first }
     // The label says that all nodes see the same files.
     let writers = users(of: [volume.specification.source], writing: true)
-    guard writers.allSatisfy({ services[$0, \.specification.isMovable] == true }) else { return nil }
-    return found.first { nodes[$0, \.health] == .ready } ?? found.first
+    guard writers.allSatisfy({ services[$0]?.specification.isMovable == true }) else { return nil }
+    return found.first { nodes[$0]?.health == .ready } ?? found.first
   }
 
   /// Why the volume gets no backup until an operator acts; nil if nothing but a lost node keeps it from one.
@@ -39,7 +39,7 @@ extension State {
     let source = volume.specification.source
     guard !users(of: [source], writing: true).isEmpty else { return "no service writes to it" }
     if let node = holder(of: volume) {
-      return nodes[node, \.health] == .ready ? obstacle(toStoppingWritersOf: volume, on: node) : nil
+      return nodes[node]?.health == .ready ? obstacle(toStoppingWritersOf: volume, on: node) : nil
     }
     let found = dataNodes(ofVolume: source)
     guard found.count > 1 else { return nil }
@@ -75,7 +75,7 @@ extension State {
     guard let node = nodes[name] else { return "there is no node \(name)" }
     guard node.takesTasks else { return "node \(name) is lost, is drained or runs no containers" }
     for member in group {
-      let constraints = services[member, \.specification.placement.constraints] ?? []
+      let constraints = services[member]?.specification.placement.constraints ?? []
       guard let constraint = constraints.first(where: { !node.satisfies([$0]) }) else { continue }
       return "node \(name) does not fit \(constraint) of \(member); deploy another constraint first"
     }
@@ -85,7 +85,7 @@ extension State {
 
   /// The sources of `storage(of:)`.
   func storageNames(of group: [ServiceName]) -> [String] {
-    let names = group.flatMap { volumeRecords[$0, \.volumes] ?? [] }
+    let names = group.flatMap { volumeRecords[$0]?.volumes ?? [] }
     return names.count > 1 ? Set(names).sorted() : names
   }
 
@@ -104,7 +104,7 @@ extension State {
   func storage(of volume: VolumeState) -> Mount {
     let source = volume.specification.source
     let mounts = users(of: [source], writing: true).flatMap {
-      services[$0, \.specification.template.mounts] ?? []
+      services[$0]?.specification.template.mounts ?? []
     }
     return mounts.first { $0.kind != .temporary && $0.source == source }?.storage
       ?? Mount(kind: .volume(driverOptions: []), source: source, target: "")
@@ -167,7 +167,7 @@ extension State {
 
   /// Packing a ZODB deletes blobs that the copied FileStorage still refers to.
   private func excludes(_ name: ServiceName, from volume: VolumeState) -> Bool {
-    guard name.stack == volume.stack, isJob(name), let template = services[name, \.specification.template]
+    guard name.stack == volume.stack, isJob(name), let template = services[name]?.specification.template
     else { return false }
     let procedure = volume.specification.procedure
     if procedure.excludedJobs.contains(name.service) { return true }
@@ -186,7 +186,7 @@ extension State {
   public func runningCommand(on names: [String], writing: Bool = false) -> ServiceName? {
     let running = tasks.values.filter { !$0.isDone && isJob($0.service) } + oneOffs.values
     return running.first { task in
-      services[task.service, { $0.mounts(anyOf: names, writing: writing) }] == true
+      services[task.service]?.mounts(anyOf: names, writing: writing) == true
     }?
     .service
   }
@@ -203,7 +203,7 @@ extension State {
   /// Makes a node the home of these services' data.
   mutating func pin(_ group: [ServiceName], to node: String) {
     for member in group {
-      let needsPin = services[member, \.needsPin] ?? true
+      let needsPin = services[member]?.needsPin ?? true
       volumeRecords.update(member) {
         ($0.binding, $0.slots) = (needsPin ? .pinned(node) : .unbound, SortedMap())
         $0.slots[1] = node

@@ -187,7 +187,7 @@ extension State {
       run: volume.backups.work(for: run, of: effectiveSpecification(of: volume), in: self))
     job.service = commandService(of: volume)
     job.lastLabel = volume.backups.lastGoodBackup?.label
-    guard run.request.kind == .drill, let name = job.service, let revision = services[name, \.revision]
+    guard run.request.kind == .drill, let name = job.service, let revision = services[name]?.revision
     else { return job }
     // The entry that began the run placed no task, so the ID is free.
     let id = TaskID(placedAt: run.id, recoveries: recoveries, ordinal: 0)
@@ -207,7 +207,7 @@ extension State {
     case (.installing, true): break
     case (_, true):
       let images = move.services.compactMap { name in
-        services[name, \.specification.template].map {
+        (services[name]?.specification.template).map {
           ImageRequest($0.image, pin: $0.imagePin, login: login(forImage: $0.image, ofStack: name.stack))
         }
       }

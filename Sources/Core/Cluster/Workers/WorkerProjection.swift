@@ -39,7 +39,7 @@ public struct WorkerProjection: Sendable {
   public func state(for node: String) -> State {
     var result = shared
     // A worker without a key has no use for the others', and may be too old to read them.
-    if full.nodes[node, \.description.guardKey.isEmpty] != false {
+    if full.nodes[node]?.description.guardKey.isEmpty != false {
       for (name, other) in shared.nodes where !other.description.guardKey.isEmpty {
         result.nodes.update(name) { $0.description.guardKey = [] }
       }
@@ -50,7 +50,7 @@ public struct WorkerProjection: Sendable {
       else { continue }
       result.services.update(task.service) { $0.reveal(task.revision, of: service) }
       if let owner = full.updatedService(of: task.service),
-        let updated = full.services[owner, \.specification]
+        let updated = full.services[owner]?.specification
       {
         result.services.update(owner) { $0.specification.labels = updated.labelsForWorkers }
       }
@@ -59,8 +59,8 @@ public struct WorkerProjection: Sendable {
       servesSwarmAPI = servesSwarmAPI || template.mounts.contains(where: \.isEngineSocket)
     }
     for name in awaitingImages {
-      guard let service = full.services[name, \.specification],
-        full.nodes[node, { $0.satisfies(service.placement.constraints) }] == true
+      guard let service = full.services[name]?.specification,
+        full.nodes[node]?.satisfies(service.placement.constraints) == true
       else { continue }
       result.services.update(name) {
         $0.specification.template.image = service.template.image

@@ -87,7 +87,7 @@ extension Controllers {
 
   /// The primary's observation, if a backup could begin there now.
   func readyPrimary(of database: Database, _ input: ControllerInput) -> DatabaseObservation? {
-    guard let primary = database.primary, input.state.nodes[primary, \.health] == .ready,
+    guard let primary = database.primary, input.state.nodes[primary]?.health == .ready,
       let seen = input.database(database.specification.name, on: primary), case .primary = seen.server,
       !seen.pendingRestart.contains("archive_mode"), !database.isPaused || database.backups.generation != nil
     else { return nil }

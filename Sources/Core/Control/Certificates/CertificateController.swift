@@ -28,7 +28,7 @@ extension Controllers {
     let now = input.wallClockMilliseconds
     guard now > 0 else { return nil }
     if let order = certificate.order {
-      if input.state.nodes[order.node, \.health] != .ready {
+      if input.state.nodes[order.node]?.health != .ready {
         return .fail(order: order.id, reason: "node \(order.node) was lost during the order")
       }
       let limit = certificate.specification.orderLimitMilliseconds + Self.orderReportWithinMilliseconds
@@ -51,7 +51,7 @@ extension Controllers {
     guard let digest = certificate.httpChallenge?.digest else { return nil }
     let isAnswered = input.state.nodes.values.allSatisfy { node in
       !node.description.runsBalancer || node.health != .ready
-        || input.reports[node.name, \.challenges]?.contains(digest) == true
+        || input.reports[node.name]?.challenges.contains(digest) == true
     }
     guard !isAnswered else { return nil }
     guard input.state.featureLevel >= .reportsChallenges else {

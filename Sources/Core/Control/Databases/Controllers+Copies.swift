@@ -60,7 +60,7 @@ extension Controllers {
     }
     // While the primary still waits for a standby, a new epoch would only delay the step that releases it.
     guard server.synchronousStandby == nil else { return nil }
-    let primaryZone = input.state.nodes[primary, \.zone]
+    let primaryZone = input.state.nodes[primary]?.zone
     for zone in database.specification.zones where zone != primaryZone {
       guard let node = input.state.databaseHost(in: zone), isFree(name, on: node, input), copies.mayJoin(node)
       else {

@@ -34,7 +34,7 @@ extension Controllers {
     var isOver = seen?.completedRequest == request.id
     if request.kind == .restart {
       if seen?.primary == nil, seen?.follower?.isStreaming != true { isOver = false }
-      if !database.members.contains(node) || input.state.nodes[node, \.health] == .lost { isOver = true }
+      if !database.members.contains(node) || input.state.nodes[node]?.health == .lost { isOver = true }
     } else if !input.state.nodes.has(node) || database.primary == node {
       isOver = true
     }

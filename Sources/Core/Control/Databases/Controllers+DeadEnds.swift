@@ -54,7 +54,7 @@ extension Controllers {
   ) {
     let (database, name) = (copies.database, copies.name)
     guard let only = database.members.first, database.systemIdentifier != nil else { return }
-    let isLost = input.state.nodes[only, \.health] != .ready
+    let isLost = input.state.nodes[only]?.health != .ready
     guard isLost || database.condition == .failed || !copies.serves(on: only) else { return }
     let partner = database.mode.isPromotion ? nil : database.members.dropFirst().first
     let ownLack = copies.lack(of: only)

@@ -98,7 +98,7 @@ extension Controllers {
   ) -> Bool {
     guard input.onlyOutsideReaches(node, not: input.leader),
       input.silence(of: node) * 2 >= settings.databaseFailoverAfter,
-      input.state.nodes[input.leader, \.description.isWitness] == false,
+      input.state.nodes[input.leader]?.description.isWitness == false,
       input.state.nodes.values.contains(where: { $0.description.isWitness && $0.health == .ready })
     else { return false }
     return !timers.hasHeld(.awaitsWitness(database: name), for: settings.switchoverWithin, &pass)
@@ -108,7 +108,7 @@ extension Controllers {
   /// outside from it, and its probe needs time to tell.
   func leastPatience(of database: Database, _ input: ControllerInput) -> Duration {
     guard case .sync(let primary, let secondary) = database.mode, input.outsideReaches(secondary) == true,
-      input.state.nodes[secondary, \.availability] == .active
+      input.state.nodes[secondary]?.availability == .active
     else { return .zero }
     return outsideDetectionTime(of: primary, input)
   }
@@ -142,11 +142,11 @@ extension Controllers {
 
 extension ControllerInput {
   /// Nil if the node has no probe.
-  func outsideReaches(_ node: String) -> Bool? { reports[node, \.outside]??.isReachable }
+  func outsideReaches(_ node: String) -> Bool? { reports[node]?.outside?.isReachable }
 
   /// Whether, by their last reports, visitors reach the one node and not the other, and the one may take a primary.
   func onlyOutsideReaches(_ node: String, not other: String) -> Bool {
     outsideReaches(other) == false && outsideReaches(node) == true
-      && state.nodes[node, \.availability] == .active
+      && state.nodes[node]?.availability == .active
   }
 }

@@ -84,6 +84,6 @@ extension ControllerInput {
 
   /// Whether, by its last report, a node delays the planned stop of its server.
   func awaitsHolds(_ database: String, on node: String) -> Bool {
-    reports[node, \.holds.stops]?.contains { $0.id.database == database && $0.phase != .stopping } == true
+    reports[node]?.holds.stops.contains { $0.id.database == database && $0.phase != .stopping } == true
   }
 }

@@ -45,11 +45,11 @@ extension Controllers {
     switch step.mode {
     case .initializing(let node) where database.backups.seed == nil, .syncing(_, let node):
       pass.check(
-        input.state.nodes[node, { $0.availability == .active && $0.health == .ready }] == true,
+        input.state.nodes[node].map({ $0.availability == .active && $0.health == .ready }) == true,
         "a new copy of a database goes to an active, ready node")
     case .switching(_, let node):
       pass.check(
-        input.state.nodes[node, \.availability] == .active, "no primary switches over to a drained node")
+        input.state.nodes[node]?.availability == .active, "no primary switches over to a drained node")
     case .promoting(let node, _):
       pass.check(
         step.acknowledged.flatMap { input.database(step.database, on: node)?.position?.reaches($0) } != false,
@@ -115,9 +115,9 @@ extension Controllers {
     let isMisplaced =
       input.state.relocation(of: database) == .switchOver
       && !input.onlyOutsideReaches(primary, not: secondary)
-    if input.state.nodes[primary, \.availability] == .drained || isMisplaced,
+    if input.state.nodes[primary]?.availability == .drained || isMisplaced,
       input.silence(of: secondary) < settings.nodeLostAfter,
-      input.state.nodes[secondary, \.availability] == .active, copies[secondary]?.allowsSwitchover != false,
+      input.state.nodes[secondary]?.availability == .active, copies[secondary]?.allowsSwitchover != false,
       copies[secondary]?.delaysSwitchover != true,
       isFollowed == true
     {
@@ -201,7 +201,7 @@ extension Controllers {
     }
     // A drained secondary was probably switched off; allow only for a brief loss of connection.
     let usual =
-      input.state.nodes[secondary, \.availability] == .drained ? min(patience, .seconds(1)) : patience
+      input.state.nodes[secondary]?.availability == .drained ? min(patience, .seconds(1)) : patience
     let wait = max(usual, leastPatience(of: database, input))
     if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) || (silence ?? .zero) >= wait {
       return .solo(primary: primary)

@@ -36,7 +36,7 @@ extension Controllers {
     guard let handover = ingress.handover else { return nil }
     let (former, generation) = (handover.node, ingress.generation)
     let end = IngressChange.endHandover(generation: generation)
-    let isReady = input.state.nodes[former, \.health] == .ready
+    let isReady = input.state.nodes[former]?.health == .ready
     let sinceMove = Condition.ingressHandover(stack: stack, generation: generation)
     if handover.isRerouting, input.state.nodes.has(former) {
       _ = timers.duration(of: sinceMove)
@@ -60,7 +60,7 @@ extension Controllers {
       return end
     }
     let isStopping =
-      input.state.nodes[former, \.availability] == .drained && seen?.hasConnections == true
+      input.state.nodes[former]?.availability == .drained && seen?.hasConnections == true
       && input.state.publishers(ofStack: stack).contains { publisher in
         input.state.pinnedNode(of: publisher.name) != former
           && report?.containers(of: publisher.name).contains { !$0.phase.hasEnded } == true

@@ -11,7 +11,7 @@ extension Controllers {
   private static let takenWithin = Duration.seconds(4)
 
   mutating func decideIngresses(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    unsteadyIngresses.removeAll { input.state.ingresses[$0, \.failovers] ?? 0 == 0 }
+    unsteadyIngresses.removeAll { input.state.ingresses[$0]?.failovers ?? 0 == 0 }
     guard !input.state.ingresses.isEmpty else { return }
     let evidence = input.reports.filter { node, _ in input.hasHeard(node) }.map {
       ServingJudge.Evidence($1, silence: input.silence(of: $0))
@@ -107,7 +107,7 @@ extension Controllers {
     for stack: String, besides holder: String?, _ judge: ServingJudge, _ input: ControllerInput
   ) -> [Candidate] {
     let services = input.state.publishers(ofStack: stack).map(\.name)
-    let zone = holder.flatMap { input.state.nodes[$0, \.zone] }
+    let zone = holder.flatMap { input.state.nodes[$0]?.zone }
     return input.state.ingressNodes(ofStack: stack).filter { $0.name != holder }.map { node in
       let report = recentReport(of: node.name, input)
       let hasTasks = services.allSatisfy { report?.serves($0) == true }

@@ -17,7 +17,7 @@ extension Controllers {
       } ?? false
     let before = pass.intents.count
     for (name, state) in input.state.jobs {
-      let job = input.state.services[name, \.specification.job] ?? nil
+      let job = input.state.services[name]?.specification.job
       for service in job?.runsAfterOutageOf ?? [] {
         let observed = ServiceName(stack: name.stack, service: service)
         let known = state.servers(of: service) ?? []
@@ -46,7 +46,7 @@ extension Controllers {
     }
     let limit = settings.nodeHeardWithin
     candidates.removeAll { candidate in
-      input.state.nodes[candidate.node, \.health] != .ready || input.engineless.contains(candidate.node)
+      input.state.nodes[candidate.node]?.health != .ready || input.engineless.contains(candidate.node)
         || input.silenceAsLeader(of: candidate.node) >= limit
     }
     // A new leader gives known servers time to speak, but a return needs a node that it has really heard.
@@ -68,7 +68,7 @@ extension Controllers {
     guard let network = input.state.network, network.isActive, !nodes.isEmpty else { return true }
     var isReached = true
     for (client, report) in input.reports
-    where !nodes.contains(client) && input.state.nodes[client, \.takesTasks] == true {
+    where !nodes.contains(client) && input.state.nodes[client]?.takesTasks == true {
       guard let reached = report.network?.reached, !nodes.contains(where: { reached.contains($0) }),
         input.state.tasks(on: client).contains(where: { $0.service.stack == name.stack && !$0.isDone })
       else { continue }

@@ -146,7 +146,7 @@ struct JobPlan {
   }
 
   func isLost(_ node: String) -> Bool {
-    input.state.nodes[node, \.health] != .ready || input.engineless.contains(node)
+    input.state.nodes[node]?.health != .ready || input.engineless.contains(node)
   }
 
   private var newNodes: [String] {

@@ -24,7 +24,7 @@ extension JobPlan {
     // Both commands of a service may change the same data.
     for other in UpdateCommands.Stage.allCases.map({ $0.job(of: owner) })
     where other != name && input.state.updatedService(of: other) != nil {
-      let isRunning = input.state.jobs[other, { $0.runs.contains { $0.phase == .running } }] == true
+      let isRunning = input.state.jobs[other]?.runs.contains { $0.phase == .running } == true
       if isRunning || input.hasOrphan(of: other, slot: 1) { return "it waits for job \(other)" }
     }
     let unready = input.state.databases.values.first { database in
@@ -41,7 +41,7 @@ extension JobPlan {
     let writers = state.users(of: [volume.specification.source], writing: true).filter { !state.isJob($0) }
     return volume.backups.lastGoodBackup == nil
       && state.updatedService(of: name).map(writers.contains) == true
-      && writers.allSatisfy { state.services[$0, \.gate] == .beforeFirstVersion }
+      && writers.allSatisfy { state.services[$0]?.gate == .beforeFirstVersion }
   }
 
   /// Whether this is an update command that has waited for a restore from another cluster's backups. Those still hold

@@ -53,7 +53,7 @@ extension Controllers {
     }
     let unused = nodes.flatMap { node in
       (report(of: node)?.unused ?? []).filter {
-        network.attachments[$0, \.node] == node && !input.state.tasks.has($0)
+        network.attachments[$0]?.node == node && !input.state.tasks.has($0)
       }
     }
     if !unused.isEmpty { pass.propose(.network(.release(unused))) }

@@ -48,7 +48,7 @@ public struct Forecast {
     trial.excludedZone = zone
     return services.compactMap { name, service in
       let nodes = scheduler.nodes(of: name)
-      let lost = nodes.filter { state.nodes[$0, \.zone] == zone }
+      let lost = nodes.filter { state.nodes[$0]?.zone == zone }
       guard let node = lost.first else { return nil }
       let impact: Impact =
         if service.needsPin {

@@ -70,7 +70,7 @@ struct Spread {
   init(of hosts: [String], over names: [String], _ known: SortedMap<String, Node>) {
     labels = names.map { ($0, [:]) }
     for host in hosts {
-      guard let zone = known[host, \.zone] else { continue }
+      guard let zone = known[host]?.zone else { continue }
       zones[zone, default: 0] += 1
       nodes[host, default: 0] += 1
       for place in labels.indices {

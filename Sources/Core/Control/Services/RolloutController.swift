@@ -183,10 +183,10 @@ extension ServicePlan {
 
   /// The node's report on the new image, once the node has applied the revision.
   private func report(of image: String, on node: String) -> ImageReport? {
-    guard let applied = input.reports[node, \.appliedIndex], applied >= service.revision else {
+    guard let applied = input.reports[node]?.appliedIndex, applied >= service.revision else {
       return nil
     }
-    return input.reports[node, \.images]?.first { $0.image == image }
+    return input.reports[node]?.images.first { $0.image == image }
   }
 
   /// Replaces a place's task with the new revision. Returns false if no node has capacity.

@@ -57,8 +57,8 @@ struct Scheduler {
 
   /// Whether a node reports a fault of its own with the service's image, or with several images.
   func isFailing(_ node: String, for service: ServiceName) -> Bool {
-    guard let refused = input.reports[node, \.refusedImages], let first = refused.first else { return false }
-    return refused.count > 1 || input.state.services[service, \.specification.template.imageKey] == first
+    guard let refused = input.reports[node]?.refusedImages, let first = refused.first else { return false }
+    return refused.count > 1 || input.state.services[service]?.specification.template.imageKey == first
   }
 
   /// Whether so many nodes are failing that the cause is probably a common one, such as the registry.
@@ -127,7 +127,7 @@ struct Scheduler {
   /// A node that only fails to reach others can still run tasks for its own clients.
   private func networkFault(on node: Node) -> String? {
     guard input.state.network?.isActive == true,
-      let report = input.reports[node.name, \.network] ?? nil,
+      let report = input.reports[node.name]?.network,
       report.error != nil, report.settings == nil || !node.description.runsBalancer
     else { return nil }
     return "has not set up the cluster network"
@@ -147,7 +147,7 @@ struct Scheduler {
     if node.zone == excludedZone { return "is lost" }
     if node.health == .lost || input.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
     if node.availability == .drained { return "is drained" }
-    if input.reports[node.name, \.lacksEngine] == true { return "has no container engine that answers" }
+    if input.reports[node.name]?.lacksEngine == true { return "has no container engine that answers" }
     // Not lost yet, but too quiet for a new task.
     if input.silence(of: node.name) >= settings.nodeLostAfter.half { return "does not answer" }
     let placement = service.specification.placement

@@ -112,11 +112,11 @@ struct ServicePlan: ~Copyable {
   func checkAssignments(_ pass: inout ControllerPass) {
     guard pass.checksAssertions, !isQuiet else { return }
     for task in remove {
-      pass.check(input.state.tasks[task, \.service] == name, "a service removes only its own, existing tasks")
+      pass.check(input.state.tasks[task]?.service == name, "a service removes only its own, existing tasks")
     }
     for task in add {
       pass.check(
-        input.state.nodes[task.node, \.takesTasks] == true,
+        input.state.nodes[task.node]?.takesTasks == true,
         "a task goes to an active, ready node with an engine")
       pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
       pass.check(

@@ -46,7 +46,7 @@ extension ServicePlan {
   /// Places with a higher rank are removed first.
   private func surplusRank(_ place: Place) -> (Int, Int, Int, Int, Int) {
     func zone(_ place: Place) -> String? {
-      place.tasks.last.flatMap { input.state.nodes[$0.task.node, \.zone] }
+      place.tasks.last.flatMap { input.state.nodes[$0.task.node]?.zone }
     }
     let (newest, own) = (place.tasks.last, zone(place))
     return (

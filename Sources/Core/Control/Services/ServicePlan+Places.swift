@@ -148,7 +148,7 @@ extension ServicePlan {
       _ = start(slot: task.slot, on: nil, revision: next, &pass)
     case .leaving:
       // Every shutdown drains its node, and must not start the task again elsewhere.
-      let isDrained = input.state.nodes[task.node, \.availability] == .drained
+      let isDrained = input.state.nodes[task.node]?.availability == .drained
       if isNeverRestarted, isDrained, !hasNewRevision(for: task) { return }
       if place.node != nil {
         if !staysForVisitors(entry) { drop(task) }

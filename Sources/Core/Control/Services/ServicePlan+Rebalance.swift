@@ -9,7 +9,7 @@ extension ServicePlan {
       !service.specification.isOver(succeeded: true), service.rollout?.isMoving != true
     else { return }
     let (nodes, places, zones) = (input.state.nodes, places, input.index.layout.zones)
-    func zone(of node: String) -> String? { nodes[node, \.zone] }
+    func zone(of node: String) -> String? { nodes[node]?.zone }
     // A task outside these zones is not settled.
     let zoneOfPlace = places.compactMap { zone(of: $0.tasks[0].task.node).flatMap(zones.firstIndex(of:)) }
     let totals = zones.indices.map { zone in zoneOfPlace.count { $0 == zone } }

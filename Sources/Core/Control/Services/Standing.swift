@@ -49,10 +49,10 @@ extension TaskIndex {
       guard task.revision == service.revision else { return .outdated }
       return task.hasFailed ? .abandoned(message: "it failed") : .finished
     }
-    guard layout.nodes[task.node, \.health] == .ready, !engineless.contains(task.node) else {
+    guard layout.nodes[task.node]?.health == .ready, !engineless.contains(task.node) else {
       // A global task cannot move, so on a drained node it is removed rather than awaited.
       let isLeft =
-        service.specification.mode == .global && layout.nodes[task.node, \.availability] == .drained
+        service.specification.mode == .global && layout.nodes[task.node]?.availability == .drained
       return isLeft ? .leaving : .lost
     }
     let phase = phase(of: task)
@@ -71,9 +71,9 @@ extension TaskIndex {
     case .serving?, .healthy?, .starting?, .preparing?, nil:
       break
     }
-    if layout.nodes[task.node, \.takesTasks] != true { return .leaving }
+    if layout.nodes[task.node]?.takesTasks != true { return .leaving }
     let constraints = service.specification.placement.constraints
-    if !constraints.isEmpty, layout.nodes[task.node, { $0.satisfies(constraints) }] != true {
+    if !constraints.isEmpty, layout.nodes[task.node]?.satisfies(constraints) != true {
       return .leaving
     }
     if let pinned, pinned != task.node { return .leaving }
@@ -92,7 +92,7 @@ extension ControllerInput {
   func hasOrphan(of name: ServiceName, slot: Int, on fixed: String? = nil) -> Bool {
     let prefix = "\(name.stack)_\(name.service).\(slot)."
     return index.orphans.contains { node, container in
-      (fixed == nil || fixed == node) && container.hasPrefix(prefix) && state.nodes[node, \.health] == .ready
+      (fixed == nil || fixed == node) && container.hasPrefix(prefix) && state.nodes[node]?.health == .ready
     }
   }
 }

@@ -96,7 +96,7 @@ extension Controllers {
   func readyHolder(of volume: VolumeState, _ input: ControllerInput) -> String? {
     guard !volume.awaitsRestore, !input.state.heldStacks.contains(volume.stack),
       input.state.movedService(using: volume) == nil,
-      let node = input.state.holder(of: volume), input.state.nodes[node, \.health] == .ready,
+      let node = input.state.holder(of: volume), input.state.nodes[node]?.health == .ready,
       input.report(of: node, within: settings.nodeHeardWithin)?.lacksEngine == false,
       input.state.obstacle(toStoppingWritersOf: volume, on: node) == nil
     else { return nil }
@@ -130,13 +130,13 @@ extension Controllers {
       return BackupOutcome(.failed, "node \(move.to) \(reason)")
     }
     let isBusy = input.state.runningCommand(on: move.storage.map(\.source)) != nil
-    return move.phase == .copying && (isBusy || input.state.nodes[move.to, \.health] != .ready)
+    return move.phase == .copying && (isBusy || input.state.nodes[move.to]?.health != .ready)
       ? nil : outcome
   }
 
   /// Why the services could not start on their new node; nil if they could.
   private func lackOfRoom(for move: VolumeMove, _ input: ControllerInput) -> String? {
-    if input.state.nodes[move.to, \.availability] == .drained { return "is drained" }
+    if input.state.nodes[move.to]?.availability == .drained { return "is drained" }
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for name in move.services where !input.state.isJob(name) {
       guard let service = input.state.services[name], let node = input.state.nodes[move.to] else { continue }

@@ -112,7 +112,7 @@ extension Manager {
     var feeds: [NodeID: WorkerFeed] = [:]
     for worker in state.access.workers.values {
       guard isHeard(worker.name, within: control.nodeLostAfter),
-        let process = reporting.reports[worker.name, \.process]
+        let process = reporting.reports[worker.name]?.process
       else {
         if tellsRoster {
           effects.append(.send(to: worker.node, WorkerMessage.managers(state.managers).encoded()))
@@ -160,14 +160,14 @@ extension Report {
         decoding: description[keyPath: text].utf8.prefix(64), as: UTF8.self)
     }
     if description.cache != worker.name { report.description.cache = nil }
-    report.tasks.removeAll { state.tasks[$0.task, { $0.node != worker.name }] == true }
+    report.tasks.removeAll { state.tasks[$0.task].map { $0.node != worker.name } == true }
     report.holds.stops = []
     for place in holds.holds.indices {
       let own = state.network?.attachments.values.filter { $0.node == worker.name }.map(\.service) ?? []
       report.holds.holds[place].services.removeAll { !own.contains($0) }
       report.holds.holds[place].partlyHeld.removeAll { !own.contains($0) }
     }
-    report.caches.removeAll { state.caches[$0.cache, \.node] != worker.name }
+    report.caches.removeAll { state.caches[$0.cache]?.node != worker.name }
     (report.databases, report.outside) = ([], nil)
     return report
   }

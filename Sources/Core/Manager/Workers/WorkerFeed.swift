@@ -97,7 +97,7 @@ struct WorkerSource: Sendable {
       (reports[name], origins[name]) = (nil, nil)
     }
     for name in latest.keys where isFresh(name) {
-      let origin = latest[name] { [$0.process, $0.sequence, version] }
+      let origin = latest[name].map { [$0.process, $0.sequence, version] }
       guard origin != origins[name], let summary = latest[name]?.summary(in: state) else { continue }
       origins[name] = origin
       // An unchanged map keeps its storage, which makes the feeds' comparisons cheap.

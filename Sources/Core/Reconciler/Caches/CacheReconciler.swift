@@ -110,7 +110,7 @@ package struct CacheReconciler: Sendable {
         nextPass: &nextCachePass)
       if let step { desired.append(.cache(CacheAction(cache: cache.name, step))) }
     }
-    for name in cacheMemories.keys where state.caches[name, \.node] != node { forget(name) }
+    for name in cacheMemories.keys where state.caches[name]?.node != node { forget(name) }
   }
 
   /// A cache that is not in the log has no position. It may be observed before it is in the log, so its
@@ -245,11 +245,11 @@ package struct CacheReconciler: Sendable {
   func serviceCaches(_ state: State, containers: [ContainerObservation]?) -> [CacheEndpoint]? {
     guard let containers else { return nil }
     return state.caches.values.compactMap { cache in
-      guard cache.node == node, let id = cache.task, let service = state.tasks[id, \.service] else {
+      guard cache.node == node, let id = cache.task, let service = state.tasks[id]?.service else {
         return nil
       }
       let purger = state.httpPurger(of: cache)
-      guard let port = purger?.port ?? state.services[service, \.specification.cachePort] ?? nil,
+      guard let port = purger?.port ?? state.services[service]?.specification.cachePort,
         let container = containers.first(where: { $0.task == id }), container.condition == .running,
         let address = container.address
       else { return nil }
@@ -261,9 +261,9 @@ package struct CacheReconciler: Sendable {
 extension State {
   /// The purger that drives a cache through HTTP. The `tercet.cache` label takes precedence: the command line can do more.
   fileprivate func httpPurger(of cache: Cache) -> Purger? {
-    guard !purgers.isEmpty, let id = cache.task, let name = tasks[id, \.service],
+    guard !purgers.isEmpty, let id = cache.task, let name = tasks[id]?.service,
       let purger = purgers[name.stack],
-      purger.cache == name.service, services[name, { $0.specification.cachePort == nil }] == true
+      purger.cache == name.service, services[name].map({ $0.specification.cachePort == nil }) == true
     else { return nil }
     return purger
   }

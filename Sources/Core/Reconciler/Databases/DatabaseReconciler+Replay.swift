@@ -21,7 +21,7 @@ extension DatabaseReconciler {
   func awaitsReplay(_ database: String) -> Bool { replayWaits[database]?.isOver == false }
 
   mutating func planReplay(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    replayWaits.removeAll { [known = state.databases] name, wait in known[name, \.epoch] != wait.epoch }
+    replayWaits.removeAll { [known = state.databases] name, wait in known[name]?.epoch != wait.epoch }
     guard attempts.hasFailures || state.databases.values.contains(where: \.isSwitching) else { return }
     for (name, database) in state.databases {
       guard let seen = databases[name] else { continue }

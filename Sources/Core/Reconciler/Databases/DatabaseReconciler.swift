@@ -256,14 +256,14 @@ struct DatabaseReconciler: Sendable {
     let isCertain = memory.synchrony.isCertain(of: server)
     if !isCertain { reported.primary?.synchronousStandby = "" }
     // A joining secondary holds nothing up: commits made before it were acknowledged without it.
-    if case .sync? = state.databases[seen.database, \.mode] {
+    if case .sync? = state.databases[seen.database]?.mode {
       reported.primary?.awaitsStandby = !isCertain && !memory.synchrony.hasCaughtUp
     }
     return reported
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
-    report.acknowledged = acknowledged.values.filter { state.databases[$0.database, $0.isNews] == true }
+    report.acknowledged = acknowledged.values.filter { state.databases[$0.database].map($0.isNews) == true }
     report.databases = databases.values.map {
       let seen = self.report($0, state)
       return state.featureLevel >= .skipsUnknownFields ? seen : seen.atFirstLevel

@@ -64,7 +64,7 @@ struct DatabaseTurn {
       return nil
     case .idle:
       // A standby without a part keeps running if it may rejoin.
-      return seen.server != .stopped && nodes[node, database.belongs(on:)] == false ? .stop : nil
+      return seen.server != .stopped && nodes[node].map(database.belongs(on:)) == false ? .stop : nil
     case .initialize:
       guard seen.server == .stopped else { return nil }
       if seen.data == .absent { return .initialize }
@@ -144,7 +144,7 @@ struct DatabaseTurn {
   }
 
   private func asSecondary(of primary: String, mayCopy: Bool) -> DatabaseAction.Step? {
-    guard let address = nodes[primary, \.description.address] else { return nil }
+    guard let address = nodes[primary]?.description.address else { return nil }
     let upstream = DatabaseAction.Upstream(
       address: address, port: database.specification.port, standbyName: assignment.standbyName)
     switch verdictAsSecondary {

@@ -48,7 +48,7 @@ extension NetworkReconciler {
     of peer: String, _ theirs: NetworkReport?, _ plan: NetworkPlan, _ state: State
   ) -> IPPrefix? {
     guard let host = plan.topology.peers.first(where: { $0.name == peer }),
-      state.nodes[peer, \.health] == .ready,
+      state.nodes[peer]?.health == .ready,
       let theirs, theirs.settings == plan.topology.settings,
       theirs.isEncrypted == (plan.topology.encryption == .on),
       let probe = theirs.dataPath, probe.error == nil
@@ -61,7 +61,7 @@ extension NetworkReconciler {
     guard let attachments = state.network?.attachments else { return [] }
     var addresses: [IPAddress] = []
     for report in tasks where addresses.count < 3 && report.phase == .serving {
-      if let address = attachments[report.task, \.address] { addresses.append(address) }
+      if let address = attachments[report.task]?.address { addresses.append(address) }
     }
     return addresses
   }

@@ -106,11 +106,11 @@ struct NetworkReconciler: Sendable {
     var health: [NetworkPlanner.Health] = []
     for (task, attachment) in attachments {
       let host = attachment.node
-      let isDesired = state.tasks[task, \.isDone] == false
+      let isDesired = state.tasks[task]?.isDone == false
       if host == node {
         let isHealthy = containers?.contains { $0.task == task && $0.isHealthy } ?? true
         health.append(!isHealthy ? .down : isDesired ? .healthy : .uncertain)
-      } else if isDesired, state.nodes[host, \.health] == .ready,
+      } else if isDesired, state.nodes[host]?.health == .ready,
         network.reportedTasks[host]?.contains(where: { $0.task == task && $0.phase == .serving }) ?? true
       {
         health.append(.healthy)
@@ -133,7 +133,7 @@ struct NetworkReconciler: Sendable {
   private mutating func diagnose(
     _ topology: NetworkPlan.Topology, _ state: State, others: [Report], at now: Instant
   ) -> String? {
-    guard state.nodes[node, \.description.runsBalancer] == true else {
+    guard state.nodes[node]?.description.runsBalancer == true else {
       return "service addresses need HAProxy; install it and add `haproxy` to tercetd.yaml"
     }
     var silent = SortedMap<String, Instant>()

@@ -5,15 +5,15 @@ import Cluster
 extension BalancingPlanner {
   /// Nil until the network is active: its range may overlap the host's.
   var routing: ServiceRouting? {
-    guard let network = state.network, network.isActive, let subnet = network.nodes[node, \.subnet] else {
+    guard let network = state.network, network.isActive, let subnet = network.nodes[node]?.subnet else {
       return nil
     }
     let peers = network.nodes.compactMap { name, pool -> ServiceRouting.Peer? in
-      guard name != node, state.nodes[name, \.description.runsBalancer] == true, !state.isRemovedNode(name)
+      guard name != node, state.nodes[name]?.description.runsBalancer == true, !state.isRemovedNode(name)
       else { return nil }
       return .init(
         name: name, gateway: pool.subnet.gateway.description,
-        isInSameZone: state.nodes[name, \.zone] == state.nodes[node, \.zone])
+        isInSameZone: state.nodes[name]?.zone == state.nodes[node]?.zone)
     }
     return ServiceRouting(
       gateway: subnet.gateway.description, peers: peers,
@@ -28,11 +28,11 @@ extension BalancingPlanner {
 
   private func route(to name: ServiceName, _ network: ClusterNetwork) -> ServiceRouting.ServiceRoute? {
     guard let route = network.route(name.stack, name.service),
-      var protocols = state.services[name, \.specification.declaredProtocols]
+      var protocols = state.services[name]?.specification.declaredProtocols
     else { return nil }
     if let purger = state.purgers[name.stack], purger.cache == name.service { protocols[purger.port] = .http }
     let servers = containers.compactMap { container -> Balancing.Server? in
-      let isDesired = state.tasks[container.task, { $0.service == name && $0.node == node }] == true
+      let isDesired = state.tasks[container.task].map { $0.service == name && $0.node == node } == true
       guard isDesired || isNeededOrphan(container, of: name), let address = container.address else {
         return nil
       }

@@ -5,7 +5,7 @@ import Raft
 
 extension ServiceReconciler {
   mutating func balance(_ excerpt: StateExcerpt, with needed: Orphans, _ desired: inout [Action]) {
-    guard excerpt.state.nodes[node, \.description.runsBalancer] == true, !attempts.isBusy(.balancer) else {
+    guard excerpt.state.nodes[node]?.description.runsBalancer == true, !attempts.isBusy(.balancer) else {
       return
     }
     let planner = BalancingPlanner(
@@ -14,7 +14,7 @@ extension ServiceReconciler {
       orphans: needed,
       orphansWithTraffic: serversWithTraffic(of: needed, excerpt.state))
     var next = balancings.stableValue(for: planner, \.balancing)
-    if containers == nil, excerpt.state.nodes[node, \.description.runsContainers] == true {
+    if containers == nil, excerpt.state.nodes[node]?.description.runsContainers == true {
       // The servers stay while the engine does not answer, but database addresses still follow a failover.
       guard let balancing, let databases = next.routing?.databases else { return }
       next = balancing
@@ -28,7 +28,7 @@ extension ServiceReconciler {
   private func serversWithTraffic(of orphans: Orphans, _ state: State) -> [String] {
     var servers: [String] = []
     for (name, containers) in orphans {
-      for port in state.services[name, \.specification.template.ports] ?? [] {
+      for port in state.services[name]?.specification.template.ports ?? [] {
         servers += containers.filter { hasTraffic($0.task, port) }.map { Balancing.serverName($0.task, port) }
       }
     }

@@ -13,7 +13,7 @@ extension ServiceReconciler {
     of tasks: [OwnTask], _ state: State, besides needed: Orphans, _ facts: LocalFacts, at now: Instant,
     _ desired: inout [Action]
   ) {
-    guard let containers, let runsBalancer = state.nodes[node, \.description.runsBalancer] else { return }
+    guard let containers, let runsBalancer = state.nodes[node]?.description.runsBalancer else { return }
     images.removeAll { _, seen in now - seen >= Self.imagesStayFor }
     for own in tasks {
       guard let imageKey = own.imageKey else { continue }
@@ -46,7 +46,7 @@ extension ServiceReconciler {
 
   private func mayLaunch(_ task: Task, among tasks: [OwnTask], _ state: State, _ facts: LocalFacts) -> Bool {
     guard !awaitsNetwork(task.id, state, facts),
-      let template = state.services[task.service, { $0.template(of: task.revision) }] ?? nil,
+      let template = state.services[task.service]?.template(of: task.revision),
       !state.awaitsCertificate(template), !state.mountsStaleCopy(template, on: node)
     else { return false }
     // The port is free when the container that had it is gone.
@@ -81,8 +81,8 @@ extension ServiceReconciler {
   /// One of several replicas waits only for its own slot: retained orphans serve until enough successors do,
   /// and `orphansNeeded` leaves a slot free for those.
   private func awaitsPredecessor(of task: Task, _ tasks: [OwnTask], _ state: State) -> Bool {
-    guard state.services[task.service, \.replacement.order] == .stopFirst else { return false }
-    let isSingle = state.services[task.service, \.specification.isSingle] == true
+    guard state.services[task.service]?.replacement.order == .stopFirst else { return false }
+    let isSingle = state.services[task.service]?.specification.isSingle == true
     return hasOrphan(of: task.service, inSlot: isSingle ? nil : task.slot, tasks)
   }
 
@@ -132,7 +132,7 @@ extension ServiceReconciler {
       tasks: ownTasks(state), containers: containers ?? lastContainers ?? [], startedJobs: startedJobs,
       launchFailures: launchFailures, closedPorts: closedPorts.overdue,
       namesContainers: state.featureLevel >= .reportsContainers,
-      runsBalancer: state.nodes[node, \.description.runsBalancer] == true,
+      runsBalancer: state.nodes[node]?.description.runsBalancer == true,
       attached: state.network?.attachments.keys ?? [], serving: balancer?.serving,
       tolerated: closedPorts.tolerated)
     var reports = ownReports.stableValue(for: reporter, \.reports)

@@ -7,17 +7,17 @@ extension ServiceReconciler {
   /// Gets the images of tasks that may come here: those of a stop-first update, which waits for them while the old
   /// tasks serve, and those of services that this node may have to take over.
   mutating func fetchImages(_ excerpt: StateExcerpt, _ desired: inout [Action]) {
-    guard containers != nil, excerpt.state.nodes[node, \.takesTasks] == true else { return }
+    guard containers != nil, excerpt.state.nodes[node]?.takesTasks == true else { return }
     let needed = neededImages.value(for: excerpt) { [node] in NeededImages(on: node, $0) }
     for key in fetched.keys where !needed.awaited.has(key) && !needed.standby.has(key) {
       fetched[key] = nil
       attempts.forgetFailures(of: .image(key))
     }
-    for (key, image) in needed.awaited where fetched[key, \.isThere] != true {
+    for (key, image) in needed.awaited where fetched[key]?.isThere != true {
       desired.append(.fetchImage(image))
     }
     // `images` forgets after a while, so an image that was removed by hand is fetched again.
-    for (key, image) in needed.standby where !images.has(key) || fetched[key, \.isThere] == false {
+    for (key, image) in needed.standby where !images.has(key) || fetched[key]?.isThere == false {
       desired.append(.fetchImage(image))
     }
   }
@@ -35,8 +35,8 @@ struct NeededImages: Equatable, Sendable {
       let isAwaited = state.awaitedImage(of: name) != nil
       // A job that reroutes visitors runs during an outage, so it cannot wait for a registry, resolved or not.
       guard isAwaited || state.prefetchesImage(of: name, on: node) || state.reroutes(name),
-        let constraints = state.services[name, \.specification.placement.constraints],
-        state.nodes[node, { $0.satisfies(constraints) }] == true, let image = state.imageRequest(of: name)
+        let constraints = state.services[name]?.specification.placement.constraints,
+        state.nodes[node]?.satisfies(constraints) == true, let image = state.imageRequest(of: name)
       else { continue }
       let key = image.key
       // Of two stacks with one image, only one may have the login.

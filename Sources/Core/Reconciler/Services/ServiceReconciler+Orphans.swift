@@ -39,7 +39,7 @@ extension ServiceReconciler {
   /// Whether retained orphans must wait for the load balancer's first observation or outage. Its driver polls
   /// it from the start.
   func awaitsBalancer(_ state: State, at now: Instant) -> Bool {
-    guard !orphans.isEmpty, state.nodes[node, \.description.runsBalancer] == true, balancing == nil,
+    guard !orphans.isEmpty, state.nodes[node]?.description.runsBalancer == true, balancing == nil,
       balancer == nil,
       !isUnavailable("balancer")
     else { return false }
@@ -129,13 +129,13 @@ extension ServiceReconciler {
   func servesOn(_ container: ContainerObservation, _ state: State) -> Bool {
     guard container.isHealthy, orphans[container.task].map({ $0 != .abandoned }) == true,
       !attempts.isUnderWay(.container(container.name)), drained[container.task] != .awaitingRemoval,
-      let runsBalancer = state.nodes[node, \.description.runsBalancer],
+      let runsBalancer = state.nodes[node]?.description.runsBalancer,
       let name = state.services.keys.first(where: { $0.named(container.name) }),
-      let ports = state.services[name, \.specification.template.ports],
+      let ports = state.services[name]?.specification.template.ports,
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
       !state.predatesRestore(container.task, ofStack: name.stack),
-      container.task.placedAt >= state.services[name, \.stoppedAt] ?? 0
+      container.task.placedAt >= state.services[name]?.stoppedAt ?? 0
     else { return false }
     guard !ports.contains(where: { $0.mode == .host }) else { return false }
     let balanced = ports.filter(\.isProxied)

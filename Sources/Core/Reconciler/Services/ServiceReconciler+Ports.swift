@@ -40,7 +40,7 @@ extension ServiceReconciler {
     let fresh = ClosedPorts.Closure(since: closedPorts.hasSeenBalancer ? pass.now : nil)
     let reports = taskReports(state) + pass.others.flatMap(\.tasks)
     for task in ownTasks(state).map(\.task) {
-      let ports = state.services[task.service, { $0.balancedPorts(of: task.revision) }] ?? []
+      let ports = state.services[task.service]?.balancedPorts(of: task.revision) ?? []
       let closed = ports.compactMap { port -> (port: Int, server: String, closure: ClosedPorts.Closure)? in
         let server = Balancing.serverName(task.id, port)
         guard !balancer.serving.contains(server) else { return nil }
@@ -70,12 +70,12 @@ extension ServiceReconciler {
 
   /// The published ports at which tasks serve that this one's revision replaces.
   private func portsOfPredecessors(of task: Task, in reports: [TaskReport], _ state: State) -> [Int] {
-    guard state.services[task.service, \.revision] == task.revision else { return [] }
+    guard state.services[task.service]?.revision == task.revision else { return [] }
     return reports.flatMap { report -> [Int] in
       guard report.phase == .serving, let other = state.tasks[report.task], other.service == task.service,
         other.revision != task.revision
       else { return [] }
-      let ports = state.services[task.service, { $0.balancedPorts(of: other.revision) }] ?? []
+      let ports = state.services[task.service]?.balancedPorts(of: other.revision) ?? []
       return ports.map(\.published).filter { !report.closedPorts.contains($0) }
     }
   }

@@ -21,7 +21,7 @@ struct TaskReporter: Equatable, Sendable {
   /// By task.
   var reports: [TaskReport] {
     tasks.map { own in
-      let container = containers.first { $0.task == own.id } ?? startedJobs[own.id, \.container]
+      let container = containers.first { $0.task == own.id } ?? startedJobs[own.id]?.container
       var report = TaskReport(task: own.id, name: own.containerName, phase: phase(of: own, container))
       if container?.isHealthy == true { report.closedPorts = closedPorts[own.id] ?? [] }
       if namesContainers { report.container = container?.container ?? "" }

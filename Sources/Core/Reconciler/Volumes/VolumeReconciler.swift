@@ -18,7 +18,7 @@ struct VolumeReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    guard state.hasVolumeData || applied != nil, state.nodes[node, \.description.runsContainers] == true
+    guard state.hasVolumeData || applied != nil, state.nodes[node]?.description.runsContainers == true
     else {
       return
     }

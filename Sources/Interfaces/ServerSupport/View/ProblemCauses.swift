@@ -217,7 +217,7 @@ struct ProblemCauses {
     guard task.attempt == 0, let placed = reader.placedMilliseconds(task.id) else { return nil }
     let slot = "\(task.service.stack)_\(task.service.service).\(task.slot)."
     return reader.view.reports.first { received in
-      reader.state.nodes[received.report.description.name, \.health] == .lost
+      reader.state.nodes[received.report.description.name]?.health == .lost
         && placed <= reader.view.wallClockMilliseconds - Int64(received.age.milliseconds) + 60_000
         && received.report.tasks.contains { $0.name.hasPrefix(slot) }
     }?.report.description.name

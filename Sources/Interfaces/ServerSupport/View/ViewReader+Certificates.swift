@@ -27,7 +27,7 @@ extension ViewReader {
   }
 
   private func isOutdated(_ service: ServiceName, _ certificate: CertificateState) -> Bool {
-    state.tasks(of: service, predating: certificate).contains { state.nodes[$0.node, \.health] == .ready }
+    state.tasks(of: service, predating: certificate).contains { state.nodes[$0.node]?.health == .ready }
   }
 
   var certificateProblems: [Problem] { state.certificates.values.flatMap { certificateProblems(of: $0) } }

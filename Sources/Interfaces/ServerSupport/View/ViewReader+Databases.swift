@@ -49,7 +49,7 @@ extension ViewReader {
   }
 
   private func relocation(of database: Database) -> DatabaseStatus.Relocation? {
-    let leaving = database.members.filter { state.nodes[$0, database.belongs(on:)] == false }
+    let leaving = database.members.filter { state.nodes[$0].map(database.belongs(on:)) == false }
     if case .blocked(let reason) = state.relocation(of: database) {
       return .init(nodes: leaving, obstacle: reason)
     }

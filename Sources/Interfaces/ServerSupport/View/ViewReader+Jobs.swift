@@ -67,7 +67,7 @@ extension ViewReader {
       {
         add(.jobWaiting, document(run).summary)
       }
-      if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node, \.health] == .lost }
+      if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node]?.health == .lost }
       ) {
         add(
           .jobWaiting,

@@ -11,7 +11,7 @@ extension ViewReader {
     view.managers.compactMap { manager in
       if let joined = state.managers.joined[manager.id] { return joined.member }
       var founder = configured.first { $0.node == manager.id }
-      if let address = state.nodes[manager.name, \.description.address] { founder?.address = address }
+      if let address = state.nodes[manager.name]?.description.address { founder?.address = address }
       return founder
     }
   }
@@ -28,7 +28,7 @@ extension ViewReader {
 
   /// The workers that are not lost.
   package var workerEndpoints: [NodeEndpoint] {
-    state.access.workers.values.filter { state.nodes[$0.name, \.health] == .ready }.map(NodeEndpoint.init)
+    state.access.workers.values.filter { state.nodes[$0.name]?.health == .ready }.map(NodeEndpoint.init)
       .sorted { $0.name < $1.name }
   }
 

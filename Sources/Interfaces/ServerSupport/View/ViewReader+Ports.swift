@@ -19,7 +19,7 @@ extension ViewReader {
   private func closedPorts(of task: Task) -> [Port] {
     guard let closed = report(of: task.id)?.closedPorts, !closed.isEmpty, freshReport(of: task.node) != nil
     else { return [] }
-    let ports = state.services[task.service, { $0.balancedPorts(of: task.revision) }] ?? []
+    let ports = state.services[task.service]?.balancedPorts(of: task.revision) ?? []
     return ports.filter { closed.contains($0.published) }
   }
 

@@ -13,7 +13,7 @@ extension SwarmView {
 
   /// Swarm counts a job's slots from 0, and its client's progress display relies on that.
   func swarmSlot(_ slot: Int, of name: ServiceName) -> Int {
-    state.services[name, { $0.specification.job?.runsOnDeploy == true }] == true ? slot - 1 : slot
+    state.services[name]?.specification.job?.runsOnDeploy == true ? slot - 1 : slot
   }
 
   /// Docker's client waits until a job's tasks have completed. This ends its wait when they never will.

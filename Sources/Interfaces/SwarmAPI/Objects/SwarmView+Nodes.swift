@@ -63,10 +63,10 @@ extension SwarmView {
       return ["NodeID": view.node, "LocalNodeState": "pending", "ControlAvailable": false]
     }
     let managers = view.managers.map {
-      JSON(["NodeID": $0.name, "Addr": state.nodes[$0.name, \.description.address]])
+      JSON(["NodeID": $0.name, "Addr": state.nodes[$0.name]?.description.address])
     }
     return [
-      "NodeID": view.node, "NodeAddr": state.nodes[view.node, \.description.address],
+      "NodeID": view.node, "NodeAddr": state.nodes[view.node]?.description.address,
       "LocalNodeState": "active",
       "ControlAvailable": !view.isWorker, "Error": "", "RemoteManagers": managers,
       "Managers": managers.count, "Nodes": state.nodes.count, "Cluster": cluster,

@@ -31,7 +31,7 @@ extension SwarmView {
 
   /// The labels that filters see.
   func labels(of name: ServiceName) -> [String: String] {
-    state.services[name] { Self.labels(of: $0.specification, in: name.stack) } ?? [:]
+    state.services[name].map { Self.labels(of: $0.specification, in: name.stack) } ?? [:]
   }
 
   func document(_ service: NamedService, _ request: APIRequest) -> JSON {
@@ -69,7 +69,7 @@ extension SwarmView {
     guard labels.keys.contains(where: { $0.lowercased().hasPrefix("traefik.") }) else { return }
     // Without it, Traefik ignores the service's address.
     if specification["EndpointSpec"] == nil { specification["EndpointSpec"] = ["Mode": "vip"] }
-    guard !virtualAddresses(of: service).isEmpty, state.nodes[view.node, \.description.runsBalancer] == true,
+    guard !virtualAddresses(of: service).isEmpty, state.nodes[view.node]?.description.runsBalancer == true,
       let label = TraefikLabels.serviceAddressLabel(for: labels, userAgent: request.userAgent)
     else { return }
     specification["Labels"]?[label] = .string("true")
@@ -106,7 +106,7 @@ extension SwarmView {
     guard let rollout = service.state.rollout else { return nil }
     guard rollout.phase == .completed else { return updateStatus(rollout, of: service.name) }
     // Docker's client stops waiting at `completed`, which after a scale would be an earlier update's.
-    let states = state.tasks(of: service.name).filter { state.nodes[$0.node, \.health] == .ready }
+    let states = state.tasks(of: service.name).filter { state.nodes[$0.node]?.health == .ready }
       .map { status(of: $0).state }
     let isConverged = states.count == state.desiredTasks(of: service.state)
     return isConverged && states.allSatisfy({ $0 == .running || $0 == .complete })

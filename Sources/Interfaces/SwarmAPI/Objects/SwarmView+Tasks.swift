@@ -116,7 +116,7 @@ extension SwarmView {
     case .ended(true, _): return (.complete, nil)
     case .ended(false, let message): return (.failed, ContainerObservation.withoutOutput(message))
     case _ where task.isDone: return (task.hasFailed ? .failed : .complete, nil)
-    case _ where state.nodes[task.node, \.health] != .ready: return (.orphaned, "node \(task.node) is lost")
+    case _ where state.nodes[task.node]?.health != .ready: return (.orphaned, "node \(task.node) is lost")
     // One of the two managers has just restarted, which must not take routes away.
     case _ where report?.precedesFirstObservation ?? true: return (.running, nil)
     case nil: return (.assigned, nil)

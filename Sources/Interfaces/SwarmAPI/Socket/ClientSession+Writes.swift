@@ -31,7 +31,7 @@ extension ClientSession {
     case .other: return .failure(.readOnly)
     case .container(let id):
       let writers = swarm.state.tasks(on: node).filter { task in
-        swarm.state.services[task.service, \.specification.labels]?[ServiceLabel.swarmAPI.rawValue] == "write"
+        swarm.state.services[task.service]?.specification.labels[ServiceLabel.swarmAPI.rawValue] == "write"
       }
       // The engine gives a name to one container only, while any container may have a task's labels.
       guard !writers.isEmpty, let details = try? await askEngine("GET /containers/\(id)/json"),

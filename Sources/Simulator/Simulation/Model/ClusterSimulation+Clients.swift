@@ -105,7 +105,7 @@ extension Manager {
   /// The values that a read returns. Mutating only to avoid a copy of the manager, like `live`.
   fileprivate mutating func registers() -> [ClusterSimulation.Register: Int] {
     var values: [ClusterSimulation.Register: Int] = [:]
-    if case .replicated(let count)? = state.services[ExampleStack.web, \.specification.mode] {
+    if case .replicated(let count)? = state.services[ExampleStack.web]?.specification.mode {
       values[.replicas] = count
     }
     for node in state.nodes.values {

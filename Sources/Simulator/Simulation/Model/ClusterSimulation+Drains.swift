@@ -32,7 +32,7 @@ extension ClusterSimulation {
   mutating func checkDrains(seenBy viewer: Int) {
     guard isUpToDate(viewer), let nodes = machines[viewer].process?.read({ $0.state.nodes }) else { return }
     let local = machines[viewer].clock.local(at: now)
-    for index in machines.indices where nodes[machines[index].name, \.availability] == .drained {
+    for index in machines.indices where nodes[machines[index].name]?.availability == .drained {
       checkDrain(of: index, seenBy: viewer, at: local)
     }
   }
@@ -69,7 +69,7 @@ extension ClusterSimulation {
       if machines[index].balancer.had(container.task, before: .never) {
         return "\(container.name) gets traffic"
       }
-      if state.tasks[container.task, \.isDone] == false { return "\(container.name) runs" }
+      if state.tasks[container.task]?.isDone == false { return "\(container.name) runs" }
     }
     // After a recovery or a forced takeover, the log may name another primary than the one that last ran.
     for (name, database) in state.databases

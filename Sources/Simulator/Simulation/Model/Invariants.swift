@@ -121,7 +121,8 @@ struct Invariants: Sendable {
   }
 
   private mutating func note(_ state: State, at now: Instant) {
-    guard let count = state.services[ExampleStack.web, { state.desiredTasks(of: $0) - $0.replaceable }] else {
+    guard let count = state.services[ExampleStack.web].map({ state.desiredTasks(of: $0) - $0.replaceable })
+    else {
       return
     }
     if required.last?.count != count { required.append((count, now)) }

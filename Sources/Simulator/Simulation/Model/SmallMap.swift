@@ -19,14 +19,6 @@ public struct SmallMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
     }
   }
 
-  /// A part of a value, as in `databases[name, \.server]`. `databases[name]?.server` copies the whole value first.
-  public subscript<Part>(key: Key, part: (Value) -> Part) -> Part? {
-    @inline(__always) get {
-      guard let place = keys.firstIndex(of: key), let value = slots[place] else { return nil }
-      return part(value)
-    }
-  }
-
   private mutating func insert(_ key: Key) -> Int {
     let place = keys.firstIndex { $0 > key } ?? keys.count
     keys.insert(key, at: place)

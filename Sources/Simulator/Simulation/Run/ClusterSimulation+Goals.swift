@@ -64,7 +64,7 @@ extension ClusterSimulation {
       // It must be the primary that the log names: nothing would supervise another one.
       return isReplicated(database) && database.primary != nil
         && machines.indices.allSatisfy {
-          (machines[$0].databases[name, \.server] == .primary) == (machines[$0].name == database.primary)
+          (machines[$0].databases[name]?.server == .primary) == (machines[$0].name == database.primary)
         }
     }
   }

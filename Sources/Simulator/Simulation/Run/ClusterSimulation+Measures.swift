@@ -9,7 +9,7 @@ extension ClusterSimulation {
     switch condition {
     case .bound(let bound): bound.holds(for: value(of: bound.measure, since: start))
     case .mode(let database, let mode):
-      newestDatabases?[database, \.mode].map { Scenario.ModeName($0) == mode } ?? false
+      newestDatabases?[database].map { Scenario.ModeName($0.mode) == mode } ?? false
     case .leader(nil): leader == nil
     case .leader(let target?): leader.map { machines(target).contains($0) } ?? false
     case .problem(let code): reportedProblems.contains { $0.code == code }

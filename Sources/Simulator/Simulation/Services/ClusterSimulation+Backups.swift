@@ -123,7 +123,7 @@ extension ClusterSimulation {
 
   private mutating func checkTasksStopped(for name: String) {
     guard let state = newestState, let database = state.databases[name] else { return }
-    for machine in machines where machine.isOn && state.nodes[machine.name, \.health] == .ready {
+    for machine in machines where machine.isOn && state.nodes[machine.name]?.health == .ready {
       guard
         let old = machine.containers.running.first(where: {
           $0.condition == .running && state.predatesRestore($0.task, ofStack: database.stack)

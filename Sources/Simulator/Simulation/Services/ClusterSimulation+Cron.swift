@@ -25,8 +25,8 @@ extension ClusterSimulation {
     checkFreshBackup(before: task)
     if cronSkipsRunning == true, let state = newestState,
       let other = machines.lazy.flatMap(\.containers.running).first(where: {
-        $0.isOfCron && $0.condition == .running && state.tasks[$0.task, \.isDone] == false
-      }), state.tasks[task.id, \.isDone] == false
+        $0.isOfCron && $0.condition == .running && state.tasks[$0.task]?.isDone == false
+      }), state.tasks[task.id]?.isDone == false
     {
       violate(.dueTimeStartsOnce, "\(task.containerName) starts beside \(other.name) despite skip-running")
     }
@@ -54,7 +54,7 @@ extension ClusterSimulation {
     return job.cursor > wallMilliseconds(of: leader) / 1_000 - CronRule.period - 1
       && job.activeRuns.allSatisfy { run in
         run.number > (job.runs.last?.number ?? 0) - 3
-          || run.tasks.contains { state.nodes[$0.node, \.health] == .lost }
+          || run.tasks.contains { state.nodes[$0.node]?.health == .lost }
       }
   }
 }

@@ -28,7 +28,7 @@ extension ClusterSimulation {
     defer { machines[index].databases[database] = model }
     let isExposed = model.synchronousStandby.map { name in
       !machines.indices.contains {
-        machines[$0].databases[database, \.standbyName] == name && source(of: database, standby: $0) == index
+        machines[$0].databases[database]?.standbyName == name && source(of: database, standby: $0) == index
       }
     }
     let rejects = model.server == .primary && model.fence.rejectsClients(at: now) { isExposed ?? false }
@@ -40,8 +40,8 @@ extension ClusterSimulation {
     }
     // After a recovery the log may name a primary again that was replaced before.
     let (logged, node) = (newestDatabases, machines[index].name)
-    if logged?[database, { $0.mayServe(on: node) }] != false { model.entitledAt = now }
-    if model.isServing, !rejects, isExposed != nil, logged?[database, \.lineage.completeness] == .complete,
+    if logged?[database]?.mayServe(on: node) != false { model.entitledAt = now }
+    if model.isServing, !rejects, isExposed != nil, logged?[database]?.lineage.completeness == .complete,
       let promotedAt = lastPromotions[database], promotedAt > model.entitledAt,
       now - promotedAt > Self.fencedWithin
     {

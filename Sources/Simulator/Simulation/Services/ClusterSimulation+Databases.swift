@@ -61,7 +61,7 @@ extension ClusterSimulation {
 
   private func primary(of database: String, at address: String) -> Int? {
     guard let index = machines.indices.first(where: { machines[$0].address == address }),
-      machines[index].databases[database, \.isServing] == true
+      machines[index].databases[database]?.isServing == true
     else { return nil }
     return index
   }
@@ -96,7 +96,7 @@ extension ClusterSimulation {
   }
 
   private func standbys(of database: String, primary: Int) -> [DatabaseObservation.Standby] {
-    let desired = machines[primary].databases[database, \.synchronousStandby] ?? nil
+    let desired = machines[primary].databases[database]?.synchronousStandby
     return machines.indices.compactMap { index in
       guard index != primary, source(of: database, standby: index) == primary,
         let model = machines[index].databases[database]

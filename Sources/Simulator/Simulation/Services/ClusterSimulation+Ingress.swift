@@ -94,7 +94,7 @@ extension ClusterSimulation {
   private func isNamed(_ index: Int) -> Bool { ingress.holder == machines[index].name }
 
   mutating func noteIngress(in state: State) {
-    let holder = state.ingresses[ingressStack, \.holder] ?? nil
+    let holder = state.ingresses[ingressStack]?.holder
     if let old = ingress.holder, let holder, old != holder { counters[.ingressMoves] += 1 }
     (ingress.holder, ingress.exists) = (holder, state.ingresses.has(ingressStack))
   }

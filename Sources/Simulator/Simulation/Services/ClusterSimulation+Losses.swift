@@ -44,7 +44,7 @@ extension ClusterSimulation {
   private static let idleRecords = 5
 
   private func wal(on index: Int) -> WriteAheadLog {
-    machines[index].databases[ExampleStack.database, \.wal] ?? WriteAheadLog()
+    machines[index].databases[ExampleStack.database]?.wal ?? WriteAheadLog()
   }
 
   // MARK: The managers' knowledge
@@ -155,7 +155,7 @@ extension ClusterSimulation {
 
   /// Runs when the log has grown.
   mutating func noteTakeovers(in state: State) {
-    for change in state.databases[ExampleStack.database, \.transitions] ?? []
+    for change in state.databases[ExampleStack.database]?.transitions ?? []
     where change.epoch > losses.takeoverEpoch && change.reason == .requested {
       guard case .solo(let node) = change.mode, let index = machine(named: node)
       else { continue }

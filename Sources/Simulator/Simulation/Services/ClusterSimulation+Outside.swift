@@ -45,7 +45,7 @@ extension ClusterSimulation {
 
   /// Compares a move that the log attributes to an outside probe with the uplinks' true states.
   mutating func checkMoves(in state: State) {
-    guard let move = state.databases[ExampleStack.database, \.transitions]?.last, move.epoch > checkedMove,
+    guard let move = state.databases[ExampleStack.database]?.transitions.last, move.epoch > checkedMove,
       move.reason == .outsideUnreachable
     else { return }
     checkedMove = move.epoch

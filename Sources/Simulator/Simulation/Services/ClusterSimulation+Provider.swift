@@ -83,7 +83,7 @@ extension ClusterSimulation {
     }
     guard let index = machine(named: model.target) else { return }
     let name = machines[index].name
-    if machines[index].process == nil || newestNodes?[name, \.health] != .ready {
+    if machines[index].process == nil || newestNodes?[name]?.health != .ready {
       model.isExcused = true
     }
     guard !model.isExcused, let role = machines[index].ingress.plan?.entries.first?.role else { return }
@@ -99,9 +99,9 @@ extension ClusterSimulation {
   mutating func checkHolderReachesPrimary() {
     guard provider == nil, let leader,
       let holder = machine(named: newest({ $0.state.ingresses })?.values.first?.holder),
-      let name = newestDatabases?[ExampleStack.database, \.primary] ?? nil,
+      let name = newestDatabases?[ExampleStack.database]?.primary,
       let primary = machine(named: name), holder != primary,
-      !network.connects(holder, primary), newestNodes?[name, \.availability] == .active,
+      !network.connects(holder, primary), newestNodes?[name]?.availability == .active,
       [holder, primary].allSatisfy({ isSound($0, withLeader: leader) }), machines[primary].uplink.isUp,
       !machines[primary].balancer.isDown, let logged = newest({ $0.state.ingresses })?.values.first
     else {

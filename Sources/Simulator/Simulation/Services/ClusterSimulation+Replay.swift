@@ -15,7 +15,7 @@ extension ClusterSimulation {
     }
     machines[index].databases[database]?.replay(upTo: count, life: life)
     // A standby tells its primary at once. Only a switchover waits for that.
-    if case .switching? = newestDatabases?[database, \.mode],
+    if case .switching? = newestDatabases?[database]?.mode,
       let primary = source(of: database, standby: index)
     {
       changed(primary)
@@ -34,7 +34,7 @@ extension ClusterSimulation {
     let (name, node) = (action.specification.name, machines[index].name)
     guard !isDrawn, action.step == .stop, !action.isUrgent,
       machines[index].databases[name]?.isServing == true,
-      case .switching(node, let successor)? = machines[index].manager?.state.databases[name, \.mode],
+      case .switching(node, let successor)? = machines[index].manager?.state.databases[name]?.mode,
       machines.first(where: { $0.name == successor })?.databases[name]?.backlogSince != nil
     else { return }
     violate(

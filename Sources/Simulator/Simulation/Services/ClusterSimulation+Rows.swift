@@ -9,7 +9,7 @@ extension ClusterSimulation {
   /// false if the server takes no writes.
   @discardableResult
   public mutating func insert(_ row: UInt64, into database: String, at index: Int) -> Bool {
-    guard machines[index].databases[database, \.takesClients] == true else { return false }
+    guard machines[index].databases[database]?.takesClients == true else { return false }
     let now = now
     machines[index].databases[database]?.commit(row, at: now)
     beginFlush(of: database, on: index)
@@ -81,7 +81,7 @@ extension ClusterSimulation {
   /// Sends a primary's flushed WAL to its standbys. Unflushed WAL is not sent (`GetFlushRecPtr`), so a
   /// standby is never ahead of its primary after a crash.
   private mutating func sendLog(of database: String, from index: Int) {
-    guard let count = machines[index].databases[database, \.flushed] else { return }
+    guard let count = machines[index].databases[database]?.flushed else { return }
     for standby in machines.indices where standby != index && source(of: database, standby: standby) == index
     {
       guard network.connects(index, standby) else { continue }
@@ -100,7 +100,7 @@ extension ClusterSimulation {
     machines[standby].databases[database]?.receive(primary.wal, upTo: min(count, primary.flushed))
     machines[standby].databases[database]?.timeline = primary.timeline
     machines[standby].databases[database]?.wasPromoted = false
-    if machines[standby].databases[database, \.limits.required] != primary.limits.running {
+    if machines[standby].databases[database]?.limits.required != primary.limits.running {
       machines[standby].databases[database]?.limits.required = primary.limits.running
       changed(standby)
     }
@@ -120,7 +120,7 @@ extension ClusterSimulation {
   mutating func flushReported(_ database: String, from standby: Int, to index: Int, _ count: Int) {
     guard source(of: database, standby: standby) == index, network.connects(index, standby),
       let primary = machines[index].databases[database],
-      primary.synchronousStandby == machines[standby].databases[database, \.standbyName]
+      primary.synchronousStandby == machines[standby].databases[database]?.standbyName
     else { return }
     acknowledge(through: min(count, primary.flushed), of: database, at: index)
   }

@@ -36,7 +36,7 @@ extension ClusterSimulation {
   }
 
   private func slowness(of action: DatabaseAction, on index: Int) -> Duration {
-    machines[index].databases[action.specification.name, \.isSlow] == true ? .seconds(3) : .zero
+    machines[index].databases[action.specification.name]?.isSlow == true ? .seconds(3) : .zero
   }
 
   mutating func begin(_ action: Action, _ id: Manager.ActionID, on index: Int, life: Int) {
@@ -326,7 +326,7 @@ extension ClusterSimulation {
       let seen = CacheObservation(
         cache: name,
         isReachable: known.contains { $0.cache == name } && machines[index].isReachable(cache: name),
-        settledThrough: machines[index].contained[name, { $0.settledThrough(life: life) }])
+        settledThrough: machines[index].contained[name]?.settledThrough(life: life))
       if machines[index].lastObservations.contained[name].change(to: seen) { tell(.cache(seen), on: index) }
     }
   }

@@ -150,7 +150,7 @@ public struct WorkerRun: Sendable {
       guard reports.contains(where: { $0.report.description.name == name && $0.report.isShuttingDown }) else {
         continue
       }
-      if cluster.state?.nodes[name, \.availability] != .drained {
+      if cluster.state?.nodes[name]?.availability != .drained {
         cluster.fail("\(name) shuts down and is not drained")
       }
       cluster.restart(place)
@@ -189,7 +189,7 @@ public struct WorkerRun: Sendable {
         return "\(host.name) does not run its tasks"
       }
       guard !removed.contains(place) else { continue }
-      guard state.nodes[host.name, { $0.availability == .active && $0.health == .ready }] == true else {
+      guard state.nodes[host.name].map({ $0.availability == .active && $0.health == .ready }) == true else {
         return "\(host.name) is drained or lost"
       }
       if let fault = networkShortfall(of: host) { return "\(host.name) \(fault)" }

@@ -12,7 +12,7 @@ extension State {
 
   /// The image of a service's current revision.
   public func imageRequest(of name: ServiceName) -> ImageRequest? {
-    services[name] { service in
+    services[name].map { service in
       let template = service.specification.template
       return ImageRequest(
         template.image, pin: template.imagePin, login: login(forImage: template.image, ofStack: name.stack))
@@ -22,7 +22,7 @@ extension State {
   /// Whether a node should hold a service's image in case it has to take a task over. A tag that was never resolved is
   /// not fetched in advance: it may exist in no registry.
   public func prefetchesImage(of name: ServiceName, on node: String) -> Bool {
-    let isKnown = services[name] { service in
+    let isKnown = services[name].map { service in
       guard let pin = service.specification.template.imagePin else {
         return service.specification.template.image.utf8.contains(UInt8(ascii: "@"))
       }
@@ -63,7 +63,7 @@ extension State {
     storeLogins(of: stack)
     var stack = stack
     for (place, service) in stack.services.enumerated() where service.template.imagePin == nil {
-      let deployed = services[ServiceName(stack: stack.name, service: service.name), \.specification.template]
+      let deployed = services[ServiceName(stack: stack.name, service: service.name)]?.specification.template
       if let deployed, deployed.isSameBesidesPin(as: service.template) {
         stack.services[place].template = deployed
       }

@@ -10,20 +10,20 @@ extension State {
   public func pinnedNode(of name: ServiceName) -> String? {
     guard featureLevel >= .pinsVolumes else {
       // Nothing can be recorded until an upgrade is complete, and managers restart during one.
-      return services[name, \.needsPin] == true
+      return services[name]?.needsPin == true
         ? tasksWithData(of: name, among: tasks.values.filter { $0.service == name }).first?.node : nil
     }
-    return volumeRecords[name, { $0.unusedSince == nil ? $0.pinnedNode : nil }] ?? nil
+    return volumeRecords[name].flatMap { $0.unusedSince == nil ? $0.pinnedNode : nil }
   }
 
   /// The node on which a slot of a service with local volumes ran last.
   public func previousNode(of name: ServiceName, slot: Int) -> String? {
-    volumeRecords[name, \.slots]?[slot]
+    volumeRecords[name]?.slots[slot]
   }
 
   /// The node that the service was released from, until its next task is placed.
   public func releasedNode(of name: ServiceName) -> String? {
-    if case .released(let node)? = volumeRecords[name, \.binding] { node } else { nil }
+    if case .released(let node)? = volumeRecords[name]?.binding { node } else { nil }
   }
 
   /// The service and all that share a volume with it on its node, directly or through others, removed ones included.

@@ -103,7 +103,7 @@ extension DatabaseReconciler {
     reports.append((node, pass.facts.holds, pass.facts.outside))
     var obstacles: [String] = []
     var services: Set<ServiceName> = []
-    for (name, report, outside) in reports where state.nodes[name, \.description.runsBalancer] == true {
+    for (name, report, outside) in reports where state.nodes[name]?.description.runsBalancer == true {
       let hold = report.hold(for: id)
       services.formUnion(hold?.services ?? [])
       if outside?.isReachable == false, elapsed >= Self.drainWithoutOutside { continue }
@@ -114,7 +114,7 @@ extension DatabaseReconciler {
       }
     }
     // The leader is about to abandon a switchover to a silent node.
-    if case .switching(_, let target)? = state.databases[id.database, \.mode],
+    if case .switching(_, let target)? = state.databases[id.database]?.mode,
       !reports.contains(where: { $0.0 == target })
     {
       obstacles.append("\(target) does not report")

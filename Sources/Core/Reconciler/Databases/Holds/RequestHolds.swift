@@ -52,7 +52,7 @@ struct RequestHolds: Sendable {
   ) -> Bool {
     report.stops = stops
     guard !holds.isEmpty || !stops.isEmpty || pass.others.contains(where: { !$0.holds.stops.isEmpty }),
-      state.nodes[node, \.description.runsBalancer] == true
+      state.nodes[node]?.description.runsBalancer == true
     else { return false }
     for other in pass.others { follow(other.holds.stops, of: other.description.name, state, at: pass.now) }
     follow(stops, of: node, state, at: pass.now)
@@ -165,7 +165,7 @@ struct RequestHolds: Sendable {
   private func routeNames(of service: ServiceName, _ state: State, _ balancing: Balancing?) -> [String] {
     guard let balancing else { return [] }
     let address = state.network?.serviceAddresses[service]?.description
-    let ports = (state.services[service, \.specification.template.ports] ?? [])
+    let ports = (state.services[service]?.specification.template.ports ?? [])
       .filter(\.isProxied).map(\.published)
     return (balancing.routing?.services ?? []).filter { $0.address == address }.map(\.name)
       + balancing.frontends.filter { ports.contains($0.port) }.map(\.name)
@@ -189,13 +189,13 @@ extension Database {
 extension State {
   /// Whether clients connect to the service's tasks themselves.
   fileprivate func bypassesBalancer(_ service: ServiceName) -> Bool {
-    services[service, \.specification].map {
+    (services[service]?.specification).map {
       $0.endpoint?.resolvesToTasks == true || $0.template.ports.contains { !$0.isProxied }
     } ?? false
   }
 
   /// The value of `tercet.hold`; nil if the service has none.
   fileprivate func holdLabel(of service: ServiceName) -> Bool? {
-    services[service, \.specification.labels]?[ServiceLabel.hold.rawValue].flatMap { Bool($0) }
+    services[service]?.specification.labels[ServiceLabel.hold.rawValue].flatMap { Bool($0) }
   }
 }
