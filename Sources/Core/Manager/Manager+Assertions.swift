@@ -6,7 +6,6 @@ import Raft
 extension Manager {
   /// Asserts an invariant. Unlike `assert`, it works in optimised builds, and its failure is an effect, so
   /// that the simulator can report and shrink the run.
-  @inline(__always)
   func check(_ condition: @autoclosure () -> Bool, _ invariant: StaticString, into effects: inout [Effect]) {
     if configuration.checksAssertions, !condition() { effects.append(.assertionFailed("\(invariant)")) }
   }
@@ -19,7 +18,6 @@ extension Manager {
     return applied
   }
 
-  @inline(never)  // See `anchor`.
   func checkRestoredState(into effects: inout [Effect]) {
     guard configuration.checksAssertions else { return }
     for invariant in state.violatedInvariants { effects.append(.assertionFailed(invariant)) }

@@ -72,7 +72,6 @@ extension Manager {
   }
 
   /// Why this program cannot handle an entry or a state of that level; nil if it can.
-  @inline(never)  // See `anchor`.
   func diagnostic(aboutLevel level: FeatureLevel) -> String? {
     guard level > configuration.featureLevel else { return nil }
     return "the cluster is at feature level \(level.rawValue), and this program understands up to "

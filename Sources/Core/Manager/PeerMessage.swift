@@ -56,12 +56,10 @@ extension PeerMessage {
     return read(frame, .report) { report.describe(to: &$0, memos: &memos) } ? report : nil
   }
 
-  @inline(__always)
   private static func frame(_ kind: Kind, _ describe: (inout WireCoder) -> Void) -> [UInt8] {
     WireCoder.encode { $0.record(Int(kind.rawValue), describe) }
   }
 
-  @inline(__always)
   private static func read(_ frame: [UInt8], _ kind: Kind, _ describe: (inout WireCoder) -> Void) -> Bool {
     WireCoder.readInOrder(frame) { $0.record(Int(kind.rawValue), describe) }
   }

@@ -28,7 +28,6 @@ extension Raft {
 
   /// The state lets go of its part, so that its arrays are changed in place. Each change still moves the part twice,
   /// so frequent steps make few. No change may throw: a `defer` to put the part back would copy it.
-  @inline(__always)
   private mutating func takeState() -> RoleState { exchange(&state, with: .halted(reason: "")) }
 
   /// Follows `leader` (nil until one is elected) in the current term or a later one.

@@ -48,7 +48,7 @@ public struct Raft: Hashable, Sendable {
   /// The effects of the current step so far; empty between steps.
   var output: [Effect] = []
   /// The leadership at the end of the last step.
-  @usableFromInline var announced: Leadership
+  var announced: Leadership
   private let anchor = Anchor()
 
   /// A node as it was on disk. `start` must be called before the first `step`.

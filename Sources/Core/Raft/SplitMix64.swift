@@ -1,19 +1,16 @@
 /// A small generator of random numbers (Steele, Lea and Flood, "Fast splittable pseudorandom number
 /// generators", 2014). Each node has its own, seeded: equal inputs give equal outputs.
-@usableFromInline
 package struct SplitMix64: Hashable, Sendable, RandomNumberGenerator {
   private var state: UInt64
 
   package init(seed: UInt64) { state = seed }
 
-  @usableFromInline
   package mutating func next() -> UInt64 {
     defer { state &+= 0x9e37_79b9_7f4a_7c15 }
     return Self.mix(state)
   }
 
-  /// The first number drawn from a seed. Inlinable, because the simulator calls it for every event.
-  @inlinable
+  /// The first number drawn from a seed.
   package static func mix(_ seed: UInt64) -> UInt64 {
     var mixed = seed &+ 0x9e37_79b9_7f4a_7c15
     mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9

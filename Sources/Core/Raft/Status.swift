@@ -40,9 +40,9 @@ extension Raft {
   public var term: Term { hardState.term }
 
   /// Who leads in the current term, if known.
-  @inlinable public var leader: NodeID? { announced.leader }
+  public var leader: NodeID? { announced.leader }
 
-  @inlinable public var isLeader: Bool { announced.isLeader }
+  public var isLeader: Bool { announced.isLeader }
 
   /// The end of the log, committed or not, durable or not.
   public var lastPosition: Position { log.last }

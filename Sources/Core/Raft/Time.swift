@@ -5,9 +5,9 @@ public struct Instant: Hashable, Comparable, Sendable {
 
   public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
-  @inlinable public static var origin: Instant { Instant(nanoseconds: 0) }
+  public static var origin: Instant { Instant(nanoseconds: 0) }
   /// Later than every point in time: the deadline of something that is not due.
-  @inlinable public static var never: Instant { Instant(nanoseconds: .max) }
+  public static var never: Instant { Instant(nanoseconds: .max) }
 
   public static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
@@ -29,7 +29,7 @@ public struct Duration: Hashable, Comparable, Sendable {
 
   public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
-  @inlinable public static var zero: Duration { Duration(nanoseconds: 0) }
+  public static var zero: Duration { Duration(nanoseconds: 0) }
   public static func microseconds(_ count: Int) -> Duration { Duration(nanoseconds: Int64(count) * 1_000) }
   public static func milliseconds(_ count: Int) -> Duration {
     Duration(nanoseconds: Int64(count) * 1_000_000)

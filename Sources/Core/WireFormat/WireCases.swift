@@ -34,65 +34,18 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
     nonmutating unsafeMutableAddress { lentCoder }
   }
 
-  @inlinable @inline(__always)
+  @inlinable
   func isCandidate(_ number: Int) -> Bool { !isDone && expected ?? number == number }
 
-  @inlinable @inline(__always)
+  @inlinable
   public mutating func add(_ number: Int, _ bare: Choice) {
     add(number, bare) { $0 == bare }
   }
 
   /// A case whose payload is not written.
-  @inlinable @inline(__always)
+  @inlinable
   public mutating func add(_ number: Int, _ bare: Choice, _ matches: (Choice) -> Bool) {
-    if isCandidate(number) { code(number, bare, matches) }
-  }
-
-  /// `make` returns nil for a payload that is malformed.
-  @inlinable @inline(__always)
-  public mutating func add<A: WireValue>(
-    _ number: Int, _ make: (consuming A) -> Choice?, _ match: (Choice) -> A?
-  ) {
-    if isCandidate(number) { code(number, make, match) }
-  }
-
-  @inlinable @inline(__always)
-  public mutating func add<A: WireField>(
-    _ number: Int, at a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
-  ) {
-    if isCandidate(number) { code(number, a, make, match) }
-  }
-
-  @inlinable @inline(__always)
-  public mutating func add<A: WireField, B: WireField>(
-    _ number: Int, at a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
-  ) {
-    if isCandidate(number) { code(number, a, b, make, match) }
-  }
-
-  @inlinable @inline(__always)
-  public mutating func add<A: WireField, B: WireField, C: WireField>(
-    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
-    _ match: (Choice) -> (A, B, C)?
-  ) {
-    if isCandidate(number) { code(number, a, b, c, make, match) }
-  }
-
-  @inlinable @inline(__always)
-  public mutating func add<A: WireField, B: WireField, C: WireField, D: WireField>(
-    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
-    _ match: (Choice) -> (A, B, C, D)?
-  ) {
-    if isCandidate(number) { code(number, a, b, c, d, make, match) }
-  }
-}
-
-// MARK: Writing or reading one case
-
-// These are apart from `add`, so that passing over a case costs no call.
-extension WireCases {
-  @inlinable @inline(never)
-  mutating func code(_ number: Int, _ bare: Choice, _ matches: (Choice) -> Bool) {
+    guard isCandidate(number) else { return }
     if coder.isReading {
       read(number) { _ in bare }
     } else if matches(value.pointee) {
@@ -100,8 +53,12 @@ extension WireCases {
     }
   }
 
-  @inlinable @inline(never)
-  mutating func code<A: WireValue>(_ number: Int, _ make: (consuming A) -> Choice?, _ match: (Choice) -> A?) {
+  /// `make` returns nil for a payload that is malformed.
+  @inlinable
+  public mutating func add<A: WireValue>(
+    _ number: Int, _ make: (consuming A) -> Choice?, _ match: (Choice) -> A?
+  ) {
+    guard isCandidate(number) else { return }
     if coder.isReading {
       var cursor = 0
       guard coder.find(number, from: &cursor) else { return }
@@ -113,10 +70,11 @@ extension WireCases {
     }
   }
 
-  @inlinable @inline(never)
-  mutating func code<A: WireField>(
-    _ number: Int, _ a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
+  @inlinable
+  public mutating func add<A: WireField>(
+    _ number: Int, at a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
   ) {
+    guard isCandidate(number) else { return }
     if coder.isReading {
       read(number) { $0.part(a).flatMap(make) }
     } else if var part = match(value.pointee) {
@@ -124,10 +82,11 @@ extension WireCases {
     }
   }
 
-  @inlinable @inline(never)
-  mutating func code<A: WireField, B: WireField>(
-    _ number: Int, _ a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
+  @inlinable
+  public mutating func add<A: WireField, B: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
   ) {
+    guard isCandidate(number) else { return }
     if coder.isReading {
       read(number) {
         guard case (let a?, let b?) = ($0.part(a) as A?, $0.part(b) as B?) else { return nil }
@@ -141,11 +100,12 @@ extension WireCases {
     }
   }
 
-  @inlinable @inline(never)
-  mutating func code<A: WireField, B: WireField, C: WireField>(
-    _ number: Int, _ a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
+  @inlinable
+  public mutating func add<A: WireField, B: WireField, C: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
     _ match: (Choice) -> (A, B, C)?
   ) {
+    guard isCandidate(number) else { return }
     if coder.isReading {
       read(number) {
         guard case (let a?, let b?, let c?) = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?) else {
@@ -162,11 +122,12 @@ extension WireCases {
     }
   }
 
-  @inlinable @inline(never)
-  mutating func code<A: WireField, B: WireField, C: WireField, D: WireField>(
-    _ number: Int, _ a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
+  @inlinable
+  public mutating func add<A: WireField, B: WireField, C: WireField, D: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
     _ match: (Choice) -> (A, B, C, D)?
   ) {
+    guard isCandidate(number) else { return }
     if coder.isReading {
       read(number) {
         let parts = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?, $0.part(d) as D?)
@@ -182,7 +143,11 @@ extension WireCases {
       }
     }
   }
+}
 
+// MARK: Writing or reading one case
+
+extension WireCases {
   @inlinable
   mutating func write(_ number: Int, _ parts: (inout WireCoder) -> Void) {
     isDone = true
@@ -284,6 +249,6 @@ extension WireCoder {
     }
   }
 
-  @usableFromInline @inline(never)
+  @usableFromInline
   mutating func lacksValue(ofKind number: Int) { refuse(.malformed("kind \(number) lacks a value")) }
 }

@@ -71,34 +71,16 @@ extension WireCoder {
 
 // MARK: Descriptions
 
-// The functions for fields are never inlined: one copy for each type keeps some 200 descriptions small.
-
 extension WireCoder {
   /// A property's field, in the form that `WireField` lists for its type.
-  @inlinable @inline(never)
+  @inlinable
   public mutating func field<Value: WireField>(_ number: Int, _ value: inout Value) {
     guard isReading else { return value.write(field: number, to: &self) }
     value.read(field: number, from: &self)
   }
 
-  /// The same for the most frequent type, in one call.
-  @inline(never)
-  public mutating func field(_ number: Int, _ value: inout UInt64) {
-    guard isReading else { return writer.field(number, value) }
-    guard readsAhead else { return readAny(number, &value) }
-    guard let found = reader.pendingNumber == number ? reader.readShortNumber(atMost: .max) : 0 else {
-      return readAny(number, &value)
-    }
-    value = found
-  }
-
-  @inline(never)
-  private mutating func readAny(_ number: Int, _ value: inout UInt64) {
-    value.read(field: number, from: &self)
-  }
-
   /// A field without which the record is malformed, so neither 0 nor empty. The error names `what`.
-  @inlinable @inline(never)
+  @inlinable
   public mutating func field<Value: WireValue>(
     _ number: Int, _ value: inout Value, required what: StaticString
   ) {
@@ -108,7 +90,7 @@ extension WireCoder {
   }
 
   /// A field that is omitted if it has the value `usual`, and otherwise always written.
-  @inlinable @inline(never)
+  @inlinable
   public mutating func field<Value: WireValue & Equatable>(
     _ number: Int, _ value: inout Value, unless usual: Value
   ) {
@@ -120,14 +102,14 @@ extension WireCoder {
   }
 
   /// An optional array that is nil if it has no elements.
-  @inlinable @inline(never)
+  @inlinable
   public mutating func field<Element: WireElement>(_ number: Int, nonEmpty elements: inout [Element]?) {
     let all = value(number, elements ?? [])
     if isReading { elements = all.isEmpty ? nil : all }
   }
 
   /// An optional value in a record of its own, so that nil differs from 0 and from an empty array.
-  @inlinable @inline(never)
+  @inlinable
   public mutating func field<Value: WireField>(_ number: Int, boxed value: inout Value?) {
     value = self.value(number, value.map { WireBox($0) })?.content
   }
@@ -181,13 +163,11 @@ extension WireCoder {
   }
 
   /// Refuses the record that is being read, unless it has an unknown field, which is then the error.
-  @inline(never)
   public mutating func refuse(_ error: WireError) {
     if index == nil { fail(error) } else { index?.refuse(error) }
   }
 
   /// Refuses the data at once.
-  @inline(never)
   public mutating func fail(_ error: WireError) {
     if self.error == nil { self.error = error }
     (readsAhead, reader.pending) = (false, 0)
@@ -201,7 +181,7 @@ extension WireCoder {
 
 extension WireCoder {
   /// For a `WireValue` that reads itself from the field that was found.
-  @inlinable @inline(__always)
+  @inlinable
   public mutating func read<Value>(_ body: (inout WireReader) throws(WireError) -> Value) -> Value? {
     do {
       let value = try body(&reader)
@@ -213,19 +193,12 @@ extension WireCoder {
     }
   }
 
-  /// Reads the number in the field that was found, if that is quick. Nil, with no change, otherwise.
-  @inline(__always)
-  mutating func readShortNumber(atMost most: UInt64 = .max) -> UInt64? {
-    readsAhead ? reader.readShortNumber(atMost: most) : nil
-  }
-
   /// Of a field that occurs more than once, the last counts.
-  @inlinable @inline(__always)
+  @inlinable
   mutating func last<Value: WireValue>(_ number: Int) -> Value? {
     findLast(number, Value.self) ? Value.readValue(from: &self) : nil
   }
 
-  @inline(__always)
   mutating func readLast<Value>(_ number: Int, _ body: (inout WireReader) throws(WireError) -> Value)
     -> Value?
   {
@@ -235,7 +208,7 @@ extension WireCoder {
   }
 
   /// A field of a value that has no blank to start from.
-  @inlinable @inline(never)
+  @inlinable
   mutating func part<Value: WireField>(_ number: Int) -> Value? {
     if let value = Value.read(field: number, from: &self) { return value }
     lacks(field: number)
@@ -249,29 +222,29 @@ extension WireCoder {
   }
 
   /// False only if the record has no unread field with the number.
-  @inlinable @inline(__always)
+  @inlinable
   func mayHave(_ number: Int) -> Bool { reader.pendingNumber == number || index != nil }
 
   /// Moves the reader to the next field with the number. `cursor` starts at 0.
-  @inlinable @inline(__always)
+  @inlinable
   mutating func find(_ number: Int, from cursor: inout Int) -> Bool {
     reader.pendingNumber == number || index != nil && search(number, from: &cursor)
   }
 
   /// Moves the reader to the last field with the number. The earlier ones must be valid too.
-  @inlinable @inline(__always)
+  @inlinable
   mutating func findLast(_ number: Int, _ type: (some WireValue).Type) -> Bool {
     reader.pendingNumber == number || index != nil && searchLast(number, type)
   }
 
-  @usableFromInline @inline(never)
+  @usableFromInline
   mutating func search(_ number: Int, from cursor: inout Int) -> Bool {
     guard case nil = error, let field = index?.take(number, from: &cursor) else { return false }
     reader.move(to: field)
     return true
   }
 
-  @usableFromInline @inline(never)
+  @usableFromInline
   mutating func searchLast(_ number: Int, _ type: any WireValue.Type) -> Bool {
     var cursor = 0
     while search(number, from: &cursor) {
@@ -285,26 +258,14 @@ extension WireCoder {
   @usableFromInline
   var nextUnread: Int? {
     mutating get {
-      guard index == nil else { return indexedUnread() }
+      guard index == nil else { return index?.nextUnread }
       return reader.pending == 0 ? nil : reader.pendingNumber
     }
   }
 
-  /// Apart, because it copies the index.
-  @inline(never)
-  private mutating func indexedUnread() -> Int? { index?.nextUnread }
-
   /// Opens the field that was found as a record, and returns where the enclosing one ends.
   @usableFromInline
   mutating func enterRecord() -> Int? {
-    let outer = reader.limit
-    guard readsAhead, reader.enterShort() else { return enterAnyRecord() }
-    advance()
-    return outer
-  }
-
-  @inline(never)
-  private mutating func enterAnyRecord() -> Int? {
     let outer = reader.limit
     do { try reader.enter() } catch {
       fail(error)
@@ -336,30 +297,27 @@ extension WireCoder {
     return false
   }
 
-  @usableFromInline @inline(never)
+  @usableFromInline
   mutating func lacks(_ what: StaticString) { refuse(.malformed("\(what) is missing")) }
 
-  @usableFromInline @inline(never)
+  @usableFromInline
   mutating func lacks(field number: Int) { refuse(.malformed("field \(number) is missing")) }
 
-  @usableFromInline @inline(__always)
+  @usableFromInline
   mutating func advance() {
     if readsAhead, !reader.readShortTag() { readTag() }
   }
 
-  @inline(never)
   private mutating func readTag() {
     do { _ = try reader.next() } catch { fail(error) }
   }
 
-  @inline(never)
   private mutating func indexRecord() {
     do { try index?.open(&reader) } catch { fail(error) }
   }
 
   private var mayHaveUnread: Bool { reader.pending != 0 || index != nil }
 
-  @inline(never)
   private mutating func closeRecord() {
     if let unknown = nextUnread { fail(.unknownField(unknown)) }
     if let flaw = index?.unmetRequirement { fail(flaw) }

@@ -25,7 +25,6 @@ public struct WireReader: Sendable {
     return pendingNumber
   }
 
-  @inline(__always)
   public mutating func uint() throws(WireError) -> UInt64 {
     try expect(.varint)
     return try varint()
@@ -135,7 +134,6 @@ public struct WireReader: Sendable {
   }
 
   /// Makes the next field the pending one, if there is one. False, with no change, unless its tag is one valid byte.
-  @inline(__always)
   mutating func readShortTag() -> Bool {
     guard position < limit else { return true }
     let byte = Int(bytes[position])
@@ -144,27 +142,7 @@ public struct WireReader: Sendable {
     return true
   }
 
-  @inline(__always)
   private static func isShortTag(_ byte: Int) -> Bool { byte >= 1 << 3 && byte & 0b1000_0101 == 0 }
-
-  /// The same as `uint` and `readShortTag`. Nil, with no change, unless the number has at most two bytes and both
-  /// succeed.
-  @inline(__always)
-  mutating func readShortNumber(atMost most: UInt64) -> UInt64? {
-    guard pending != 0, pending & 7 == WireType.varint.rawValue, position < limit else { return nil }
-    var (value, next, tag) = (UInt64(bytes[position]), position &+ 1, 0)
-    if value >= 0x80 {
-      guard next < limit, bytes[next] < 0x80 else { return nil }
-      (value, next) = (value & 0x7f | UInt64(bytes[next]) << 7, next &+ 1)
-    }
-    guard value <= most else { return nil }
-    if next < limit {
-      (tag, next) = (Int(bytes[next]), next &+ 1)
-      guard Self.isShortTag(tag) else { return nil }
-    }
-    (pending, position) = (tag, next)
-    return value
-  }
 
   /// Passes over the span's bytes as its reader did. False, with no change, unless they are next.
   @usableFromInline
@@ -182,18 +160,7 @@ public struct WireReader: Sendable {
     target.replaceSubrange(target.indices, with: bytes[start..<position])
   }
 
-  /// The same as `enter`. False, with no change, unless the pending field's length is one valid byte.
-  @inline(__always)
-  mutating func enterShort() -> Bool {
-    guard pending & 7 == WireType.delimited.rawValue, position < limit else { return false }
-    let end = position &+ 1 &+ Int(bytes[position])
-    guard bytes[position] < 0x80, end <= limit else { return false }
-    (pending, position, limit) = (0, position + 1, end)
-    return true
-  }
-
   /// Goes on inside the pending field, up to a new `limit`.
-  @inline(__always)
   mutating func enter() throws(WireError) {
     let range = try delimited()
     (position, limit) = (range.lowerBound, range.upperBound)
@@ -201,24 +168,10 @@ public struct WireReader: Sendable {
 
   mutating func skipRest() { position = limit }
 
-  /// How many short records or texts with the pending tag follow each other, at least 1. For reserving capacity.
-  @usableFromInline
-  func countRun(atMost most: Int) -> Int {
-    guard pending & 7 == WireType.delimited.rawValue else { return 1 }
-    var (length, count) = (position, 1)
-    while count < most, length < limit, bytes[length] < 0x80 {
-      let tag = length &+ 1 &+ Int(bytes[length])
-      guard tag < limit, bytes[tag] == pending else { break }
-      (length, count) = (tag + 1, count + 1)
-    }
-    return count
-  }
-
   /// The error for a field that this program does not know.
   public func unknown(_ number: Int) -> WireError { .unknownField(number) }
 
   /// A bare varint, without a tag.
-  @inline(__always)
   public mutating func varint() throws(WireError) -> UInt64 {
     guard position < limit else { throw .truncated }
     var (value, shift, next) = (UInt64(bytes[position]), 7 as UInt64, position + 1)
@@ -242,18 +195,15 @@ public struct WireReader: Sendable {
     throw .truncated
   }
 
-  @inline(__always)
   private mutating func expect(_ type: WireType) throws(WireError) {
     guard pending != 0, pending & 7 == type.rawValue else { throw typeError }
     pending = 0
   }
 
-  @inline(never)
   private var typeError: WireError {
     .malformed(pending == 0 ? "value without a tag" : "field \(pendingNumber) has another type")
   }
 
-  @inline(__always)
   private mutating func delimited() throws(WireError) -> Range<Int> {
     try expect(.delimited)
     let count = try varint()
@@ -263,7 +213,6 @@ public struct WireReader: Sendable {
     return range
   }
 
-  @inline(__always)
   private mutating func tag() throws(WireError) -> Int {
     let tag = try varint()
     guard WireType(rawValue: Int(tag & 7)) != nil, tag >= 1 << 3, tag < 1 << 32 else {
@@ -346,8 +295,6 @@ public enum WireError: Error, Equatable, Sendable, CustomStringConvertible {
   /// A format version that this program does not know: the writer is newer.
   case unsupportedVersion(UInt64)
 
-  /// Not inlined, so that readers stay small.
-  @inline(never)
   static func malformed(_ what: StaticString, _ value: UInt64) -> Self { .malformed("\(what) \(value)") }
 
   public var description: String {

@@ -59,8 +59,6 @@ extension WireValue {
   public static func readElements(field number: Int, from coder: inout WireCoder) -> [Self] {
     var (elements, cursor) = ([Self](), 0)
     while coder.find(number, from: &cursor) {
-      // Foreign bytes must not reserve much before their first element is read.
-      if elements.isEmpty { elements.reserveCapacity(coder.reader.countRun(atMost: 64)) }
       guard let element = readValue(from: &coder) else { break }
       elements.append(element)
     }
@@ -159,11 +157,6 @@ extension UInt64: WireValue {
   public func write(value number: Int, to coder: inout WireCoder) { coder.writer.present(number, self) }
 
   public static func readValue(from coder: inout WireCoder) -> Self? {
-    coder.readShortNumber() ?? readLong(from: &coder)
-  }
-
-  @inline(never)
-  private static func readLong(from coder: inout WireCoder) -> Self? {
     coder.read { reader throws(WireError) in try reader.uint() }
   }
 
@@ -207,11 +200,6 @@ extension Bool: WireValue {
   }
 
   public static func readValue(from coder: inout WireCoder) -> Self? {
-    coder.readShortNumber(atMost: 1).map { $0 == 1 } ?? readLong(from: &coder)
-  }
-
-  @inline(never)
-  private static func readLong(from coder: inout WireCoder) -> Self? {
     coder.read { reader throws(WireError) in try reader.bool() }
   }
 }

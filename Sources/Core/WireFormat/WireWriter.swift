@@ -10,6 +10,8 @@
 ///
 /// It is hand-written because the pure core may import nothing but the standard library, and
 /// swift-protobuf imports Foundation.
+///
+/// The generic functions are `@inlinable`: unspecialised, they take twice as long to code a heartbeat.
 public struct WireWriter: ~Copyable {
   /// The first `count` bytes are written. An array's checks would cost more than writing a field does.
   private var storage = UnsafeMutableBufferPointer<UInt8>(start: nil, count: 0)
@@ -133,7 +135,6 @@ public struct WireWriter: ~Copyable {
     storage[start - 1] = UInt8(truncatingIfNeeded: count - start)
   }
 
-  @inline(never)
   private mutating func setLongLength(ofRecordAt start: Int) {
     let length = count - start
     let extra = (Int.bitWidth - length.leadingZeroBitCount - 1) / 7
@@ -142,7 +143,6 @@ public struct WireWriter: ~Copyable {
     count = put(UInt64(length), at: start - 1) + length
   }
 
-  @inline(__always)
   private mutating func delimited(_ number: Int, _ content: UnsafeBufferPointer<UInt8>) {
     begin(number, .delimited, with: UInt64(content.count))
     guard let source = content.baseAddress else { return }
@@ -153,28 +153,13 @@ public struct WireWriter: ~Copyable {
   }
 
   /// A tag and the varint that follows it.
-  @inline(__always)
   private mutating func begin(_ number: Int, _ type: WireType, with value: UInt64) {
-    // Most tags take one byte, and most values one or two. This path calls nothing, so it saves no registers.
-    guard number > 0, number < 16, value < 1 << 14, storage.count &- count >= 3 else {
-      return beginLong(number, type, with: value)
-    }
-    let (storage, start, isShort) = (storage, count, value < 0x80)
-    storage[start] = UInt8(truncatingIfNeeded: number << 3 | type.rawValue)
-    storage[start &+ 1] = UInt8(truncatingIfNeeded: isShort ? value : value | 0x80)
-    storage[start &+ 2] = UInt8(truncatingIfNeeded: value >> 7)
-    count = start &+ (isShort ? 2 : 3)
-  }
-
-  @inline(never)
-  private mutating func beginLong(_ number: Int, _ type: WireType, with value: UInt64) {
     precondition(number > 0, "a field's number is positive")
     makeRoom(for: 20)
     count = put(value, at: put(UInt64(number) << 3 | UInt64(type.rawValue), at: count))
   }
 
   /// Writes a varint, for which there must be room, and returns its end.
-  @inline(__always)
   private func put(_ value: UInt64, at start: Int) -> Int {
     var (rest, position) = (value, start)
     let storage = storage
@@ -187,12 +172,10 @@ public struct WireWriter: ~Copyable {
     return position &+ 1
   }
 
-  @inline(__always)
   private mutating func makeRoom(for size: Int) {
     if storage.count &- count < size { grow(by: size) }
   }
 
-  @inline(never)
   private mutating func grow(by size: Int) {
     // The first is enough for most messages.
     let larger = UnsafeMutableBufferPointer<UInt8>.allocate(

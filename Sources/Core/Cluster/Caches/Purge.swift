@@ -90,7 +90,7 @@ extension String {
 
   /// Whether every byte satisfies the predicate. It reads in place and has no early exit, so that the loop is
   /// vectorised: a busy zone endpoint receives millions of bytes a second.
-  @inlinable @inline(__always)
+  @inlinable
   public func allBytes(_ isAsked: (UInt8) -> Bool) -> Bool {
     var text = self
     return text.withUTF8 { bytes in

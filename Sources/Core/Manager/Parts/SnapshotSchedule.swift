@@ -16,13 +16,11 @@ struct SnapshotSchedule: Sendable {
 
   /// The threshold is at least the last snapshot's size, so that snapshots are at most half of all bytes
   /// written.
-  @inline(__always)
   func isDueByBytes(_ configuration: Manager.Configuration) -> Bool {
     bytesSinceSnapshot + snapshotLead >= max(configuration.snapshotBytes, snapshotSize)
   }
 
   /// A quiet moment is the time to shorten the log, unless a large state would have to be written for little.
-  @inline(__always)
   func isRestDue(_ configuration: Manager.Configuration, at now: Instant) -> Bool {
     bytesSinceSnapshot >= max(configuration.restBytes, snapshotSize / 4)
       && now - lastApplied >= configuration.restAfter

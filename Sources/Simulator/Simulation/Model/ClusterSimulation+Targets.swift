@@ -28,7 +28,6 @@ extension ClusterSimulation {
   public var newestState: State? { newest { $0.state } }
 
   /// A part of the manager that has the newest state, without a copy of the rest.
-  @inline(__always)
   func newest<Part>(_ part: (Manager) -> Part) -> Part? {
     guard let index = newestMachine else { return nil }
     return machines[index].process?.read(part)
