@@ -35,7 +35,7 @@ public struct State: Hashable, Sendable {
   /// One for each service that is a job.
   public internal(set) var jobs = SortedMap<ServiceName, JobState>()
   /// Invariant: a record names only known nodes, and has a service unless it is unused.
-  var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
+  public internal(set) var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
   /// By `stack/volume`.
   /// Invariant: each is stored under its name, and has a run or awaits a restore only if it has `backup`.
   public internal(set) var volumes = SortedMap<String, VolumeState>()
@@ -50,7 +50,7 @@ public struct State: Hashable, Sendable {
   /// Invariant: a record is never removed.
   var stackRecords = SortedMap<String, StackRecord>()
   /// By stack.
-  var registryLogins = SortedMap<String, StackLogins>()
+  public internal(set) var registryLogins = SortedMap<String, StackLogins>()
   /// Invariant: a database's epoch is above that of a removed one of its name.
   public internal(set) var databases = SortedMap<String, Database>()
   /// Invariant: a database that goes leaves an epoch above its last, which never falls.
@@ -83,6 +83,18 @@ public struct State: Hashable, Sendable {
   }
 }
 
+extension PlanningState {
+  /// The key of the image that nodes need before a task is stopped to make way for a new one; nil when none is.
+  public func awaitedImage(of name: ServiceName) -> String? {
+    guard services[name]?.replacement.order == .stopFirst, let service = services[name],
+      let rollout = service.rollout, !rollout.isPaused,
+      rollout.isMoving
+        || tasks.values.contains(where: { $0.service == name && $0.revision != service.revision })
+    else { return nil }
+    return service.specification.template.imageKey
+  }
+}
+
 extension State {
   /// The tasks of a service, by slot, then identity.
   public func tasks(of service: ServiceName) -> [Task] {
@@ -93,16 +105,6 @@ extension State {
   /// The tasks that a node should run, by identity.
   public func tasks(on node: String) -> [Task] {
     tasks.values.filter { $0.node == node }
-  }
-
-  /// The key of the image that nodes need before a task is stopped to make way for a new one; nil when none is.
-  public func awaitedImage(of name: ServiceName) -> String? {
-    guard services[name]?.replacement.order == .stopFirst, let service = services[name],
-      let rollout = service.rollout, !rollout.isPaused,
-      rollout.isMoving
-        || tasks.values.contains(where: { $0.service == name && $0.revision != service.revision })
-    else { return nil }
-    return service.specification.template.imageKey
   }
 
   /// The number of tasks that a service should keep running on the current nodes; 0 for a job.

@@ -1,45 +1,56 @@
-import Raft
+/// The parts of the state from which a node derives its plans. A query that a plan needs extends this protocol, and so
+/// serves both `State` and `StateExcerpt`.
+public protocol PlanningState {
+  var cluster: String { get }
+  var featureLevel: FeatureLevel { get }
+  var nodes: SortedMap<String, Node> { get }
+  var services: SortedMap<ServiceName, ServiceState> { get }
+  var tasks: SortedMap<TaskID, Task> { get }
+  var oneOffs: SortedMap<TaskID, Task> { get }
+  var volumeRecords: SortedMap<ServiceName, VolumeRecord> { get }
+  var registryLogins: SortedMap<String, StackLogins> { get }
+  var databases: SortedMap<String, Database> { get }
+  var certificates: SortedMap<String, CertificateState> { get }
+  var purgers: SortedMap<String, Purger> { get }
+  var ingresses: SortedMap<String, IngressState> { get }
+  var network: ClusterNetwork? { get }
+  var access: Access { get }
+}
 
-/// A state with only the parts from which a node derives its plans. Purges, jobs' runs and most other entries leave
-/// them alone, so a plan that reads nothing else holds for as long as the excerpt does.
-///
-/// An excerpt is equal only to itself.
-package final class StateExcerpt: Equatable, Sendable {
-  /// All other parts are empty.
-  package let state: State
+extension State: PlanningState {}
 
-  package init(of whole: borrowing State) {
-    var state = State(cluster: whole.cluster)
-    state.featureLevel = whole.featureLevel
-    state.nodes = whole.nodes
-    state.services = whole.services
-    state.tasks = whole.tasks
-    state.oneOffs = whole.oneOffs
-    state.volumeRecords = whole.volumeRecords
-    state.registryLogins = whole.registryLogins
-    state.databases = whole.databases
-    state.certificates = whole.certificates
-    state.purgers = whole.purgers
-    state.ingresses = whole.ingresses
-    state.network = whole.network
-    state.access.workers = whole.access.workers
-    state.access.removedWorkers = whole.access.removedWorkers
-    self.state = state
+/// A copy of only these parts. Purges, jobs' runs and most other entries leave them alone, and a plan holds for as long
+/// as its excerpt is equal.
+package struct StateExcerpt: PlanningState, Equatable, Sendable {
+  package let cluster: String
+  package let featureLevel: FeatureLevel
+  package let nodes: SortedMap<String, Node>
+  package let services: SortedMap<ServiceName, ServiceState>
+  package let tasks: SortedMap<TaskID, Task>
+  package let oneOffs: SortedMap<TaskID, Task>
+  package let volumeRecords: SortedMap<ServiceName, VolumeRecord>
+  package let registryLogins: SortedMap<String, StackLogins>
+  package let databases: SortedMap<String, Database>
+  package let certificates: SortedMap<String, CertificateState>
+  package let purgers: SortedMap<String, Purger>
+  package let ingresses: SortedMap<String, IngressState>
+  package let network: ClusterNetwork?
+  package let access: Access
+
+  package init(of state: borrowing State) {
+    cluster = state.cluster
+    featureLevel = state.featureLevel
+    nodes = state.nodes
+    services = state.services
+    tasks = state.tasks
+    oneOffs = state.oneOffs
+    volumeRecords = state.volumeRecords
+    registryLogins = state.registryLogins
+    databases = state.databases
+    certificates = state.certificates
+    purgers = state.purgers
+    ingresses = state.ingresses
+    network = state.network
+    access = state.access
   }
-
-  /// Leaves nothing out. Tests compare the plans from both kinds.
-  package init(whole state: State) { self.state = state }
-
-  /// Whether the state still has these parts. That takes constant time if they are copies.
-  package func matches(_ whole: State) -> Bool {
-    state.cluster == whole.cluster && state.featureLevel == whole.featureLevel && state.nodes == whole.nodes
-      && state.services == whole.services && state.tasks == whole.tasks && state.oneOffs == whole.oneOffs
-      && state.volumeRecords == whole.volumeRecords && state.registryLogins == whole.registryLogins
-      && state.databases == whole.databases && state.certificates == whole.certificates
-      && state.purgers == whole.purgers && state.ingresses == whole.ingresses
-      && state.network == whole.network && state.access.workers == whole.access.workers
-      && state.access.removedWorkers == whole.access.removedWorkers
-  }
-
-  package static func == (left: StateExcerpt, right: StateExcerpt) -> Bool { left === right }
 }

@@ -4,10 +4,15 @@ import Raft
 /// The number of a local action, unique within the process.
 package typealias ActionID = UInt64
 
+/// The key of most memos. Passes get the same one until the excerpt changes, so it compares in constant time.
+struct SharedExcerpt: Equatable, Sendable {
+  @Indirect var state: StateExcerpt
+}
+
 /// The inputs of one reconcile pass, besides the state. `Reconciler.reconcile` describes them.
 struct Pass {
   /// Of the state, for results that a `Memo` keeps.
-  let excerpt: StateExcerpt
+  let excerpt: SharedExcerpt
   let others: [Report]
   var facts: LocalFacts
   let wasAway: Bool

@@ -24,7 +24,7 @@ package struct Reconciler: Sendable {
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
-  private var lastExcerpt: StateExcerpt?
+  private var excerpts = Memo<StateExcerpt, SharedExcerpt>()
   private var nextID: ActionID = 1
   package private(set) var nextPass = Instant.never
   private let anchor = Anchor()
@@ -58,8 +58,9 @@ package struct Reconciler: Sendable {
     _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, mayBeStale: Bool = false,
     votesAlone: Bool = false, at now: Instant
   ) -> [(ActionID, Action)] {
+    let excerpt = excerpts.value(for: StateExcerpt(of: state)) { SharedExcerpt(state: $0) }
     var pass = Pass(
-      excerpt: excerpt(of: state), others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp,
+      excerpt: excerpt, others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp,
       mayBeStale: mayBeStale,
       now: now)
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
@@ -80,13 +81,6 @@ package struct Reconciler: Sendable {
 
   /// Whether the ingress guard may keep an address without asking another manager's guard.
   package func mayHoldIngressAlone(_ state: State) -> Bool { ingress.mayHoldAlone(state) }
-
-  private mutating func excerpt(of state: State) -> StateExcerpt {
-    if let lastExcerpt, lastExcerpt.matches(state) { return lastExcerpt }
-    let excerpt = StateExcerpt(of: state)
-    lastExcerpt = excerpt
-    return excerpt
-  }
 
   /// A planned stop waits for this node's own hold, and that follows the stop.
   private mutating func runDatabases(_ pass: inout Pass, _ state: State, into batch: inout ActionBatch) {

@@ -1,5 +1,14 @@
 public import Raft
 
+extension PlanningState {
+  /// A removed worker or manager stays in `nodes` until it is forgotten, but is no peer on the cluster network.
+  public func isRemovedNode(_ node: String) -> Bool {
+    if nodes[node]?.isRemovedManager == true { return true }
+    return !access.removedWorkers.isEmpty && nodes[node]?.description.isManager == false
+      && access.worker(named: node) == nil
+  }
+}
+
 extension State {
   /// A used or expired token is remembered this long after its end, so that its holder is told why it fails.
   private static let tokenMemoryMilliseconds: Int64 = 86_400_000
@@ -39,13 +48,6 @@ extension State {
       access.certificateSeconds = seconds
     }
     return access == before ? .unchanged : .accepted
-  }
-
-  /// A removed worker or manager stays in `nodes` until it is forgotten, but is no peer on the cluster network.
-  public func isRemovedNode(_ node: String) -> Bool {
-    if nodes[node]?.isRemovedManager == true { return true }
-    return !access.removedWorkers.isEmpty && nodes[node]?.description.isManager == false
-      && access.worker(named: node) == nil
   }
 
   private func refusal(of grant: Grant, for name: String) -> String? {

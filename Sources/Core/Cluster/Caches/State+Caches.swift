@@ -43,6 +43,14 @@ extension State {
 
 // MARK: Caches
 
+extension PlanningState {
+  /// Whether a service's tasks are caches: by its label, or because its stack's purger names it.
+  public func isCache(_ name: ServiceName) -> Bool {
+    services[name]?.specification.cachePort != nil
+      || purgers[name.stack]?.cache == name.service
+  }
+}
+
 extension State {
   mutating func acknowledge(_ positions: [CachePosition]) -> Outcome {
     for acknowledged in positions {
@@ -67,12 +75,6 @@ extension State {
       caches[cache] = Cache(name: cache, node: description.name, position: index, isNew: true)
     }
     trimPurges()
-  }
-
-  /// Whether a service's tasks are caches: by its label, or because its stack's purger names it.
-  public func isCache(_ name: ServiceName) -> Bool {
-    services[name]?.specification.cachePort != nil
-      || purgers[name.stack]?.cache == name.service
   }
 
   /// Registers each desired task of a cache service as a cache, and removes the caches of other tasks.

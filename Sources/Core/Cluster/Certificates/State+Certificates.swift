@@ -2,6 +2,21 @@ import Raft
 
 // MARK: Reading
 
+extension PlanningState {
+  /// The challenges that every load balancer answers.
+  public var httpChallenges: [HTTPChallenge] { certificates.values.compactMap(\.httpChallenge) }
+
+  /// The service that keeps the load balancers from reading HTTP on port 80.
+  public var serviceBlockingChallenges: ServiceName? {
+    services.first { _, service in
+      service.specification.template.ports.contains { port in
+        port.published == HTTPChallenge.port && port.transport == .tcp
+          && (port.mode == .host || service.specification.declaredProtocols[port.target] == .tcp)
+      }
+    }?.0
+  }
+}
+
 extension State {
   /// The certificate that provides a secret.
   public func certificate(providing id: SecretID) -> CertificateState? {
@@ -53,19 +68,6 @@ extension State {
   /// The tasks of a service that may run with an earlier pair. A job's next run gets the new one by itself.
   public func tasks(of name: ServiceName, predating certificate: CertificateState) -> [Task] {
     isJob(name) ? [] : tasks(of: name).filter { !$0.isDone && $0.id.placedAt < certificate.replacedAt }
-  }
-
-  /// The challenges that every load balancer answers.
-  public var httpChallenges: [HTTPChallenge] { certificates.values.compactMap(\.httpChallenge) }
-
-  /// The service that keeps the load balancers from reading HTTP on port 80.
-  public var serviceBlockingChallenges: ServiceName? {
-    services.first { _, service in
-      service.specification.template.ports.contains { port in
-        port.published == HTTPChallenge.port && port.transport == .tcp
-          && (port.mode == .host || service.specification.declaredProtocols[port.target] == .tcp)
-      }
-    }?.0
   }
 }
 

@@ -55,7 +55,7 @@ public struct IngressPlan: Hashable, Sendable {
   }
 
   /// - Parameter votesAlone: no other manager can move an ingress, so the guard needs no answer from them.
-  public init(for node: String, in state: State, mayTake: Bool, votesAlone: Bool = false) {
+  public init(for node: String, in state: some PlanningState, mayTake: Bool, votesAlone: Bool = false) {
     (cluster, self.node) = (state.cluster, node)
     addressesExpire = state.featureLevel >= .expiresAddresses
     entries = state.ingresses.map { stack, ingress in

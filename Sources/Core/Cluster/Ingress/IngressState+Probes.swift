@@ -17,12 +17,14 @@ extension IngressState {
   }
 }
 
-extension State {
+extension PlanningState {
   /// Other nodes, such as a witness, may be on another network.
   public func mayHold(_ node: String, ingressOf stack: String) -> Bool {
     ingresses[stack]?.holder == node || ingressNodes(ofStack: stack).contains { $0.name == node }
   }
+}
 
+extension State {
   /// The conflicts in a node's report that still count. Once an address may be taken, only its holder can tell
   /// another machine from the cluster's own.
   public func conflicts(in seen: IngressReport, of node: String) -> [IngressReport.Conflict] {

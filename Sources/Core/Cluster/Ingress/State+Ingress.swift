@@ -2,7 +2,7 @@ import Raft
 
 // MARK: Ingresses
 
-extension State {
+extension PlanningState {
   /// The services that publish ports, of one stack or of all.
   public func publishers(ofStack stack: String?) -> [(name: ServiceName, ports: [Port])] {
     services.keys.compactMap { name -> (name: ServiceName, ports: [Port])? in
@@ -26,7 +26,9 @@ extension State {
         && (needsBalancer ? $0.description.runsBalancer : $0.description.runsContainers)
     }
   }
+}
 
+extension State {
   func ingressRefusal(of stack: Stack) -> String? {
     guard let ingress = stack.ingress else { return nil }
     if let error = ingress.error { return "x-ingress: \(error)" }

@@ -14,16 +14,18 @@ public enum Rerouting: Hashable, Sendable {
   public static let toleratedFailures = 2
 }
 
+extension PlanningState {
+  public func reroutes(_ job: ServiceName) -> Bool {
+    services[job]?.specification.job?.runsAfterIngressMove == true
+  }
+}
+
 extension State {
   private static let usualPropagationDelay = Duration.seconds(30)
 
   /// The stack's jobs that run after each move of its ingress.
   public func reroutingJobs(ofStack stack: String) -> [ServiceName] {
     jobs.keys.filter { $0.stack == stack && reroutes($0) }
-  }
-
-  public func reroutes(_ job: ServiceName) -> Bool {
-    services[job]?.specification.job?.runsAfterIngressMove == true
   }
 
   /// For how long visitors may reach a former holder after the jobs have succeeded. Nil if they follow the

@@ -29,7 +29,7 @@ package struct NetworkPlanner: Equatable, Sendable {
   package var health: [Health] = []
 
   /// Nil without a cluster network.
-  package init?(for node: String, in state: borrowing State) {
+  package init?(for node: String, in state: some PlanningState) {
     guard let network = state.network else { return nil }
     let provided = state.providedServices
     self.state = Parts(
@@ -230,7 +230,7 @@ package struct NetworkPlanner: Equatable, Sendable {
   }
 }
 
-extension State {
+extension PlanningState {
   fileprivate func topology(of network: ClusterNetwork, for node: String) -> NetworkPlan.Topology? {
     var own: NetworkPlan.Host?
     var peers: [NetworkPlan.Host] = []
@@ -247,7 +247,9 @@ extension State {
     topology.otherNodes = nodes.filter { !network.nodes.has($0.0) }.map(\.1.description.address)
     return topology
   }
+}
 
+extension State {
   /// A node's part of the cluster network; nil if it has none.
   ///
   /// - Parameter isHealthy: whether an attached task may get traffic.

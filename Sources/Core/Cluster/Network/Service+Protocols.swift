@@ -20,7 +20,7 @@ extension Service {
   }
 }
 
-extension State {
+extension PlanningState {
   /// Whether a service only passes requests on: a cache, or Traefik by the name of its image.
   public func isProxy(_ name: ServiceName) -> Bool {
     guard let image = services[name]?.specification.template.image else { return false }

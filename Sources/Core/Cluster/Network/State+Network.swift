@@ -104,7 +104,7 @@ extension State {
 
 // MARK: Allocation
 
-extension State {
+extension PlanningState {
   /// The names that databases and purgers provide.
   public var providedServices: [(name: ServiceName, service: ProvidedService)] {
     let ofDatabases = databases.values.flatMap { database in
@@ -115,6 +115,30 @@ extension State {
     }
   }
 
+  /// Whether database connections and forwarded requests take the tunnel, and fail without it.
+  public var confinesTraffic: Bool {
+    featureLevel >= .tunnelsDatabases && network?.encryption ?? .off != .off
+  }
+
+  /// The address at which a node's load balancer reaches the database servers of `host`. A host without Docker and
+  /// HAProxy has no tunnel.
+  public func databaseAddress(of host: Node, from node: String) -> String {
+    guard confinesTraffic, host.name != node, let pool = network?.nodes[host.name] else {
+      return host.description.address
+    }
+    return pool.subnet.gateway.description
+  }
+
+  /// The addresses from which the cluster's containers reach a database server: their own, and their nodes'.
+  public var ownNetworks: [IPPrefix] {
+    (network.map { [$0.range] } ?? [])
+      + nodes.values.filter { !isRemovedNode($0.name) }.compactMap { IPAddress($0.description.address) }.map {
+        IPPrefix($0)
+      }
+  }
+}
+
+extension State {
   /// Gives new nodes a subnet and new services an address, frees those of removed ones, and notes the internal networks.
   mutating func allocateAddresses() {
     guard var network else { return }
@@ -187,27 +211,3 @@ extension DatabaseSpecification {
 }
 
 // MARK: Traffic between nodes
-
-extension State {
-  /// Whether database connections and forwarded requests take the tunnel, and fail without it.
-  public var confinesTraffic: Bool {
-    featureLevel >= .tunnelsDatabases && network?.encryption ?? .off != .off
-  }
-
-  /// The address at which a node's load balancer reaches the database servers of `host`. A host without Docker and
-  /// HAProxy has no tunnel.
-  public func databaseAddress(of host: Node, from node: String) -> String {
-    guard confinesTraffic, host.name != node, let pool = network?.nodes[host.name] else {
-      return host.description.address
-    }
-    return pool.subnet.gateway.description
-  }
-
-  /// The addresses from which the cluster's containers reach a database server: their own, and their nodes'.
-  public var ownNetworks: [IPPrefix] {
-    (network.map { [$0.range] } ?? [])
-      + nodes.values.filter { !isRemovedNode($0.name) }.compactMap { IPAddress($0.description.address) }.map {
-        IPPrefix($0)
-      }
-  }
-}

@@ -19,13 +19,13 @@ struct DatabaseReconciler: Sendable {
   var events: [ClusterEvent] = []
   var attempts = Attempts()
   var outages = Outages()
-  private var assignments = Memo<StateExcerpt, SortedMap<String, DatabaseAssignment>>()
+  private var assignments = Memo<SharedExcerpt, SortedMap<String, DatabaseAssignment>>()
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
 
   mutating func reconcileDatabases(
-    _ state: State, excerpt: StateExcerpt, others: [Report], at now: Instant, _ desired: inout [Action]
+    _ state: State, excerpt: SharedExcerpt, others: [Report], at now: Instant, _ desired: inout [Action]
   ) {
     guard let own = state.nodes[node], own.description.runsDatabases else { return }
     for (name, removed) in state.removedDatabases {

@@ -25,7 +25,7 @@ struct IngressReconciler: Sendable {
 
   private struct Planner: Equatable {
     let node: String
-    let excerpt: StateExcerpt
+    let excerpt: SharedExcerpt
     let mayTake: Bool
     let votesAlone: Bool
 
@@ -113,7 +113,7 @@ extension IngressReconciler: ResourceReconciler {
   }
 }
 
-extension State {
+extension PlanningState {
   /// Lets a published port listen on its stack's ingress addresses, which every node must be ready for.
   func addIngress(ofStack stack: String, to frontend: inout Balancing.Frontend, on node: String) {
     guard let ingress = ingresses[stack] else { return }

@@ -62,7 +62,7 @@ struct NetworkReconciler: Sendable {
   var network = NetworkMemory()
   var attempts = Attempts()
   private(set) var linkProblems: [Problem] = []
-  private var planners = Memo<StateExcerpt, NetworkPlanner?>()
+  private var planners = Memo<SharedExcerpt, NetworkPlanner?>()
   private var plans = Memo<NetworkPlanner, NetworkPlan?>()
   private var names = NameTables()
   private let anchor = Anchor()

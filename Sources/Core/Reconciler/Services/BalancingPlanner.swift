@@ -4,7 +4,7 @@ import Raft
 /// Derives the configuration of a node's load balancer. Equal planners give equal configurations.
 struct BalancingPlanner: Equatable, Sendable {
   let node: String
-  let excerpt: StateExcerpt
+  let excerpt: SharedExcerpt
   /// The node's healthy containers.
   let containers: [ContainerObservation]
   /// Those that must keep serving without a task.
@@ -12,7 +12,7 @@ struct BalancingPlanner: Equatable, Sendable {
   /// The orphans' servers that the load balancer has. One that was left out is not added again.
   let orphansWithTraffic: [String]
 
-  var state: State { _read { yield excerpt.state } }
+  var state: StateExcerpt { excerpt.state }
 
   var balancing: Balancing { Balancing(frontends: frontends, routing: routing) }
 

@@ -4,7 +4,7 @@ import Raft
 // MARK: Load balancer
 
 extension ServiceReconciler {
-  mutating func balance(_ excerpt: StateExcerpt, with needed: Orphans, _ desired: inout [Action]) {
+  mutating func balance(_ excerpt: SharedExcerpt, with needed: Orphans, _ desired: inout [Action]) {
     guard excerpt.state.nodes[node]?.description.runsBalancer == true, !attempts.isBusy(.balancer) else {
       return
     }
@@ -25,7 +25,7 @@ extension ServiceReconciler {
     }
   }
 
-  private func serversWithTraffic(of orphans: Orphans, _ state: State) -> [String] {
+  private func serversWithTraffic(of orphans: Orphans, _ state: StateExcerpt) -> [String] {
     var servers: [String] = []
     for (name, containers) in orphans {
       for port in state.services[name]?.specification.template.ports ?? [] {

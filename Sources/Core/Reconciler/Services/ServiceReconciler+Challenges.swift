@@ -2,7 +2,7 @@ import Cluster
 
 extension [Balancing.Frontend] {
   /// With the HTTP challenges on port 80, which is opened for them if no service publishes it.
-  func answeringChallenges(of state: State) -> [Balancing.Frontend] {
+  func answeringChallenges(of state: some PlanningState) -> [Balancing.Frontend] {
     let challenges = state.httpChallenges
     guard !challenges.isEmpty, state.serviceBlockingChallenges == nil else { return self }
     var frontends = self

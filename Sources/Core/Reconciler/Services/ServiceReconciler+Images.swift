@@ -6,9 +6,9 @@ import Raft
 extension ServiceReconciler {
   /// Gets the images of tasks that may come here: those of a stop-first update, which waits for them while the old
   /// tasks serve, and those of services that this node may have to take over.
-  mutating func fetchImages(_ excerpt: StateExcerpt, _ desired: inout [Action]) {
+  mutating func fetchImages(_ excerpt: SharedExcerpt, _ desired: inout [Action]) {
     guard containers != nil, excerpt.state.nodes[node]?.takesTasks == true else { return }
-    let needed = neededImages.value(for: excerpt) { [node] in NeededImages(on: node, $0) }
+    let needed = neededImages.value(for: excerpt) { [node] in NeededImages(on: node, $0.state) }
     for key in fetched.keys where !needed.awaited.has(key) && !needed.standby.has(key) {
       fetched[key] = nil
       attempts.forgetFailures(of: .image(key))
@@ -28,9 +28,7 @@ struct NeededImages: Equatable, Sendable {
   private(set) var awaited = SortedMap<String, ImageRequest>()
   private(set) var standby = SortedMap<String, ImageRequest>()
 
-  init(on node: String, _ excerpt: StateExcerpt) { collect(on: node, excerpt.state) }
-
-  private mutating func collect(on node: String, _ state: State) {
+  init(on node: String, _ state: StateExcerpt) {
     for name in state.services.keys {
       let isAwaited = state.awaitedImage(of: name) != nil
       // A job that reroutes visitors runs during an outage, so it cannot wait for a registry, resolved or not.

@@ -46,7 +46,7 @@ struct ServiceReconciler: Sendable {
   var healthyContainers = Memo<[ContainerObservation], [ContainerObservation]>()
   var balancings = Memo<BalancingPlanner, Balancing>()
   var ownReports = Memo<TaskReporter, [TaskReport]>()
-  var neededImages = Memo<StateExcerpt, NeededImages>()
+  var neededImages = Memo<SharedExcerpt, NeededImages>()
 
   var attempts = Attempts()
   private let anchor = Anchor()

@@ -1,14 +1,14 @@
-import WireFormat
+public import WireFormat
 
 /// A stack's stored logins, sorted by registry.
-struct StackLogins: Hashable, Sendable {
+public struct StackLogins: Hashable, Sendable {
   var logins: [RegistryLogin]
 }
 
 extension StackLogins: WireRecord {
-  static let blank = Self(logins: [])
+  public static let blank = Self(logins: [])
 
-  mutating func describe(to coder: inout WireCoder) {
+  public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &logins)
   }
 }

@@ -1,14 +1,12 @@
 // MARK: Images of services
 
-extension State {
+extension PlanningState {
   /// The login that a stack was deployed with for an image's registry.
   public func login(forImage image: String, ofStack stack: String) -> RegistryLogin? {
     guard let stored = registryLogins[stack] else { return nil }
     let registry = ImageName(image).registry
     return stored.logins.first { $0.registry == registry }
   }
-
-  public func logins(ofStack stack: String) -> [RegistryLogin] { registryLogins[stack]?.logins ?? [] }
 
   /// The image of a service's current revision.
   public func imageRequest(of name: ServiceName) -> ImageRequest? {
@@ -30,6 +28,10 @@ extension State {
     }
     return isKnown == true && pinnedNode(of: name) ?? node == node
   }
+}
+
+extension State {
+  public func logins(ofStack stack: String) -> [RegistryLogin] { registryLogins[stack]?.logins ?? [] }
 
   /// The images that no node may prune: those of every revision that runs or can be rolled back to.
   public var retainedImages: [(service: ServiceName, image: ImageRequest)] {

@@ -2,10 +2,7 @@ import Raft
 
 // MARK: Where a service's data is
 
-extension State {
-  /// How many removed services the state remembers the nodes of; the oldest are forgotten first.
-  public static let maximumUnusedVolumeRecords = 1_000
-
+extension PlanningState {
   /// The only node that may run the service, because its data is there; nil if any node may.
   public func pinnedNode(of name: ServiceName) -> String? {
     guard featureLevel >= .pinsVolumes else {
@@ -15,6 +12,20 @@ extension State {
     }
     return volumeRecords[name].flatMap { $0.unusedSince == nil ? $0.pinnedNode : nil }
   }
+
+  /// The tasks on known nodes that mount a local volume, by slot and then by age.
+  ///
+  /// - Parameter own: the service's tasks.
+  fileprivate func tasksWithData(of name: ServiceName, among own: [Task]) -> [Task] {
+    let revisions = services[name]?.revisions.filter { $0.template.hasLocalVolumes }.map(\.number) ?? []
+    return own.filter { revisions.contains($0.revision) && nodes.has($0.node) }
+      .sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
+  }
+}
+
+extension State {
+  /// How many removed services the state remembers the nodes of; the oldest are forgotten first.
+  public static let maximumUnusedVolumeRecords = 1_000
 
   /// The node on which a slot of a service with local volumes ran last.
   public func previousNode(of name: ServiceName, slot: Int) -> String? {
@@ -38,15 +49,6 @@ extension State {
       volumes += record.volumes.filter { !volumes.contains($0) }
     }
     return group.sorted()
-  }
-
-  /// The tasks on known nodes that mount a local volume, by slot and then by age.
-  ///
-  /// - Parameter own: the service's tasks.
-  private func tasksWithData(of name: ServiceName, among own: [Task]) -> [Task] {
-    let revisions = services[name]?.revisions.filter { $0.template.hasLocalVolumes }.map(\.number) ?? []
-    return own.filter { revisions.contains($0.revision) && nodes.has($0.node) }
-      .sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
   }
 }
 

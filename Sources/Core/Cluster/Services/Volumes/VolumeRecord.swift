@@ -1,8 +1,8 @@
 import Raft
-import WireFormat
+public import WireFormat
 
 /// Where a service with local volumes has run. Like the volumes, the record outlives the tasks and the service.
-struct VolumeRecord: Hashable, Sendable {
+public struct VolumeRecord: Hashable, Sendable {
   enum Binding: Hashable, Sendable {
     case unbound
     /// Tasks run on this node only.
@@ -35,9 +35,9 @@ struct VolumeRecord: Hashable, Sendable {
 }
 
 extension VolumeRecord: WireRecord {
-  static let blank = Self(service: .blank)
+  public static let blank = Self(service: .blank)
 
-  mutating func describe(to coder: inout WireCoder) {
+  public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &service, required: "a volume record's service")
     coder.anyOf(&binding) {
       $0.add(2, Binding.pinned) { if case .pinned(let node) = $0 { node } else { nil } }
