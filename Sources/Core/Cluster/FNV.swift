@@ -1,4 +1,8 @@
-/// FNV-1a: a hash that is the same in every process, unlike `Hasher`. It does not resist forgery.
-func fnv1a(_ bytes: some Sequence<UInt8>) -> UInt64 {
-  bytes.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
+/// FNV-1a in 32 or 64 bits: a hash that is the same in every process, unlike `Hasher`. It does not resist forgery.
+package func fnv1a<Hash: FixedWidthInteger & UnsignedInteger>(
+  _ bytes: some Sequence<UInt8>, as: Hash.Type = UInt64.self
+) -> Hash {
+  let (basis, prime): (UInt64, UInt64) =
+    Hash.bitWidth == 32 ? (0x811c_9dc5, 0x100_0193) : (0xcbf2_9ce4_8422_2325, 0x100_0000_01b3)
+  return Hash(truncatingIfNeeded: bytes.reduce(basis) { ($0 ^ UInt64($1)) &* prime })
 }

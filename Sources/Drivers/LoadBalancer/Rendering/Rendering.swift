@@ -127,10 +127,7 @@ func endpoint(_ address: String, _ port: Int) -> String {
 }
 
 /// 63 bits of FNV-1a. Unlike `Hasher` it is the same in every process.
-func fingerprint(_ text: String) -> Int {
-  let hash = text.utf8.reduce(0xcbf2_9ce4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
-  return Int(hash >> 1)
-}
+func fingerprint(_ text: String) -> Int { Int(fnv1a(text.utf8, as: UInt64.self) >> 1) }
 
 extension Balancing {
   var isEmpty: Bool { frontends.isEmpty && routing == nil }

@@ -1,3 +1,5 @@
+import Cluster
+
 /// A first line with the checksum of the rest of a configuration file. It shows an edit to any process at any time: also
 /// one made while no manager ran, or in data that is about to be replaced.
 package enum Seal {
@@ -28,5 +30,5 @@ extension DatabaseDirectory {
 
 /// FNV-1a in eight hexadecimal digits. It detects changes, not forgeries.
 func checksum(of bytes: some Sequence<UInt8>) -> String {
-  eightDigits(UInt64(bytes.reduce(0x811c_9dc5 as UInt32) { ($0 ^ UInt32($1)) &* 0x100_0193 }))
+  eightDigits(UInt64(fnv1a(bytes, as: UInt32.self)))
 }

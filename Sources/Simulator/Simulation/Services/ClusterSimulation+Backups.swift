@@ -101,7 +101,7 @@ extension ClusterSimulation {
     -> ActionResult?
   {
     // The step was carried out before.
-    if model.history == Dice.hash(token) {
+    if model.history == fnv1a(token.utf8) {
       model.startPrimary()
       return nil
     }
@@ -112,7 +112,7 @@ extension ClusterSimulation {
     checkTasksStopped(for: name)
     counters[.restores] += 1
     model.copy(data)
-    model.history = Dice.hash(token)
+    model.history = fnv1a(token.utf8)
     model.timeline += 1
     model.fence = PrimaryFence(at: now)
     model.promote(endOfRecovery: model.history)

@@ -23,7 +23,7 @@ extension ClusterSimulation {
     guard machines[index].databases[database]?.beginFlush() == true,
       let model = machines[index].databases[database]
     else { return }
-    let draw = chance.draw(.walFlush, UInt64(index) ^ Dice.hash(database), model.flushes)
+    let draw = chance.draw(.walFlush, UInt64(index) ^ fnv1a(database.utf8), model.flushes)
     var time = Duration.microseconds(200 + Int(draw % 1_800))
     // An occasional flush waits for a checkpoint.
     if draw >> 32 % 64 == 0 { time = time + .milliseconds(Int(draw >> 40 % 200)) }
@@ -53,7 +53,7 @@ extension ClusterSimulation {
     guard let model = machines[index].databases[database], model.server == .standby,
       model.replayed < model.flushed
     else { return }
-    let draw = chance.draw(.walReplay, UInt64(index) ^ Dice.hash(database), UInt64(model.flushed) << 32)
+    let draw = chance.draw(.walReplay, UInt64(index) ^ fnv1a(database.utf8), UInt64(model.flushed) << 32)
     let isHeldUp = draw >> 32 % 32 == 0
     let time = isHeldUp ? Duration.milliseconds(Int(draw % 2_000)) : .microseconds(Int(draw % 20_000))
     schedule(.walReplayed(database, on: index, life: model.life, model.flushed), after: time)
@@ -70,7 +70,7 @@ extension ClusterSimulation {
   mutating func crashServer(_ database: String, on index: Int, keeping kept: Int? = nil) {
     guard let model = machines[index].databases[database] else { return }
     let drawn = chance.below(
-      UInt64(model.unflushed + 1), .walTear, UInt64(index) ^ Dice.hash(database), model.life)
+      UInt64(model.unflushed + 1), .walTear, UInt64(index) ^ fnv1a(database.utf8), model.life)
     let kept = kept ?? Int(drawn)
     counters[.lostRecords] += UInt64(model.unflushed - kept)
     machines[index].databases[database]?.crash(keeping: kept)

@@ -222,7 +222,7 @@ extension ClusterSimulation {
     let (paths, through) = forgotten(by: action.step)
     for path in paths {
       guard let edition = cache.version(of: path) else { continue }
-      let draw = chance.draw(.lateFetch, UInt64(index) &+ through << 8, Dice.hash(path))
+      let draw = chance.draw(.lateFetch, UInt64(index) &+ through << 8, fnv1a(path.utf8))
       guard draw % 8 == 0 else { continue }
       schedule(
         .lateFetch(

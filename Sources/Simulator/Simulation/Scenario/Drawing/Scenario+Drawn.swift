@@ -1,3 +1,4 @@
+import Cluster
 import Raft
 
 extension Scenario {
@@ -262,7 +263,7 @@ struct Dice: Sendable {
   var salt: UInt64 = 0
 
   func below(_ bound: Int, _ name: String, _ number: UInt64 = 0) -> Int {
-    Int(chance.below(UInt64(bound), domain, Dice.hash(name), salt &* 1_000 &+ number))
+    Int(chance.below(UInt64(bound), domain, fnv1a(name.utf8), salt &* 1_000 &+ number))
   }
 
   func isOne(in count: Int, _ name: String, _ number: UInt64 = 0) -> Bool { below(count, name, number) == 0 }
@@ -279,10 +280,5 @@ struct Dice: Sendable {
       ticket -= weight
     }
     return 0
-  }
-
-  /// FNV-1a: the same everywhere, unlike the standard library's.
-  static func hash(_ name: String) -> UInt64 {
-    name.utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01b3 }
   }
 }
