@@ -1,7 +1,6 @@
 internal import Foundation
 internal import ProgramRunner
 internal import Support
-internal import Synchronization
 
 extension Program {
   /// Marks the processes of one driver, so that its next process finds those that outlived it.
@@ -43,10 +42,9 @@ extension Program {
   /// Returns its output, and throws unless it succeeds.
   @discardableResult
   func output(toDo what: String) async throws -> [UInt8] {
-    let collected = Collected()
-    let ending = try await stream(output: { collected.append($0) })
+    let ending = try await stream()
     guard ending.code == 0 else { throw VolumeError("cannot \(what): \(ending.message)") }
-    return collected.bytes
+    return ending.output
   }
 
   /// The bytes that a process has read and written so far, on disks and networks alike.
@@ -73,14 +71,6 @@ extension Program {
 
 extension Program.Ending {
   var message: String { error.isEmpty ? "status \(code)" : errorLines.joined(separator: "; ") }
-}
-
-final class Collected: Sendable {
-  private let all = Mutex([UInt8]())
-
-  var bytes: [UInt8] { all.withLock { $0 } }
-
-  func append(_ bytes: [UInt8]) { all.withLock { $0 += bytes } }
 }
 
 /// Runs system calls outside the cooperative pool, because a disk or a network file system may hang.

@@ -74,7 +74,7 @@ struct Restic: Sendable {
       }
     }
     return try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
-      try await command.stream(errorLine: errorLine, eachSecond: measure)
+      try await command.stream(errorLine: errorLine, output: { _ in }, eachSecond: measure)
     }
   }
 
@@ -91,11 +91,8 @@ struct Restic: Sendable {
         throw VolumeError(
           "the directory \(settings.repository) does not exist on this node; create or mount it")
       }
-      let output = Collected()
-      let ending = try await program(["snapshots", "--json", "--no-lock"]).stream(output: {
-        output.append($0)
-      })
-      guard ending.code != 0 else { return try VolumeCatalog(snapshots: output.bytes) }
+      let ending = try await program(["snapshots", "--json", "--no-lock"]).stream()
+      guard ending.code != 0 else { return try VolumeCatalog(snapshots: ending.output) }
       let isAbsent = ending.errorLines.contains {
         $0.contains("unable to open config file")
           && ($0.contains("no such file or directory") || $0.contains("The specified key does not exist"))

@@ -255,16 +255,15 @@ struct VolumeBackup: Sendable {
   private func find(_ test: [String], in path: String) async throws -> [String] {
     var program = workspace.program("find", ".", "-ignore_readdir_race", "-mindepth", "1")
     program.command += test
-    let output = Collected()
     let ending = try await program.reading(path).stream(
       errorLine: { line in
         guard line.hasPrefix("find: "), !FindError.concernsVanishedEntry(line) else { return }
         throw VolumeError("cannot read \(path): \(line.prefix(300))")
-      }, output: { output.append($0) })
+      })
     guard ending.code == 0 || ending.code == 1 && ending.message.hasPrefix("find: ") else {
       throw VolumeError("cannot read \(path): \(ending.message)")
     }
-    return output.bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+    return ending.output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
   }
 
   private static func pattern(matching path: String) -> String {

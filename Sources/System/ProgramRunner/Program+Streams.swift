@@ -1,7 +1,8 @@
 import Subprocess
 import Support
+import Synchronization
 
-// Runs whose output is passed on as it comes. Only the last lines are kept, as `error`. Cancellation throws.
+// Runs whose output is passed on as it comes. `error` has only the last lines. Cancellation throws.
 extension Program {
   /// Passes on the lines of both outputs in their order; a carriage return ends one too. Throwing ends the program.
   package func streamLines(_ each: @Sendable (String) throws -> Void) async throws -> Ending {
@@ -22,15 +23,18 @@ extension Program {
   /// - Parameters:
   ///   - read: its standard input.
   ///   - errorLine: throwing there, or in `output`, ends the program.
+  ///   - output: with nil, all of it is kept.
   ///   - eachSecond: gets its process ID.
   package func stream(
     read: @escaping @Sendable () async -> [UInt8]? = { nil },
     errorLine: @escaping @Sendable (String) throws -> Void = { _ in },
-    output: @escaping @Sendable ([UInt8]) async throws -> Void = { _ in },
+    output: (@Sendable ([UInt8]) async throws -> Void)? = nil,
     eachSecond: (@Sendable (Int32) -> Void)? = nil
   ) async throws -> Ending {
     try Task.checkCancellation()
     let errors = Lines(each: errorLine)
+    let kept = Mutex([UInt8]())
+    let output = output ?? { @Sendable bytes in kept.withLock { $0 += bytes } }
     let result = try await Subprocess.run(
       configuration, input: .inputWriter, output: .sequence, error: .sequence
     ) { execution in
@@ -72,6 +76,7 @@ extension Program {
     }
     try Task.checkCancellation()
     try errors.take([UInt8(ascii: "\n")])
-    return Ending(result.terminationStatus, error: errors.last.joined(separator: "\n"))
+    return Ending(
+      result.terminationStatus, output: kept.withLock { $0 }, error: errors.last.joined(separator: "\n"))
   }
 }

@@ -1,10 +1,11 @@
 import ArgumentParser
 import Foundation
+import TestTraits
 import Testing
 
 @testable import tercet
 
-@Suite("Second spellings of commands and options", .serialized)
+@Suite("Second spellings of commands and options", .serialized, .timed(.clients))
 struct SynonymTests {
   /// The description from which man pages and completions are made.
   private struct Command: Decodable {

@@ -2,9 +2,10 @@ import Foundation
 import ProgramRunner
 import Support
 import Synchronization
+import TestTraits
 import Testing
 
-@Suite("Running a program", .timeLimit(.minutes(2)))
+@Suite("Running a program", .timed(.servers), .timeLimit(.minutes(2)))
 struct ProgramRunnerTests {
   private struct Stop: Error {}
 
@@ -122,7 +123,8 @@ struct ProgramRunnerTests {
     }
     #expect(seen.withLock { $0 } == (1...8).map { "\($0)" })
     #expect(both.error == "3\n4\n5\n6\n7\n8")
-    #expect(try await shell("seq 5 >&2; echo no; printf 6 >&2").stream().error == "3\n4\n5\n6")
+    let ending = try await shell("seq 5 >&2; echo kept; printf 6 >&2").stream()
+    #expect(ending.error == "3\n4\n5\n6" && ending.text == "kept\n")
   }
 
   @Test("a search takes the first program, and neither a directory nor a relative path")
