@@ -187,6 +187,8 @@ extension FeatureLevel {
   public static let relocatesDatabases = FeatureLevel(rawValue: 10)
   /// On an encrypted network, database connections take the tunnel, at whose end an older program has no rule for them.
   public static let tunnelsDatabases = FeatureLevel(rawValue: 10)
+  /// The state records each volume's node and identity, and pins follow from that: `LocalVolume`.
+  public static let locatesVolumes = FeatureLevel(rawValue: 10)
   /// A cluster network begins with WireGuard.
   public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
 }

@@ -63,7 +63,7 @@ extension Intent {
         state.release(service, from: node)
       }
     case .volume(let change):
-      IntentRule(change.summary, in: change.scope, needs: .managesVolumeData) {
+      IntentRule(change.summary, in: change.scope, needs: change.requiredLevel) {
         $0.change(change, $1.proposal, at: $1.index)
       }
     case .oneOff(let change):

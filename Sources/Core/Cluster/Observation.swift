@@ -7,6 +7,8 @@ public indirect enum Observation: Hashable, Sendable {
   case database(DatabaseObservation)
   /// The steps of the node's `VolumePlan`.
   case volumes([VolumeStepReport])
+  /// One for each of `VolumePlan.watched` that the node could look at.
+  case volumeMarks([VolumeSighting])
   case cache(CacheObservation)
   case balancer(BalancerObservation)
   case hold(HoldObservation)

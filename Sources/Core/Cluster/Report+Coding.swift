@@ -43,6 +43,7 @@ extension Report: WireRecord {
     oneOffs = coder.value(121, oneOffs.map(\.rawValue)).map { TaskID($0) }
     coder.field(10, &lacksEngine)
     coder.field(135, &volumeSteps)
+    coder.field(150, &markedVolumes)
     coder.field(11, &network, memo: &memos.network)
     coder.field(58, &outside)
     coder.field(105, &ingresses, memo: &memos.ingresses)

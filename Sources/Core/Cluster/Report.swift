@@ -26,6 +26,7 @@ public struct Report: Hashable, Sendable {
   /// The digests of the `HTTPChallenge`s that the node's load balancer has accepted.
   public var challenges: [UInt64] = []
   public var volumeSteps: [VolumeStepReport] = []
+  public var markedVolumes: [VolumeConfirmation] = []
   /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine: Bool
   /// Nil if the node has no part in the cluster network.

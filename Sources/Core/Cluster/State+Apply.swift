@@ -56,11 +56,12 @@ extension State {
     proposal.intent.rule.apply(&self, IntentRule.Entry(proposal: proposal, index: index))
   }
 
-  /// Positions of caches and databases, and released addresses, are bookkeeping and stay out of the history.
+  /// Positions of caches and databases, marks of volumes and released addresses are bookkeeping and stay out of the history.
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome, at index: Index) {
     if case .cachePositions = proposal.intent { return }
     if case .databaseChange(_, .acknowledged) = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
+    if case .volume(.confirm) = proposal.intent { return }
     if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     history.append(

@@ -43,6 +43,7 @@ extension State: WireRecord {
     coder.field(136, entries: &volumeMoves)
     coder.field(137, &staleCopies, by: \.stepID)
     coder.field(138, &heldStacks)
+    coder.field(150, &localVolumes, by: \.name)
   }
 }
 

@@ -34,6 +34,10 @@ public struct State: Hashable, Sendable {
   public internal(set) var oneOffs = SortedMap<TaskID, Task>()
   /// One for each service that is a job.
   public internal(set) var jobs = SortedMap<ServiceName, JobState>()
+  /// By name.
+  /// Invariant: a volume names only known nodes, each as one home, and no epoch that it has not issued.
+  public internal(set) var localVolumes = SortedMap<String, LocalVolume>()
+  /// Empty from `FeatureLevel.locatesVolumes`.
   /// Invariant: a record names only known nodes, and has a service unless it is unused.
   public internal(set) var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
   /// By `stack/volume`.

@@ -7,6 +7,7 @@ public protocol PlanningState {
   var services: SortedMap<ServiceName, ServiceState> { get }
   var tasks: SortedMap<TaskID, Task> { get }
   var oneOffs: SortedMap<TaskID, Task> { get }
+  var localVolumes: SortedMap<String, LocalVolume> { get }
   var volumeRecords: SortedMap<ServiceName, VolumeRecord> { get }
   var registryLogins: SortedMap<String, StackLogins> { get }
   var databases: SortedMap<String, Database> { get }
@@ -28,6 +29,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package let services: SortedMap<ServiceName, ServiceState>
   package let tasks: SortedMap<TaskID, Task>
   package let oneOffs: SortedMap<TaskID, Task>
+  package let localVolumes: SortedMap<String, LocalVolume>
   package let volumeRecords: SortedMap<ServiceName, VolumeRecord>
   package let registryLogins: SortedMap<String, StackLogins>
   package let databases: SortedMap<String, Database>
@@ -44,6 +46,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
     services = state.services
     tasks = state.tasks
     oneOffs = state.oneOffs
+    localVolumes = state.localVolumes
     volumeRecords = state.volumeRecords
     registryLogins = state.registryLogins
     databases = state.databases

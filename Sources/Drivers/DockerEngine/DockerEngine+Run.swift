@@ -10,11 +10,14 @@ extension DockerEngine {
   /// Creates and starts a task's container with its image, networks and volumes, reusing any that exist. A
   /// container of the task that has exited is left alone, because a task runs only once.
   ///
+  /// - Parameter checkVolumes: throws if the container must not mount its volumes. Docker would create a missing one.
   /// - Returns: on failure, a message with the task's environment redacted. Nothing is rolled back; the next
   ///   attempt resumes from there. It is `refused` if another node may succeed.
-  public func perform(runTask launch: TaskLaunch) async -> ActionResult {
+  public func perform(runTask launch: TaskLaunch, checkVolumes: @Sendable () async throws -> Void = {}) async
+    -> ActionResult
+  {
     do {
-      try await runThroughRestart(launch)
+      try await runThroughRestart(launch, checkVolumes)
       return .done
     } catch {
       let message = Redaction(launch.template.environment).apply(to: "\(error)")
@@ -25,11 +28,13 @@ extension DockerEngine {
 
   /// Retries while the engine is down. An engine that is being upgraded returns soon, and that should not
   /// fail a launch, which may have spent minutes pulling.
-  private func runThroughRestart(_ launch: TaskLaunch) async throws {
+  private func runThroughRestart(_ launch: TaskLaunch, _ checkVolumes: @Sendable () async throws -> Void)
+    async throws
+  {
     var deadline: ContinuousClock.Instant?
     try await waitUntil(every: .milliseconds(500)) {
       do {
-        try await run(preparingNetworks(of: launch))
+        try await run(preparingNetworks(of: launch), checkVolumes)
         return true
       } catch let error as DockerError where error.isAbsence {
         let end = deadline ?? .now + .seconds(30)
@@ -40,12 +45,15 @@ extension DockerEngine {
     }
   }
 
-  private func run(_ launch: TaskLaunch) async throws {
+  private func run(_ launch: TaskLaunch, _ checkVolumes: @Sendable () async throws -> Void) async throws {
     let name = launch.task.containerName
     // The engine blocks this request while it starts the container, perhaps for an earlier manager process.
     if let container = try await details(of: name, within: Self.launchLimit) {
-      // A reboot since its creation has emptied the tmpfs.
-      if container.state.status == "created" { _ = try secrets.provide(for: launch) }
+      if container.state.status == "created" {
+        try await checkVolumes()
+        // A reboot since its creation has emptied the tmpfs.
+        _ = try secrets.provide(for: launch)
+      }
       guard container.state.status == "removing" else { return try await start(container, launch) }
       // The container is being removed by hand; the task gets a new one.
       try await waitUntilGone(container.id, named: name)
@@ -54,6 +62,7 @@ extension DockerEngine {
     guard await archive?.hasStarted(launch.task.id) != true else { return }
     var launch = launch
     launch.template.image = try await ensureImage(launch.imageRequest)
+    try await checkVolumes()
     try await keepingNetworks(of: launch.task.service.stack) { [launch] in
       for network in launch.networks { try await ensureNetwork(network, launch) }
       try await start(try await made(try secrets.provide(for: launch)), launch)

@@ -27,9 +27,7 @@ extension DockerEngine {
     guard volume.driver == "local",
       Mount(kind: .volume(driverOptions: options), source: name, target: "").isPlainDirectory
     else {
-      throw DockerError.unexpectedAnswer(
-        what: "find the files of volume \(name)", reason: "it has a volume plugin or a file system of its own"
-      )
+      throw ForeignVolume(name: name)
     }
     return Mount.boundDirectory(in: options) ?? volume.mountPoint
   }
@@ -94,6 +92,15 @@ extension DockerEngine {
   }
 
   private static let outputLimit = 1_000
+}
+
+/// A volume whose files are not in a directory of the node.
+package struct ForeignVolume: Error, CustomStringConvertible {
+  let name: String
+
+  package var description: String {
+    "cannot find the files of volume \(name): it has a volume plugin or a file system of its own"
+  }
 }
 
 /// `POST /volumes/create`

@@ -201,7 +201,7 @@ struct DataDirectory: Sendable {
     try Self.synchronize(parent)
   }
 
-  private static func synchronize(_ path: String) throws {
+  static func synchronize(_ path: String) throws {
     let directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     defer { close(directory) }
     try require(fsync(directory), "synchronize \(path)")

@@ -32,6 +32,8 @@ public actor VolumeDriver {
   private var sessions: [String: (step: String, task: _Concurrency.Task<Void, any Error>)] = [:]
   /// Ends when earlier processes' programs and the files of ended runs are gone.
   private var tidying: _Concurrency.Task<Void, Never>?
+  /// The pause between two looks at the marks.
+  private let surveyPause = Pause()
   private var observer: (@Sendable (Observation) -> Void)?
 
   /// - Parameters:
@@ -48,11 +50,22 @@ public actor VolumeDriver {
 
   public func connect(by connector: @escaping VolumeConnector) { self.connector = connector }
 
-  /// Reports the steps until it is cancelled, and then ends them without a result: the next process does them again.
+  /// Reports the steps and the marks until it is cancelled, and then ends them without a result: the next process does them again.
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
     observer = report
     if !running.isEmpty { publish() }
-    while await pause(for: .seconds(3_600)) {}
+    var last: [VolumeSighting] = []
+    while !_Concurrency.Task.isCancelled {
+      let watched = plan?.watched ?? []
+      var seen: [VolumeSighting] = []
+      // An engine that does not answer has a problem of its own.
+      for proof in watched {
+        if let sighting = try? await VolumeMarks(host: host).look(at: proof) { seen.append(sighting) }
+      }
+      if seen != last { report(.volumeMarks(seen)) }
+      last = seen
+      await surveyPause.sleep(for: .seconds(seen.count < watched.count ? 5 : 30))
+    }
     observer = nil
     for step in running.values { step.task.cancel() }
     for session in sessions.values { session.task.cancel() }
@@ -61,6 +74,7 @@ public actor VolumeDriver {
   /// Returns at once.
   public func apply(_ new: VolumePlan) {
     if plan == nil { Program.killOrphans(of: directory) }
+    if plan?.watched != new.watched { surveyPause.end() }
     plan = new
     var ending: [_Concurrency.Task<Void, Never>] = []
     for (id, known) in running where !new.steps.contains(where: { $0.id == id }) {
@@ -152,6 +166,7 @@ public actor VolumeDriver {
     guard !step.token.contains("/") else { throw VolumeError("the step is invalid") }
     guard geteuid() == 0 else { throw VolumeError("tercetd must run as root to read and write volumes") }
     if step.work != .setAside, !step.storage.isEmpty { try await workspace.create() }
+    if step.work != .install { try await VolumeMarks(host: workspace.host).verify(step.proofs) }
     func onlyStorage() throws -> Mount {
       guard let first = step.storage.first else { throw VolumeError("the step is invalid") }
       return first
@@ -177,6 +192,9 @@ public actor VolumeDriver {
       for storage in step.storage {
         let directory = try await workspace.directory(of: storage, creating: true)
         try await workspace.waitUntilUnused(storage, directory, writing: false)
+        for proof in step.proofs where proof.source == storage.source {
+          try await blocking { try VolumeMarks.write(proof, at: directory.staged) }
+        }
         try await workspace.install(directory)
         kept.append(directory.kept)
       }
@@ -205,6 +223,16 @@ public actor VolumeDriver {
   }
 
   // MARK: Requests
+
+  /// Throws if the container would mount other data than its volumes'.
+  public nonisolated func verify(_ launch: TaskLaunch) async throws {
+    try await VolumeMarks(host: host).verify(launch.volumes)
+  }
+
+  /// Marks a volume that Docker has created with the container, or reports why there is no container.
+  public nonisolated func didLaunch(_ launch: TaskLaunch) {
+    if !launch.volumes.isEmpty { surveyPause.end() }
+  }
 
   /// Takes one session of a move from the node that the plan names.
   public func receive(_ transfer: VolumeTransfer, from sender: String, over link: ByteLink) async throws {

@@ -5,6 +5,7 @@ public protocol VolumeHost: Sendable {
   /// The directory that holds a volume's files, whether or not a container mounts it.
   ///
   /// - Returns: nil if the node has no such volume, and `creating` is false.
+  /// - Throws: a `VolumeError` if the volume is not a directory of the node.
   func directory(ofVolume storage: Mount, creating: Bool) async throws -> String?
   /// The names of the running containers that mount the volume or the directory, whoever started them.
   func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String]
@@ -57,7 +58,7 @@ public struct VolumeError: Error, CustomStringConvertible {
   /// The passphrase does not open the repository.
   public internal(set) var isUndecipherable = false
 
-  init(_ description: String, _ verdict: BackupOutcome.Verdict = .failed) {
+  public init(_ description: String, _ verdict: BackupOutcome.Verdict = .failed) {
     self.description = description
     self.verdict = verdict
   }

@@ -159,7 +159,9 @@ struct Daemon: AsyncParsableCommand {
       OperatorServer(
         configuration: configuration.operatorServer(inspector), gateway: runtime, registry: registry,
         logger: logger,
-        engine: drivers.containers.map { NodeEngine($0, node: configuration.name, network: drivers.network) },
+        engine: drivers.containers.map {
+          NodeEngine($0, node: configuration.name, network: drivers.network, volumes: drivers.volumes)
+        },
         monitoring: monitor, onListening: { _ in systemd.notify("READY=1") }),
       ZoneEndpointServer(
         configuration: configuration.zoneEndpointServer(), gateway: runtime, registry: registry,

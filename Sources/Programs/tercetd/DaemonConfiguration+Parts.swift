@@ -89,7 +89,7 @@ extension DaemonConfiguration {
     guard let docker, let engine = drivers.containers else { return nil }
     let gateway = SwarmCluster(
       runtime: runtime, node: name, nodes: nodeConnections(runtime: runtime, store: store),
-      engine: NodeEngine(engine, node: name, network: drivers.network))
+      engine: NodeEngine(engine, node: name, network: drivers.network, volumes: drivers.volumes))
     return SwarmServer(
       engineSocket: docker.socket, logger: logger, view: runtime.view, gateway: isWorker ? nil : gateway,
       provide: engine.provideSwarmSocket,

@@ -4,6 +4,7 @@ public import LoadBalancer
 internal import Logging
 public import NodeNetwork
 public import PostgresServer
+internal import Support
 public import VarnishCache
 public import VolumeStore
 
@@ -40,7 +41,8 @@ public struct Drivers: Sendable {
     switch action {
     case .runTask(let launch):
       guard let containers else { return .notManaged("containers") }
-      return await containers.perform(runTask: localize(launch))
+      defer { volumes?.didLaunch(launch) }
+      return await containers.perform(runTask: localize(launch)) { try await volumes?.verify(launch) }
     case .drainTask(let task, _, let timeout):
       await balancer?.finishRequests(of: task, within: timeout)
       return .done

@@ -9,7 +9,11 @@ public struct EngineVolumes: VolumeHost {
   public init(_ engine: DockerEngine) { self.engine = engine }
 
   public func directory(ofVolume storage: Mount, creating: Bool) async throws -> String? {
-    try await engine.directory(ofVolume: storage, creating: creating)
+    do {
+      return try await engine.directory(ofVolume: storage, creating: creating)
+    } catch let error as ForeignVolume {
+      throw VolumeError(error.description)
+    }
   }
 
   public func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String] {

@@ -80,6 +80,7 @@ extension BackupRequest: WireRecord {
     coder.field(9, &node)
     coder.field(10, &history)
     coder.field(20, &source)
+    coder.field(30, &abandonsData)
   }
 }
 

@@ -96,6 +96,8 @@ public struct BackupRequest: Hashable, Sendable {
   public var node: String?
   /// The data that an in-place restore reads; nil for the database's own.
   public var source: CopySource?
+  /// A volume's restore on another node may leave behind its services' volumes that have no backup.
+  public var abandonsData = false
 
   public init(_ kind: Kind) { self.kind = kind }
 
@@ -220,6 +222,7 @@ public enum BackupChange: Hashable, Sendable {
   var requiredLevel: FeatureLevel {
     switch self {
     case .inherit, .diverge: .recordsBackupOrigins
+    case .begin(let request) where request.abandonsData: .locatesVolumes
     case .begin(let request) where request.source != nil: .copiesDatabases
     case .begin(let request) where request.history != nil: .recordsBackupOrigins
     case .finish(_, let outcome) where outcome.origin != nil: .recordsBackupOrigins

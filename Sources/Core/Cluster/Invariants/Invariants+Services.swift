@@ -72,7 +72,9 @@ extension State {
         check(nodes[task.node]?.takesTasks == true, "a new task is on a node that takes tasks")
         check(volumeHold(on: task.service) == nil, "a service that is held gets no task")
         if old.featureLevel >= .pinsVolumes {
-          check(old.pinnedNode(of: task.service) ?? task.node == task.node, "a new task is with its data")
+          check(
+            old.hasData(for: task.service, revision: task.revision, on: task.node),
+            "a new task is with its data")
         }
         continue
       }
@@ -117,6 +119,15 @@ extension JobState {
 
 extension State {
   func checkVolumes(_ check: InvariantCheck) {
+    for (name, volume) in localVolumes {
+      let homes = volume.homes.map(\.node)
+      check(
+        volume.name == name && homes.isUnique && (homes + volume.slots.values).allSatisfy(nodes.has),
+        "a volume names only known nodes, each as one home")
+      check(
+        volume.homes.allSatisfy { $0.confirmedEpoch <= $0.epoch && $0.epoch <= volume.lastEpoch },
+        "a home has only epochs that its volume has issued")
+    }
     for (name, record) in volumeRecords {
       check(
         record.service == name && (record.unusedSince != nil || services.has(name)),
@@ -133,7 +144,7 @@ extension State {
     }
     for (name, move) in volumeMoves {
       check(
-        move.phase == .ended ? move.outcome != nil : pinnedNode(of: name) == move.from,
+        move.phase == .ended ? move.outcome != nil : pinningNodes(of: name).contains(move.from),
         "a service stays pinned to its old node until its move has an outcome")
     }
   }

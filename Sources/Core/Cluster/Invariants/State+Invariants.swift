@@ -124,7 +124,7 @@ private struct ChangedParts {
     jobs = old.jobs != new.jobs
     volumes =
       old.volumeRecords != new.volumeRecords || old.stackRecords != new.stackRecords
-      || old.volumes != new.volumes
+      || old.volumes != new.volumes || old.localVolumes != new.localVolumes
       || old.volumeMoves != new.volumeMoves
     databases = old.databases != new.databases || old.removedDatabases != new.removedDatabases
     secrets = old.secrets != new.secrets || old.certificates != new.certificates

@@ -90,6 +90,8 @@ public enum ProblemCode: OpenEnum {
   case backupRepositoryNotShared
   case restoreAwaited
   case volumeFailed
+  case volumeMismatch
+  case volumesSplit
 
   // Certificates
   case certificateNotIssued
@@ -202,6 +204,8 @@ public enum ProblemCode: OpenEnum {
     .backupRepositoryNotShared: "backup_repository_not_shared",
     .restoreAwaited: "restore_awaited",
     .volumeFailed: "volume_failed",
+    .volumeMismatch: "volume_mismatch",
+    .volumesSplit: "volumes_split",
     .certificateNotIssued: "certificate_not_issued",
     .certificateOrderFailed: "certificate_order_failed",
     .certificateExpiring: "certificate_expiring",

@@ -145,7 +145,7 @@ extension State {
     }
     if let reason = refusal(ofReplacingVolumesOf: stack, by: []) { return .refused(reason: reason) }
     if let reason = removeCertificates(of: stack) { return .refused(reason: reason) }
-    volumes.removeAll { $1.stack == stack }
+    removeVolumes(ofStack: stack)
     heldStacks.removeAll { $0 == stack }
     for name in services.keys where name.stack == stack { removeService(name) }
     stacks.removeAll { $0 == stack }

@@ -16,6 +16,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var secrets: [SecretFileContent] = []
   /// The task must not get another container if this one is removed: see `State.startsOnce`.
   public var startsOnce = false
+  /// The node checks these before the container mounts anything.
+  public var volumes: [VolumeProof] = []
 
   public init(
     task: Task, template: TaskTemplate, networks: [String], cluster: String, network: TaskInterface? = nil
@@ -60,6 +62,7 @@ extension State {
         launch.secrets[place].content = values.render(file.content)
       }
     }
+    launch.volumes = proofs(for: launch.template, on: task.node)
     launch.login = login(forImage: template.image, ofStack: task.service.stack)
     launch.startsOnce = !task.isOneOff && startsOnce(task.service)
     return launch

@@ -14,6 +14,8 @@ extension State {
       endMove(of: name, BackupOutcome(.cancelled, "an operator cancelled it"))
       return .accepted
     case .hold(let stack, let isHeld): return hold(stack: stack, isHeld, time: time, at: index)
+    case .accept(let name, let node): return accept(volume: name, on: node)
+    case .confirm(let confirmation, let node): return confirm(confirmation, from: node)
     case .endStep(let id, let outcome):
       if let volume = volumes.values.first(where: { $0.backups.run?.stepID == id }),
         let run = volume.backups.run
@@ -95,7 +97,9 @@ extension State {
     let group = group(of: volume)
     let holder = holder(of: volume)
     let isUnplaced = dataNodes(ofVolume: volume.specification.source).isEmpty && !group.isEmpty
-    let anyNode = request.kind != .backup && isUnplaced ? newNode(for: group, besides: nil) : nil
+    let anyNode =
+      request.kind != .backup && isUnplaced
+      ? restoringNode(of: group) ?? newNode(for: group, besides: nil) : nil
     guard let node = (request.kind == .restore ? request.node : nil) ?? holder ?? anyNode else {
       return backupObstacle(of: volume) ?? "no node has its data, or can take its services"
     }
@@ -105,7 +109,11 @@ extension State {
       return nodes.has(node) ? "node \(node) is lost\(remedy ?? "")" : "there is no node \(node)"
     }
     guard nodes[node]?.description.runsContainers == true else { return "node \(node) runs no containers" }
-    if request.isInPlace, let reason = misfit(of: node, for: group) { return reason }
+    if request.isInPlace,
+      let reason = misfit(of: node, for: group) ?? loss(byRestoring: volume, on: node, request)
+    {
+      return reason
+    }
     if request.kind == .backup, let reason = obstacle(toStoppingWritersOf: volume, on: node) { return reason }
     let suffix = runSuffix(at: index, time: time)
     var run = BackupRun(
@@ -120,6 +128,13 @@ extension State {
       volume.backups.begin(run, or: BackupGeneration(stanza: stanza, systemIdentifier: 0, cipher: cipher))
     }
     return nil
+  }
+
+  /// The node on which another volume of these services is being restored.
+  private func restoringNode(of group: [ServiceName]) -> String? {
+    guard featureLevel >= .locatesVolumes else { return nil }
+    return storageNames(of: group, on: nil).compactMap { backedUpVolume(source: $0)?.backups.run }
+      .first(where: \.request.isInPlace)?.node
   }
 
   /// The service whose move takes the volume along; nil if there is none.
@@ -146,7 +161,9 @@ extension State {
     case (.backup, .stopping): next = .lastPass
     case (.backup, .lastPass): next = .finishing
     case (.restore, .working) where run.request.isInPlace: next = .stopping
-    case (.restore, .stopping): next = .opening
+    case (.restore, .stopping):
+      next = .opening
+      reserveEpochs(for: [volume.specification.source])
     case (.restore, .opening): return open(run, of: volume, kept: outcome.message, time: time, at: index)
     default: break
     }
@@ -175,26 +192,11 @@ extension State {
   private mutating func open(
     _ run: BackupRun, of volume: VolumeState, kept: String, time: Int64, at index: Index
   ) {
-    let (name, group, cluster) = (volume.name, group(of: volume), cluster)
-    let writers = users(of: [volume.specification.source], writing: true)
-    let old = dataNodes(ofVolume: volume.specification.source)
-    let isShared = writers.allSatisfy { services[$0]?.specification.isMovable == true }
-    if !old.contains(run.node) || old.count > 1, nodes.has(run.node) {
-      let storage = storage(of: group)
-      for node in old where node != run.node && !isShared {
-        addStaleCopy(of: storage, on: node, token: run.token)
-      }
-      pin(group, to: run.node)
-      for other in volumes.values
-      where !old.isEmpty && !isShared && other.name != name && other.specification.backup != nil
-        && storage.contains(where: { $0.source == other.specification.source })
-      {
-        volumes.update(other.name) {
-          $0.backups.end(BackupOutcome(.failed, "its services left the node meanwhile"), time: time)
-          $0.awaitsRestore = true
-        }
-      }
-      stopHeldServices(at: index)
+    let (name, cluster) = (volume.name, cluster)
+    if featureLevel >= .locatesVolumes {
+      relocate(restored: volume, by: run, time: time, at: index)
+    } else {
+      movePins(toRestored: volume, by: run, time: time, at: index)
     }
     volumes.update(name) {
       $0.awaitsRestore = false
@@ -218,6 +220,11 @@ extension State {
       volumes.update(volume.name) { $0.backups = backups }
     }
     checkMoves(isRecovery: isRecovery)
+    for (name, volume) in localVolumes where volume.pendingEpoch != nil && !isMoving(volume: name) {
+      if backedUpVolume(source: name)?.backups.run?.phase != .opening {
+        cancelEpochs(for: [name], sentBy: nil)
+      }
+    }
   }
 }
 

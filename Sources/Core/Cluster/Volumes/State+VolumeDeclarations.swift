@@ -74,7 +74,7 @@ extension State {
   /// Call it before the stack's services are recorded. Returns whether anything changed.
   mutating func declareVolumes(of stack: Stack) -> Bool {
     let before = volumes
-    volumes.removeAll { $1.stack == stack.name }
+    removeVolumes(ofStack: stack.name)
     for var specification in stack.volumes ?? [] {
       let isImported = specification.awaitsRestore == true
       specification.awaitsRestore = nil
@@ -83,13 +83,33 @@ extension State {
         known.specification.backup != nil, specification.backup != nil
       {
         (volume.backups, volume.awaitsRestore) = (known.backups, known.awaitsRestore)
-      } else if isImported, specification.backup != nil {
-        volume.awaitsRestore = !volumeRecords.values.contains {
-          $0.volumes.contains(specification.source) && !$0.slots.isEmpty
+      } else if specification.backup != nil {
+        let former = localVolumes[specification.source]?.formerBackups.flatMap {
+          $0.name == volume.name ? $0 : nil
         }
+        volume.backups = former?.backups ?? Backups()
+        volume.awaitsRestore =
+          former?.awaitsRestore == true || isImported && !wasWritten(specification.source)
       }
+      if specification.backup != nil { localVolumes.update(specification.source) { $0.formerBackups = nil } }
       volumes[volume.name] = volume
     }
     return volumes != before
+  }
+
+  /// The backups belong to the data, so they go on if the volume is declared again.
+  mutating func removeVolumes(ofStack stack: String) {
+    for var volume in volumes.values where volume.stack == stack && volume.specification.backup != nil {
+      let source = volume.specification.source
+      volume.specification = VolumeSpecification(name: volume.specification.name, source: source, backup: nil)
+      volume.backups.run = nil
+      if wasWritten(source) { localVolumes.update(source) { $0.formerBackups = volume } }
+    }
+    volumes.removeAll { $1.stack == stack }
+  }
+
+  private func wasWritten(_ source: String) -> Bool {
+    localVolumes[source]?.slots.isEmpty == false
+      || volumeRecords.values.contains { $0.volumes.contains(source) && !$0.slots.isEmpty }
   }
 }

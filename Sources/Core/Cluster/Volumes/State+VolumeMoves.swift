@@ -5,19 +5,21 @@ import Raft
 extension State {
   mutating func beginMove(of name: ServiceName, to chosen: String?, time: Int64, at index: Index) -> Outcome {
     guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
-    guard let from = pinnedNode(of: name) else {
+    guard let pinned = pinnedNode(of: name) else {
       return .refused(reason: "\(name) is not pinned to a node, so it has no data to move")
     }
     if let running = volumeMoves.values.first(where: { $0.phase != .ended && $0.services.contains(name) }) {
       return .refused(
         reason: "\(name) is moving to node \(running.to); wait for it, or run `tercet move \(name) --cancel`")
     }
-    guard chosen != from else { return .unchanged }
-    let group = pinGroup(of: name)
+    // Volumes that are on different nodes come together, those of one node at a time.
+    let chosen = chosen ?? (volumeSplit(of: name) == nil ? nil : pinned)
+    guard let from = pinningNodes(of: name).first(where: { $0 != chosen }) else { return .unchanged }
+    let group = pinGroup(of: name, on: from)
     guard let to = chosen ?? newNode(for: group, besides: from) else {
       return .refused(reason: "no other node can take \(name)")
     }
-    let storage = storage(of: group)
+    let storage = storage(named: storageNames(of: group, on: from), of: group)
     if let reason = misfit(of: to, for: group) ?? obstacle(toMoving: storage, of: group, from: from, to: to) {
       return .refused(reason: "\(name) cannot move: \(reason)")
     }
@@ -46,6 +48,12 @@ extension State {
         + "and use `tercet release`"
     }
     let names = storage.map(\.source)
+    if let taken = names.first(where: { localVolumes[$0]?.home(on: target)?.role == .sole }) {
+      return "node \(target) has a copy of \(taken) that other services have written"
+    }
+    if featureLevel >= .locatesVolumes, let moving = names.first(where: isMoving) {
+      return "volume \(moving) is moving; wait for that"
+    }
     if let other = otherWriter(of: names, besides: group) {
       return "\(other) writes to the same storage and is not pinned with it"
     }
@@ -77,10 +85,16 @@ extension State {
     case .preparing: volumeMoves.update(name) { $0.phase = .copying }
     case .copying:
       volumeMoves.update(name) { ($0.phase, $0.stoppedMilliseconds) = (.stopping, time) }
+      reserveEpochs(for: move.storage.map(\.source))
       stopHeldServices(at: index)
     case .stopping: volumeMoves.update(name) { $0.phase = .installing }
     case .installing:
       pin(move.services, to: move.to)
+      for storage in move.storage {
+        localVolumes.update(storage.source) {
+          $0.relocate(from: [move.from], to: move.to, marked: $0.pendingEpoch)
+        }
+      }
       addStaleCopy(of: move.storage, on: move.from, token: move.token)
       let tenths = max(0, time &- move.stoppedMilliseconds) / 100
       let message = "the data is on node \(move.to), after a stop of \(tenths / 10).\(tenths % 10) s"
@@ -90,13 +104,16 @@ extension State {
   }
 
   /// The data stays where it was.
-  mutating func endMove(of name: ServiceName, _ outcome: BackupOutcome) {
+  ///
+  /// - Parameter isInDoubt: lost entries may have completed the move, so both nodes keep what they have.
+  mutating func endMove(of name: ServiceName, _ outcome: BackupOutcome, isInDoubt: Bool = false) {
     guard let move = volumeMoves[name] else { return }
     var outcome = outcome
     if move.stopsServices, let reason = misfit(of: move.from, for: move.services) {
       outcome.message += "; its services cannot start there again: \(reason)"
     }
-    if move.phase == .installing {
+    cancelEpochs(for: move.storage.map(\.source), sentBy: isInDoubt ? nil : move.from)
+    if move.phase == .installing, !isInDoubt {
       addStaleCopy(of: move.storage, on: move.to, token: "\(move.token)-undone")
     }
     volumeMoves.update(name) { ($0.phase, $0.outcome) = (.ended, outcome) }
@@ -107,12 +124,15 @@ extension State {
     for (name, move) in volumeMoves where move.phase != .ended {
       let names = move.storage.map(\.source)
       let isIntact =
-        pinnedNode(of: name) == move.from && pinGroup(of: name) == move.services && nodes.has(move.to)
-        && storageNames(of: move.services) == names
+        pinningNodes(of: name).contains(move.from) && pinGroup(of: name, on: move.from) == move.services
+        && nodes.has(move.to)
+        && storageNames(of: move.services, on: move.from) == names
         && otherWriter(of: names, besides: move.services) == nil
       guard isRecovery || !isIntact else { continue }
       let reason = isRecovery ? "the cluster was recovered" : "its services, volumes or nodes changed"
-      endMove(of: name, BackupOutcome(.failed, "\(reason) meanwhile"))
+      endMove(
+        of: name, BackupOutcome(.failed, "\(reason) meanwhile"),
+        isInDoubt: isRecovery && featureLevel >= .locatesVolumes)
     }
     for name in volumeMoves.keys where !services.has(name) { volumeMoves[name] = nil }
   }

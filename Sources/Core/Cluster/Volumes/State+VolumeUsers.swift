@@ -14,14 +14,24 @@ extension State {
     let steady = writers.filter { !isJob($0) }
     var found: Set<String> = []
     for name in steady.isEmpty ? writers : steady {
-      if let node = pinnedNode(of: name) {
-        found.insert(node)
+      if let pinned = pinnedNode(of: name) {
+        let homes = homeNodes(ofVolume: source, for: name)
+        found.insert(homes.contains(pinned) ? pinned : homes.first ?? pinned)
         continue
       }
       let hosts = tasks(of: name).filter { !$0.isDone }.map(\.node)
       found.formUnion(hosts.isEmpty ? [previousNode(of: name, slot: 1)].compactMap(\.self) : hosts)
     }
     return found.sorted()
+  }
+
+  /// The declaration with `x-backup` for a volume's name in Docker.
+  public func backedUpVolume(source: String) -> VolumeState? {
+    volumes.values.first { $0.specification.source == source && $0.specification.backup != nil }
+  }
+
+  func isMoving(volume source: String) -> Bool {
+    volumeMoves.values.contains { $0.phase != .ended && $0.storage.contains { $0.source == source } }
   }
 
   /// The node that backs the volume up; nil if no node has its data, or several have copies of their own.
@@ -79,25 +89,20 @@ extension State {
       guard let constraint = constraints.first(where: { !node.satisfies([$0]) }) else { continue }
       return "node \(name) does not fit \(constraint) of \(member); deploy another constraint first"
     }
-    guard hasStaleCopy(on: name, of: storageNames(of: group)) else { return nil }
+    let written = featureLevel >= .locatesVolumes ? group.flatMap { services[$0]?.localVolumes ?? [] } : []
+    guard hasStaleCopy(on: name, of: storageNames(of: group, on: nil) + written) else { return nil }
     return "node \(name) has not set its old data aside yet; see `tercet status`"
   }
 
-  /// The sources of `storage(of:)`.
-  func storageNames(of group: [ServiceName]) -> [String] {
-    let names = group.flatMap { volumeRecords[$0]?.volumes ?? [] }
-    return names.count > 1 ? Set(names).sorted() : names
-  }
-
-  /// The local storage of services, removed ones included; sorted.
-  func storage(of group: [ServiceName]) -> [Mount] {
+  /// The storage as the services define it.
+  func storage(named names: [String], of group: [ServiceName]) -> [Mount] {
     let templates = group.compactMap { services[$0] }.flatMap {
       [$0.specification.template] + $0.revisions.reversed().map(\.template)
     }
     let mounts = templates.flatMap(\.mounts).filter { $0.kind != .temporary }
-    return storageNames(of: group).map { name in
+    return names.map { name in
       mounts.first { $0.storageName == name }?.storage
-        ?? Mount(kind: name.hasPrefix("/") ? .bind : .volume(driverOptions: []), source: name, target: "")
+        ?? Mount(storageNamed: name)
     }
   }
 
@@ -135,7 +140,10 @@ extension State {
 
 extension State {
   /// Why no task of the service may start; nil if one may. The text does not change while the cause lasts.
-  public func volumeHold(on name: ServiceName) -> String? {
+  public func volumeHold(on name: ServiceName) -> String? { volumeStop(of: name) ?? volumeSplit(of: name) }
+
+  /// Why the service's running tasks have to end too.
+  private func volumeStop(of name: ServiceName) -> String? {
     if heldStacks.contains(name.stack) { return "its stack is stopped for a restore" }
     guard mayHoldServices, let service = services[name] else { return nil }
     for (moved, move) in volumeMoves
@@ -191,24 +199,18 @@ extension State {
     .service
   }
 
-  /// Ends the tasks of the services that are held. Their containers do not serve on as orphans either.
+  /// Ends the tasks of the services that are held.
   mutating func stopHeldServices(at index: Index) {
-    for name in services.keys where !isJob(name) && volumeHold(on: name) != nil {
-      tasks.removeAll { $1.service == name && !$1.isDone }
-      services.update(name) { $0.stoppedAt = index }
+    for name in services.keys where !isJob(name) && volumeStop(of: name) != nil {
+      stopService(name, at: index)
     }
     setServiceCaches(at: index)
   }
 
-  /// Makes a node the home of these services' data.
-  mutating func pin(_ group: [ServiceName], to node: String) {
-    for member in group {
-      let needsPin = services[member]?.needsPin ?? true
-      volumeRecords.update(member) {
-        ($0.binding, $0.slots) = (needsPin ? .pinned(node) : .unbound, SortedMap())
-        $0.slots[1] = node
-      }
-    }
+  /// Its containers do not serve on as orphans either.
+  mutating func stopService(_ name: ServiceName, at index: Index) {
+    tasks.removeAll { $1.service == name && !$1.isDone }
+    services.update(name) { $0.stoppedAt = index }
   }
 
   mutating func addStaleCopy(of storage: [Mount], on node: String, token: String) {

@@ -56,6 +56,12 @@ extension VolumeChange: WireRecord {
       $0.add(5, at: 1, 2, Self.endStep) {
         if case .endStep(let id, let outcome) = $0 { (id, outcome) } else { nil }
       }
+      $0.add(6, at: 1, 2, Self.accept) {
+        if case .accept(let source, let node) = $0 { (source, node) } else { nil }
+      }
+      $0.add(7, at: 1, 2, Self.confirm) {
+        if case .confirm(let confirmation, let node) = $0 { (confirmation, node) } else { nil }
+      }
     }
   }
 }

@@ -5,6 +5,8 @@ public struct VolumePlan: Hashable, Sendable {
   public var steps: [VolumeStep] = []
   /// The runs and moves that the node has a part in, also between its steps. The files of any other are deleted.
   public var tokens: [String] = []
+  /// The driver checks these now, after each launch and from time to time, and reports `Observation.volumeMarks`.
+  public var watched: [VolumeProof] = []
 
   public init() {}
 }
@@ -46,6 +48,8 @@ public struct VolumeStep: Hashable, Sendable {
   public var work: Work
   /// The step begins when the node has no container of these services any more.
   public var awaitedServices: [ServiceName] = []
+  /// `install` marks the new data with these. Any other step checks them first, and fails on a mismatch.
+  public var proofs: [VolumeProof] = []
 
   public init(id: String, token: String, subject: String, storage: [Mount], work: Work) {
     self.id = id
@@ -125,10 +129,13 @@ extension ResourceID {
 
 extension State {
   /// Whether any node has had work on volumes, or may get some.
-  public var hasVolumeData: Bool { !volumes.isEmpty || !volumeMoves.isEmpty || !staleCopies.isEmpty }
+  public var hasVolumeData: Bool {
+    !volumes.isEmpty || !volumeMoves.isEmpty || !staleCopies.isEmpty || !localVolumes.isEmpty
+  }
 
   public func volumePlan(on node: String) -> VolumePlan {
     var plan = VolumePlan()
+    plan.watched = watchedProofs(on: node)
     for volume in volumes.values {
       guard let run = volume.backups.run, run.node == node else { continue }
       plan.tokens.append(run.token)
@@ -175,8 +182,14 @@ extension State {
     var step = VolumeStep(
       id: run.stepID, token: run.token, subject: "volume \(volume.name)", storage: [storage(of: volume)],
       work: work)
+    let source = volume.specification.source
+    if run.phase == .opening {
+      step.proofs = [pendingProof(ofVolume: source, on: run.node)].compactMap(\.self)
+    } else if run.request.kind == .backup, run.phase != .finishing {
+      step.proofs = [proof(ofVolume: source, on: run.node)].compactMap(\.self)
+    }
     if run.phase == .lastPass || run.phase == .opening {
-      step.awaitedServices = users(of: [volume.specification.source], writing: run.phase == .lastPass)
+      step.awaitedServices = users(of: [source], writing: run.phase == .lastPass)
     }
     return step
   }
@@ -195,6 +208,7 @@ extension State {
       of: Task(id: id, service: name, slot: 0, node: run.node, revision: revision, attempt: 0),
       cluster: cluster)
     job.check?.networks = ["none"]
+    job.check?.volumes = []
     job.check?.template.mounts.removeAll { $0.kind != .temporary && $0.source != volume.specification.source }
     return job
   }
@@ -203,14 +217,19 @@ extension State {
     var step = VolumeStep(
       id: move.stepID, token: move.token, subject: "the move of \(name)", storage: move.storage,
       work: .install)
+    // The last pass marks the data as sent. If the managers lose the rest of the move, its old node knows better.
+    step.proofs = move.storage.compactMap {
+      pendingProof(ofVolume: $0.source, on: node) ?? proof(ofVolume: $0.source, on: node)
+    }
     switch (move.phase, node == move.to) {
-    case (.installing, true): break
+    case (.installing, true): step.proofs.removeAll { !$0.isHome }
     case (_, true):
       let images = move.services.compactMap { name in
         (services[name]?.specification.template).map {
           ImageRequest($0.image, pin: $0.imagePin, login: login(forImage: $0.image, ofStack: name.stack))
         }
       }
+      step.proofs.removeAll(where: \.isHome)
       (step.id, step.work) = (move.receiverStepID, .receive(from: move.from, images: images))
       return step
     case (.copying, false), (.stopping, false):

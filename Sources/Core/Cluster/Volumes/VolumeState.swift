@@ -86,12 +86,26 @@ public enum VolumeChange: Hashable, Sendable {
   case cancelMove(ServiceName)
   /// A held stack runs no tasks, so that several restores take effect together. It need not be deployed yet.
   case hold(stack: String, Bool)
+  /// Whatever the node has under the volume's name is its data from now on. Nil is the volume's own node.
+  case accept(source: String, node: String?)
   // MARK: Decisions of the leader
+  case confirm(VolumeConfirmation, node: String)
   /// By `VolumeStep.id`.
   case endStep(String, BackupOutcome)
 
+  var requiredLevel: FeatureLevel {
+    switch self {
+    case .accept, .confirm: .locatesVolumes
+    case .backup(_, let change): max(change.requiredLevel, .managesVolumeData)
+    case .move, .cancelMove, .hold, .endStep: .managesVolumeData
+    }
+  }
+
   var summary: String {
     switch self {
+    case .accept(let source, let node):
+      "accept the data of volume \(source.prefix(255)) on \(node?.prefix(63) ?? "its node")"
+    case .confirm(let confirmation, let node): "node \(node) has marked volume \(confirmation.source)"
     case .backup(let volume, let change): "volume \(volume): \(change.summary)"
     case .move(let service, let node): "move \(service) with its data to \(node ?? "another node")"
     case .cancelMove(let service): "cancel the move of \(service)"

@@ -19,7 +19,8 @@ public struct WorkerProjection: Sendable {
     (shared.managers, shared.access) = (state.managers, state.access.withoutSecrets)
     (shared.nodes, shared.stacks, shared.tasks) = (state.nodes, state.stacks, state.tasks)
     (shared.jobs, shared.volumeRecords) = (state.jobs, state.volumeRecords)
-    shared.oneOffs = state.oneOffs
+    (shared.oneOffs, shared.localVolumes) = (state.oneOffs, state.localVolumes)
+    shared.localVolumes.updateAll { $0.formerBackups = nil }
     shared.jobs.updateAll { $0.removeMessages() }
     (shared.caches, shared.purgers, shared.network) = (state.caches, state.purgers, state.network)
     shared.ingresses = state.ingresses

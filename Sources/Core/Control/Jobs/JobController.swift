@@ -127,7 +127,7 @@ struct JobPlan {
   ) {
     var assignments: [Assignment] = []
     for slot in slots.prefix(ServicePlan.startsAtOnce) {
-      switch scheduler.place(name, service, slot: slot) {
+      switch scheduler.place(name, service, slot: slot, revision: revision) {
       case .success(let node):
         assignments.append(
           Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))

@@ -88,7 +88,9 @@ public struct Forecast {
     for task in state.tasks(of: name) where slots.count < desired && !slots.contains(task.slot) {
       if task.isDone, service.specification.job != nil { continue }
       if !task.isDone || task.revision != service.revision {
-        guard let node = state.nodes[task.node], scheduler.misfit(of: name, service, on: node) == nil else {
+        guard let node = state.nodes[task.node],
+          scheduler.misfit(of: name, service, revision: service.revision, on: node) == nil
+        else {
           continue
         }
         scheduler.keep(name, on: node.name)

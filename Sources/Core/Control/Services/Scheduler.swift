@@ -22,8 +22,8 @@ struct Setbacks: Hashable, Sendable {
 /// the fewest tasks of the service, then the spread labels, then the node with the fewest tasks of the
 /// service, then the fewest overall. Ties go to the first name, so that the choice is deterministic.
 ///
-/// Local volumes add two preferences: single replicas that share a volume go to one node, and among nodes that are
-/// equally good for the spread a slot returns to its previous one.
+/// Local volumes add two preferences: new data goes to a node that fits all single replicas which need it, and among
+/// nodes that are equally good for the spread a slot returns to its previous one.
 struct Scheduler {
   let input: ControllerInput
   let settings: ControlSettings
@@ -35,6 +35,8 @@ struct Scheduler {
   /// How many new tasks each node was given; each needs an address.
   /// Invariant: at most the free addresses of the node's subnet.
   private var added = SortedMap<String, Int>()
+  /// The state in which this pass's assignments have placed their shared volumes; nil while there is none.
+  private var assumed: State?
   /// A zone that a forecast takes for lost.
   var excludedZone: String?
 
@@ -86,18 +88,22 @@ struct Scheduler {
   mutating func keep(_ service: ServiceName, on node: String) { placed.add(service, on: node) }
 
   /// Finds a node and counts the task there, or says why nothing fits.
-  mutating func place(_ name: ServiceName, _ service: ServiceState, slot: Int? = nil) -> Result<
-    String, Unplaceable
-  > {
+  mutating func place(_ name: ServiceName, _ service: ServiceState, slot: Int? = nil, revision: UInt64? = nil)
+    -> Result<
+      String, Unplaceable
+    >
+  {
+    let revision = revision ?? service.revision
+    let group = input.state.pinGroup(of: input.state.updatedService(of: name) ?? name)
     let previous = slot.flatMap { input.state.previousNode(of: name, slot: $0) }
     let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state.nodes)
     var reasons: [String] = []
     var best: Rank?
     for node in input.state.nodes.values where node.description.runsContainers {
-      let candidate = rank(node, name, service, spread, previous: previous)
+      let candidate = rank(node, name, service, spread, group: group, previous: previous)
       // Obstacles cost more to find than ranks. While no node fits, none is skipped, so `reasons` is complete.
       if let best, best < candidate { continue }
-      if let reason = obstacle(for: name, service, on: node) {
+      if let reason = obstacle(for: name, service, revision: revision, on: node) {
         reasons.append("\(node.name) \(reason)")
       } else {
         best = candidate
@@ -105,6 +111,10 @@ struct Scheduler {
     }
     guard let best else { return .failure(Unplaceable(service: name, reasons: reasons)) }
     count(name, on: best.name)
+    if input.state.featureLevel >= .locatesVolumes, input.state.sharesVolumes(name) {
+      assumed = assumed ?? input.state
+      assumed?.assume(Assignment(service: name, slot: slot ?? 1, node: best.name, revision: revision))
+    }
     return .success(best.name)
   }
 
@@ -120,8 +130,11 @@ struct Scheduler {
   }
 
   /// Why a node cannot have one more task of a service; nil when it can.
-  func obstacle(for name: ServiceName, _ service: ServiceState, on node: Node) -> String? {
-    misfit(of: name, service, on: node) ?? addressShortage(on: node.name) ?? networkFault(on: node)
+  private func obstacle(for name: ServiceName, _ service: ServiceState, revision: UInt64, on node: Node)
+    -> String?
+  {
+    misfit(of: name, service, revision: revision, on: node) ?? addressShortage(on: node.name)
+      ?? networkFault(on: node)
   }
 
   /// A node that only fails to reach others can still run tasks for its own clients.
@@ -140,8 +153,10 @@ struct Scheduler {
   }
 
   /// The obstacles that also apply to a task that has its address already.
-  func misfit(of name: ServiceName, _ service: ServiceState, on node: Node) -> String? {
-    if let pinned = input.state.pinnedNode(of: name), pinned != node.name {
+  func misfit(of name: ServiceName, _ service: ServiceState, revision: UInt64, on node: Node) -> String? {
+    if !input.state.hasData(for: name, revision: revision, on: node.name)
+      || assumed?.hasData(for: name, revision: revision, on: node.name) == false
+    {
       return "does not hold its data"
     }
     if node.zone == excludedZone { return "is lost" }
@@ -196,11 +211,13 @@ struct Scheduler {
   }
 
   private func rank(
-    _ node: Node, _ name: ServiceName, _ service: ServiceState, _ spread: Spread, previous: String?
+    _ node: Node, _ name: ServiceName, _ service: ServiceState, _ spread: Spread, group: [ServiceName],
+    previous: String?
   ) -> Rank {
     Rank(
       isAvoided: avoids(node.name, for: name) || input.state.releasedNode(of: name) == node.name ? 1 : 0,
-      separations: separations(of: name, service.specification, on: node),
+      separations: separations(of: name, service.specification, on: node)
+        + group.count { !input.state.fits($0, on: node.name) },
       zone: spread.zones[node.zone] ?? 0,
       labels: spread.labels.map { $0.counts[node.label($0.name)] ?? 0 },
       node: spread.nodes[node.name] ?? 0,

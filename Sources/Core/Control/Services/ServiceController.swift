@@ -8,7 +8,8 @@ extension Controllers {
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (position, (name, service)) in input.state.services.enumerated() where !service.isJob {
       guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeHold(on: name) == nil,
-        let survey = taskCache.survey(at: position, pinnedTo: input.state.pinnedNode(of: name))
+        let survey = taskCache.survey(
+          at: position, pinnedTo: input.state.pinnedNode(of: name, revision: service.admitted?.revision))
       else { continue }
       failingPlacements.observe(survey, at: input.now)
       // A second reference would make the plan's first change copy the scheduler's tables.
@@ -98,7 +99,7 @@ struct ServicePlan: ~Copyable {
       add.append(Assignment(service: name, slot: slot, node: fixed, revision: revision, attempt: attempt))
       return true
     }
-    switch scheduler.place(name, service, slot: slot) {
+    switch scheduler.place(name, service, slot: slot, revision: revision) {
     case .success(let node):
       add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
       return true
@@ -120,7 +121,8 @@ struct ServicePlan: ~Copyable {
         "a task goes to an active, ready node with an engine")
       pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
       pass.check(
-        input.state.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data"
+        input.state.hasData(for: name, revision: task.revision, on: task.node),
+        "a pinned service's task goes to its data"
       )
       pass.check(task.slot >= 1 && task.attempt >= 0, "slots count from 1, and attempts from 0")
       pass.check(

@@ -76,7 +76,8 @@ extension TaskIndex {
     if !constraints.isEmpty, layout.nodes[task.node]?.satisfies(constraints) != true {
       return .leaving
     }
-    if let pinned, pinned != task.node { return .leaving }
+    // Another revision may have its volumes on another node.
+    if let pinned, pinned != task.node, task.revision == service.revision { return .leaving }
     if task.revision != service.revision { return .outdated }
     return .good(serving: phase == .serving)
   }
@@ -84,7 +85,8 @@ extension TaskIndex {
 
 extension ControllerInput {
   func standing(of task: Task, in service: ServiceState) -> Standing {
-    index.standing(of: task, in: service, pinnedTo: state.pinnedNode(of: task.service))
+    index.standing(
+      of: task, in: service, pinnedTo: state.pinnedNode(of: task.service, revision: service.revision))
   }
 
   /// Whether an orphaned container of a slot still runs, on `fixed` or on any node. A stop-first service

@@ -20,6 +20,15 @@ extension Controllers {
     for move in input.state.volumeMoves.values where move.phase != .ended {
       if let outcome = end(of: move, input, &pass) { pass.propose(.volume(.endStep(move.stepID, outcome))) }
     }
+    for (node, report) in input.reports {
+      for mark in report.markedVolumes where input.state.awaits(mark, from: node) {
+        pass.propose(.volume(.confirm(mark, node: node)))
+      }
+    }
+    for name in input.state.services.keys {
+      guard let reason = input.state.volumeSplit(of: name) else { continue }
+      pass.note(.volumesSplit, "\(name) gets no new task: \(reason)", subject: "\(name)")
+    }
     for copy in input.state.staleCopies.values {
       guard let outcome = outcome(of: copy.stepID, on: copy.node, input), outcome.verdict == .succeeded else {
         continue

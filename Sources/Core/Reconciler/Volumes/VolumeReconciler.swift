@@ -8,10 +8,15 @@ struct VolumeReconciler: ResourceReconciler {
   /// The plan that the driver has; nil until it has one.
   private var applied: VolumePlan?
   private var steps: [VolumeStepReport] = []
+  private var sightings: [VolumeSighting] = []
 
   init(node: String) { self.node = node }
 
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {
+    if case .volumeMarks(let seen) = observation {
+      defer { sightings = seen }
+      return sightings != seen
+    }
     guard case .volumes(let seen) = observation else { return false }
     defer { steps = seen }
     return steps != seen
@@ -46,8 +51,19 @@ struct VolumeReconciler: ResourceReconciler {
     if case .volumes(let plan) = action, result.failure == nil { applied = plan }
   }
 
+  var problems: [Problem] { mismatches + failuresToSetAside }
+
+  private var mismatches: [Problem] {
+    sightings.compactMap { sighting in
+      guard case .mismatch(let reason) = sighting.proof.verdict(on: sighting.mark),
+        applied?.watched.contains(sighting.proof) == true
+      else { return nil }
+      return Problem(.volumeMismatch, reason, subject: sighting.proof.source)
+    }
+  }
+
   /// The leader ends any other step that fails.
-  var problems: [Problem] {
+  private var failuresToSetAside: [Problem] {
     (applied?.steps ?? []).compactMap { step in
       guard step.work == .setAside, let outcome = steps.first(where: { $0.id == step.id })?.outcome,
         outcome.verdict != .succeeded
@@ -56,5 +72,8 @@ struct VolumeReconciler: ResourceReconciler {
     }
   }
 
-  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) { report.volumeSteps = steps }
+  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
+    report.volumeSteps = steps
+    report.markedVolumes = sightings.compactMap(\.confirmation)
+  }
 }

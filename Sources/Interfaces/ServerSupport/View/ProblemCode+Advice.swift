@@ -116,6 +116,9 @@ extension Problem {
     case .backupRepositoryNotShared:
       "Remove that cause: both nodes must read and write one repository. The proof is repeated by itself."
     case .restoreAwaited: "Run the command that it names."
+    case .volumeMismatch:
+      "Mount its disk, restore it with `tercet backup restore --in-place`, or choose a copy with `tercet volume accept`."
+    case .volumesSplit: "Bring its volumes to one node with `tercet move`."
     case .volumeFailed: "Remove that cause; the node tries again by itself."
     case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
     case .certificateOrderFailed:

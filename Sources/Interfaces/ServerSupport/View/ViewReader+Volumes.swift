@@ -6,7 +6,7 @@ extension ViewReader {
     guard let node = state.pinnedNode(of: name).flatMap({ state.nodes[$0] }) else { return nil }
     let done = state.tasks(of: name).count { $0.isDone && $0.revision == service.revision }
     return PinStatus(
-      node: node.name, volumes: service.localVolumes,
+      node: node.name, volumes: state.pinningVolumes(of: name),
       sharedWith: state.pinGroup(of: name).filter { $0 != name && state.pinnedNode(of: $0) != nil }
         .map(\.description),
       waiting: done < state.desiredTasks(of: service) ? obstacle(for: service.specification, on: node) : nil)

@@ -6,16 +6,19 @@ import NodeNetwork
 import Raft
 import ServerSupport
 import Synchronization
+import VolumeStore
 
 /// The node's Docker engine as the operator API sees it.
 final class NodeEngine: EngineGateway {
   private let engine: DockerEngine
   private let node: String
   private let network: NodeNetwork?
+  private let volumes: VolumeDriver?
   /// Guards the running commands, by session.
   private let sessions = Mutex<[String: ExecProcess]>([:])
 
-  init(_ engine: DockerEngine, node: String, network: NodeNetwork?) {
+  init(_ engine: DockerEngine, node: String, network: NodeNetwork?, volumes: VolumeDriver?) {
+    self.volumes = volumes
     self.network = network
     self.engine = engine
     self.node = node
@@ -155,6 +158,8 @@ final class NodeEngine: EngineGateway {
         code = try await engine.exec(command, in: task, started: started, output: output)
       case .oneOff(let launch):
         if launch.network != nil { try await network?.waitUntilAttached(launch.task.id) }
+        defer { volumes?.didLaunch(launch) }
+        try await volumes?.verify(launch)
         code = try await engine.run(command, asOneOff: launch, started: started, output: output)
       }
       await send(.exited(code: code))

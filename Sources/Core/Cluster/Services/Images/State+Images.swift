@@ -26,7 +26,15 @@ extension PlanningState {
       }
       return pin.digest != nil || pin.isPushed || pin.ids[node] != nil
     }
-    return isKnown == true && pinnedNode(of: name) ?? node == node
+    return isKnown == true && pinnedNode(of: name) ?? writtenHome(of: name) ?? node == node
+  }
+
+  /// A worker does not know the mounts of the services that run elsewhere.
+  private func writtenHome(of name: ServiceName) -> String? {
+    guard services[name]?.specification.followsVolumes == true else { return nil }
+    return localVolumes.values.lazy.filter { $0.unusedSince == nil }.compactMap {
+      $0.slots[.init(service: name)]
+    }.first
   }
 }
 

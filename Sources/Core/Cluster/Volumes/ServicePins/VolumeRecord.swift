@@ -1,7 +1,7 @@
 import Raft
 public import WireFormat
 
-/// Where a service with local volumes has run. Like the volumes, the record outlives the tasks and the service.
+/// Where a service with local volumes has run, below `FeatureLevel.locatesVolumes`.
 public struct VolumeRecord: Hashable, Sendable {
   enum Binding: Hashable, Sendable {
     case unbound

@@ -1,4 +1,4 @@
-import ManagerRuntime
+import Support
 import TestTraits
 import Testing
 

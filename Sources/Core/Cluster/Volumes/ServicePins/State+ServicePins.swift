@@ -1,10 +1,11 @@
 import Raft
 
-// MARK: Where a service's data is
+// Below `FeatureLevel.locatesVolumes` the state records a pin for each service. The entries of released logs must
+// replay to the same state, so these rules stay as they are. The entry that raises the level converts the records.
 
 extension PlanningState {
   /// The only node that may run the service, because its data is there; nil if any node may.
-  public func pinnedNode(of name: ServiceName) -> String? {
+  func recordedPin(of name: ServiceName) -> String? {
     guard featureLevel >= .pinsVolumes else {
       // Nothing can be recorded until an upgrade is complete, and managers restart during one.
       return services[name]?.needsPin == true
@@ -25,21 +26,11 @@ extension PlanningState {
 
 extension State {
   /// How many removed services the state remembers the nodes of; the oldest are forgotten first.
-  public static let maximumUnusedVolumeRecords = 1_000
-
-  /// The node on which a slot of a service with local volumes ran last.
-  public func previousNode(of name: ServiceName, slot: Int) -> String? {
-    volumeRecords[name]?.slots[slot]
-  }
-
-  /// The node that the service was released from, until its next task is placed.
-  public func releasedNode(of name: ServiceName) -> String? {
-    if case .released(let node)? = volumeRecords[name]?.binding { node } else { nil }
-  }
+  private static let maximumUnusedVolumeRecords = 1_000
 
   /// The service and all that share a volume with it on its node, directly or through others, removed ones included.
   /// They are released together.
-  public func pinGroup(of name: ServiceName) -> [ServiceName] {
+  func recordedPinGroup(of name: ServiceName) -> [ServiceName] {
     guard let first = volumeRecords[name], let node = first.pinnedNode else { return [name] }
     var others = volumeRecords.values.filter { $0.pinnedNode == node && $0.service != name }
     var (group, volumes) = ([name], first.volumes)
@@ -55,38 +46,49 @@ extension State {
 // MARK: Applying intents
 
 extension State {
-  /// Unpins a service from its data on a node and ends its task, so that the scheduler places it again.
-  mutating func release(_ name: ServiceName, from node: String) -> Outcome {
-    guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
-    guard let pinned = pinnedNode(of: name) else { return .unchanged }
-    guard pinned == node else {
-      return .refused(reason: "the data of \(name) is on node \(pinned), not on \(node); see `tercet ps`")
-    }
-    for member in pinGroup(of: name) {
-      if pinnedNode(of: member) != nil {
-        tasks.removeAll { $1.service == member && $1.node == node && !$1.isDone }
-      }
+  mutating func recordRelease(of group: [ServiceName], from node: String) {
+    for member in group {
       volumeRecords.update(member) { ($0.binding, $0.slots) = (.released(from: node), SortedMap()) }
     }
-    return .accepted
   }
 
-  /// Why an assignment would separate a service from its data; nil if it would not.
-  func pinConflict(of assignment: Assignment) -> String? {
-    guard featureLevel >= .pinsVolumes, let node = pinnedNode(of: assignment.service), node != assignment.node
-    else { return nil }
-    return "the data of \(assignment.service) is on node \(node)"
+  /// Makes a node the home of these services' data.
+  mutating func pin(_ group: [ServiceName], to node: String) {
+    for member in group {
+      let needsPin = services[member]?.needsPin ?? true
+      volumeRecords.update(member) {
+        ($0.binding, $0.slots) = (needsPin ? .pinned(node) : .unbound, SortedMap())
+        $0.slots[1] = node
+      }
+    }
   }
 
-  /// Why forgetting a node would lose a deployed service's data; nil if it would not.
-  func pinConflict(ofForgetting node: String) -> String? {
-    volumeRecords.keys.first { pinnedNode(of: $0) == node }.map {
-      "the data of \($0) is on node \(node); abandon it with `tercet release \($0)` first"
+  mutating func movePins(toRestored volume: VolumeState, by run: BackupRun, time: Int64, at index: Index) {
+    let (name, group) = (volume.name, group(of: volume))
+    let writers = users(of: [volume.specification.source], writing: true)
+    let old = dataNodes(ofVolume: volume.specification.source)
+    let isShared = writers.allSatisfy { services[$0]?.specification.isMovable == true }
+    if !old.contains(run.node) || old.count > 1, nodes.has(run.node) {
+      let storage = storage(named: storageNames(of: group, on: nil), of: group)
+      for node in old where node != run.node && !isShared {
+        addStaleCopy(of: storage, on: node, token: run.token)
+      }
+      pin(group, to: run.node)
+      for other in volumes.values
+      where !old.isEmpty && !isShared && other.name != name && other.specification.backup != nil
+        && storage.contains(where: { $0.source == other.specification.source })
+      {
+        volumes.update(other.name) {
+          $0.backups.end(BackupOutcome(.failed, "its services left the node meanwhile"), time: time)
+          $0.awaitsRestore = true
+        }
+      }
+      stopHeldServices(at: index)
     }
   }
 
   /// Updates the records after an intent that may have changed services, tasks or nodes.
-  mutating func recordVolumes(after intent: Intent, at index: Index) {
+  mutating func recordServicePins(after intent: Intent, at index: Index) {
     guard featureLevel >= .pinsVolumes else { return }
     switch intent {
     case .forget(let node) where !nodes.has(node): forgetVolumes(on: node)

@@ -17,6 +17,18 @@ extension Mount {
     kind == .bind ? "/" + source.split(separator: "/").joined(separator: "/") : source
   }
 
+  /// The key of its `LocalVolume`. A name that is filled in differently for each service stands for a volume of each.
+  func volumeName(for service: ServiceName) -> String { Self.volumeName(of: storageName, for: service) }
+
+  static func volumeName(of source: String, for service: ServiceName) -> String {
+    Placeholder.differsByService(source) ? "\(source) of \(service)" : source
+  }
+
+  /// A volume or a host path of which only the name is known.
+  public init(storageNamed name: String) {
+    self.init(kind: name.hasPrefix("/") ? .bind : .volume(driverOptions: []), source: name, target: "")
+  }
+
   /// An unknown type counts as local: a needless wait is visible, and a start without the data is not.
   private static let nonLocalFilesystems = [
     "nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "lustre", "gfs2", "ocfs2", "tmpfs", "ramfs",
@@ -40,6 +52,10 @@ extension TaskTemplate {
   }
 
   var hasLocalVolumes: Bool { mounts.contains { !$0.isReadOnly && $0.isLocalStorage } }
+
+  func volumeNames(for service: ServiceName, writing: Bool = false) -> [String] {
+    mounts.filter { !(writing && $0.isReadOnly) && $0.isLocalStorage }.map { $0.volumeName(for: service) }
+  }
 
   /// Whether one of the two writes to local storage that the other one mounts.
   public func sharesVolume(with other: TaskTemplate) -> Bool {
@@ -66,6 +82,14 @@ extension ServiceState {
     specification.template.hasLocalVolumes || outgoing?.hasLocalVolumes == true
   }
 
+  /// The templates from which tasks may still be made, the current one first.
+  var liveTemplates: [TaskTemplate] { [specification.template, outgoing].compactMap(\.self) }
+
+  /// Those of `liveTemplates`; sorted.
+  func volumeNames(for name: ServiceName, writing: Bool = false) -> [String] {
+    Set(liveTemplates.flatMap { $0.volumeNames(for: name, writing: writing) }).sorted()
+  }
+
   /// The earlier template from which tasks may still be made.
   private var outgoing: TaskTemplate? {
     guard let rollout, rollout.phase == .updating || rollout.isPaused else { return nil }
@@ -73,12 +97,15 @@ extension ServiceState {
   }
 
   /// Whether the service has to stay on the node where its first task runs.
-  public var needsPin: Bool { specification.isSingle && !specification.isMovable && hasLocalVolumes }
+  public var needsPin: Bool { specification.followsVolumes && hasLocalVolumes }
 }
 
 extension Service {
   /// Whether it has one replica at most.
   public var isSingle: Bool { mode == .replicated(1) || mode == .replicated(0) }
+
+  /// Whether it runs only where the data of its volumes is.
+  public var followsVolumes: Bool { isSingle && !isMovable }
 
   /// The key in `deploy.labels` that lets a single replica leave its local volumes behind.
   public static let movableLabel = ServiceLabel.movable.rawValue

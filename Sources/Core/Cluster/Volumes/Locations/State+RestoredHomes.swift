@@ -1,0 +1,92 @@
+import Raft
+
+// A restore in place on another node takes the volume's group there.
+
+extension State {
+  /// The nodes that lose the volume when it is restored on this one. With `tercet.movable` all see the same files.
+  private func nodes(losing volume: VolumeState, to node: String) -> [String] {
+    let source = volume.specification.source
+    let isShared = users(of: [source], writing: true).allSatisfy {
+      services[$0]?.specification.isMovable == true
+    }
+    guard !isShared else { return [] }
+    let homes = localVolumes[source]?.homes.map(\.node) ?? []
+    return Set(dataNodes(ofVolume: source) + homes).filter { $0 != node }.sorted()
+  }
+
+  /// The other volumes with data that the volume's services leave on a node.
+  private func companions(of volume: VolumeState, on node: String) -> [String] {
+    let source = volume.specification.source
+    let group = users(of: [source]).flatMap { pinGroup(of: $0, on: node) }
+    let written = users(of: [source], writing: true).flatMap {
+      services[$0]?.volumeNames(for: $0, writing: true) ?? []
+    }
+    return Set(storageNames(of: group, on: node) + written).sorted().filter { name in
+      guard name != source, let home = localVolumes[name]?.home(on: node) else { return false }
+      return home.role == .sole
+        || home.role == .spread && dataNodes(ofVolume: name) == [node] && home.epoch > 0
+    }
+  }
+
+  /// Whether the volume is disposable, or has a backup to restore.
+  private func isReplaceable(_ name: String) -> Bool {
+    guard let volume = backedUpVolume(source: name) else {
+      return volumes.values.contains { $0.specification.source == name }
+    }
+    return volume.awaitsRestore || volume.backups.lastGoodBackup != nil || volume.backups.restoredFrom != nil
+  }
+
+  /// Why a restore on this node would cost other data; nil if it would not, or the operator has given that up.
+  func loss(byRestoring volume: VolumeState, on node: String, _ request: BackupRequest) -> String? {
+    guard featureLevel >= .locatesVolumes, !request.abandonsData else { return nil }
+    for old in nodes(losing: volume, to: node) {
+      let lost = companions(of: volume, on: old).filter { !isReplaceable($0) }
+      guard let service = users(of: lost, writing: true).first ?? users(of: lost).first else { continue }
+      let remedy =
+        nodes[old]?.health == .ready
+        ? "Run `tercet move \(service) \(node)` first"
+        : "`tercet release \(service) --restore --node \(node)` gives that data up"
+      return
+        "its services also need \(lost.joined(separator: ", ")) on node \(old), which has no backup and would "
+        + "be empty on \(node). \(remedy)"
+    }
+    return nil
+  }
+
+  /// The volumes that await a restore of their own after this one was restored on the node; sorted.
+  public func volumes(restoredWith volume: VolumeState, on node: String) -> [String] {
+    nodes(losing: volume, to: node).flatMap { companions(of: volume, on: $0) }
+      .compactMap { backedUpVolume(source: $0)?.name }.sorted()
+  }
+
+  /// Makes the run's node the home of the restored volume. A companion that is not replaceable stays where it is, and so
+  /// keeps its services waiting.
+  mutating func relocate(restored volume: VolumeState, by run: BackupRun, time: Int64, at index: Index) {
+    let source = volume.specification.source
+    guard nodes.has(run.node) else { return cancelEpochs(for: [source], sentBy: nil) }
+    let old = nodes(losing: volume, to: run.node)
+    for node in old {
+      let others = companions(of: volume, on: node).filter { run.request.abandonsData || isReplaceable($0) }
+      let names = (others + [source]).sorted()
+      addStaleCopy(of: storage(named: names, of: users(of: names)), on: node, token: run.token)
+      for name in others {
+        let declared = backedUpVolume(source: name)
+        let awaitsRestore = isReplaceable(name)
+        localVolumes.update(name) { $0.relocate(from: [node], to: run.node, marked: nil) }
+        guard let declared else { continue }
+        volumes.update(declared.name) {
+          $0.backups.end(BackupOutcome(.failed, "its services left the node meanwhile"), time: time)
+          $0.awaitsRestore = awaitsRestore
+        }
+      }
+      // The restore has stopped only its own stack and the users of its own volume.
+      for user in users(of: others) where !isJob(user) { stopService(user, at: index) }
+    }
+    let writers = users(of: [source], writing: true).filter { updatedService(of: $0) == nil }
+    localVolumes.update(source) {
+      $0.relocate(from: old, to: run.node, marked: $0.pendingEpoch)
+      for writer in writers { $0.slots[.init(service: writer)] = run.node }
+    }
+    stopHeldServices(at: index)
+  }
+}
