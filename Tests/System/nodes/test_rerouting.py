@@ -131,18 +131,37 @@ def test_former_holder_returns(running_lab):
     check(ingress()["holder"] == standby and running_lab.target == holder, "although it is not the holder")
 
 
-def test_flapping_is_damped(running_lab):
-    """The holder is cut off for long enough to fail over, eleven times. Only the first time moves it at once."""
-    first, second = roles()
-    cut = lab.cut(first)
-    within(2.5, "the first failover is not delayed", lambda: ingress()["holder"] == second, since=cut)
-    lab.run("heal")
-    for _ in range(10):
-        wait_until("both zones are fit", lambda: not any("obstacle" in each for each in ingress()["nodes"]))
+def is_short_cut_damped():
+    """Cuts the holder off, and returns whether the leader would have moved the ingress but for the damping."""
+
+    def is_delayed():
+        return "has just failed over" in problems().get("ingress_move_delayed", "")
+
+    def is_calm():
+        return not any("obstacle" in each for each in ingress()["nodes"]) and not is_delayed()
+
+    wait_until("both zones are fit", is_calm)
+    seen = []
+    with repeating(lambda: seen.append(is_delayed()), 0.05):
         lab.cut(roles()[0])
         # TCP's retransmission at 1.4 s ends the silence. After a longer cut it would last 3 s.
         time.sleep(0.8)
         lab.run("heal")
+        wait_until("both zones are fit again", is_calm)
+    return any(seen)
+
+
+def test_flapping_is_damped(running_lab):
+    """The holder is cut off for long enough to fail over, again and again. Only the first time moves it at once."""
+    first, second = roles()
+    cut = lab.cut(first)
+    within(2.5, "the first failover is not delayed", lambda: ingress()["holder"] == second, since=cut)
+    lab.run("heal")
+    # More cuts must be noticed than moves are allowed below. The status shows each only briefly, so some are missed.
+    cuts = damped = 0
+    while cuts < 10 or (damped < 4 and cuts < 30):
+        cuts, damped = cuts + 1, damped + is_short_cut_damped()
+    check(damped >= 4, f"the leader has noticed {damped} of {cuts} cuts, and delayed the move")
     moves = lab.tercet("log", "--limit", "1000").split("deploy")[-1].count("ingress edge: on ")
     check(moves <= 3 and len(running_lab.calls) <= 5, f"{moves} moves have led to {len(running_lab.calls)} calls")
 
