@@ -1,11 +1,13 @@
 """The options, the selection of tests and the lab fixture of all system tests."""
 
+import re
 import signal
 from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
 import cluster
+import conda_forge
 import evidence
 import lab
 import pytest
@@ -18,11 +20,17 @@ ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 labs = Labs()
 # Lines for the summary, on the labs and logs that were kept.
 notes = []
+# The tests that --left-out has deselected.
+left_out = []
 
 
 def pytest_addoption(parser):
     group = parser.getgroup("tercet", "Tercet's system tests")
     group.addoption("--full", action="store_true", help="also run the tests that are marked 'full'")
+    group.addoption("--matching", metavar="REGEX", help="only the tests whose node id matches, 'full' ones included")
+    group.addoption(
+        "--left-out", type=Path, metavar="FILE", help="leave out tests that lack conda-forge's programs; note it there"
+    )
     group.addoption("--keep", action="store_true", help="stop at the first failure and leave its lab running")
     group.addoption(
         "--postgres", type=int, choices=cluster.BINARIES, help="the database tests' major version (default: Debian's)"
@@ -37,7 +45,7 @@ def pytest_configure(config):
     names = Counter(file.name for file in [*HERE.glob("*/**/*.py"), *Path(lab.__file__).parent.glob("*.py")])
     if repeated := [name for name, count in names.items() if count > 1 and name != "conftest.py"]:
         raise pytest.UsageError(f"two modules of the system tests are called {repeated[0]}; rename one")
-    config.addinivalue_line("markers", "needs(*names): the programs from conda-forge that the test runs")
+    config.addinivalue_line("markers", "needs(*sets): the sets of support/conda_forge.py that the test needs")
     if config.option.keep:
         config.option.maxfail = 1
     for number in ENDING_SIGNALS:
@@ -77,6 +85,24 @@ def lab_option(item, name, default):
     return marker.kwargs.get(name, default) if marker else default
 
 
+def needs_of(item):
+    flavour = flavour_of(item)
+    return {*(flavour.needs if flavour else ()), *(name for mark in item.iter_markers("needs") for name in mark.args)}
+
+
+def leave_out(items, file):
+    """Returns the tests that have their programs, and appends a line on the others to the file."""
+    left_out.extend(item for item in items if conda_forge.missing(needs_of(item)))
+    if left_out:
+        parts = ", ".join(sorted({item.path.parent.name for item in left_out}))
+        names = ", ".join(item.name for item in left_out) if len(left_out) <= 3 else f"{len(left_out)} tests"
+        programs = ", ".join(conda_forge.missing(set().union(*map(needs_of, left_out))))
+        with file.open("a") as stream:
+            print(f"{names} of {parts} ({programs})", file=stream)
+        notes.extend(f"left out: {item.nodeid}" for item in left_out)
+    return [item for item in items if item not in left_out]
+
+
 def items_named_by(argument, items):
     path, _, name = argument.partition("::")
     below = [item for item in items if item.path.is_relative_to(Path(path).resolve())]
@@ -86,6 +112,8 @@ def items_named_by(argument, items):
 def select(config, items):
     options = config.option
     items = [item for item in items if options.public_stacks or "public_stacks" not in item.fixturenames]
+    if options.matching:
+        return [item for item in items if re.search(options.matching, item.nodeid)]
     if options.full or options.keyword or options.markexpr:
         return items
     selected = {item for item in items if not item.get_closest_marker("full")}
@@ -98,6 +126,8 @@ def select(config, items):
 def pytest_collection_modifyitems(config, items):
     """Deselects, because a skipped test counts as a failure. Tests that can share a lab follow each other."""
     selected = select(config, items)
+    if config.option.left_out:
+        selected = leave_out(selected, config.option.left_out)
     config.hook.pytest_deselected(items=[item for item in items if item not in selected])
 
     def group(item):
@@ -108,6 +138,11 @@ def pytest_collection_modifyitems(config, items):
 
     groups = [group(item) for item in selected]
     items[:] = sorted(selected, key=place)
+
+
+def pytest_runtest_setup(item):
+    if programs := conda_forge.missing(needs := sorted(needs_of(item))):
+        pytest.fail(f"missing: {', '.join(programs)}; run: deploy/install {' '.join(needs)}", pytrace=False)
 
 
 # The lab
@@ -153,6 +188,8 @@ def pytest_runtest_makereport(item):
 @pytest.hookimpl(hookwrapper=True, trylast=True)
 def pytest_sessionfinish(session):
     ignore_signals()
+    if left_out and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
     # After an interruption, the test's fixtures end here.
     yield
     if session.config.option.keep and session.testsfailed and labs.flavour is not None:

@@ -3,7 +3,6 @@
 import json
 import shlex
 import subprocess
-from pathlib import Path
 
 import cluster
 import lab
@@ -31,7 +30,6 @@ ACCESS_KEY, SECRET_KEY = "tercet-access-key", "tercet-secret/key+1"
 
 def start_s3(site):
     """SeaweedFS in zone c. Returns its certificate."""
-    check(Path(WEED).exists(), "SeaweedFS is installed (deploy/install s3)")
     directory, address = site.repository, lab.address("c")
     directory.chmod(0o755)
     openssl = (
@@ -63,6 +61,7 @@ def start_s3(site):
 
 @pytest.mark.full
 @backed_up()
+@pytest.mark.needs("s3")
 def test_s3(site):
     """An encrypted repository on S3, with keys from secrets, across a failover."""
     certificate = start_s3(site)

@@ -210,6 +210,7 @@ def test_lost_source_ages_nothing_out(site):
 
 
 @shared_lab
+@pytest.mark.needs("s3")
 def test_volume_on_s3(site):
     """An encrypted repository on S3, and a server that does not answer."""
     certificate = start_s3(site)

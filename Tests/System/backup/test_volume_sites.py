@@ -37,6 +37,8 @@ def start_plone_zones():
 
 @dataclass
 class WithPloneImage(Flavour):
+    needs = ("site",)
+
     def create(self, resources):
         path = repository(resources)
         start_plone_zones()
@@ -256,9 +258,9 @@ def test_zeo_into_database(site):
 
 
 @plone_lab
+@pytest.mark.needs("postgres14")
 def test_postgres_container_into_database(site):
     """The recipe of guide/migrating.md for cookieplone's Postgres 14 container."""
-    check(Path(POSTGRES).exists(), "Postgres 14 is installed (deploy/install postgres14)")
     start = (
         f"export PATH={POSTGRES}/bin:$$PATH PGDATA=/data/pg; initdb -U plone -E UTF8 -A trust &&"
         " echo host all all all trust >>$$PGDATA/pg_hba.conf && echo CREATE DATABASE plone | postgres --single postgres"

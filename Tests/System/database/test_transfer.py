@@ -67,9 +67,9 @@ def check_site(expected):
     within(10, "the secondary has the same", lambda: content.check_content(expected, "b", site("b")) or True)
 
 
-@case(shared=True, upgrades=True)
-def test_import_dump_upgrade():
-    """Rows and large objects come from a plain server into both copies, return from a dump, and survive an upgrade."""
+@case(shared=True)
+def test_import_and_dump():
+    """Rows and large objects come from a plain server into both copies, and return from a dump."""
     deploy_site()
     expected = start_source()
     db("import", SITE, "--from", SOURCE)
@@ -80,6 +80,15 @@ def test_import_dump_upgrade():
         session.query("DELETE FROM blob_chunk")
     db("import", SITE, dump, "--replace", "--confirm", SITE)
     check_site(expected)
+    db("remove", SITE, "--confirm", SITE)
+
+
+@case(shared=True, upgrades=True)
+def test_upgrade_keeps_content():
+    """Both copies have their rows and large objects after a major upgrade."""
+    deploy_site()
+    with site("a") as session:
+        expected = content.fill(session)
     db("upgrade", SITE, "--to", "18")
     wait_until_replicated()
     for zone in lab.DATA_ZONES:

@@ -14,6 +14,8 @@ from receivers import URL, Monitored, fetch
 
 
 class MonitoredPlone(Monitored):
+    needs = ("site",)
+
     def start(self, receivers):
         receivers.start()
         os.environ.update(OTLP_ENDPOINT=URL, PLONE_URL=f"http://{lab.address('a')}/")

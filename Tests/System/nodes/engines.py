@@ -8,7 +8,7 @@ from pathlib import Path
 
 import cluster
 import lab
-from checks import Failure, wait_until
+from checks import wait_until
 from labs import Flavour
 
 WORK = lab.DIRECTORY / "engines"
@@ -22,8 +22,6 @@ class Engines(Flavour):
     """Where the containerd image store is asked for, only zone a gets it, so that both kinds meet."""
 
     def create(self, resources):
-        if not TRAEFIK.exists():
-            raise Failure("Traefik is missing; run: deploy/install traefik")
         if os.environ.get("TERCET_LAB_CONTAINERD_STORE"):
             os.environ["TERCET_LAB_CONTAINERD_STORE"] = "a"
         lab.run("up")

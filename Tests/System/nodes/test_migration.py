@@ -10,7 +10,7 @@ import pytest
 from checks import check, step, wait_until
 from engines import REGISTRY, WORK, Engines
 
-pytestmark = [pytest.mark.full, pytest.mark.lab(Engines(), reusable=False)]
+pytestmark = [pytest.mark.full, pytest.mark.needs("traefik"), pytest.mark.lab(Engines(), reusable=False)]
 
 PAGE = """#!/bin/sh
 printf 'Content-Type: text/plain\\r\\n\\r\\n'

@@ -29,6 +29,7 @@ def findings():
     return [f"{each['level']} {each['message']}" for each in found if each["check"] == "programs"]
 
 
+@pytest.mark.needs("traefik")
 def test_traefik_2():
     """It asks for API 1.24 whatever the engine's minimum is; `Tests/run platforms` makes that 1.44."""
     minimum = lab.docker("a", "version", "--format", "{{.Server.MinAPIVersion}}").strip()

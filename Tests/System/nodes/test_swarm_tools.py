@@ -1,4 +1,4 @@
-"""Tools that inspect or compare work as they do on Swarm. They need 'deploy/install swarm traefik'."""
+"""Tools that inspect or compare work as they do on Swarm."""
 
 import json
 import re
@@ -20,7 +20,7 @@ ANSIBLE = Path("/opt/tercet-ansible/bin")
 IMAGE = f"{REGISTRY}/tools/web:1"
 IDLE = ["sh", "-c", "exec httpd -f"]
 
-pytestmark = [pytest.mark.full, pytest.mark.lab(Engines())]
+pytestmark = [pytest.mark.full, pytest.mark.needs("swarm"), pytest.mark.lab(Engines())]
 
 
 @pytest.fixture(autouse=True)

@@ -37,6 +37,8 @@ secrets:
 
 @dataclass
 class Pipeline(Flavour):
+    needs = ("swarm",)
+
     def create(self, resources):
         lab.run("up")
         lab.join_network("net")

@@ -119,6 +119,7 @@ def test_leader_dies(site):
 
 
 @pytest.mark.lab(Shop(), reusable=False)
+@pytest.mark.needs("swarm")
 def test_through_docker(site):
     """`docker stack deploy` runs both commands, and fails with the first."""
     docker_clients.start_sshd()

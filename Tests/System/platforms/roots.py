@@ -45,7 +45,7 @@ def swift_tests(platform, pattern):
         raise Failure("the Swift tests are not built; run: deploy/build --tests")
     offline = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "offline"]
     command = [*offline, program, "--testing-library", "swift-testing", "--filter", pattern]
-    inside(platform, *command, SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH="6")
+    inside(platform, *command, TERCET_TESTS="full")
 
 
 def clean_root():

@@ -14,6 +14,7 @@ def test_quickstart():
     roots.inside("trixie", lab.ROOT / "deploy/quickstart", "--no-build")
 
 
+@pytest.mark.needs("site")
 def test_plone_walk_through():
     roots.inside("trixie", lab.ROOT / "deploy/quickstart", "--no-build", "--plone")
 

@@ -9,7 +9,7 @@ import cluster
 import lab
 import pytest
 import roots
-from checks import Failure, check, wait_until
+from checks import check, wait_until
 from labs import Flavour
 
 SHOP = lab.EXAMPLES / "shop"
@@ -20,9 +20,9 @@ __test__ = platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookwor
 
 @dataclass
 class MixedReleases(Flavour):
+    needs = ("postgres18",)
+
     def create(self, resources):
-        if not os.path.exists(cluster.BINARIES[18]):
-            raise Failure("Postgres 18 is missing; run: deploy/install postgres18")
         os.environ["TERCET_LAB_POSTGRES"] = cluster.BINARIES[18]
         os.environ["TERCET_LAB_TIMINGS"] = "databaseFlapHoldSeconds: 0"
         lab.run("up", "--without-managers")

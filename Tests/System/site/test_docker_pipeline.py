@@ -14,6 +14,7 @@ HOST = "plone.example.com"
 
 
 @pytest.mark.full
+@pytest.mark.needs("swarm")
 @pytest.mark.lab(PublicImages(), reusable=False)
 def test_classic_with_docker(public_stacks):  # noqa: F811
     os.environ["DB_NAME"] = "classic"

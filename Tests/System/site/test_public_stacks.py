@@ -19,6 +19,8 @@ from labs import Flavour
 
 
 class PublicImages(Flavour):
+    needs = ("site", "traefik")
+
     def create(self, resources):
         os.environ.update(
             DB_PASSWORD=secrets.token_hex(16),

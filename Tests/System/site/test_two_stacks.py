@@ -51,6 +51,8 @@ def deploy(name, override, *others):
 
 @dataclass
 class TwoStacks(Flavour):
+    needs = ("site",)
+
     def create(self, resources):
         stack.prepare()
         deploy("traefik", TRAEFIK, stack.EXAMPLE / "lab.yml")

@@ -5,7 +5,6 @@ import subprocess
 import threading
 from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
 import lab
 from checks import Failure, check, say, wait_until
@@ -17,9 +16,6 @@ PROGRAMS = {"debian": "/usr/bin/docker", "29": "/opt/tercet-docker-29/bin/docker
 
 def start_sshd():
     """One server in each data zone, with keys of its own and the manual's forced command. They end with the lab."""
-    for program in [*PROGRAMS.values(), "/usr/sbin/sshd"]:
-        if not Path(program).exists():
-            raise Failure(f"{program} is missing; run: deploy/install swarm")
     (WORK / "bin").mkdir(parents=True)
     for key in "host", "client":
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", WORK / key], check=True)

@@ -5,13 +5,12 @@ import signal
 import time
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 
 import cluster
 import lab
 import pytest
 import servers
-from checks import Failure, check, say
+from checks import check, say
 from inserts import Inserts
 from labs import Flavour
 from sessions import NAME, as_owner
@@ -50,12 +49,11 @@ class Postgres(Flavour):
             versions.append(18)
         return {f"postgres{version}": replace(self, version=version) for version in versions}
 
-    def check_programs(self):
-        if (self.upgrades or self.version == 18) and not Path(cluster.BINARIES[18]).exists():
-            raise Failure("Postgres 18 is missing; run: deploy/install postgres18")
+    @property
+    def needs(self):
+        return ("postgres18",) if self.upgrades or self.version == 18 else ()
 
     def create(self, resources):
-        self.check_programs()
         # The clean-up of Tests/run must find a stalled disk's image after the sandbox's mounts are gone.
         cluster.create_zones(self.round_trip_milliseconds, self.in_memory and not self.disk)
         if self.disk:
@@ -65,7 +63,6 @@ class Postgres(Flavour):
         cluster.start_managers(self.version, self.timings)
 
     def begin(self, created, resources):
-        self.check_programs()
         drill = resources.enter_context(Drill(self))
         drill.begin()
         return drill

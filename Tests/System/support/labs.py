@@ -12,6 +12,9 @@ import lab
 class Flavour:
     """A kind of lab. Tests with equal flavours share one. This base class leaves `deploy/lab up` to the test."""
 
+    # The sets of conda_forge.py that it needs.
+    needs = ()
+
     def variants(self, options):
         """The flavours to run the test on, by name, given the command line's options."""
         return {"": self}

@@ -9,6 +9,8 @@ from labs import Flavour
 
 @dataclass
 class Plone(Flavour):
+    needs = ("site",)
+
     def create(self, resources):
         stack.start()
         walkthrough.wait_until_served()
