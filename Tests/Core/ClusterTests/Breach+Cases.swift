@@ -63,8 +63,16 @@ extension Breach {
   ]
 
   private static let ofData: [Breach] = [
-    Breach("a volume record in use belongs to a service") { $0.services[shopWeb] = nil },
-    Breach("a volume record names only known nodes") { $0.volumeRecords[shopWeb]?.binding = .pinned("c") },
+    Breach("a volume record in use belongs to a service") { $0.volumeRecords[.blank] = .blank },
+    Breach("a volume record names only known nodes") {
+      $0.volumeRecords[shopWeb] = VolumeRecord(service: shopWeb, binding: .pinned("c"))
+    },
+    Breach("a volume names only known nodes, each as one home") {
+      $0.localVolumes.updateAll { $0.homes += $0.homes }
+    },
+    Breach("a home has only epochs that its volume has issued") {
+      $0.localVolumes.updateAll { $0.lastEpoch = 0 }
+    },
     Breach("a volume is stored under its name, and is restored only if it has backups") {
       $0.volumes["shop/other"] = VolumeState(
         stack: "shop", specification: VolumeSpecification(name: "data", source: "shop_data", backup: nil))

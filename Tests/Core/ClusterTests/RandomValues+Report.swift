@@ -18,6 +18,7 @@ extension RandomValues {
     report.guardKey = octets()
     (report.lacksEngine, report.challenges) = (bool(), list { $0.uint() })
     report.unheard = optional { $0.texts() }
+    report.markedVolumes = list { $0.volumeConfirmation() }
     report.volumeSteps = list { $0.volumeStepReport() }
     let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
     report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }

@@ -1,4 +1,4 @@
-import Cluster
+@testable import Cluster
 
 extension RandomValues {
   mutating func volumeSpecification() -> VolumeSpecification {
@@ -13,13 +13,19 @@ extension RandomValues {
   }
 
   mutating func volumeChange() -> VolumeChange {
-    switch below(5) {
+    switch below(7) {
     case 0: .backup(text(), backupChange())
     case 1: .move(serviceName(), to: optional { $0.text() })
     case 2: .cancelMove(serviceName())
     case 3: .hold(stack: text(), bool())
+    case 4: .accept(source: text(), node: optional { $0.text() })
+    case 5: .confirm(volumeConfirmation(), node: text())
     default: .endStep(text(), backupOutcome())
     }
+  }
+
+  mutating func volumeConfirmation() -> VolumeConfirmation {
+    VolumeConfirmation(source: text(), epoch: uint(), mark: uint())
   }
 
   mutating func volumeStepReport() -> VolumeStepReport {

@@ -79,11 +79,11 @@ struct StateVolumeTests {
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
   }
 
-  @Test("the oldest record of a removed service is dropped at the limit", arguments: [0, 1])
+  @Test("the oldest record of an unused volume is dropped at the limit", arguments: [0, 1])
   func limit(excess: Int) {
     var replica = Self.replica()
-    let others = (1..<State.maximumUnusedVolumeRecords + excess).map {
-      Service(name: "s\($0)", template: Self.mounting(Self.volume("cache")), mode: .replicated(2))
+    let others = (1..<LocalVolume.maximumUnused + excess).map {
+      Service(name: "s\($0)", template: Self.mounting(Self.volume("cache\($0)")), mode: .replicated(2))
     }
     replica.accept(
       .deploy(Stack(name: "shop", services: others)), .remove(stack: "shop"), .deploy(Self.stack))

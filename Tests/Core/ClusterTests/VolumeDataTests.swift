@@ -136,6 +136,8 @@ struct VolumeDataTests {
 
   @Test("a lost node's service moves only by a restore on a named node, and waits for all of its volumes")
   mutating func elsewhere() {
+    begin(.backup, of: "shop/blobs")
+    end("backup 1")
     replica.accept(.health(node: "a", .lost))
     #expect(begin(.restore).isRefused && begin(.restore, on: "b") == .accepted)
     end("no backup", as: .failed)

@@ -16,7 +16,7 @@ struct VolumeTests {
 
   @Test(
     "a single replica waits for its lost node, also during an upgrade",
-    arguments: [FeatureLevel.countsRecoveries, .current])
+    arguments: [FeatureLevel.countsRecoveries, .managesVolumeData, .current])
   func nodeLoss(level: FeatureLevel) {
     var scene = Self.scene(level: level)
     let before = scene.tasks
@@ -136,6 +136,19 @@ struct VolumeTests {
     var scene = Scene(nodes: ["a1", "b1"])
     scene.change(.raise(.current), .services(.stateful("web", zone: zone), .stateful("worker", zone: "b")))
     #expect(scene.state.tasks.values.map(\.node) == [node, "b1"])
+  }
+
+  @Test("a chain of volumes starts on the node that fits its last service")
+  func chain() {
+    var (first, middle, last) = (
+      Service.stateful("a"), Service.stateful("b"), Service.stateful("c", zone: "b")
+    )
+    first.template.mounts[0].isReadOnly = true
+    (last.template.mounts[0].source, last.template.mounts[0].target) = ("shop_logs", "/logs")
+    middle.template.mounts += last.template.mounts
+    var scene = Scene(nodes: ["a1", "b1"])
+    scene.change(.raise(.current), .services(first, middle, last))
+    #expect(scene.state.tasks.values.map(\.node) == ["b1", "b1", "b1"])
   }
 
   @Test("a renamed service finds its volume")

@@ -19,7 +19,7 @@ struct MechanismTests {
       marks: ["Task.sleep(", "Thread.sleep(", "usleep(", "nanosleep(", " sleep("],
       allowed: [
         // The mechanisms.
-        "Support/Polling.swift": 3, "Support/Deadline.swift": 1, "ManagerRuntime/Pause.swift": 2,
+        "Support/Polling.swift": 3, "Support/Deadline.swift": 1, "Support/Pause.swift": 2,
         "DockerEngine/Deadline.swift": 2, "APITransport/Beats.swift": 1,
         // Periods and pauses that throw when they are cancelled.
         "Commands/Top.swift": 1, "Maintain/MaintenanceRun.swift": 1, "Join/Join.swift": 1,

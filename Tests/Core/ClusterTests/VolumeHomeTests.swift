@@ -1,0 +1,258 @@
+import Raft
+import Testing
+import WireFormat
+
+@testable import Cluster
+
+@Suite("The homes and identities of volumes")
+struct VolumeHomeTests {
+  private var replica = Replica()
+  private var state: State { replica.state }
+  private let app = Self.name("app")
+  private let proxy = Self.name("proxy")
+  private let tidy = Self.name("tidy")
+
+  init() { reset(to: .current) }
+
+  private mutating func reset(to level: FeatureLevel) {
+    replica = Replica()
+    replica.accept(.raise(level), .register(described("a")), .register(described("b")))
+  }
+
+  private static func name(_ service: String) -> ServiceName { ServiceName(stack: "shop", service: service) }
+
+  /// Each line is a service and its volumes, such as `proxy media:ro logs @b`. `tidy` is a job.
+  private mutating func deploy(_ lines: String..., backups: [String] = [], imported: Bool = false) throws {
+    let services = lines.map { line in
+      let words = line.split(separator: " ").map(String.init)
+      var service = Service(name: words[0], template: template())
+      if service.name == "tidy" { service.job = Job() }
+      for word in words.dropFirst() {
+        if word.hasPrefix("@") {
+          service.placement.constraints = [
+            Constraint(attribute: .hostname, isEqual: true, value: String(word.dropFirst()))
+          ]
+          continue
+        }
+        var mount = Mount(storageNamed: String(word.prefix { $0 != ":" }))
+        (mount.target, mount.isReadOnly) = ("/at/\(service.template.mounts.count)", word.hasSuffix(":ro"))
+        service.template.mounts.append(mount)
+      }
+      return service
+    }
+    var stack = Stack(name: "shop", services: services)
+    let settings = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
+    stack.volumes = backups.map {
+      var volume = VolumeSpecification(name: $0, source: $0, backup: settings)
+      volume.awaitsRestore = imported ? true : nil
+      return volume
+    }
+    replica.accept(.deploy(stack))
+  }
+
+  /// Replaces the service's task, completes its rollout, and lets the node mark its volumes.
+  @discardableResult
+  private mutating func start(_ name: ServiceName, on node: String) -> Bool {
+    let revision = state.services[name]?.revision ?? 0
+    let task = Assignment(service: name, slot: 1, node: node, revision: revision)
+    guard replica.apply(.assign(remove: state.tasks(of: name).map(\.id), add: [task])) == .accepted else {
+      return false
+    }
+    _ = replica.apply(.rollout(name, revision: revision, .completed))
+    for proof in state.volumePlan(on: node).watched {
+      guard let confirmation = VolumeSighting(proof: proof, mark: .epoch(proof.epoch)).confirmation else {
+        continue
+      }
+      replica.accept(.volume(.confirm(confirmation, node: node)))
+    }
+    return true
+  }
+
+  /// Lets the steps of runs, moves and stale copies succeed.
+  private mutating func endSteps(atMost count: Int = 10) {
+    for _ in 0..<count {
+      let moves = state.volumeMoves.values.filter { $0.phase != .ended }.map(\.stepID)
+      guard
+        let id = (state.volumes.values.compactMap(\.backups.run?.stepID) + moves + state.staleCopies.keys)
+          .first
+      else { return }
+      replica.accept(.volume(.endStep(id, BackupOutcome(.succeeded, "backup 1"))))
+    }
+  }
+
+  private mutating func move(_ name: ServiceName, to node: String) {
+    replica.accept(.volume(.move(name, to: node)))
+    endSteps()
+  }
+
+  @discardableResult
+  private mutating func run(
+    _ kind: BackupRequest.Kind, _ volume: String, on node: String? = nil, abandoning: Bool = false
+  )
+    -> Outcome
+  {
+    var request = BackupRequest(kind)
+    (request.node, request.abandonsData) = (node, abandoning)
+    defer { endSteps() }
+    return replica.apply(.volume(.backup("shop/\(volume)", .begin(request))))
+  }
+
+  private func homes(_ names: String...) -> [String] {
+    names.flatMap { state.localVolumes[$0]?.homes.map(\.node) ?? [] }
+  }
+
+  private func mounts(_ mark: VolumeMark, as volume: String, on node: String) throws -> Bool {
+    let verdict = try #require(state.proof(ofVolume: volume, on: node)).verdict(on: mark)
+    return verdict == .fits || verdict == .needsMark
+  }
+
+  // MARK: Places
+
+  @Test("volumes that a job connects are restored on one node")
+  mutating func recovery() throws {
+    try deploy(
+      "app pages", "proxy uploads", "tidy pages uploads", backups: ["pages", "uploads"], imported: true)
+    #expect(run(.restore, "pages") == .accepted && run(.restore, "uploads") == .accepted)
+    #expect(homes("pages", "uploads") == ["a", "a"])
+    #expect([app, proxy, tidy].allSatisfy { state.pinnedNode(of: $0) == "a" })
+  }
+
+  @Test("a reader moves with the volume, and takes its own along")
+  mutating func reader() throws {
+    try deploy("app media", "proxy media:ro logs")
+    #expect(start(app, on: "a") && !start(proxy, on: "b") && start(proxy, on: "a"))
+    move(app, to: "b")
+    #expect(homes("media", "logs") == ["b", "b"] && !start(proxy, on: "a") && start(proxy, on: "b"))
+  }
+
+  @Test("a rollback returns to the node of the volume that it mounts again")
+  mutating func rollback() throws {
+    try deploy("app first")
+    start(app, on: "a")
+    try deploy("app second")
+    #expect(!start(app, on: "b") && start(app, on: "a"))
+    move(app, to: "b")
+    start(app, on: "b")
+    let second = state.services[app]?.revision
+    try deploy("app first")
+    #expect(state.pinnedNode(of: app) == "a" && state.pinnedNode(of: app, revision: second) == "b")
+    #expect(!start(app, on: "b") && start(app, on: "a"))
+  }
+
+  @Test(
+    "a service whose volumes are on two nodes starts on neither, until a move joins them",
+    arguments: ["a", "b"])
+  mutating func split(node: String) throws {
+    try deploy("app pages", "proxy uploads")
+    #expect(start(app, on: "a") && start(proxy, on: "b"))
+    try deploy("app pages uploads:ro", "proxy uploads")
+    #expect(state.volumeSplit(of: app)?.contains("pages on a, uploads on b") == true)
+    #expect(!start(app, on: "a") && !start(app, on: "b") && state.tasks.count == 2)
+    move(app, to: node)
+    #expect(homes("pages", "uploads") == [node, node] && start(app, on: node))
+  }
+
+  @Test(
+    "a constraint gives a service a copy of its own only of a host path, or if it can never join the writer",
+    arguments: [("data", "", false), ("data", " @a", true), ("/srv/data", "", true)])
+  mutating func separateCopy(volume: String, constraint: String, isSeparate: Bool) throws {
+    try deploy("app \(volume)\(constraint)", "proxy \(volume) @b")
+    start(app, on: "a")
+    #expect(start(proxy, on: "b") == isSeparate && state.pinnedNode(of: app) == "a")
+  }
+
+  @Test("a name with the service's placeholder connects no services")
+  mutating func placeholder() throws {
+    try deploy("app {{.Service.Name}}", "proxy {{.Service.Name}}")
+    #expect(start(app, on: "a") && start(proxy, on: "b") && !start(app, on: "b"))
+  }
+
+  @Test(
+    "a restore elsewhere gives up a volume without a backup only on an operator's word",
+    arguments: [[], ["notes"]])
+  mutating func unprotectedCompanion(declared: [String]) throws {
+    try deploy("app data notes", backups: ["data"] + declared)
+    start(app, on: "a")
+    run(.backup, "data")
+    #expect(run(.restore, "data", on: "b").isRefused && homes("data", "notes") == ["a", "a"])
+    #expect(run(.restore, "data", on: "b", abandoning: true) == .accepted && start(app, on: "b"))
+  }
+
+  @Test("a stack that returns to its data goes on with its backups")
+  mutating func returningStack() throws {
+    try deploy("app data", backups: ["data"])
+    start(app, on: "b")
+    run(.backup, "data")
+    let before = try #require(state.volumes["shop/data"])
+    replica.accept(.remove(stack: "shop"))
+    #expect(try State(decoding: state.encoded()) == state)
+    #expect(WorkerProjection(state).state(for: "a").localVolumes["data"]?.formerBackups == nil)
+    try deploy("app data", backups: ["data"])
+    #expect(state.volumes["shop/data"] == before && state.pinnedNode(of: app) == "b")
+  }
+
+  @Test("an upgrade adopts the pins of running, moved and removed services, and changes no task")
+  mutating func upgrade() throws {
+    reset(to: .managesVolumeData)
+    try deploy("app media", "proxy logs", "old notes")
+    #expect(start(app, on: "a") && start(proxy, on: "a") && start(Self.name("old"), on: "b"))
+    move(app, to: "b")
+    start(app, on: "b")
+    try deploy("app media", "proxy logs")
+    #expect(try state.localVolumes.isEmpty && State(decoding: state.encoded()) == state)
+    let tasks = state.tasks
+    replica.accept(.raise(.current))
+    #expect(
+      homes("media", "logs", "notes") == ["b", "a", "b"] && state.tasks == tasks
+        && state.volumeRecords.isEmpty)
+    #expect(state.volumePlan(on: "b").watched.filter { $0.verdict(on: .unmarked) == .needsMark }.count == 2)
+  }
+
+  // MARK: Identities
+
+  @Test("once a volume is marked, only that directory is mounted, until an operator accepts another")
+  mutating func identity() throws {
+    try deploy("app data")
+    start(app, on: "a")
+    let proof = try #require(state.launch(of: state.tasks.values[0], cluster: "")?.volumes.first)
+    let others: [VolumeMark] = [.absent, .unmarked, .epoch(proof.epoch - 1), .epoch(proof.epoch + 1)]
+    #expect(proof.verdict(on: .epoch(proof.epoch)) == .fits)
+    for mark in others { #expect(try !mounts(mark, as: "data", on: "a")) }
+    replica.accept(.volume(.accept(source: "data", node: nil)))
+    for mark in others { #expect(try mounts(mark, as: "data", on: "a")) }
+    #expect(replica.apply(.volume(.accept(source: "data", node: "c"))).isRefused)
+    replica.accept(.volume(.accept(source: "data", node: "b")))
+    #expect(state.tasks.isEmpty && state.pinnedNode(of: app) == "b")
+  }
+
+  @Test(
+    "data that a move has sent is mounted again after a cancellation, and not after a recovery",
+    arguments: [true, false])
+  mutating func sentData(isCancelled: Bool) throws {
+    try deploy("app data")
+    start(app, on: "a")
+    let unsent = try #require(state.proof(ofVolume: "data", on: "a")).epoch
+    replica.accept(.volume(.move(app, to: "b")))
+    endSteps(atMost: 2)
+    let sent = try #require(state.volumePlan(on: "a").steps.first?.proofs.first).epoch
+    endSteps(atMost: 1)
+    replica.accept(
+      isCancelled
+        ? .volume(.cancelMove(app)) : .recovery(Recovery(survivor: NodeID(1), excluded: [], reason: "fire")))
+    #expect(try mounts(.epoch(unsent), as: "data", on: "a"))
+    #expect(try mounts(.epoch(sent), as: "data", on: "a") == isCancelled)
+    #expect(state.staleCopies.isEmpty != isCancelled)
+  }
+
+  @Test("a node reports a copy from a move that the log lacks")
+  mutating func newerCopy() throws {
+    try deploy("app data")
+    start(app, on: "a")
+    let before = replica
+    move(app, to: "b")
+    let moved = try #require(state.proof(ofVolume: "data", on: "b"))
+    #expect(try moved.oldest == moved.epoch && mounts(.epoch(moved.epoch), as: "data", on: "a"))
+    replica = before
+    #expect(try !mounts(.epoch(moved.epoch), as: "data", on: "b"))
+  }
+}
