@@ -27,7 +27,7 @@ def test_haproxy_driver():
 
 def test_names_across_zones():
     """Service addresses, task addresses, isolation and the database address."""
-    roots.swift_tests("newest", "ThreeZones/ServicesByName")
+    roots.system_tests("newest", "lab/test_service_names.py", "--full")
 
 
 def test_rolling_update_under_load():

@@ -1,4 +1,4 @@
-# The stack of SwarmAPITests. Its containers run this machine's programs.
+# The stack of test_swarm_reads.py. Its containers run this machine's programs.
 x-web: &web
   image: example/host:1
   command: [sh, -c, "echo $$PAGE >/tmp/index.html; exec busybox httpd -f -p 80 -h /tmp"]
@@ -6,19 +6,16 @@ x-web: &web
   volumes: ["/usr:/usr:ro"]
   networks: [public]
   stop_signal: SIGKILL
-x-edge: &edge
-  image: example/host:1
-  networks: [public, inner]
-  read_only: true
-  stop_signal: SIGKILL
-  deploy:
-    # A global task is not replaced, however long its node's manager takes to restart.
-    mode: global
-    placement: {constraints: [node.zone == a]}
 
 services:
   socket-proxy:
-    <<: *edge
+    image: example/host:1
+    read_only: true
+    stop_signal: SIGKILL
+    deploy:
+      # A global task is not replaced, however long its node's manager takes to restart.
+      mode: global
+      placement: {constraints: [node.zone == a]}
     command: [sh, -c, 'echo "$$RULES" >/run/haproxy.cfg; exec haproxy -f /run/haproxy.cfg']
     environment:
       RULES: |
@@ -32,23 +29,6 @@ services:
     networks: [inner]
     tmpfs: [/run]
     volumes: ["/usr:/usr:ro", "/run/docker.sock:/var/run/docker.sock"]
-
-  traefik2:
-    <<: *edge
-    command: >-
-      /opt/bin/traefik --global.checknewversion=false --global.sendanonymoususage=false
-      --entrypoints.web.address=:80 --api.insecure --providers.providersthrottleduration=100ms
-      --providers.docker.swarmmode --providers.docker.swarmmoderefreshseconds=1 --providers.docker.exposedbydefault=false
-      --providers.docker.network=swarm_public --providers.docker.endpoint=tcp://socket-proxy:2375
-    volumes: ["/usr:/usr:ro", "/opt/tercet-traefik-2:/opt:ro"]
-
-  traefik3:
-    <<: *edge
-    command: >-
-      /opt/bin/traefik --global.checknewversion=false --global.sendanonymoususage=false
-      --entrypoints.web.address=:80 --api.insecure --providers.providersthrottleduration=100ms
-      --providers.swarm.refreshseconds=1 --providers.swarm.exposedbydefault=false --providers.swarm.network=swarm_public
-    volumes: ["/usr:/usr:ro", "/opt/tercet-traefik-3:/opt:ro", "/var/run/docker.sock:/var/run/docker.sock:ro"]
 
   # In the other zone, and not on the providers' default network.
   plain:

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""The life of images on a running lab without stacks, with Debian's docker-registry in zone c. ImageTests runs it."""
+"""The life of images on a lab without stacks, with Debian's docker-registry in zone c."""
 
 import fcntl
 import json
@@ -9,13 +8,15 @@ import random
 import struct
 import subprocess
 import termios
-import time
 from pathlib import Path
 
-LAB = str(Path(__file__).resolve().parents[3] / "deploy/lab")
-ROOT = Path(os.environ["TERCET_LAB"])
-WORK = ROOT / "images"
-HOST = f"{os.environ['TERCET_LAB_NET']}.0.13"
+import lab
+import pytest
+from three_zones import WithoutNetwork
+from timing import within
+
+WORK = lab.DIRECTORY / "images"
+HOST = lab.address("c")
 WEB = f"{HOST}:5000/web"
 PASSWORD = "lab-Registry-pw-7"
 BCRYPT = "$2b$04$4KoU1WS19W8Yy73.K5XY/eXd83p4X.EZKMf9Q/3NiS1F3zDEBcnY."
@@ -25,7 +26,9 @@ printed = []
 
 
 def run(zone, *command, status=0, stdin=b""):
-    done = subprocess.run([LAB, "exec", zone, *command], input=stdin, capture_output=True, env=OPERATOR, timeout=120)
+    done = subprocess.run(
+        [lab.SCRIPT, "exec", zone, *command], input=stdin, capture_output=True, env=OPERATOR, timeout=120
+    )
     printed.append(done.stdout + done.stderr)
     assert status in (None, done.returncode), f"{command} ended with {done.returncode}: {printed[-1].decode()[:3000]}"
     return done
@@ -38,13 +41,6 @@ def tercet(*arguments, **options):
 
 def document(*arguments):
     return json.loads(tercet(*arguments, "--json").stdout)
-
-
-def eventually(what, condition):
-    deadline = time.monotonic() + 40
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out: {what}"
-        time.sleep(0.2)
 
 
 def build(zone, name, version):
@@ -109,10 +105,11 @@ auth: {{htpasswd: {{realm: lab, path: {WORK}/htpasswd}}}}
     helper.write_text(f"""#!/bin/sh\necho '{json.dumps({"Username": "ana", "Secret": PASSWORD})}'\n""")
     helper.chmod(0o755)
     # It ends with the lab.
-    run("c", "bash", "-c", f"cd {WORK}; setsid docker-registry serve registry.yml &>registry.log & echo $! >pid")
-    eventually("the registry", lambda: run("a", "curl", "-s", f"{HOST}:5000/v2/", status=None).returncode == 0)
-    eventually("the feature level", lambda: document("node", "ls")["featureLevel"] >= 7)
-    eventually("all nodes", lambda: len(document("node", "ls")["nodes"]) == 3)
+    server = "env OTEL_TRACES_EXPORTER=none docker-registry serve registry.yml"
+    run("c", "bash", "-c", f"cd {WORK}; setsid {server} &>registry.log & echo $! >pid")
+    within(40, "the registry", lambda: run("a", "curl", "-s", f"{HOST}:5000/v2/", status=None).returncode == 0)
+    within(40, "the feature level", lambda: document("node", "ls")["featureLevel"] >= 7)
+    within(40, "all nodes", lambda: len(document("node", "ls")["nodes"]) == 3)
 
 
 def registry():
@@ -120,7 +117,7 @@ def registry():
     assert b"no basic auth credentials" in tercet("plan", *file, status=2).stderr
     tercet("deploy", *file, "--with-registry-auth")
     assert version("web") == "1"
-    eventually("the node without the task has the image", lambda: has("a", first) and has("b", first))
+    within(40, "the node without the task has the image", lambda: has("a", first) and has("b", first))
 
     second = publish("2")
     assert b"~ image.build: sha256:" in tercet("plan", *file, "--with-registry-auth", status=2).stdout
@@ -181,9 +178,20 @@ def commands():
     outer, inner = pty.openpty()
     fcntl.ioctl(inner, termios.TIOCSWINSZ, struct.pack("4H", 31, 97, 0, 0))
     settings = termios.tcgetattr(inner)
-    shell = [LAB, "exec", "a", "tercet", "exec", "-it", "web/app", "sh", "-c", "read line; stty size; exit $line"]
+    shell = [
+        lab.SCRIPT,
+        "exec",
+        "a",
+        "tercet",
+        "exec",
+        "-it",
+        "web/app",
+        "sh",
+        "-c",
+        "read line; stty size; exit $line",
+    ]
     with subprocess.Popen(shell, stdin=inner, stdout=subprocess.PIPE) as process:
-        eventually("raw mode", lambda: termios.tcgetattr(inner) != settings)
+        within(40, "raw mode", lambda: termios.tcgetattr(inner) != settings)
         os.write(outer, b"5\r")
         assert b"31 97" in process.communicate(timeout=30)[0] and process.returncode == 5
     assert termios.tcgetattr(inner) == settings
@@ -191,17 +199,17 @@ def commands():
 
 def labels_and_pruning(own, unused):
     tercet("node", "label", "b", "disk=ssd")
-    configuration = ROOT / "cluster/b/tercetd.yaml"
+    configuration = lab.DIRECTORY / "cluster/b/tercetd.yaml"
     text = configuration.read_text().replace("docker: {", "docker: {imageRetentionSeconds: 1, ")
     configuration.write_text(text + "labels: [rack=1]\n")
     for verb in ("stop", "start"):
-        subprocess.run([LAB, verb, "b"], check=True, capture_output=True)
+        lab.run(verb, "b")
     labels = {"disk": "ssd", "rack": "1"}
-    eventually("b has registered again", lambda: document("node", "ls")["nodes"][1]["labels"] == labels)
+    within(40, "b has registered again", lambda: document("node", "ls")["nodes"][1]["labels"] == labels)
     tercet("deploy", *stack("web", WEB, "node.labels.disk == ssd"), "--resolve-image", "changed")
-    eventually("the task is on b", lambda: [node for _, node in tasks("web")] == ["b"])
+    within(40, "the task is on b", lambda: [node for _, node in tasks("web")] == ["b"])
 
-    eventually("b has pruned the pushed image by itself", lambda: not has("b", unused))
+    within(40, "b has pruned the pushed image by itself", lambda: not has("b", unused))
     tercet("image", "prune")
     assert all(has(zone, image) for zone, image in own)
 
@@ -210,14 +218,17 @@ def secrecy():
     tercet("log")
     tercet("image", "ls")
     printed.append(run("a", "ps", "axww").stdout)
-    files = [path for pattern in ("?/log/*", "?/tercet/*") for path in ROOT.glob(pattern) if path.is_file()]
+    files = [path for pattern in ("?/log/*", "?/tercet/*") for path in lab.DIRECTORY.glob(pattern) if path.is_file()]
     assert len(files) > 6
     for content in printed + [path.read_bytes() for path in files]:
         assert PASSWORD.encode() not in content
 
 
-set_up()
-registry()
-commands()
-labels_and_pruning(*local())
-secrecy()
+@pytest.mark.lab(WithoutNetwork(), reusable=False)
+def test_image_life_cycle():
+    """Builds from a registry, a push and an import roll out, back and away. `exec` and node labels work."""
+    set_up()
+    registry()
+    commands()
+    labels_and_pruning(*local())
+    secrecy()

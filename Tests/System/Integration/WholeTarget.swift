@@ -1,4 +1,0 @@
-import Repository
-import Testing
-
-@Suite(.tags(.integration)) enum WholeTarget {}
