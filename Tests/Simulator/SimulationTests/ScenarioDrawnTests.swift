@@ -73,6 +73,16 @@ struct ScenarioDrawnTests {
     ] { #expect(words.contains(word), "\(word)") }
   }
 
+  @Test("every operation on volumes and every part of a layout is drawn")
+  func volumes() {
+    let words = Set(
+      Self.scenarios.flatMap(\.steps).flatMap(\.incidents).map(\.text)
+        .filter { $0.hasPrefix("volume ") || $0.hasPrefix("stack ") }
+        .flatMap { $0.split(whereSeparator: " ():".contains).map(String.init) })
+    let parts = ["deploy", "rollback", "remove", "job", "ro", "@a", "start-first", "imported", "on"]
+    #expect(Set(VolumeOperation.allCases.map(\.rawValue) + parts).subtracting(words).isEmpty)
+  }
+
   @Test("at most one machine loses its disk, and none while another one has no manager")
   func losesOneDisk() {
     var losses = 0

@@ -98,10 +98,12 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case dueTimeStartsOnce = "due-time-starts-once"
   /// Every due time that the leader's clock has passed is in exactly one record: a run, skipped or missed.
   case dueTimeRecorded = "due-time-recorded"
-  /// A single replica with a local volume starts on another node only after an operator has released or moved it.
+  /// Every container and every backup sees its volume's newest data, unless an operator gave that up.
   case dataStaysWithTask = "data-stays-with-task"
   /// Two copies of a volume never both take writes. The one that does has all earlier writes, unless it was restored.
   case oneVolumeWriter = "one-volume-writer"
+  /// No node reports a mismatch for a volume's newest data.
+  case rightDataIsAccepted = "right-data-is-accepted"
   /// A container starts with the secrets of its own revision, also after a rollback.
   case secretsMatchRevision = "secrets-match-revision"
   /// An order reaches the issuer once, not before the time that the issuer gave, and with the one account of its

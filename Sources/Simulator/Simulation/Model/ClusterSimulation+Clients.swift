@@ -15,6 +15,7 @@ extension ClusterSimulation {
     if case .forget(let node) = intent { forgottenNodes.insert(node) }
     if request == nil { calls[token]?.appliedBefore = invariants.appliedAnywhere }
     let request = request ?? RequestID(high: 1, low: token)
+    if volumes.isActive { noteRequest(request, for: intent) }
     trace?.note(now, index, .asked(intent.summary))
     hear(.submit([.init(token: token, request: request, origin: "operator/test", intent: intent)]), at: index)
     return token
@@ -90,7 +91,7 @@ extension Intent {
   fileprivate var write: (register: ClusterSimulation.Register, value: Int)? {
     switch self {
     case .scale(ExampleStack.web, let count): return (.replicas, count)
-    case .deploy(let stack):
+    case .deploy(let stack) where stack.name == ExampleStack.web.stack:
       let web = stack.services.first { $0.name == ExampleStack.web.service }
       guard case .replicated(let count)? = web?.mode else { return nil }
       return (.replicas, count)

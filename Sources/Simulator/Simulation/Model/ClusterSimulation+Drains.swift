@@ -108,7 +108,7 @@ extension ClusterSimulation {
   /// Whether every task and database that is not pinned could run in another zone.
   private var hasRoomForDrain: Bool {
     guard dataZones.count > 1, taken.count == machines.count, !hasDrained, let state = newestState,
-      meets(.oneLeader), meets(.onePrimary), meets(.desiredIsActual)
+      meets(.oneLeader), meets(.onePrimary), meets(.desiredIsActual), waitingServices(in: state).isEmpty
     else { return false }
     let templates = state.tasks.values.compactMap { state.services[$0.service]?.template(of: $0.revision) }
     return state.nodes.values.allSatisfy { $0.health == .ready }
@@ -127,12 +127,23 @@ extension ClusterSimulation {
       run(for: .milliseconds(500))
       status = drainStatus(of: node)
       var obstacles = status?.obstacles ?? []
-      obstacles.removeAll { $0 == .pinnedService(ExampleStack.store.description) }
+      obstacles.removeAll(where: \.isOfVolumeUser)
       if let status, status.phase <= .blocked, obstacles.isEmpty { return }
       let isTransferring =
         status == nil || obstacles.allSatisfy { $0 == .leadershipTransfer || $0 == .election }
       guard now - start > Self.drainWithin + (isTransferring ? Self.transferWithin : .zero) else { continue }
       violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
+    }
+  }
+}
+
+extension DrainStatus.Obstacle {
+  /// Its data or its constraint keeps such a service on the node.
+  fileprivate var isOfVolumeUser: Bool {
+    switch self {
+    case .pinnedService(ExampleStack.store.description): true
+    case .pinnedService(let name), .unplacedTask(let name): name.hasPrefix("\(VolumeLayout.stackName)/")
+    default: false
     }
   }
 }

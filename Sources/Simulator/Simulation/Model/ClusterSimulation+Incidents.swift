@@ -401,8 +401,10 @@ extension ClusterSimulation {
       return machines(node).map { submit(.activate(node: machines[$0].name), to: index) }
     case .forget(let node): return machines(node).map { submit(.forget(node: machines[$0].name), to: index) }
     case .database(let operation): return operate(operation, via: index)
-    case .release: return releaseStore(via: index)
-    case .volume(let operation): return operate(operation, via: index)
+    case .release: return operate(.release, of: nil, on: nil, via: index)
+    case .volume(let operation, let subject, let node):
+      return operate(operation, of: subject, on: node, via: index)
+    case .stack(let operation): return [operate(operation, via: index)]
     case .network(.enable): return [submit(.network(.enable(Self.networkSettings)), to: index)]
     case .network(.join): return [submit(.network(.join), to: index)]
     case .replace(let node), .add(let node):

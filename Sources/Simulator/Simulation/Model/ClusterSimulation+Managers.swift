@@ -91,8 +91,7 @@ extension ClusterSimulation {
     if status.appliedIndex != before.appliedIndex { tellApplied(status.appliedIndex, by: index) }
     if !invariants.isSound, let broken = invariants.violation { violate(broken) }
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.read({ $0.state }) {
-      if hasStore { volumes.observe(state) }
-      if volumeData.isUsed { noteVolumes(in: state) }
+      if volumes.isActive { noteVolumes(in: state) }
       checkCron(in: state)
       checkCertificates(in: state)
       checkAddresses(in: state)

@@ -8,7 +8,18 @@ extension ClusterSimulation {
     machines.indices.flatMap { index in
       [headline(of: index), "    " + services(of: index)]
         + machines[index].databases.keys.map { "    " + databaseLine($0, at: index) }
-    } + ["cluster: " + clusterLine]
+    } + ["cluster: " + clusterLine] + volumes.histories.keys.map(volumeLine)
+  }
+
+  private func volumeLine(_ name: String) -> String {
+    let copies = zip(machines, volumes.hosts).filter { $1.directories.has(name) }.map {
+      "\($0.name) has \($1.content(of: name)), \($1.mark(of: name))"
+    }
+    let homes = (newestState?.localVolumes[name]?.homes ?? []).map {
+      "\($0.role) home \($0.node), epochs \($0.confirmedEpoch) to \($0.epoch)"
+    }
+    let newest = "volume \(name): newest content \(volumes[name].newest?.description ?? "open")"
+    return ([newest] + copies + homes).joined(separator: "; ")
   }
 
   private func headline(of index: Int) -> String {

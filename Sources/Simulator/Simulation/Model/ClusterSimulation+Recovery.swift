@@ -18,8 +18,9 @@ extension ClusterSimulation {
     machines[index].disk.rewrite(recovered)
     hasRecovered = true
     let losesCommits = invariants.recovered(machines[index].id, log: recovered)
-    // Addresses and pins in lost entries are allocated again.
-    if losesCommits { (addresses, volumes) = (AddressRule(), VolumeRule()) }
+    // Addresses in lost entries are allocated again.
+    if losesCommits { addresses = AddressRule() }
+    noteRecoveryOfVolumes(losingCommits: losesCommits)
     if losesCommits { cron.forgetRecords() }
     if losesCommits, isDrawn { excuseLosses() }
     for other in machines.indices where lost.others.contains(machines[other].id) {
@@ -39,7 +40,7 @@ extension ClusterSimulation {
   private mutating func excuseLosses() {
     let excused: [Invariant] = [
       .linearizable, .noStalePage, .noLostRow, .oneWriter, .promoteOnce, .rolloutKeepsMinimum,
-      .dataStaysWithTask, .oneVolumeWriter, .addressHeldWhileUsed, .dueTimeStartsOnce,
+      .addressHeldWhileUsed, .dueTimeStartsOnce,
     ]
     watched = (watched.isEmpty ? Invariant.allCases : watched).filter { !excused.contains($0) }
   }

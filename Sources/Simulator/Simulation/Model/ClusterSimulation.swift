@@ -63,8 +63,7 @@ public struct ClusterSimulation: Sendable {
   var network: Network
   var invariants: Invariants
   var addresses = AddressRule()
-  var volumes = VolumeRule()
-  var volumeData = VolumeModel()
+  var volumes = VolumeModel()
   var cron = CronRule()
   /// Nil unless a stack has a certificate.
   var issuer: IssuerModel?

@@ -75,6 +75,7 @@ extension Scenario.Measure.Counter {
     case .volumeBackups: 45
     case .volumeRestores: 46
     case .updateCommands: 47
+    case .waitingServices: 48
     }
   }
 }

@@ -50,8 +50,6 @@ public struct Machine: Sendable {
   var network = NodeNetworkModel()
   var uplink = UplinkModel()
   var ingress = IngressModel()
-  /// Whether its engine has created the store's volume.
-  var hasVolume = false
   @Indirect var snapshot: MachineSnapshot? = nil
   /// The last process generation before a revert: none of its steps reaches the reverted data.
   var revertedInLife = 0

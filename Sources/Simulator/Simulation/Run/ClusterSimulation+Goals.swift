@@ -96,11 +96,16 @@ extension ClusterSimulation {
 
   private var runsDesiredState: Bool {
     guard let state = newestState, eventShortfall == nil, updateCommandShortfall == nil else { return false }
-    let servers = state.services.filter { name, _ in name != ExampleStack.work }
+    // `volumeShortfall` judges the services that may have to wait for an operator.
+    let skipsStore = isStoreRefused(in: state)
+    let servers = state.services.filter { name, _ in
+      name != ExampleStack.work && name.stack != VolumeLayout.stackName
+        && !(skipsStore && name == ExampleStack.store)
+    }
     let desired = servers.reduce(0) { $0 + state.desiredTasks(of: $1.1) }
     // Ignore job containers that the state still has, finished or not.
     let containers = machines.indices.map { index in
-      machines[index].containers.running.filter {
+      machines[index].containers.running.filter { !$0.isOfLayout && !(skipsStore && $0.isOfStore) }.filter {
         !$0.isOfWork && !$0.isOfCron && !$0.isOfRepair && !$0.isOfRoute && !$0.isOfUpdateCommand
           || !state.tasks.has($0.task)
       }
@@ -113,8 +118,8 @@ extension ClusterSimulation {
     }
     return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
       && followsSchedule(state) && ingressShortfall(state) == nil
-      && state.services.values.allSatisfy { $0.rollout?.isMoving != true }
-      && isSpread(containers.map { $0.count { !$0.isOfStore } })
+      && servers.allSatisfy { $0.1.rollout?.isMoving != true }
+      && isSpread(containers.map { $0.count { !$0.isOfStore } }) && volumeShortfall(state) == nil
   }
 
   /// A machine whose server is configured differently from its database's specification; nil if there is
@@ -190,6 +195,8 @@ extension ClusterSimulation {
     case .desiredIsActual where updateCommandShortfall != nil: updateCommandShortfall ?? ""
     case .desiredIsActual where newestState.flatMap(ingressShortfall) != nil:
       newestState.flatMap(ingressShortfall) ?? ""
+    case .desiredIsActual where newestState.flatMap(volumeShortfall) != nil:
+      "\(newestState.flatMap(volumeShortfall) ?? ""), problems \(problems)"
     case .desiredIsActual:
       "containers "
         + machines.indices.map { index in

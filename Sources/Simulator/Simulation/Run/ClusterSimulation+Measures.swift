@@ -29,10 +29,13 @@ extension ClusterSimulation {
     case .transferring(let target):
       UInt64(machines(target).count { machines[$0].process?.read { $0.raft.isTransferring } == true })
     case .tasks(let target): UInt64(machines(target).reduce(0) { $0 + machines[$1].containers.running.count })
-    case .volumes(let target): UInt64(machines(target).count { machines[$0].hasVolume })
+    case .volumes(let target):
+      UInt64(machines(target).count { hasStore && volumes.hosts[$0].has(ExampleStack.storeVolume) })
     case .unjoined(let target): UInt64(machines(target).reduce(0) { $0 + machines[$1].containers.unjoined })
     case .counter(.terms):
       machines.indices.compactMap { machines[$0].process?.read { $0.raft.term } }.max() ?? 0
+    case .counter(.waitingServices):
+      UInt64(newestState.map { state in waitingServices(in: state).count { !state.isJob($0.name) } } ?? 0)
     case .counter(.lostMessages): UInt64(network.lost)
     case .counter(let counter): counters[counter] &- start[counter]
     }

@@ -11,6 +11,7 @@ public enum ExampleStack {
   public static let work = ServiceName(stack: "example", service: "work")
   public static let store = ServiceName(stack: "example", service: "store")
   public static let database = "shop"
+  static let storeVolume = "example_data"
 
   public static func stack(
     image: String = "shop:1", replicas: Int = 3, order: UpdatePolicy.Order = .startFirst,
@@ -39,7 +40,7 @@ public enum ExampleStack {
     }
     if hasStore {
       template.ports = [Port(target: 7070, published: 7070)]
-      template.mounts = [Mount(kind: .volume(driverOptions: []), source: "example_data", target: "/data")]
+      template.mounts = [Mount(kind: .volume(driverOptions: []), source: storeVolume, target: "/data")]
       services.append(Service(name: store.service, template: template, update: update, rollback: update))
     }
     if jobs > 0 {

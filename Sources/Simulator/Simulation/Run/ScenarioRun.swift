@@ -28,6 +28,12 @@ public struct ScenarioRun: Sendable {
     simulation.jobs = scenario.jobs
     for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
     simulation.hasStore = scenario.settings.contains(.volume) || scenario.settings.contains(.events)
+    let hasLayout = scenario.steps.flatMap(\.incidents).contains {
+      if case .operate(.stack, _) = $0 { true } else { false }
+    }
+    if simulation.hasStore || hasLayout {
+      simulation.volumes.hosts = scenario.nodes.map { _ in VolumeHost() }
+    }
     if scenario.settings.contains(.events) { simulation.eventJob = EventJobModel() }
     simulation.hasProxy = scenario.settings.contains(.proxy)
     for case .provider(let duration) in scenario.settings {

@@ -38,7 +38,7 @@ extension Incident {
     case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
     case .operate(.database(let operation), _):
       [.restart, .reinit, .pause, .resume, .misconfigure].contains(operation) ? .both : .simulated
-    case .operate(.rollBack, _), .operate(.restart, _), .operate(.volume, _): .simulated
+    case .operate(.rollBack, _), .operate(.restart, _), .operate(.volume, _), .operate(.stack, _): .simulated
     case .operate: .both
     }
   }

@@ -281,17 +281,6 @@ public enum ClientFault: String, Hashable, Sendable, CaseIterable {
   case healthy = "well"
 }
 
-/// An operator's request about the store's volume.
-public enum VolumeOperation: String, Hashable, Sendable, CaseIterable {
-  case move
-  case cancelMove = "cancel-move"
-  /// Deploys `x-backup` with `stop`.
-  case protect
-  case backup, restore
-  /// `tercet release --restore`.
-  case restoreElsewhere = "restore-elsewhere"
-}
-
 public enum Operation: Hashable, Sendable {
   /// `deploy image shop:2 order stop-first`
   case deploy(image: String, order: UpdatePolicy.Order)
@@ -312,8 +301,10 @@ public enum Operation: Hashable, Sendable {
   case forget(Target)
   /// `release`: the store gives up its data on the node that it is pinned to.
   case release
-  /// `volume move`
-  case volume(VolumeOperation)
+  /// `volume move app on m2`; without a name, of the store.
+  case volume(VolumeOperation, of: String? = nil, on: Target? = nil)
+  /// `stack deploy app(data)`
+  case stack(StackOperation)
   /// `network enable`, `network join`
   case network(NetworkRequest)
   /// `replace m1`: sets up a manager with a new disk and identity on the machine, and asks another machine to

@@ -298,15 +298,17 @@ extension Scenario {
       case cronSkipped = "cron-skipped"
       /// Tasks of the job on events that succeeded.
       case eventRuns = "event-runs"
-      /// Moves of the store that have reached a phase, and those that have succeeded.
+      /// Moves that have reached a phase, and those that have succeeded.
       case movesCopying = "moves-copying"
       case movesStopping = "moves-stopping"
       case movesInstalling = "moves-installing"
       case moves
-      /// Stops of the store for a backup or a restore, backups of its volume, and restores in place.
+      /// Stops of services for a backup or a restore, backups of volumes, and restores in place.
       case volumeStops = "volume-stops"
       case volumeBackups = "volume-backups"
       case volumeRestores = "volume-restores"
+      /// The services with volumes that do not run as deployed now. Jobs do not count.
+      case waitingServices = "waiting-services"
       /// Commands around updates that started.
       case updateCommands = "update-commands"
     }

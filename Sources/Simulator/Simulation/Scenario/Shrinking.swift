@@ -192,6 +192,8 @@ extension Incident {
     case .powerOff(let target), .stop(let target): [.kill(target)]
     case .disk(let target, .loseUnsynced), .disk(let target, .tearTail): [.kill(target)]
     case .clockJump(let target, let ahead): [.clockJump(target, ahead.plain)]
+    case .operate(.stack(.deploy(let layout)), let via):
+      layout.simpler.map { .operate(.stack(.deploy($0)), via: via) }
     default: []
     }
   }

@@ -78,7 +78,8 @@ extension ClusterSimulation {
       case .network(let plan): machines[index].network.apply(plan, life: life)
       case .ingress(let plan): apply(plan, on: index)
       case .fetchImage: inEngine(on: index) { _ in }
-      case .runTask(let launch): inEngine(on: index) { $0.run(launch, on: index) }
+      case .runTask(let launch):
+        verifyVolumes(of: launch, on: index) ?? inEngine(on: index) { $0.run(launch, on: index) }
       // The model has no requests in flight.
       case .drainTask: .done
       case .removeTask(let task, let name, _):
@@ -135,7 +136,10 @@ extension ClusterSimulation {
     if launch.task.service == ExampleStack.route { callProvider(launch, on: index) }
     if eventJob != nil { noteForEventJob(launch, on: index) }
     if updateCommands != nil { noteForUpdateCommands(launch, on: index) }
-    if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
+    if volumes.isActive { mountVolumes(of: launch, on: index) }
+    if launch.isOfLayoutJob {
+      schedule(.workEnds(machine: index, launch.task.id, succeeded: true), after: .seconds(1))
+    }
     let nature = images[launch.template.image] ?? .healthy
     guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }
     if agentsAreCaches, launch.task.service == ExampleStack.agent {

@@ -24,6 +24,8 @@ public struct ContainerModel: Sendable {
   /// Running containers that pass their health check or have none.
   public var healthy: Int { running.count { $0.isHealthy } }
 
+  func has(_ task: TaskID) -> Bool { running.contains { $0.task == task } }
+
   func runs(_ task: TaskID) -> Bool { running.contains { $0.task == task && $0.isRunning } }
 
   /// The result of a started task's health check, and its delay.
@@ -34,7 +36,7 @@ public struct ContainerModel: Sendable {
 
   /// Starts a task's container, unless it is there.
   mutating func run(_ launch: TaskLaunch, as nature: ImageNature, at now: Instant) -> Started? {
-    guard !running.contains(where: { $0.task == launch.task.id }) else { return nil }
+    guard !has(launch.task.id) else { return nil }
     starts += 1
     let isChecked = launch.template.healthcheck != nil
     var container = ContainerObservation(

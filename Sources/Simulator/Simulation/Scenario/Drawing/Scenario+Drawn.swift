@@ -13,7 +13,7 @@ extension Scenario {
   /// its manager for long, since losing two of three leaves no majority; or all but one do, and an operator
   /// recovers the cluster from that one.
   ///
-  /// - Parameter hasExtras: whether it may have a local volume, the cluster network and a revert. All else is drawn alike.
+  /// - Parameter hasExtras: whether it may have volumes, the cluster network and a revert. All else is drawn alike.
   public static func drawn(seed: UInt64, hasExtras: Bool = true) -> Scenario {
     let drawing = ScenarioDrawing(seed: seed, hasExtras: hasExtras)
     var scenario = Scenario(name: "drawn-\(seed)")
@@ -202,7 +202,7 @@ struct ScenarioDrawing: Sendable {
   /// that only the others had are lost too. The cluster is recovered from the survivor, and the others are
   /// replaced. Skipped if the database never relaxes synchronous replication: it could wait for a secondary
   /// whose WAL has diverged.
-  private var recovery: [Scenario.Step] {
+  var recovery: [Scenario.Step] {
     guard !losesDisk, !beginsOlder, managerChange.isEmpty, !settings().contains(.relaxAfter(nil)),
       dice.isOne(in: 8, "recovery")
     else { return [] }

@@ -30,7 +30,8 @@ extension ScenarioDrawing {
   }
 
   var extraEpisodes: [[Scenario.Step]] {
-    [releases, moves, migration, firewallFault, revert, zoneChange] + ["a", "b"].map(internetLoss)
+    [releases, moves, layoutEpisode, migration, firewallFault, revert, zoneChange]
+      + ["a", "b"].map(internetLoss)
   }
 
   /// The database is confined to one zone for a while.
@@ -62,9 +63,8 @@ extension ScenarioDrawing {
     }
   }
 
-  /// Only without releases, after which the store's data cannot be followed.
   private var moves: [Scenario.Step] {
-    guard hasVolume, !beginsOlder, releases.isEmpty else { return [] }
+    guard hasVolume, !beginsOlder, releases.count < 2 else { return [] }
     return (0..<UInt64(3)).map {
       .init(
         .at(.milliseconds(dice.below(60_000, "moment of the move", $0))), [.operate(.volume(.move), via: nil)]

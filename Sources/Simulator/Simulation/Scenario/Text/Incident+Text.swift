@@ -85,7 +85,10 @@ extension Operation {
     case .forget(let target): "forget \(target.text)"
     case .database(let operation): "database \(operation.rawValue)"
     case .release: "release"
-    case .volume(let operation): "volume \(operation.rawValue)"
+    case .volume(let operation, let subject, let node):
+      ["volume", operation.rawValue, subject, node.map { "on \($0.text)" }].compactMap(\.self).joined(
+        separator: " ")
+    case .stack(let operation): "stack \(operation.text)"
     case .network(let request): "network \(request.rawValue)"
     case .replace(let target): "replace \(target.text)"
     case .add(let target): "add \(target.text)"

@@ -11,7 +11,7 @@ private enum Verb: String, CaseIterable {
   case takeOver = "take-over"
   case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
-    database, volume
+    database, volume, stack
 }
 
 extension ScenarioLine {
@@ -58,7 +58,7 @@ extension ScenarioLine {
     case .restore: return .restore(try target())
     case .rollback, .restartService, .takeOver: return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
-      .network, .database, .volume:
+      .network, .database, .volume, .stack:
       return try request(verb)
     }
   }
@@ -219,7 +219,8 @@ extension ScenarioLine {
     case .add: return .add(try target())
     case .remove: return .remove(try target())
     case .release: return .release
-    case .volume: return .volume(try choice("an operation on the store's volume"))
+    case .volume: return try volumeOperation()
+    case .stack: return .stack(try stackOperation())
     case .database: return .database(try choice("an operation on the database"))
     case .network: return .network(try choice("a change of the cluster network"))
     default: return .promote

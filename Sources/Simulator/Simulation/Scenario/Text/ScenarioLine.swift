@@ -67,6 +67,10 @@ struct ScenarioLine: Sendable {
 
   // MARK: Tokens
 
+  var isAtWord: Bool {
+    if case .word? = tokens.first?.kind { true } else { false }
+  }
+
   var isAtArrow: Bool {
     if case .arrow? = tokens.first?.kind { true } else { false }
   }

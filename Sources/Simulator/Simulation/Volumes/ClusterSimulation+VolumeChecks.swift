@@ -1,0 +1,110 @@
+import Cluster
+import Raft
+
+// MARK: Containers
+
+extension ClusterSimulation {
+  /// The running containers of a machine that mount a volume.
+  func users(of volume: String, on index: Int, writing: Bool = false) -> [VolumeUser] {
+    machines[index].containers.running.compactMap { $0.isRunning ? volumes.hosts[index].users[$0.task] : nil }
+      .filter { $0.mounts(volume, writing: writing) }
+  }
+
+  /// An engine starts a container, and creates the volumes that the machine lacks.
+  mutating func mountVolumes(of launch: TaskLaunch, on index: Int) {
+    let task = launch.task
+    guard !launch.template.mounts.isEmpty, !machines[index].containers.has(task.id) else { return }
+    // Only the model starts a container unseen after its manager's death: a real engine shows it before it starts.
+    if orphanedStarts.contains(task.id), newestState?.tasks.has(task.id) != true { return }
+    let user = VolumeUser(
+      task: task, machine: index, mounts: launch.template.mounts, placedAt: volumes.placements[task.id] ?? now
+    )
+    volumes.hosts[index].users[task.id] = user
+    for mount in user.mounts {
+      let volume = mount.source
+      volumes.hosts[index].create(volume)
+      guard volumes[volume].follows(user) else { continue }
+      takeWrites(to: volume)
+      checkData(of: volume, for: user, "starts")
+      if !mount.isReadOnly { write(to: volume, by: user) }
+    }
+  }
+
+  /// A running container writes all the time, so a copy that is made beside one is outdated at once.
+  mutating func takeWrites(to volume: String) {
+    for index in machines.indices {
+      guard let writer = users(of: volume, on: index, writing: true).first(where: volumes[volume].follows)
+      else { continue }
+      checkData(of: volume, for: writer, "runs")
+      write(to: volume, by: writer)
+    }
+  }
+
+  private mutating func write(to volume: String, by writer: VolumeUser) {
+    let content = volumes.newContent()
+    volumes.hosts[writer.machine].directories[volume]?.content = content
+    if volumes[volume].newest == nil { volumes[volume].firstPlacedAt = writer.placedAt }
+    volumes[volume].newest = [content]
+    for index in machines.indices where index != writer.machine {
+      for other in users(of: volume, on: index) where volumes[volume].follows(other) {
+        checkData(of: volume, for: other, "runs")
+      }
+    }
+  }
+
+  private mutating func checkData(of volume: String, for user: VolumeUser, _ verb: String) {
+    let writes = user.mounts(volume, writing: true)
+    guard let lack = lackOfData(of: volume, on: user.machine),
+      writes || user.placedAt > volumes[volume].firstPlacedAt ?? .origin
+    else { return }
+    let text = "\(user.task.containerName) \(verb) \(lack)"
+    violate(.dataStaysWithTask, text)
+    if writes { violate(.oneVolumeWriter, text) }
+  }
+
+  /// Nil if the machine has the volume's newest data.
+  func lackOfData(of volume: String, on index: Int) -> String? {
+    guard volumes.isChecked, !volumes[volume].allows(volumes.hosts[index].content(of: volume)) else {
+      return nil
+    }
+    let holder = volumes.holders(of: volume).first.map { machines[$0].name } ?? "no machine"
+    return "on \(machines[index].name) without the newest data of \(volume), which is on \(holder)"
+  }
+}
+
+// MARK: The driver's work
+
+extension ClusterSimulation {
+  /// A node that is behind may work on what the log has given up, so only this plan is judged.
+  private func currentVolumePlan(on index: Int) -> VolumePlan? {
+    guard let state = newestState, state.appliedIndex == invariants.appliedAnywhere else { return nil }
+    return state.volumePlan(on: machines[index].name)
+  }
+
+  /// The driver asks Docker too, but the core has to wait for the services that it knows of.
+  mutating func checkStopped(for step: VolumeStep, on index: Int) {
+    for user in containers(blocking: step, on: index) {
+      let known = newestState?.users(of: step.storage.map(\.source), writing: true) ?? []
+      guard known.contains(user.task.service), currentVolumePlan(on: index)?.steps.contains(step) == true
+      else { continue }
+      violate(.oneVolumeWriter, "\(machines[index].name) begins \(step.id) beside \(user.task.containerName)")
+    }
+  }
+
+  mutating func checkBackup(of volume: String, by step: VolumeStep, on index: Int) {
+    guard let lack = lackOfData(of: volume, on: index),
+      currentVolumePlan(on: index)?.steps.contains(step) == true
+    else { return }
+    violate(.dataStaysWithTask, "a backup is made \(lack)")
+  }
+
+  mutating func checkMismatch(with proof: VolumeProof, _ reason: String, on index: Int) {
+    guard let directory = volumes.hosts[index].directories[proof.source],
+      directory.content != VolumeHistory.empty, volumes[proof.source].newest == [directory.content],
+      currentVolumePlan(on: index)?.watched.contains(proof) == true
+    else { return }
+    // Nobody knows how far the move got that wrote this mark.
+    if directory.predatesRecovery, directory.mark ?? 0 > proof.epoch { return }
+    violate(.rightDataIsAccepted, "\(machines[index].name) has the newest data, and says: \(reason)")
+  }
+}

@@ -1,0 +1,91 @@
+import Cluster
+
+// MARK: In the end each service runs on its data, or the status says why not
+
+extension ClusterSimulation {
+  /// Describes unfinished work on volumes, or a service that waits without a reason; nil if there is neither.
+  func volumeShortfall(_ state: State) -> String? {
+    guard volumes.isActive else { return nil }
+    if let (name, move) = state.volumeMoves.first(where: { $1.phase != .ended }) {
+      return "the move of \(name) is \(move.phase)"
+    }
+    if let volume = state.volumes.values.first(where: { $0.backups.run?.request.kind == .restore }) {
+      return "the restore of \(volume.name) has not ended"
+    }
+    if let copy = state.staleCopies.values.first { return "\(copy.node) has not set its old data aside" }
+    let waiting = waitingServices(in: state)
+    if let (name, lack) = waiting.first(where: { !hasReasonToWait($0.name, in: state) }) {
+      return "\(name) \(lack), and no problem says why"
+    }
+    for index in machines.indices {
+      for container in machines[index].containers.running
+      where container.isOfLayout && !state.tasks.has(container.task) {
+        if !waiting.contains(where: { container.isOf($0.name) }) { return "\(container.name) has no task" }
+      }
+    }
+    return nil
+  }
+
+  /// The services of the stack `files` that do not run as deployed, and the store if its volume has a mismatch.
+  func waitingServices(in state: State) -> [(name: ServiceName, lack: String)] {
+    state.services.keys.compactMap { name in
+      if name == ExampleStack.store {
+        return isStoreRefused(in: state) ? (name, "is refused its volume") : nil
+      }
+      return name.stack == VolumeLayout.stackName ? lack(of: name, in: state).map { (name, $0) } : nil
+    }
+  }
+
+  func isStoreRefused(in state: State) -> Bool { hasStore && hasMismatch(ExampleStack.store, in: state) }
+
+  private func lack(of name: ServiceName, in state: State) -> String? {
+    if let job = state.jobs[name] {
+      return job.activeRuns.first.map { "has a \($0.phase) run (\($0.reason))" }
+    }
+    let tasks = state.tasks(of: name)
+    guard tasks.count == 1, let index = machine(named: tasks[0].node) else {
+      return "has \(tasks.count) tasks"
+    }
+    guard machines[index].containers.running.contains(where: { $0.task == tasks[0].id && $0.isHealthy })
+    else {
+      return "has no healthy container"
+    }
+    if state.services[name]?.rollout?.isMoving == true { return "is in a rollout" }
+    for mount in volumes.hosts[index].users[tasks[0].id]?.mounts ?? [] {
+      if let lack = lackOfData(of: mount.source, on: index) { return "runs \(lack)" }
+      if !mount.isReadOnly, volumes.isChecked, volumes[mount.source].confirmedAt == nil {
+        return "writes to \(mount.source), which has no confirmed mark"
+      }
+    }
+    return nil
+  }
+
+  private func hasMismatch(_ name: ServiceName, in state: State) -> Bool {
+    // A view is expensive.
+    let isSeen = volumes.hosts.contains { host in
+      host.driver?.sightings.contains { $0.proof.verdict(on: $0.mark) != .fits } == true
+    }
+    return isSeen
+      && reportedProblems.contains {
+        $0.code == .volumeMismatch && state.users(of: [$0.subject ?? ""]).contains(name)
+      }
+  }
+
+  /// The status derives an awaited restore and a waiting job from the state.
+  private func hasReasonToWait(_ name: ServiceName, in state: State) -> Bool {
+    let awaited = state.volumes.values.filter(\.awaitsRestore).map(\.specification.source)
+    if state.users(of: awaited).contains(name) || hasMismatch(name, in: state) { return true }
+    let codes = reportedProblems.filter { $0.subject == name.description }.map(\.code)
+    if codes.contains(.volumesSplit) { return true }
+    // In a healthy cluster, only a constraint keeps a service from the node with its data.
+    guard state.services[name]?.specification.placement.constraints.isEmpty == false else { return false }
+    return codes.contains(.taskUnplaceable)
+      || state.jobs[name]?.activeRuns.contains { $0.reason.hasPrefix(JobRun.unplaceable) } == true
+  }
+}
+
+extension ContainerObservation {
+  fileprivate func isOf(_ service: ServiceName) -> Bool {
+    name.hasPrefix("\(service.stack)_\(service.service).")
+  }
+}
