@@ -70,6 +70,21 @@ extension OperatorClient {
     try await document(Self.backupsPath(ofVolume: name), nil, at: manager, within: .seconds(10))
   }
 
+  /// - Parameter seconds: how long the node may measure sizes.
+  public func volumeCopies(at manager: Manager, measuringFor seconds: Int) async throws -> VolumeCopyList {
+    do {
+      return try await document(
+        "/v1/volume-copies?seconds=\(seconds)", nil, at: manager, within: .seconds(Int64(seconds) + 10))
+    } catch let failure as NodeFailure where failure.code == .notFound {
+      throw NodeFailure("it is too old for this; upgrade it", code: .notFound)
+    }
+  }
+
+  public func delete(_ order: CopyDeletion, at manager: Manager) async throws {
+    let _: [String: String] = try await document(
+      "/v1/volume-copies/delete", Self.json(order), at: manager, within: .minutes(30))
+  }
+
   /// Opens a connection in both directions to a node that receives a volume, and returns when that node has ended it
   /// properly. `read` returns nil at its end.
   public func transfer(

@@ -51,6 +51,16 @@ extension OperatorClient {
     }
   }
 
+  /// All volumes, without their copies; nil when the manager is too old to list them.
+  public func volumes() async throws(ClientError) -> VolumeList? {
+    do throws(ClientError) {
+      return try await view(VolumeList.self, at: "/v1/volumes")
+    } catch {
+      if case .rejected(.notFound, _) = error { return nil }
+      throw error
+    }
+  }
+
   /// The stack as it is deployed; nil when there is none of the name.
   public func stack(named name: String) async throws(ClientError) -> Stack? {
     do throws(ClientError) {

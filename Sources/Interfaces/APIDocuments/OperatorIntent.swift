@@ -28,6 +28,7 @@ internal import Raft
 ///     {"release": {"service": "shop/search", "node": "a"}}
 ///     {"move": {"service": "shop/search", "node": "b"}}               (see `MoveOrder`)
 ///     {"hold": {"stack": "shop", "held": true}}
+///     {"acceptVolume": {"source": "shop_uploads", "node": "b"}}       (see `AcceptOrder`)
 ///     {"moveIngress": {"stack": "shop", "node": "b"}}
 ///     {"addManager": {"id": 4, "name": "d", "zone": "c", "address": "10.0.3.11",
 ///                     "peersPort": 7444, "operatorsPort": 7443}}
@@ -76,6 +77,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case release(ServiceName, node: String)
   case move(MoveOrder)
   case hold(HoldOrder)
+  case acceptVolume(AcceptOrder)
   case moveIngress(stack: String, node: String)
   case addManager(ManagerMember)
   case replaceManager(id: UInt64, by: ManagerMember)
@@ -131,6 +133,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .backup(let order): .backup(order.database, order.change)
     case .move(let order): .volume(order.change)
     case .hold(let order): .volume(.hold(stack: order.stack, order.held))
+    case .acceptVolume(let order): .volume(.accept(source: order.source, node: order.node))
     case .purge(let purges): .purge(purges)
     case .drain(let node): .drain(node: node)
     case .activate(let node): .activate(node: node)
@@ -164,7 +167,7 @@ public enum OperatorIntent: Hashable, Sendable {
 extension OperatorIntent: Codable {
   private enum Kind: String, CodingKey, CaseIterable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
-    case backup, move, hold
+    case backup, move, hold, acceptVolume
     case addManager, replaceManager, removeManager
     case runJob, stopJob
     case moveIngress
@@ -254,6 +257,7 @@ extension OperatorIntent: Codable {
     case .backup: self = .backup(try container.decode(BackupOrder.self, forKey: kind))
     case .move: self = .move(try container.decode(MoveOrder.self, forKey: kind))
     case .hold: self = .hold(try container.decode(HoldOrder.self, forKey: kind))
+    case .acceptVolume: self = .acceptVolume(try container.decode(AcceptOrder.self, forKey: kind))
     case .purge: self = .purge(try container.decode(Purging.self, forKey: kind).purges)
     case .drain: self = .drain(node: try container.decode(NodeChange.self, forKey: kind).node)
     case .activate: self = .activate(node: try container.decode(NodeChange.self, forKey: kind).node)
@@ -341,6 +345,7 @@ extension OperatorIntent: Codable {
     case .backup(let order): try container.encode(order, forKey: .backup)
     case .move(let order): try container.encode(order, forKey: .move)
     case .hold(let order): try container.encode(order, forKey: .hold)
+    case .acceptVolume(let order): try container.encode(order, forKey: .acceptVolume)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)
     case .drain(let node): try container.encode(NodeChange(node: node), forKey: .drain)
     case .activate(let node): try container.encode(NodeChange(node: node), forKey: .activate)

@@ -42,6 +42,19 @@ public struct VolumeStatus: Hashable, Codable, Sendable {
   }
 }
 
+/// Why a service can start no task until an operator acts on its volumes. Property names are the JSON keys.
+public struct VolumeObstacle: Hashable, Codable, Sendable {
+  /// `volumes_split` or `volume_mismatch`.
+  public var code: ProblemCode
+  public var message: String
+  /// For a mismatch, the entry that placed the last task that has failed on its node.
+  public var failedTaskIndex: UInt64?
+
+  package init(code: ProblemCode, message: String, failedTaskIndex: UInt64? = nil) {
+    (self.code, self.message, self.failedTaskIndex) = (code, message, failedTaskIndex)
+  }
+}
+
 /// The running or the last move of a service. Property names are the JSON keys.
 public struct MoveStatus: Hashable, Codable, Sendable {
   /// The index of the entry that began it.
@@ -96,6 +109,16 @@ public struct HoldOrder: Hashable, Codable, Sendable {
     self.stack = stack
     self.held = held
   }
+}
+
+/// The intent `{"acceptVolume": {…}}`: see `VolumeChange.accept`. Property names are the JSON keys.
+public struct AcceptOrder: Hashable, Codable, Sendable {
+  /// Docker's name for the volume, or the host path.
+  public var source: String
+  /// Missing for the volume's own node.
+  public var node: String?
+
+  public init(source: String, node: String? = nil) { (self.source, self.node) = (source, node) }
 }
 
 /// The query of `POST /v1/volumes/receive`, whose request and response are the two directions of an rsync session.

@@ -148,7 +148,7 @@ extension OperatorRoutes {
     return engine
   }
 
-  private func answer(_ work: () async throws -> some Encodable) async throws -> Response {
+  func answer(_ work: () async throws -> some Encodable) async throws -> Response {
     do { return .json(try await work()) } catch { throw GatewayError.unavailable(reason: "\(error)") }
   }
 

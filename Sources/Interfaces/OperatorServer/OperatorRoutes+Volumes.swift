@@ -4,6 +4,7 @@ import Cluster
 import ClusterAuthority
 import HTTPTypes
 import Hummingbird
+import Logging
 import Manager
 import NIOCore
 import ServerSupport
@@ -13,6 +14,32 @@ extension OperatorRoutes {
   func addVolumeRoutes(to router: Router<OperatorContext>) {
     route(router, .get, "/v1/volumes/{stack}/{name}/backups", for: .viewer, getVolumeBackups)
     route(router, .post, "/v1/volumes/receive", for: .node, receiveVolume)
+    route(router, .get, "/v1/volume-copies", for: .viewer, getVolumeCopies)
+    route(router, .post, "/v1/volume-copies/delete", for: .admin, needsQuorum: true, deleteVolumeCopy)
+  }
+
+  @Sendable func getVolumes(_ request: Request, _ context: OperatorContext) async throws -> Response {
+    .json(await confirmedReader().volumeList)
+  }
+
+  @Sendable private func getVolumeCopies(_ request: Request, _ context: OperatorContext) async throws -> Response {
+    let seconds = try request.number("seconds", as: Int.self, atMost: VolumeCopyList.maximumSeconds) ?? 0
+    let engine = try requireEngine()
+    return try await answer { try await engine.volumeCopies(in: await confirmedReader().state, measuringFor: seconds) }
+  }
+
+  @Sendable private func deleteVolumeCopy(_ request: Request, _ context: OperatorContext) async throws -> Response {
+    let engine = try requireEngine()
+    let order = try await body(CopyDeletion.self, of: request)
+    // An older state may lack the step or the service that needs the copy.
+    try await gateway.barrier()
+    let origin = context.origin
+    context.logger.info(
+      "an operator deletes a copy of a volume", metadata: ["origin": "\(origin)", "path": "\(order.path.prefix(1_024))"])
+    return try await answer {
+      try await engine.delete(order, in: await reader().state)
+      return [String: String]()
+    }
   }
 
   /// A node that cannot read the repository answers 503, and the client asks the next.

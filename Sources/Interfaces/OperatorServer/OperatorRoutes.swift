@@ -30,6 +30,7 @@ struct OperatorRoutes {
     route(router, .get, "/v1/status", for: .observer, getStatus)
     route(router, .get, "/v1/services", for: .observer, getServices)
     route(router, .get, "/v1/nodes", for: .observer, getNodes)
+    route(router, .get, "/v1/volumes", for: .observer, getVolumes)
     route(router, .get, "/v1/stacks/{name}", for: .deployer, needsQuorum: true, getStack)
     route(router, .post, "/v1/plan", for: .deployer, needsQuorum: true, postPlan)
     route(router, .get, "/v1/secrets", for: .deployer, needsQuorum: true, getSecrets)

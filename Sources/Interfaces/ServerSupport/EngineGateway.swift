@@ -15,6 +15,10 @@ public protocol EngineGateway: Sendable {
   /// Removes the unused images that Tercet fetched, however recently.
   func pruneImages(in state: State) async throws -> ImageList
 
+  /// The node's directories with data of the state's volumes.
+  func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList
+  func delete(_ order: CopyDeletion, in state: State) async throws
+
   /// The ended tasks of the state's services, with their containers' output.
   func endedTasks(in state: State) async -> [EndedTask]
 

@@ -36,7 +36,7 @@ struct Tercet: AsyncParsableCommand {
         name: "Service",
         subcommands: [
           Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self,
-          MoveCommand.self, ReleaseCommand.self,
+          MoveCommand.self, ReleaseCommand.self, VolumeCommand.self,
         ]),
       CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),

@@ -52,6 +52,22 @@ struct RoleTests {
     }
   }
 
+  @Test("every role lists volumes, and only an admin accepts or deletes data", arguments: [Grant.admin, deployer, Grant(.viewer)])
+  func volumes(grant: Grant) async throws {
+    let changes = [
+      ("/v1/intents", Self.request(.acceptVolume(AcceptOrder(source: "shop_files")))),
+      ("/v1/volume-copies/delete", JSON.text(CopyDeletion(source: "shop_files", path: "/none"))),
+    ]
+    try await OperatorServerTests.withOperator(Self.manager(grant)) { client async throws in
+      #expect(try await client.ask("/v1/volumes").status == 200)
+      #expect(try await client.ask("/v1/volume-copies?seconds=601").status == 400)
+      for (path, body) in changes {
+        let status = try await client.ask(path, post: body).status
+        #expect((status == 403) == (grant != .admin), "\(path)")
+      }
+    }
+  }
+
   @Test("a plan is refused as its deploy is, and confirms no guess of a secret")
   func plan() async throws {
     let manager = Self.manager(Self.deployer)

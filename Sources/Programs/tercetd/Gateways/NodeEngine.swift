@@ -87,6 +87,16 @@ final class NodeEngine: EngineGateway {
     list(try await engine.pruneImages(retained: state.retainedImages, unusedFor: .zero))
   }
 
+  // MARK: Volumes
+
+  func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList {
+    try await NodeVolumes(engine, node: node, state: state).list(measuringFor: seconds)
+  }
+
+  func delete(_ order: CopyDeletion, in state: State) async throws {
+    try await NodeVolumes(engine, node: node, state: state).delete(order)
+  }
+
   private func list(_ images: [StoredImage]) -> ImageList {
     ImageList(
       images: images.map {

@@ -1,0 +1,49 @@
+/// `GET /v1/volumes`: every volume and host path that services write to, or once did. Property names are the JSON keys.
+public struct VolumeList: Hashable, Codable, Sendable {
+  public struct Volume: Hashable, Codable, Sendable {
+    /// `stack/volume`; the source for a host path, and for a volume that no stack writes to or declares.
+    public var name: String
+    /// Docker's name for it, or the host path.
+    public var source: String
+    /// The nodes that should have its data; sorted.
+    public var nodes: [String] = []
+    /// As `stack/service`; sorted.
+    public var writers: [String] = []
+    public var readers: [String] = []
+    public var disposable = false
+    /// Whether it has `x-backup`.
+    public var backedUp = false
+    /// The end of the last good backup.
+    public var lastBackupMilliseconds: Int64?
+    /// The identity of its data, which rises with each move and restore; missing if the data is not checked.
+    public var epoch: UInt64?
+    /// Why its data is about to be replaced, such as `it is moving`.
+    public var activity: String?
+    /// Only in `tercet volume ls --json`, which asks each node.
+    public var copies: [VolumeCopy]?
+
+    package init(name: String, source: String) { (self.name, self.source) = (name, source) }
+  }
+
+  public var appliedIndex: UInt64
+  public var answeredBy: String
+  public var isCurrent: Bool
+  public var unconfirmedMilliseconds: Int
+  /// Sorted by name.
+  public var volumes: [Volume]
+  /// Only in `tercet volume ls --json`: by node, why its copies are missing.
+  public var unreachable: [String: String]?
+
+  package init(
+    appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, unconfirmedMilliseconds: Int, volumes: [Volume]
+  ) {
+    (self.appliedIndex, self.answeredBy, self.isCurrent) = (appliedIndex, answeredBy, isCurrent)
+    (self.unconfirmedMilliseconds, self.volumes) = (unconfirmedMilliseconds, volumes)
+  }
+
+  package var freshness: Freshness {
+    Freshness(
+      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
+      unconfirmedMilliseconds: unconfirmedMilliseconds)
+  }
+}

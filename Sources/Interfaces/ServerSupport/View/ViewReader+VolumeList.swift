@@ -1,0 +1,44 @@
+package import APIDocuments
+import Cluster
+import Manager
+import Raft
+
+extension ViewReader {
+  /// `GET /v1/volumes`.
+  package var volumeList: VolumeList {
+    let used = Dictionary(volumes().map { ($0.source, $0) }) { $1.backup == nil ? $0 : $1 }
+    // A name that differs by service has a record for each, as `NAME of SERVICE`.
+    let recorded = state.localVolumes.keys.filter { name in
+      !name.contains("{") || !used.keys.contains { name.hasPrefix("\($0) of ") }
+    }
+    let all = Set(recorded).union(used.keys).map { entry(for: $0, used[$0]) }
+    return VolumeList(
+      appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
+      unconfirmedMilliseconds: view.unconfirmedFor.milliseconds,
+      volumes: all.sorted { ($0.name, $0.source) < ($1.name, $1.source) })
+  }
+
+  private func entry(for source: String, _ status: VolumeStatus?) -> VolumeList.Volume {
+    var volume = VolumeList.Volume(name: source.hasPrefix("/") ? source : status?.name ?? source, source: source)
+    let homes = state.localVolumes[source]?.homes ?? []
+    let users = state.users(of: [source]).filter { state.updatedService(of: $0) == nil }
+    let writers = state.users(of: [source], writing: true)
+    volume.nodes = Set(homes.map(\.node) + state.dataNodes(ofVolume: source)).sorted()
+    volume.writers = users.filter(writers.contains).map(\.description)
+    volume.readers = users.filter { !writers.contains($0) }.map(\.description)
+    (volume.disposable, volume.backedUp) = (status?.disposable == true, status?.backup != nil)
+    volume.lastBackupMilliseconds = status?.backup?.lastGoodBackup?.endedMilliseconds
+    volume.epoch = homes.map(\.epoch).filter { $0 > 0 }.max()
+    volume.activity = activity(on: source, users: users)
+    return volume
+  }
+
+  private func activity(on source: String, users: [ServiceName]) -> String? {
+    let moving = state.volumeMoves.values.filter { $0.phase != .ended }.flatMap(\.storage)
+    if moving.contains(where: { $0.source == source }) { return "it is moving" }
+    let declared = state.backedUpVolume(source: source)
+    if declared?.backups.run?.request.isInPlace == true { return "it is being restored" }
+    if declared?.awaitsRestore == true { return "it awaits a restore" }
+    return users.contains { state.heldStacks.contains($0.stack) } ? "its stack is stopped for a restore" : nil
+  }
+}

@@ -1,0 +1,81 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+
+extension VolumeCommand {
+  struct Accept: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Takes what a node has under a volume's name for the volume's data.",
+      discussion: """
+        A node starts no container on a directory that is not the one that the cluster has recorded, and reports \
+        volume_mismatch. Look at the copies with `tercet volume ls`, and choose a way out:
+
+        - Its disk is not mounted: mount it. Nothing has to be accepted.
+        - The data is lost: run `tercet backup restore STACK/VOLUME --in-place`.
+        - Another node has a newer copy: accept that with --node. The services move there, so name all of their volumes.
+        - A copy that was set aside is the right one: scale the services to 0, rename it to the volume's directory, and \
+        accept the volume on that node.
+        - You have replaced the files, or the services may start empty: accept the volume.
+
+        No file is copied or deleted. The command waits until the services are ready.
+
+        Examples:
+          tercet volume accept shop/uploads
+          tercet volume accept shop/uploads shop/index --node b
+        """)
+
+    @Argument(help: ArgumentHelp("STACK/VOLUME, Docker's name or a host path.", valueName: "volume"))
+    var volumes: [String]
+
+    @Option(help: ArgumentHelp("The node with the data; the volume's own if left out.", valueName: "name"))
+    var node: String?
+
+    @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
+    var isConfirmed = false
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      if let node { _ = try await EngineNodes(named: [node], client) }
+      let list = try await client.survey(volumes: volumes, measuringFor: isConfirmed ? 0 : 5)
+      let choices = try list.volumes.map { (volume: $0, node: try chosenNode(of: $0)) }
+      if !isConfirmed {
+        let facts = choices.map { list.consequence(ofAccepting: $0.volume, on: $0.node) }
+        try Question.confirm(facts.joined(separator: " ").escapingControls + " Accept that?")
+      }
+      let orders = choices.map { AcceptOrder(source: $0.volume.source, node: $0.node) }
+      guard let last = orders.last else { return }
+      for order in orders.dropLast() {
+        _ = try await client.submit(.acceptVolume(order))
+        cluster.say("\(order.source) is accepted".escapingControls)
+      }
+      let users = Set(list.volumes.flatMap { $0.writers + $0.readers }).sorted()
+      try await Change(client: client, cluster: cluster, waiting: waiting).make(
+        .acceptVolume(last), interrupted: "the data is accepted, and its services start; see `tercet ps`"
+      ) { ServicesGoal(index: $0.index, names: users) }
+    }
+
+    private func chosenNode(of volume: VolumeList.Volume) throws -> String {
+      if let chosen = node ?? (volume.nodes.count == 1 ? volume.nodes[0] : nil) { return chosen }
+      let places = volume.nodes.isEmpty ? "no node" : volume.nodes.joined(separator: " and ")
+      throw CommandFailure(.error, "nothing was changed: volume \(volume.name) is on \(places); name one with --node")
+    }
+  }
+}
+
+extension VolumeList {
+  func consequence(ofAccepting volume: Volume, on node: String) -> String {
+    let filled = (volume.copies ?? []).filter { $0.kind == .volume && $0.path != nil && !$0.isEmpty }
+    let content =
+      filled.first { $0.node == node }.map { "has the files on node \(node) (\($0.size))" }
+      ?? (unreachable?[node] == nil
+        ? "starts empty on node \(node)" : "has whatever is on node \(node), which did not answer")
+    let left = volume.nodes.contains(node) ? [] : volume.nodes
+    let newer = filled.filter { $0.node != node && volume.isNewer($0) == true }.map(\.node)
+    return "\(volume.name) \(content)."
+      + left.map { " Its copy on node \($0) is no longer used." }.joined()
+      + newer.filter { !left.contains($0) }.map { " Node \($0) has a newer copy." }.joined()
+  }
+}

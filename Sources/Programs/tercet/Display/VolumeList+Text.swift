@@ -1,0 +1,56 @@
+import APIDocuments
+import Cluster
+import Support
+
+extension VolumeList {
+  /// A row for each volume and node, and below them the other copies.
+  func text(now: Int64) -> String {
+    guard !volumes.isEmpty else { return "no volumes" }
+    var table = TextTable(["volume", "node", "size", "last backup", "users"])
+    var others = TextTable(["copy of", "node", "size", "state", "path"])
+    for volume in volumes {
+      let users = volume.writers + volume.readers.map { "\($0) (reads)" }
+      for node in volume.nodes.isEmpty ? ["-"] : volume.nodes {
+        table.add([
+          volume.name, node, volume.copy(on: node)?.size ?? (unreachable?[node] == nil ? "-" : "?"),
+          volume.lastBackup(now: now), users.isEmpty ? "unused" : users.joined(separator: ", "),
+        ])
+      }
+      for copy in volume.copies ?? [] where copy.kind != .volume || !volume.nodes.contains(copy.node) {
+        others.add([volume.name, copy.node, copy.size, volume.state(of: copy), copy.path ?? "-"])
+      }
+    }
+    return table.text + (others.lines.count > 1 ? "\n\n" + others.text : "")
+  }
+
+  var warnings: [String] {
+    let problems = volumes.flatMap { $0.copies ?? [] }.compactMap { copy in
+      copy.problem.map { "node \(copy.node): \($0)" }
+    }
+    return problems + volumes.compactMap { volume in volume.activity.map { "volume \(volume.name): \($0)" } }
+      + (unreachable ?? [:]).map { "the copies on node \($0) are not listed: \($1)" }.sorted()
+  }
+}
+
+extension VolumeList.Volume {
+  fileprivate func lastBackup(now: Int64) -> String {
+    guard backedUp else { return disposable ? "disposable" : "-" }
+    return lastBackupMilliseconds.map { BackupStatus.age(seconds: (now - $0) / 1_000) } ?? "never"
+  }
+
+  fileprivate func state(of copy: VolumeCopy) -> String {
+    switch copy.kind {
+    case .volume: isNewer(copy).map { $0 ? "newer" : "older" } ?? "separate"
+    case .kept: "set aside"
+    case .restored, .unrecognized: copy.kind.rawValue
+    }
+  }
+}
+
+extension VolumeCopy {
+  var size: String {
+    guard path != nil else { return "-" }
+    guard !isEmpty else { return "empty" }
+    return bytes.map { $0 < 1 << 20 ? "\($0 >> 10) kB" : sizeText($0) } ?? "?"
+  }
+}
