@@ -86,8 +86,11 @@ public struct VolumeCopies: Sendable {
   private static func role(of path: String, suffix: Substring) -> Copy.Role? {
     guard !suffix.isEmpty else { return .volume }
     guard DataDirectory.isDirectory(path) else { return nil }
-    if suffix.hasPrefix(".restored-") { return isToken(suffix.trimmingPrefix(".restored-")) ? .restored : nil }
-    let token = suffix.trimmingPrefix(".kept-").dropLast(suffix.hasSuffix(trashSuffix) ? trashSuffix.count : 0)
+    if suffix.hasPrefix(".restored-") {
+      return isToken(suffix.trimmingPrefix(".restored-")) ? .restored : nil
+    }
+    let token = suffix.trimmingPrefix(".kept-").dropLast(
+      suffix.hasSuffix(trashSuffix) ? trashSuffix.count : 0)
     guard suffix.hasPrefix(".kept-"), isToken(token) else { return nil }
     var mark = [CChar](repeating: 0, count: 64)
     let length = tercet_get_attribute(path, "trusted.tercet.kept", &mark, 64)
@@ -111,7 +114,8 @@ public struct VolumeCopies: Sendable {
 
   private func obstacle(toDeleting path: String, token: String) async throws -> String? {
     if tokens.contains(token) { return "a move or a restore still needs it" }
-    if let user = try await host.containers(using: Mount(storageNamed: path), at: path, writing: false).first {
+    if let user = try await host.containers(using: Mount(storageNamed: path), at: path, writing: false).first
+    {
       return "the container \(user) uses it"
     }
     return try await blocking {
@@ -142,7 +146,8 @@ public struct VolumeCopies: Sendable {
 
   /// `du` fails if a file vanishes meanwhile, and still prints the sum.
   private static func size(of path: String) async throws -> UInt64? {
-    let ending = try await program("du", "--summarize", "--one-file-system", "--block-size=1", "--", path).stream()
+    let ending = try await program("du", "--summarize", "--one-file-system", "--block-size=1", "--", path)
+      .stream()
     return UInt64(String(decoding: ending.output, as: UTF8.self).prefix(while: \.isNumber))
   }
 

@@ -8,6 +8,8 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var unplaceable: [Finding]
   /// One for each zone, sorted.
   public var zoneLoss: [ZoneLoss]
+  /// Volumes of which tasks would see different copies, or that keep a service from starting; missing if there are none.
+  public var volumeWarnings: [String]?
 
   package init(refusal: String? = nil, unplaceable: [Finding], zoneLoss: [ZoneLoss]) {
     self.refusal = refusal

@@ -46,11 +46,12 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   public var tasks: [TaskStatus]
   /// Missing when the service may run on any node.
   public var pin: PinStatus?
+  public var volumeObstacle: VolumeObstacle?
   /// Missing unless the service is a job; `desired` and `serving` are 0 then.
   public var job: JobStatus?
 
   private enum CodingKeys: String, CodingKey {
-    case name, image, revision, serving, converged, rollout, tasks, pin, job
+    case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle
     case desired = "wanted"
   }
 

@@ -22,20 +22,27 @@ extension OperatorRoutes {
     .json(await confirmedReader().volumeList)
   }
 
-  @Sendable private func getVolumeCopies(_ request: Request, _ context: OperatorContext) async throws -> Response {
+  @Sendable private func getVolumeCopies(_ request: Request, _ context: OperatorContext) async throws
+    -> Response
+  {
     let seconds = try request.number("seconds", as: Int.self, atMost: VolumeCopyList.maximumSeconds) ?? 0
     let engine = try requireEngine()
-    return try await answer { try await engine.volumeCopies(in: await confirmedReader().state, measuringFor: seconds) }
+    return try await answer {
+      try await engine.volumeCopies(in: await confirmedReader().state, measuringFor: seconds)
+    }
   }
 
-  @Sendable private func deleteVolumeCopy(_ request: Request, _ context: OperatorContext) async throws -> Response {
+  @Sendable private func deleteVolumeCopy(_ request: Request, _ context: OperatorContext) async throws
+    -> Response
+  {
     let engine = try requireEngine()
     let order = try await body(CopyDeletion.self, of: request)
     // An older state may lack the step or the service that needs the copy.
     try await gateway.barrier()
     let origin = context.origin
     context.logger.info(
-      "an operator deletes a copy of a volume", metadata: ["origin": "\(origin)", "path": "\(order.path.prefix(1_024))"])
+      "an operator deletes a copy of a volume",
+      metadata: ["origin": "\(origin)", "path": "\(order.path.prefix(1_024))"])
     return try await answer {
       try await engine.delete(order, in: await reader().state)
       return [String: String]()

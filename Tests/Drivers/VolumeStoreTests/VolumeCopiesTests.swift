@@ -20,16 +20,22 @@ struct VolumeCopiesTests {
   @Test("only a directory that was set aside is deleted")
   func deletion() async throws {
     try await Self.withKeptCopy { node, kept in
-      let others = [".kept-old", ".kept-7-0a1b2c3d.mine", "2.kept-7-0a1b2c3d", ".staged-8-0a1b2c3d", ".restored-8-0a1b2c3d"]
+      let others = [
+        ".kept-old", ".kept-7-0a1b2c3d.mine", "2.kept-7-0a1b2c3d", ".staged-8-0a1b2c3d",
+        ".restored-8-0a1b2c3d",
+      ]
       for suffix in others + [".kept-9-20260101"] { try node.shell("cp -a \(kept) ../_data\(suffix)") }
       try node.shell("ln -s _data ../_data.kept-8-0a1b2c3d")
       let store = VolumeCopies(host: node.host, plan: VolumePlan(), mounted: [])
       let expected: [VolumeCopies.Copy.Role] = [
-        .volume, .kept(token: Self.token, isMarked: true), .kept(token: "9-20260101", isMarked: false), .restored,
+        .volume, .kept(token: Self.token, isMarked: true), .kept(token: "9-20260101", isMarked: false),
+        .restored,
       ]
       #expect(try await store.copies(of: "shop_data").map(\.role) == expected)
       for suffix in others + ["", ".kept-8-0a1b2c3d", ".kept-7-0a1b2c3d/inner", ".kept-7-0a1b2c3d/../_data"] {
-        await #expect(throws: VolumeError.self, "\(suffix)") { try await store.delete(node.data + suffix, of: "shop_data") }
+        await #expect(throws: VolumeError.self, "\(suffix)") {
+          try await store.delete(node.data + suffix, of: "shop_data")
+        }
       }
       for _ in 0..<2 { try await store.delete(kept, of: "shop_data") }
       #expect(try node.shell("test ! -e \(kept); cat new; ls .. | wc -l") == "new\n8")
@@ -48,7 +54,8 @@ struct VolumeCopiesTests {
         await #expect(throws: VolumeError.self) { try await store.delete(kept, of: "shop_data") }
       }
       try node.shell("mv \(kept) \(kept).deleted")
-      try await VolumeCopies(host: node.host, plan: VolumePlan(), mounted: []).delete(kept + ".deleted", of: "shop_data")
+      try await VolumeCopies(host: node.host, plan: VolumePlan(), mounted: []).delete(
+        kept + ".deleted", of: "shop_data")
       #expect(try node.shell("ls ..") == "_data")
     }
   }

@@ -52,7 +52,9 @@ struct RoleTests {
     }
   }
 
-  @Test("every role lists volumes, and only an admin accepts or deletes data", arguments: [Grant.admin, deployer, Grant(.viewer)])
+  @Test(
+    "every role lists volumes, and only an admin accepts or deletes data",
+    arguments: [Grant.admin, deployer, Grant(.viewer)])
   func volumes(grant: Grant) async throws {
     let changes = [
       ("/v1/intents", Self.request(.acceptVolume(AcceptOrder(source: "shop_files")))),

@@ -8,7 +8,8 @@ import Testing
 struct VolumeListTests {
   /// The volume is on b, and a has set its copy aside.
   private static func list(
-    activity: String? = nil, unreachable: [String: String] = [:], _ change: (inout [VolumeCopy]) -> Void = { _ in }
+    activity: String? = nil, unreachable: [String: String] = [:],
+    _ change: (inout [VolumeCopy]) -> Void = { _ in }
   ) -> VolumeList {
     var volume = VolumeList.Volume(name: "shop/files", source: "shop_files")
     (volume.nodes, volume.writers, volume.readers) = (["b"], ["shop/web"], ["shop/proxy"])
@@ -36,7 +37,8 @@ struct VolumeListTests {
     #expect(doubt(Self.list { $0[2].isEmpty = true }) == "the volume on node b is empty")
     #expect(doubt(Self.list { $0[0].epoch = 6 }) == "node a has a newer copy than the one in use")
     #expect(doubt(Self.list { $0[0].doubt = "no mark" }) == "no mark")
-    #expect(doubt(Self.list(unreachable: ["b": "lost"]) { $0.removeLast() })?.hasSuffix("did not answer") == true)
+    #expect(
+      doubt(Self.list(unreachable: ["b": "lost"]) { $0.removeLast() })?.hasSuffix("did not answer") == true)
     #expect(Self.list(activity: "it is moving").volumes[0].copies?[0].obstacle != nil)
   }
 
@@ -55,14 +57,19 @@ struct VolumeListTests {
       """
     #expect(list.text(now: 5_000) == expected)
     #expect(list.consequence(ofAccepting: list.volumes[0], on: "b").hasSuffix("Node a has a newer copy."))
-    #expect(list.consequence(ofAccepting: list.volumes[0], on: "d").hasPrefix("shop/files starts empty on node d."))
+    #expect(
+      list.consequence(ofAccepting: list.volumes[0], on: "d").hasPrefix("shop/files starts empty on node d."))
   }
 
   @Test("a volume is named by its stack or by its source")
   func names() throws {
     let list = Self.list()
-    let sources = try ["shop/files", "shop_files", "old/data", "/srv//x/"].map { try list.volume(named: $0).source }
+    let sources = try ["shop/files", "shop_files", "old/data", "/srv//x/"].map {
+      try list.volume(named: $0).source
+    }
     #expect(sources == ["shop_files", "shop_files", "old_data", "/srv/x"])
-    for text in ["", "files", "shop"] { #expect(throws: CommandFailure.self) { try list.volume(named: text) } }
+    for text in ["", "files", "shop"] {
+      #expect(throws: CommandFailure.self) { try list.volume(named: text) }
+    }
   }
 }

@@ -194,7 +194,7 @@ extension ProblemCode {
     switch self {
     case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .jobWaiting,
       .databaseUnplaceable, .databaseNotReplicated, .databaseCopyBehind, .databaseHistoriesConflict,
-      .networkNotActive, .networkNotEncrypted:
+      .networkNotActive, .networkNotEncrypted, .volumesSplit:
       true
     default: false
     }

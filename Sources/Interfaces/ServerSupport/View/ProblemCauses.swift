@@ -118,14 +118,24 @@ struct ProblemCauses {
     case .databaseMovePending: candidates = [outage, local(.outsideUnreachable)]
     case .serviceDegraded:
       candidates = [
-        sibling(.servicePinned, .taskRestartLimit, .rolloutPaused, .taskUnplaceable),
+        mismatch(of: problem.subject),
+        sibling(.volumesSplit, .servicePinned, .taskRestartLimit, .rolloutPaused, .taskUnplaceable),
         problem.subject.flatMap(awaitedRestore(of:)),
         lossOfTasks(of: problem),
       ]
+    case .volumesSplit, .taskRestartLimit, .rolloutPaused, .jobFailed, .jobKeepsFailing:
+      candidates = [outage, mismatch(of: problem.subject)]
+    case .jobWaiting: candidates = [outage, sibling(.volumesSplit)]
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
     case .taskUnplaceable: candidates = [outage, taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
     case .containerFailed, .imagePullFailed:
-      candidates = [outage, local(.dockerUnavailable, .dockerNetworkMissing, .nodeFailing)]
+      let task = reader.state.tasks.values.first {
+        $0.node == problem.node && $0.containerName == problem.subject
+      }
+      candidates = [
+        outage, local(.dockerUnavailable, .dockerNetworkMissing, .nodeFailing),
+        mismatch(of: task?.service.description),
+      ]
     case .certificateNotIssued, .certificateExpiring: candidates = [sibling(.certificateOrderFailed)]
     case .cacheUnreachable: candidates = [outage, local(.varnishUnavailable)]
     case .cacheBehind: candidates = [outage, sibling(.cacheStale, .purgeFailed)]
@@ -135,14 +145,21 @@ struct ProblemCauses {
     return candidates.lazy.compactMap(\.self).first
   }
 
-  /// The first problem with one of the codes, which are in the order of preference.
+  /// The problem of a volume that the service cannot mount.
+  private func mismatch(of service: String?) -> Int? {
+    service.flatMap { ServiceName($0) }.flatMap { reader.mismatch(of: $0, in: reader.state) }
+      .flatMap { first([.volumeMismatch], about: $0.problem.subject, on: $0.node) }
+  }
+
   /// The wait of a service's stack or of one of its volumes.
   private func awaitedRestore(of service: String) -> Int? {
-    let volumes = (status.volumes ?? []).filter { $0.services.contains(service) }.map(\.name)
+    let template = ServiceName(service).flatMap { reader.state.services[$0]?.specification.template }
+    let volumes = (status.volumes ?? []).filter { template?.mounts(anyOf: [$0.source]) == true }.map(\.name)
     let subjects = [String(service.prefix { $0 != "/" })] + volumes
     return subjects.lazy.compactMap { first([.restoreAwaited], about: $0) }.first
   }
 
+  /// The first problem with one of the codes, which are in the order of preference.
   private func first(_ codes: [ProblemCode], about subject: String? = nil, on node: String? = nil) -> Int? {
     for code in codes {
       let found = problems.firstIndex {

@@ -24,9 +24,19 @@ extension ViewReader {
           kind: .database, name: database.name, reason: "no available node in zone \($0) runs databases")
       }
     }
-    return PlacementForecast(
+    var result = PlacementForecast(
       unplaceable: services + databases,
       zoneLoss: Set(state.nodes.values.map(\.zone)).sorted().map { loss(of: $0, forecast, stack.databases) })
+    let warnings = volumeWarnings(for: stack, in: trial)
+    if !warnings.isEmpty { result.volumeWarnings = warnings }
+    return result
+  }
+
+  private func volumeWarnings(for stack: Stack, in trial: State) -> [String] {
+    let blocked = stack.services.map { ServiceName(stack: stack.name, service: $0.name) }.compactMap { name in
+      volumeObstacle(of: name, in: trial).map { "\(name) cannot start: \($0.message)" }
+    }
+    return blocked + VolumeSharing(state: trial).warnings(for: stack.name)
   }
 
   private func loss(

@@ -19,7 +19,8 @@ extension ViewReader {
   }
 
   private func entry(for source: String, _ status: VolumeStatus?) -> VolumeList.Volume {
-    var volume = VolumeList.Volume(name: source.hasPrefix("/") ? source : status?.name ?? source, source: source)
+    var volume = VolumeList.Volume(
+      name: source.hasPrefix("/") ? source : status?.name ?? source, source: source)
     let homes = state.localVolumes[source]?.homes ?? []
     let users = state.users(of: [source]).filter { state.updatedService(of: $0) == nil }
     let writers = state.users(of: [source], writing: true)

@@ -5,11 +5,55 @@ extension ViewReader {
   func pin(of name: ServiceName, _ service: ServiceState) -> PinStatus? {
     guard let node = state.pinnedNode(of: name).flatMap({ state.nodes[$0] }) else { return nil }
     let done = state.tasks(of: name).count { $0.isDone && $0.revision == service.revision }
-    return PinStatus(
+    var pin = PinStatus(
       node: node.name, volumes: state.pinningVolumes(of: name),
       sharedWith: state.pinGroup(of: name).filter { $0 != name && state.pinnedNode(of: $0) != nil }
         .map(\.description),
       waiting: done < state.desiredTasks(of: service) ? obstacle(for: service.specification, on: node) : nil)
+    guard state.volumeSplit(of: name) != nil else { return pin }
+    pin.elsewhere = [:]
+    for volume in pin.volumes {
+      let homes = (state.localVolumes[volume]?.homes ?? []).filter { $0.role != .spread }.map(\.node)
+      if !homes.contains(node.name) { pin.elsewhere?[volume] = homes.first }
+    }
+    return pin
+  }
+
+  /// A mismatch comes first, because the move that would end a split fails on it.
+  ///
+  /// - Parameter state: the view's, or a forecast's.
+  func volumeObstacle(of name: ServiceName, in state: State) -> VolumeObstacle? {
+    if let (node, problem) = mismatch(of: name, in: state) {
+      let failed = state.tasks(of: name).filter { task in
+        guard case .ended(false, _)? = report(of: task.id)?.phase else { return false }
+        return task.node == node
+      }
+      return VolumeObstacle(
+        code: .volumeMismatch, message: "on node \(node), \(problem.message)",
+        failedTaskIndex: failed.map(\.id.placedAt).max())
+    }
+    let isMoving = state.volumeMoves.values.contains { $0.phase != .ended && $0.services.contains(name) }
+    return isMoving
+      ? nil : state.volumeSplit(of: name).map { VolumeObstacle(code: .volumesSplit, message: $0) }
+  }
+
+  /// A node's report that it will not mount one of the service's volumes.
+  func mismatch(of name: ServiceName, in state: State) -> (node: String, problem: Problem)? {
+    guard let template = state.services[name]?.specification.template, !template.mounts.isEmpty else {
+      return nil
+    }
+    for node in state.nodes.keys {
+      for problem in freshReport(of: node)?.problems ?? [] where problem.code == .volumeMismatch {
+        // Without a confirmed mark an operator has accepted the data, and the report is out of date.
+        guard let source = problem.subject, template.mounts(anyOf: [source]),
+          state.localVolumes[source]?.home(on: node)?.confirmedEpoch ?? 0 > 0,
+          state.pinnedNode(of: name) == node || state.volumeSplit(of: name) != nil
+            || state.tasks(of: name).contains(where: { $0.node == node })
+        else { continue }
+        return (node, problem)
+      }
+    }
+    return nil
   }
 
   private func obstacle(for service: Service, on node: Node) -> String? {

@@ -10,7 +10,7 @@ struct Deploy: ClusterCommand {
     discussion: """
       Waits until all tasks are ready, all rollouts have ended, and every database is writable and has \
       validated its parameters. Exit codes: 1 if Postgres rejects a parameter or an update command fails, 3 if \
-      a service was rolled back, 4 if the wait timed out or a rollout is paused.
+      a service was rolled back, 4 if the wait timed out, a rollout is paused or a service lacks its volumes.
 
       Examples:
         tercet deploy shop/stack.yml
@@ -66,7 +66,9 @@ struct Deploy: ClusterCommand {
     async let warnings = stack.warnings(onNodesOf: client)
     let pinned = try await images.resolve(stack, client).deployment
     for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
-    let submitted = try await StackSecrets(of: pinned, client).upload(client)
+    let secrets = try await StackSecrets(of: pinned, client)
+    await warnOfVolumes(in: secrets.planned, client)
+    let submitted = try await secrets.upload(client)
     let commands = UpdateCommandGoal.all(in: stack)
     do {
       try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
@@ -84,6 +86,16 @@ struct Deploy: ClusterCommand {
       throw failure
     }
     await printAssignedPorts(stack, client)
+  }
+
+  /// A request that fails here fails the deployment too, with the better message.
+  private func warnOfVolumes(in stack: Stack, _ client: OperatorClient) async {
+    guard stack.services.contains(where: { $0.template.mounts.contains(where: \.isLocalStorage) }) else {
+      return
+    }
+    for warning in (try? await client.forecast(for: stack))?.volumeWarnings ?? [] {
+      StandardError.line("tercet: warning: \(warning)")
+    }
   }
 
   /// An older manager would drop the keys that it does not know. It has no forecast either.

@@ -35,15 +35,21 @@ struct Drain: ClusterCommand {
     while true {
       let status = try await client.status(isCurrent: true)
       _ = try status.supportedVolumes()
-      guard let service = status.services.first(where: { $0.pin?.node == node }) else { return }
+      let pinned = status.services.filter { $0.pin?.nodes.contains(node) == true }
+      // The volumes of a split service join its others.
+      let split = pinned.first { $0.pin?.elsewhere != nil }
+      guard let service = split ?? pinned.first else { return }
+      let order = MoveOrder(service: service.name, node: service.pin?.nodes.first { $0 != node })
       var index = status.moves?.first { $0.services.contains(service.name) }?.id
-      if index == nil { index = try await client.submit(.move(MoveOrder(service: service.name))).index }
+      if index == nil { index = try await client.submit(.move(order)).index }
       Interrupt.announce(
         "\(node) is not drained, and the move of \(service.name) continues; repeat the command")
       _ = try await Waiting(
         client: client, options: waiting, isSilent: cluster.json, followUp: "tercet status"
       )
-      .wait(for: MoveGoal(index: index ?? 0, service: service.name, isUnchanged: false))
+      .wait(
+        for: MoveGoal(
+          index: index ?? 0, service: service.name, isUnchanged: false, awaitsServices: split == nil))
     }
   }
 

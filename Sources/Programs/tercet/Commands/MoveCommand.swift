@@ -9,7 +9,7 @@ struct MoveCommand: ClusterCommand {
     discussion: """
       Copies the data while the service runs, stops it, copies the rest and starts it on the new node. Services that \
       share one of its volumes move with it. If a step fails, the service goes on where it was. The old node keeps its \
-      data under another name. Both nodes need rsync.
+      data under another name. Both nodes need rsync. Volumes that are on several nodes come together.
 
       Examples:
         tercet move plone/zeo b
@@ -34,7 +34,8 @@ struct MoveCommand: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let name = try await service.name(in: client).description
-    _ = try await client.status(isCurrent: true).supportedVolumes()
+    let status = try await client.status(isCurrent: true)
+    _ = try status.supportedVolumes()
     let change = Change(client: client, cluster: cluster, waiting: waiting.options, followUp: "tercet status")
     guard !cancel else {
       try await change.make(.move(MoveOrder(service: name, cancel: true)), interrupted: "it is cancelled") {
@@ -42,10 +43,31 @@ struct MoveCommand: ClusterCommand {
       }
       return
     }
+    let homes = status.services.first { $0.name == name }?.pin?.nodes ?? []
+    let order = MoveOrder(service: name, node: node ?? (homes.count > 1 ? homes[0] : nil))
+    for _ in homes.filter({ $0 != order.node }).dropFirst() { try await movePart(order, client) }
     try await change.make(
-      .move(MoveOrder(service: name, node: node)),
+      .move(order),
       interrupted: "the move continues; see `tercet status`, or run `tercet move \(name) --cancel`"
     ) { MoveGoal(index: $0.index, service: name, isUnchanged: $0.outcome == .unchanged) }
+  }
+
+  /// One move takes the volumes of one node.
+  private func movePart(_ order: MoveOrder, _ client: OperatorClient) async throws {
+    guard !waiting.detach else {
+      throw CommandFailure(
+        .error, "nothing was changed: the volumes of \(order.service) need several moves; leave out --detach")
+    }
+    Interrupt.announce(
+      "only some volumes of \(order.service) are moving; see `tercet status`, and repeat the command")
+    let reply = try await client.submit(.move(order))
+    let goal = MoveGoal(
+      index: reply.index, service: order.service, isUnchanged: reply.outcome == .unchanged,
+      awaitsServices: false)
+    _ = try await Waiting(
+      client: client, options: waiting.options, isSilent: cluster.json, followUp: "tercet status"
+    )
+    .wait(for: goal)
   }
 }
 

@@ -9,7 +9,7 @@ struct PlanCommand: ClusterCommand {
     abstract: "Shows what a deployment would change, and changes nothing.",
     discussion: """
       Also names the tasks that no node can take and, for each zone, the services that its loss would stop. \
-      Warns of nodes that lack a program that the stack needs.
+      Warns of nodes that lack a program that the stack needs, and of tasks that would see different files in a volume.
 
       Exit codes: 0 nothing would change, 2 something would, 1 error.
 

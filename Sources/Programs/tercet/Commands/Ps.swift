@@ -36,19 +36,21 @@ struct Ps: ClusterCommand {
 
   static func table(_ list: ServiceList, now: Int64) -> TextTable {
     var table = TextTable(["task", "node", "image", "state", "age", "message"])
-    for (task, pin) in list.services.flatMap({ service in service.tasks.map { ($0, service.pin) } }) {
+    for (task, service) in list.services.flatMap({ service in service.tasks.map { ($0, service) } }) {
+      // A task that has failed on its volume says so itself.
+      let data = (task.phase == .failed ? nil : service.volumeObstacle?.message) ?? service.pin?.summary
       table.add([
         "\(task.service).\(task.slot)", task.node, task.image,
         task.phase.words + (task.desired ? "" : ", to be stopped"),
         age(task.placedMilliseconds, now: now),
-        [task.message, pin?.summary].compactMap(\.self).joined(separator: "; "),
+        [task.message, data].compactMap(\.self).joined(separator: "; "),
       ])
     }
     for service in list.services where service.tasks.count < service.desired {
       table.add([
         service.name, "-", service.image, "waiting", "",
         "\(service.desired - service.tasks.count) of \(service.desired) tasks have no place yet"
-          + (service.pin.map { "; \($0.summary)" } ?? ""),
+          + ((service.volumeObstacle?.message ?? service.pin?.summary).map { "; \($0)" } ?? ""),
       ])
     }
     // A task that has ended is listed above until it is replaced.

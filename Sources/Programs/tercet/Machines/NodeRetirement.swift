@@ -104,10 +104,11 @@ extension ClusterStatus {
         : "bring \(name) back, or see `tercet db promote --accept-lost-commits` and `tercet backup restore`"
       return "\(name) has the only current copy of database \(database.name); \(remedy)"
     }
-    guard let service = services.first(where: { $0.pin?.node == name })?.name else { return nil }
+    guard let service = services.first(where: { $0.pin?.nodes.contains(name) == true }) else { return nil }
+    let help = service.pin?.node == name ? "`tercet release --help`" : "`tercet volume accept --help`"
     let remedy =
-      isReady ? "move it with `tercet node drain \(name) --move-volumes`" : "see `tercet release --help`"
-    return "\(name) holds the data of \(service); \(remedy)"
+      isReady ? "move it with `tercet node drain \(name) --move-volumes`" : "see \(help)"
+    return "\(name) holds the data of \(service.name); \(remedy)"
   }
 
   /// Whether it is the machine that the cluster knows by this name, and not an earlier one.

@@ -1,9 +1,10 @@
 import APIDocuments
 
 extension PlacementForecast {
-  /// Whether every task finds a node and no zone's loss interrupts anything.
+  /// Whether every task finds a node and its data, and no zone's loss interrupts anything.
   var isUneventful: Bool {
-    refusal == nil && unplaceable.isEmpty && zoneLoss.allSatisfy { $0.stops.isEmpty && $0.restarts.isEmpty }
+    refusal == nil && unplaceable.isEmpty && volumeWarnings == nil
+      && zoneLoss.allSatisfy { $0.stops.isEmpty && $0.restarts.isEmpty }
   }
 
   /// The paragraphs that follow a plan's changes.
@@ -14,7 +15,8 @@ extension PlacementForecast {
     let unplaced = unplaceable.map {
       terminal.paint("! No node can take \($0.kind) \($0.name): \($0.reason)", .red)
     }
-    return [unplaced, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
+    let volumes = (volumeWarnings ?? []).map { terminal.paint("! Warning: \($0)".escapingControls, .yellow) }
+    return [unplaced + volumes, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
       .map { "\n" + $0.joined(separator: "\n") + "\n" }.joined()
   }
 }

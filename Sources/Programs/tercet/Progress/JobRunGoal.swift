@@ -7,13 +7,13 @@ struct JobRunGoal: Goal {
   let name: String
 
   func progress(in report: ProgressReport) -> Progress {
-    guard let job = report.services.first(where: { $0.name == name })?.job else {
+    guard let service = report.services.first(where: { $0.name == name }), let job = service.job else {
       return .failed("\(name) was removed meanwhile")
     }
     guard let run = job.lastRequested, run.index == index else {
       return .failed("another run was started meanwhile; see `tercet job history \(name)`")
     }
-    if run.isActive { return .moving }
+    if run.isActive { return service.blockedProgress(since: index) ?? .moving }
     guard run.state != .succeeded else { return .done }
     let hint = run.tasks.contains(where: \.hasLogs) ? "; see `tercet job logs \(name) --run \(run.run)`" : ""
     return .failed("job \(name): \(run.summary)\(hint)")

@@ -7,6 +7,8 @@ struct MoveGoal: Goal {
   let service: String
   /// The service was on that node already.
   let isUnchanged: Bool
+  /// False if they cannot start before another move.
+  var awaitsServices = true
 
   func progress(in report: ProgressReport) -> Progress {
     guard !isUnchanged else { return .done }
@@ -16,7 +18,8 @@ struct MoveGoal: Goal {
     switch move.succeeded {
     case nil: return .moving
     case false?: return .failed("\(service) stays on node \(move.from): \(move.message)")
-    case true?: return ServicesGoal(index: index, names: move.services).progress(in: report)
+    case true?:
+      return awaitsServices ? ServicesGoal(index: index, names: move.services).progress(in: report) : .done
     }
   }
 

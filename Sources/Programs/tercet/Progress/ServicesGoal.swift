@@ -11,6 +11,7 @@ struct ServicesGoal: Goal {
     var rolledBack: [String] = []
     var stuck: [String] = []
     var isMoving = false
+    var halt: Progress?
     for name in names {
       guard let service = report.services.first(where: { $0.name == name }) else {
         return .failed("\(name) was removed meanwhile")
@@ -19,6 +20,10 @@ struct ServicesGoal: Goal {
         case .failed(let reason) = JobRunGoal(index: index, name: name).progress(in: report)
       {
         return .failed(reason)
+      }
+      if !service.converged, let blocked = service.blockedProgress(since: index) {
+        guard case .halted = blocked else { return blocked }
+        halt = blocked
       }
       switch service.rollout?.phase {
       // Only this change's rollout counts, not an earlier one.
@@ -29,7 +34,7 @@ struct ServicesGoal: Goal {
       default: isMoving = isMoving || !service.converged
       }
     }
-    if isMoving { return .moving }
+    if isMoving { return halt ?? .moving }
     if !rolledBack.isEmpty { return .rolledBack("rolled back: " + rolledBack.joined(separator: "; ")) }
     if !stuck.isEmpty { return .stuck("the rollout is paused: " + stuck.joined(separator: "; ")) }
     return .done
@@ -56,6 +61,16 @@ struct ServicesGoal: Goal {
 }
 
 extension ServiceStatus {
+  /// Nil unless its volumes keep a task from starting. A mismatch may have been repaired since its node last looked, so it
+  /// is certain only when a task that was placed since `index` has failed.
+  func blockedProgress(since index: UInt64) -> Progress? {
+    let isRunning = tasks.contains { [.starting, .healthy, .serving].contains($0.phase) }
+    guard let volumeObstacle, job == nil ? desired > 0 : !isRunning else { return nil }
+    let reason = "\(name) cannot start: \(volumeObstacle.message)"
+    let isCertain = volumeObstacle.code == .volumesSplit || volumeObstacle.failedTaskIndex ?? 0 >= index
+    return isCertain ? .stuck(reason) : .halted(reason)
+  }
+
   /// Whether the desired number of tasks exists and is ready, of any revision.
   fileprivate var isComplete: Bool { tasks.count == desired && serving >= desired }
 

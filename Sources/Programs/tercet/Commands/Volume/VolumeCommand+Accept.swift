@@ -60,7 +60,8 @@ extension VolumeCommand {
     private func chosenNode(of volume: VolumeList.Volume) throws -> String {
       if let chosen = node ?? (volume.nodes.count == 1 ? volume.nodes[0] : nil) { return chosen }
       let places = volume.nodes.isEmpty ? "no node" : volume.nodes.joined(separator: " and ")
-      throw CommandFailure(.error, "nothing was changed: volume \(volume.name) is on \(places); name one with --node")
+      throw CommandFailure(
+        .error, "nothing was changed: volume \(volume.name) is on \(places); name one with --node")
     }
   }
 }

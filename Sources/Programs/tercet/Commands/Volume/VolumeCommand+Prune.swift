@@ -20,7 +20,8 @@ extension VolumeCommand {
           tercet volume prune shop/uploads --force
         """)
 
-    @Argument(help: ArgumentHelp("STACK/VOLUME, Docker's name or a host path; all if left out.", valueName: "volume"))
+    @Argument(
+      help: ArgumentHelp("STACK/VOLUME, Docker's name or a host path; all if left out.", valueName: "volume"))
     var volumes: [String] = []
 
     @Flag(help: "Also delete the named volumes' copies that may be the last of their data.")
@@ -44,7 +45,8 @@ extension VolumeCommand {
 
     func run(with client: OperatorClient) async throws {
       let list = try await survey(client, measuringFor: 5)
-      var report = Report(spared: list.keptCopies.filter { !mayDelete($0) }, unreachable: list.unreachable ?? [:])
+      var report = Report(
+        spared: list.keptCopies.filter { !mayDelete($0) }, unreachable: list.unreachable ?? [:])
       for copy in report.spared {
         let remedy = copy.obstacle == nil ? "; `tercet volume prune \(copy.source) --force` deletes it" : ""
         StandardError.line("tercet: spared \(copy.summary)\(remedy)")
@@ -52,7 +54,9 @@ extension VolumeCommand {
       let chosen = list.keptCopies.filter(mayDelete)
       if !isConfirmed, !chosen.isEmpty { try await confirm(chosen, client) }
       Interrupt.announce("some copies may be deleted; repeat the command")
-      var failures = report.unreachable.sorted { $0.key < $1.key }.map { (node: $0, failure: NodeFailure($1)) }
+      var failures = report.unreachable.sorted { $0.key < $1.key }.map {
+        (node: $0, failure: NodeFailure($1))
+      }
       for var copy in chosen {
         cluster.say("deleting \(copy.summary)")
         do {
@@ -70,11 +74,15 @@ extension VolumeCommand {
       try EngineNodes.check(failures, "some nodes were not pruned")
     }
 
-    private func mayDelete(_ copy: VolumeCopy) -> Bool { copy.obstacle == nil && (force || copy.doubt == nil) }
+    private func mayDelete(_ copy: VolumeCopy) -> Bool {
+      copy.obstacle == nil && (force || copy.doubt == nil)
+    }
 
     private func survey(_ client: OperatorClient, measuringFor seconds: Int) async throws -> VolumeList {
       let list = try await client.survey(volumes: volumes, measuringFor: seconds)
-      if let warning = list.freshness.warning { throw CommandFailure(.noQuorum, "nothing was changed: \(warning)") }
+      if let warning = list.freshness.warning {
+        throw CommandFailure(.noQuorum, "nothing was changed: \(warning)")
+      }
       return list
     }
 
@@ -84,8 +92,11 @@ extension VolumeCommand {
       try Question.confirm(chosen.count == 1 ? "Delete this copy?" : "Delete these \(chosen.count) copies?")
       let present = try await survey(client, measuringFor: 0).keptCopies.filter(mayDelete)
       for copy in chosen
-      where !present.contains(where: { $0.node == copy.node && $0.path == copy.path && $0.doubt == copy.doubt }) {
-        throw CommandFailure(.error, "nothing was deleted: \(copy.source) has changed meanwhile; repeat the command")
+      where !present.contains(where: {
+        $0.node == copy.node && $0.path == copy.path && $0.doubt == copy.doubt
+      }) {
+        throw CommandFailure(
+          .error, "nothing was deleted: \(copy.source) has changed meanwhile; repeat the command")
       }
     }
   }
@@ -97,6 +108,7 @@ extension VolumeList {
 
 extension VolumeCopy {
   fileprivate var summary: String {
-    ("\(path ?? source) on \(node) (\(size))" + ((obstacle ?? doubt).map { ": \($0)" } ?? "")).escapingControls
+    ("\(path ?? source) on \(node) (\(size))" + ((obstacle ?? doubt).map { ": \($0)" } ?? ""))
+      .escapingControls
   }
 }

@@ -20,7 +20,8 @@ struct VolumeCommand: ParsableCommand {
           tercet volume ls shop/uploads --timeout 2m
         """)
 
-    @Argument(help: ArgumentHelp("STACK/VOLUME, Docker's name or a host path; all if left out.", valueName: "volume"))
+    @Argument(
+      help: ArgumentHelp("STACK/VOLUME, Docker's name or a host path; all if left out.", valueName: "volume"))
     var volumes: [String] = []
 
     @Option(help: ArgumentHelp("How long each node may measure sizes, up to 10m.", valueName: "time"))
@@ -35,7 +36,8 @@ struct VolumeCommand: ParsableCommand {
     }
 
     func run(with client: OperatorClient) async throws {
-      let list = try await client.survey(volumes: volumes, measuringFor: Int(timeout.duration.components.seconds))
+      let list = try await client.survey(
+        volumes: volumes, measuringFor: Int(timeout.duration.components.seconds))
       let now = Int64(Date().timeIntervalSince1970 * 1_000)
       Terminal.standardOutput.line(cluster.json ? JSON.text(list) : list.text(now: now))
       AgeWarning.show(list.freshness)

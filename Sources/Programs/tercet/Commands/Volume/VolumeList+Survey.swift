@@ -28,7 +28,8 @@ extension VolumeList {
     let source = text.hasPrefix("/") ? "/" + parts.joined(separator: "/") : parts.joined(separator: "_")
     let named = volumes.filter { $0.name == text }
     guard named.count < 2 else {
-      throw CommandFailure(.error, "\(text) is ambiguous; write \(named.map(\.source).joined(separator: " or "))")
+      throw CommandFailure(
+        .error, "\(text) is ambiguous; write \(named.map(\.source).joined(separator: " or "))")
     }
     guard let volume = named.first ?? volumes.first(where: { $0.source == source }) else {
       throw CommandFailure(.error, "there is no volume \(text); see `tercet volume ls`")
@@ -55,7 +56,9 @@ extension VolumeList.Volume {
 
   fileprivate mutating func add(_ found: [VolumeCopy], silentNodes: Set<String>) {
     // A move leaves an empty directory behind.
-    copies = found.filter { $0.kind != .volume || !$0.isEmpty || nodes.contains($0.node) || isNewer($0) == true }
+    copies = found.filter {
+      $0.kind != .volume || !$0.isEmpty || nodes.contains($0.node) || isNewer($0) == true
+    }
     copies = copies?.map { [self] in
       var copy = $0
       // The marks change before the log does.
@@ -72,7 +75,9 @@ extension VolumeList.Volume {
     guard !nodes.isEmpty else { return "the volume is on no node" }
     for node in nodes {
       if silentNodes.contains(node) { return "node \(node), which has the volume, did not answer" }
-      guard let own = copy(on: node), own.problem == nil else { return "node \(node) lacks the volume's data" }
+      guard let own = copy(on: node), own.problem == nil else {
+        return "node \(node) lacks the volume's data"
+      }
       if own.isEmpty { return "the volume on node \(node) is empty" }
     }
     return copies?.first { $0.kind != .restored && isNewer($0) == true }

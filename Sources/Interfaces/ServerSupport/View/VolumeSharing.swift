@@ -1,0 +1,76 @@
+import Cluster
+
+/// Finds the volumes whose tasks may run on several nodes, and then see different files under one name.
+struct VolumeSharing {
+  private struct User {
+    let name: ServiceName
+    let service: Service
+    let writes: Bool
+    /// The nodes that may run it.
+    let nodes: Set<String>
+  }
+
+  let state: State
+
+  /// One for each such volume that the stack mounts.
+  func warnings(for stack: String) -> [String] {
+    let written = Set(state.services.values.flatMap(\.specification.template.localVolumes))
+    return written.sorted().filter { !isMeantToDiffer($0) }.flatMap { source -> [String] in
+      let users = users(of: source)
+      // The remaining placeholders give each service a volume of its own.
+      let groups = source.contains("{") ? users.map { [$0] } : [users]
+      return groups.filter { $0.contains { $0.name.stack == stack } }.compactMap { warning(of: source, $0) }
+    }
+  }
+
+  private func isMeantToDiffer(_ source: String) -> Bool {
+    if source.contains("{"), source.contains(".Task.") || source.contains(".Node.") { return true }
+    return state.backedUpVolume(source: source) == nil
+      && state.volumes.values.contains { $0.specification.source == source }
+  }
+
+  /// Without those that cannot start at all, which the forecast names anyway.
+  private func users(of source: String) -> [User] {
+    state.services.compactMap { name, deployed in
+      let service = deployed.specification
+      guard service.template.mounts(anyOf: [source]), !service.isMovable,
+        state.updatedService(of: name) == nil,
+        state.volumeSplit(of: name) == nil
+      else { return nil }
+      let fitting = state.nodes.values.filter {
+        $0.description.runsContainers && state.fits(name, on: $0.name)
+      }
+      guard !fitting.isEmpty else { return nil }
+      return User(
+        name: name, service: service, writes: service.template.localVolumes.contains(source),
+        nodes: Set(state.pinnedNode(of: name).map { [$0] } ?? fitting.map(\.name)))
+    }
+  }
+
+  private func warning(of source: String, _ users: [User]) -> String? {
+    let isPath = source.hasPrefix("/")
+    // A global service that writes to a host path means each machine's own.
+    guard users.contains(where: { $0.writes && !(isPath && $0.service.mode == .global) }),
+      let nodes = separateNodes(of: users)
+    else { return nil }
+    let names = users.map(\.name.description).joined(separator: ", ")
+    let otherwise =
+      isPath
+      ? "mount it read-only if nothing writes" : "give the volume `x-disposable: true` if it is a cache"
+    return "the tasks of \(names) may see different files in \(source), because each of the nodes "
+      + "\(nodes.sorted().joined(separator: ", ")) has its own copy. Constrain them to one node, label them "
+      + "`\(Service.movableLabel)` if the storage is shared, or \(otherwise)"
+  }
+
+  /// Nil if all tasks end up on one node. Single replicas stay together if one of them writes, and a node fits them all.
+  private func separateNodes(of users: [User]) -> Set<String>? {
+    var nodes = Set(users.flatMap(\.nodes))
+    let (singles, others) = (users.filter(\.service.isSingle), users.filter { !$0.service.isSingle })
+    let common = singles.reduce(nodes) { $0.intersection($1.nodes) }
+    if singles.contains(where: \.writes), !common.isEmpty {
+      guard !others.isEmpty else { return nil }
+      nodes = common.union(others.flatMap(\.nodes))
+    }
+    return nodes.count > 1 ? nodes : nil
+  }
+}
