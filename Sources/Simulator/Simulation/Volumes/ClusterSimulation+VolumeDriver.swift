@@ -131,6 +131,7 @@ extension ClusterSimulation {
     case .receive: for name in names { volumes.hosts[index].create(name) }
     case .backUp(_, let pass): return backUp(names[0], pass, step, on: index)
     case .restore(let job):
+      volumes.hosts[index].create(names[0])
       guard volumes[names[0]].hasBackup else { return BackupOutcome(.failed, "there is no backup") }
       let content = volumes.newContent()
       volumes.hosts[index].staged[step.token] = [names[0]: content]

@@ -7,9 +7,9 @@ extension State {
   /// has lost.
   var epochFloor: UInt64 { recoveries << 40 | appliedIndex }
 
-  /// Nil for a volume whose data is not checked.
+  /// Nil for a volume whose data is not checked, and for a directory that is about to be set aside with its mark.
   public func proof(ofVolume name: String, on node: String) -> VolumeProof? {
-    guard let volume = localVolumes[name] else { return nil }
+    guard let volume = localVolumes[name], !hasStaleCopy(on: node, of: [name]) else { return nil }
     let home = volume.home(on: node)
     guard (home.map { [$0] } ?? volume.homes).contains(where: { $0.epoch > 0 }) else { return nil }
     return VolumeProof(
@@ -88,7 +88,10 @@ extension State {
         task.service == user && (task.hasFailed || !task.isDone && task.node == node && task.attempt > 0)
       }
     }
-    localVolumes.update(name) { $0.relocate(from: old, to: node, marked: nil) }
+    localVolumes.update(name) {
+      $0.relocate(from: old, to: node, marked: nil)
+      $0.formerBackups?.awaitsRestore = false
+    }
     setServiceCaches(at: appliedIndex)
     return .accepted
   }
@@ -106,7 +109,10 @@ extension State {
 
   /// Gives the data that a move or a restore will install its epoch.
   mutating func reserveEpochs(for names: [String]) {
+    guard featureLevel >= .locatesVolumes else { return }
     for name in names {
+      // A volume that no service writes to gets its first data from a restore.
+      if !localVolumes.has(name) { localVolumes[name] = LocalVolume(name: name) }
       localVolumes.update(name) { [epochFloor] in $0.pendingEpoch = $0.issueEpoch(atLeast: epochFloor) }
     }
   }

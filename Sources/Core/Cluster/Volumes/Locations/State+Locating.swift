@@ -60,8 +60,8 @@ extension State {
         }
       }
       if !users.hasSingleWriter { loosenHomes(of: name, writers: users.writers) }
-      updateEpochs(of: name)
     }
+    for name in users.keys { updateEpochs(of: name) }
     // A volume that is planned on a node may pass that on, through another service.
     while users.count(where: { planHome(of: $0, for: $1, placed) }) > 0 {}
     trimVolumes()
@@ -180,6 +180,11 @@ extension State {
       for (place, home) in volume.homes.enumerated() {
         if isExempt || home.role == .spread && !hasBackups {
           volume.homes[place] = .init(node: home.node, role: home.role)
+        } else if volume.formerBackups?.awaitsRestore == true {
+          // Without its `x-backup` nothing holds its services back, so it expects a mark that no directory has.
+          let epoch = volume.issueEpoch(atLeast: epochFloor)
+          volume.homes[place] = .init(node: home.node, role: home.role, epoch: epoch, confirmedEpoch: epoch)
+          volume.formerBackups?.awaitsRestore = false
         } else if home.epoch == 0 {
           volume.homes[place].epoch = volume.issueEpoch(atLeast: epochFloor)
         }

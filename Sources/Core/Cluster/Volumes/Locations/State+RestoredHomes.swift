@@ -6,9 +6,12 @@ extension State {
   /// The nodes that lose the volume when it is restored on this one. With `tercet.movable` all see the same files.
   private func nodes(losing volume: VolumeState, to node: String) -> [String] {
     let source = volume.specification.source
-    let isShared = users(of: [source], writing: true).allSatisfy {
-      services[$0]?.specification.isMovable == true
-    }
+    let writers = users(of: [source], writing: true)
+    let isShared =
+      !writers.isEmpty
+      && writers.allSatisfy {
+        services[$0]?.specification.isMovable == true
+      }
     guard !isShared else { return [] }
     let homes = localVolumes[source]?.homes.map(\.node) ?? []
     return Set(dataNodes(ofVolume: source) + homes).filter { $0 != node }.sorted()
