@@ -15,21 +15,28 @@ enum BackupReader {
     if let name = BackupSettings.managedParameters.first(where: { parameters[$0] != nil }) {
       element.error("`backup` archives the WAL itself", remedy: "remove the parameter `\(name)`, or `backup`")
     }
-    return read(record, in: element, secrets: secrets)
+    return read(record, in: element, secrets: secrets, isForDatabase: true)
   }
 
   /// Reads the keys that the record may have.
-  static func read(_ record: Record, in element: Element, secrets: SecretDefinitions) -> BackupSettings? {
-    let repository = readRepository(record, in: element)
+  static func read(_ record: Record, in element: Element, secrets: SecretDefinitions, isForDatabase: Bool) -> BackupSettings? {
+    let location = readLocation(record, in: element)
     let schedule = record["schedule"].map { $0.schedule() } ?? element.schedule(from: "0 2 * * *")
     let drill =
-      record["drill"].map { $0.rawText == "never" ? nil : $0.schedule() }
+      record["drill"].map { $0.quietText == "never" ? nil : $0.schedule() }
       ?? element.schedule(from: "0 4 * * 0")
-    guard let repository, let schedule else { return nil }
-    var settings = BackupSettings(repository: repository, schedule: schedule, drill: drill)
+    guard let location, let schedule else { return nil }
+    var settings: BackupSettings
+    do {
+      settings = try BackupSettings(location, schedule: schedule, isForDatabase: isForDatabase)
+    } catch {
+      (record[error.key] ?? element).error(error.message, remedy: error.remedy)
+      return nil
+    }
+    settings.drill = drill
     if let days = record["full_every"].flatMap({ readDays($0, 0...366) }) { settings.fullEveryDays = days }
     if let retention = record["retention"] {
-      settings.isRetentionInDays = retention.rawText.flatMap { Int($0) } == nil
+      settings.isRetentionInDays = retention.quietText.flatMap { Int($0) } == nil
       let count = settings.isRetentionInDays ? readDays(retention, 1...9_999) : retention.integer(1...9_999)
       settings.retention = count ?? settings.retention
     }
@@ -40,7 +47,7 @@ enum BackupReader {
     settings.processes = record["processes"]?.integer(1...64) ?? settings.processes
     (settings.passphrase, settings.passphraseSecret) = readCredential("passphrase", record, secrets)
     if settings.bucket != nil {
-      readS3(record, in: element, secrets, into: &settings)
+      readKeys(record, in: element, secrets, into: &settings)
     } else if let key = s3Keys.first(where: { record[$0] != nil }) {
       record.keyElement(key)?.error(
         "the key is only for an S3 repository", remedy: "write `repository: s3://BUCKET`")
@@ -74,50 +81,26 @@ enum BackupReader {
     }
   }
 
-  private static func readRepository(_ record: Record, in element: Element) -> String? {
+  private static func readLocation(_ record: Record, in element: Element) -> BackupSettings.Location? {
     guard let value = record["repository"] else {
       element.error(
         "the backup has no repository", remedy: "write `repository: /a/directory` or `s3://BUCKET/PREFIX`")
       return nil
     }
-    guard var text = value.nonEmptyText() else { return nil }
-    while text.hasSuffix("/") { text.removeLast() }
-    guard let diagnostic = BackupSettings.diagnostic(aboutRepository: text) else { return text }
-    value.error(diagnostic)
-    return nil
+    guard var location = value.nonEmptyText().map(BackupSettings.Location.init) else { return nil }
+    (location.endpoint, location.region) = (record["endpoint"]?.text(), record["region"]?.nonEmptyText())
+    (location.usesPathStyle, location.authorityFile) = (record["path_style"]?.bool(), record["ca_file"]?.nonEmptyText())
+    return location
   }
 
-  private static func readS3(
+  private static func readKeys(
     _ record: Record, in element: Element, _ secrets: SecretDefinitions, into settings: inout BackupSettings
   ) {
-    for key in ["endpoint", "access_key", "secret_key"]
-    where record[key] == nil && record[key + "_secret"] == nil {
+    for key in ["access_key", "secret_key"] where record[key] == nil && record[key + "_secret"] == nil {
       element.error("an S3 repository needs `\(key)`")
-    }
-    if let endpoint = record["endpoint"], let text = endpoint.nonEmptyText() {
-      let host = text.trimmingPrefix("https://").split(separator: "/")
-      if host.count != 1 {
-        endpoint.error(
-          "the endpoint is not a host name", remedy: "write HOST or HOST:PORT; pgBackRest needs HTTPS")
-      }
-      settings.endpoint = host.joined()
-    }
-    settings.region = record["region"]?.nonEmptyText() ?? region(of: settings.endpoint)
-    settings.usesPathStyle = record["path_style"]?.bool() ?? false
-    if let file = record["ca_file"], let path = file.nonEmptyText() {
-      if !path.hasPrefix("/") {
-        file.error("the path is not absolute", remedy: "name a file on the nodes")
-      }
-      settings.authorityFile = path
     }
     (settings.accessKey, settings.accessKeySecret) = readCredential("access_key", record, secrets)
     (settings.secretKey, settings.secretKeySecret) = readCredential("secret_key", record, secrets)
-  }
-
-  /// Amazon's regional endpoints refuse a signature for another region.
-  private static func region(of endpoint: String) -> String {
-    let amazon = #/(?:\.|^s3-)([a-z]{2}(?:-[a-z]+)+-[0-9]+)(?:\.vpce)?\.amazonaws\.com(?:\.cn)?(?::[0-9]+)?$/#
-    return endpoint.lowercased().firstMatch(of: amazon).map { String($0.1) } ?? "us-east-1"
   }
 
   /// A value, or the name of the secret under `KEY_secret`. An empty value is an error: an unset variable must not turn

@@ -98,7 +98,7 @@ enum DatabaseReader {
 
   /// Nil for `never`.
   private static func readRelaxAfter(_ element: Element) -> Duration? {
-    if element.rawText == "never" { return nil }
+    if element.quietText == "never" { return nil }
     guard let duration = element.duration() else { return nil }
     if duration <= .zero {
       element.error(

@@ -22,7 +22,7 @@ enum DatabaseTuning {
     }
     database.profile = record["profile"]?.choice(["relstorage": DatabaseProfile.relstorage])
     if let element = record["vacuum_schedule"] {
-      database.vacuumSchedule = element.rawText == "never" ? nil : element.schedule()
+      database.vacuumSchedule = element.quietText == "never" ? nil : element.schedule()
     } else if database.profile != nil {
       database.vacuumSchedule = nightly
     }

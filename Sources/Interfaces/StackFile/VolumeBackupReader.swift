@@ -46,7 +46,7 @@ enum VolumeBackupReader {
       return nil
     }
     guard let record = Record(element, keys),
-      let settings = BackupReader.read(record, in: element, secrets: secrets)
+      let settings = BackupReader.read(record, in: element, secrets: secrets, isForDatabase: false)
     else { return nil }
     (volume.backup, volume.procedure) = (settings, procedure(record, in: stack))
     if let reason = volume.diagnostic, !element.reading.hasErrors { key.error(reason) }

@@ -15,6 +15,19 @@ struct BackupTests {
     #expect(try parse(text("repository: /mnt/backups/")).0.databases.first?.backup == expected)
   }
 
+  @Test("a variable can give a number of backups, and `never`")
+  func variables() throws {
+    let file = text("repository: /a, retention: '${N}', drill: '${D}'")
+    let backup = try #require(try parse(file, variables: ["N": "3", "D": "never"]).0.databases.first?.backup)
+    #expect(backup.retention == 3 && !backup.isRetentionInDays && backup.drill == nil)
+  }
+
+  @Test("a bucket with dots goes into the path")
+  func dots() throws {
+    let keys = "repository: 's3://a.b', access_key: a, secret_key: b, endpoint: e"
+    #expect(try parse(text(keys)).0.databases.first?.backup?.usesPathStyle == true)
+  }
+
   @Test("S3 with all keys")
   func whole() throws {
     let keys = """
@@ -53,6 +66,7 @@ struct BackupTests {
       "repository: /a, region: eu", "repository: 's3://b', access_key: a, secret_key: b",
       "repository: 's3://b', access_key: a, secret_key: b, endpoint: 'http://plain'",
       "repository: /a, passphrase_secret: unknown",
+      "repository: 's3://a.b', access_key: a, secret_key: b, endpoint: e, path_style: false",
     ])
   func mistakes(_ keys: String) {
     #expect(diagnostics(text(keys)).map { "\($0.severity) \($0.line)" } == ["error 5"])

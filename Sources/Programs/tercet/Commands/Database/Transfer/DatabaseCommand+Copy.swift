@@ -3,6 +3,7 @@ import APIDocuments
 import ArgumentParser
 import Cluster
 import Foundation
+import StackFile
 
 extension DatabaseCommand {
   struct Copy: ClusterCommand {
@@ -141,7 +142,7 @@ struct RepositoryOptions: ParsableArguments {
   @Option(help: ArgumentHelp("The S3 server.", valueName: "host[:port]"))
   var endpoint: String?
 
-  @Option(help: "The S3 region.")
+  @Option(help: "The S3 region; that of an AWS endpoint, or us-east-1, if left out.")
   var region: String?
 
   @Flag(help: "Put the bucket in the path instead of the host name.")
@@ -159,12 +160,19 @@ struct RepositoryOptions: ParsableArguments {
 
   /// - Throws: `CommandFailure`.
   func settings(environment: [String: String]) throws -> BackupSettings? {
-    guard var location = repository else { return nil }
-    while location.hasSuffix("/") { location.removeLast() }
-    // A repository that is only read follows no schedule.
-    var settings = BackupSettings(repository: location, schedule: try Schedule("@daily"))
-    (settings.endpoint, settings.region) = (endpoint ?? "", region ?? "")
-    (settings.usesPathStyle, settings.authorityFile) = (pathStyle, caFile ?? "")
+    guard var location = repository.map(BackupSettings.Location.init) else { return nil }
+    (location.endpoint, location.region, location.authorityFile) = (endpoint, region, caFile)
+    if pathStyle { location.usesPathStyle = true }
+    var settings: BackupSettings
+    do {
+      // A repository that is only read follows no schedule.
+      settings = try BackupSettings(location, schedule: Schedule("@daily"), isForDatabase: true)
+    } catch let mistake as BackupSettings.Mistake {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: --\(mistake.key.replacing("_", with: "-")): \(mistake.message); "
+          + (mistake.remedy ?? "see `tercet db copy --help`"))
+    }
     settings.accessKey = environment["TERCET_REPOSITORY_ACCESS_KEY"] ?? ""
     settings.secretKey = environment["TERCET_REPOSITORY_SECRET_KEY"] ?? ""
     settings.passphrase = environment["TERCET_REPOSITORY_PASSPHRASE"] ?? ""
