@@ -47,12 +47,20 @@ struct PgBackRest: Sendable {
     }
     guard settings.bucket == nil else { return }
     do {
-      try await Tools(binaries: "/usr/bin", owner: owner).run("test", ["-d", settings.repository], in: "/")
+      try await runUtility("test", ["-d", settings.repository])
     } catch PostgresError.toolFailed {
       throw BackupError(
         "the repository \(settings.repository) is not a directory here; mount it, and let Postgres' user write to it"
       )
     }
+  }
+
+  /// A database's part of the repository; nil in a bucket.
+  func directory(of database: String) -> String? { settings.bucket == nil ? settings.repository + "/" + database : nil }
+
+  /// Runs one of the coreutils as pgBackRest's user. Its own commands that change single files are internal.
+  func runUtility(_ name: String, _ arguments: [String]) async throws {
+    try await Tools(binaries: "/usr/bin", owner: owner).run(name, arguments, in: "/")
   }
 
   /// Runs a command and passes on each line of its log.

@@ -4,8 +4,9 @@ internal import Raft
 internal import Support
 internal import Synchronization
 
-/// Proves that this node writes and reads the same repository as the database's other node. Each writes an empty file
-/// with a random name, reports that name, and looks for the other's.
+/// Proves that this node writes and reads the same repository as the database's other node. In a directory, each writes an
+/// empty file with a random name, reports that name, and looks for the other's. In a bucket, for which both have the same
+/// keys, each looks for the stanza, whose name is unique too.
 ///
 /// Each look runs pgBackRest, so it looks only when a mark has changed, and every five minutes for a mount that has gone.
 actor RepositoryProof {
@@ -74,23 +75,30 @@ actor RepositoryProof {
   private func check(_ marks: [Setting]) async throws -> String? {
     let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
     let tool = try PgBackRest(settings, files, writing: "proof.conf", configuration)
-    let (directory, node) = ("nodes/\(settings.stanza ?? "")", configuration.node)
-    func run(_ arguments: String...) async throws -> [String] {
-      try await withDeadline(.seconds(BackupFiles.archiveSeconds), throwing: tool.silence) {
-        try await tool.output(["--io-timeout=15"] + arguments).split(separator: "\n").map(String.init)
+    let (stanza, node) = (settings.stanza ?? "", configuration.node)
+    let limit = Swift.Duration.seconds(BackupFiles.archiveSeconds)
+    func list(_ directory: String) async throws -> [String] {
+      try await withDeadline(limit, throwing: tool.silence) {
+        // A mark would create the directory of a missing mount.
+        try await tool.checkRepository()
+        return try await tool.output(["--io-timeout=15", "repo-ls", directory]).split(separator: "\n").map(String.init)
       }
     }
-    // pgBackRest would create the directory of a missing mount.
-    try await withDeadline(.seconds(BackupFiles.archiveSeconds), throwing: tool.silence) {
-      try await tool.checkRepository()
+    func run(_ utility: String, _ arguments: String...) async throws {
+      try await withDeadline(limit, throwing: tool.silence) { try await tool.runUtility(utility, arguments) }
     }
-    let names = try await run("repo-ls", directory)
+    guard let directory = tool.directory(of: database).map({ "\($0)/nodes/\(stanza)" }) else {
+      return try await list("backup/" + stanza).isEmpty
+        ? "\(node) does not see history \(stanza) there; both must reach the same server" : nil
+    }
+    let names = try await list("nodes/" + stanza)
     if own.map({ !names.contains("\(node)+\($0.mark)") || .now - $0.at >= Self.markLifetime }) ?? true {
       let mark = String(UInt64.random(in: 0 ... .max), radix: 16)
-      _ = try await run("repo-put", "\(directory)/\(node)+\(mark)")
+      try await run("mkdir", "-p", directory)
+      try await run("touch", "\(directory)/\(node)+\(mark)")
       own = (mark, .now)
       for name in names where name.hasPrefix(node + "+") {
-        _ = try await run("repo-rm", "\(directory)/\(name)")
+        try await run("rm", "-f", "\(directory)/\(name)")
       }
     }
     return marks.first { !names.contains("\($0.name)+\($0.value)") }.map {
