@@ -142,6 +142,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup of {{ or $labels.database $labels.volume }} is {{ $value | humanizeDuration }} old."
+      - alert: TercetBackupMissed
+        expr: min by (database, volume) (tercet_backup_overdue) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.database $labels.volume }} lacks its first or a scheduled backup."
+      - alert: TercetBackupWarning
+        expr: min by (database, volume) (tercet_backup_warnings) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ or $labels.database $labels.volume }} has a warning."
       - alert: TercetJobFailed
         expr: max by (service) (tercet_job_problems and on (instance) tercet_raft_is_leader == 1) > 0
         for: 1m

@@ -189,6 +189,10 @@ extension FeatureLevel {
   public static let tunnelsDatabases = FeatureLevel(rawValue: 10)
   /// The state records each volume's node and identity, and pins follow from that: `LocalVolume`.
   public static let locatesVolumes = FeatureLevel(rawValue: 10)
+  /// A volume's backup has a `RestorePoint`, and is restored with its database in one entry: `BackupRequest.isJoint`.
+  public static let restoresJointly = FeatureLevel(rawValue: 10)
+  /// The state has a run's warnings and the time since which data lacks a backup; a restore can salvage.
+  public static let auditsBackups = FeatureLevel(rawValue: 10)
   /// A cluster network begins with WireGuard.
   public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
 }

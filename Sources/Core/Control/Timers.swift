@@ -44,6 +44,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case volumeSteady(volume: String, node: String)
   /// A run or a move keeps services stopped.
   case volumeStopped(run: Index)
+  /// A step of a volume's backup waits for its database.
+  case databaseAwaited(step: String)
 
   /// Another node is fitter than the holder.
   case ingressMayMove(stack: String, generation: UInt64)

@@ -27,6 +27,12 @@ public struct BackupOrder: Hashable, Codable, Sendable {
   public var toMilliseconds: Int64?
   public var toBackup: Bool?
   public var node: String?
+  /// For a volume's restores: take the intact files of a damaged backup.
+  public var salvage: Bool?
+  /// For `restoreInPlace`: a volume together with its `database`, or a database to match its restored volumes.
+  public var joint: Bool?
+  /// For a volume's `restoreInPlace` on another `node`: connected volumes without a backup start empty.
+  public var abandonData: Bool?
   /// For `restore`.
   public var into: String?
   public var port: Int?
@@ -62,6 +68,9 @@ public struct BackupOrder: Hashable, Codable, Sendable {
       request = BackupRequest(.restore)
       (request.label, request.history, request.node) = (label, history, node)
       (request.targetMilliseconds, request.stopsAtBackup) = (toMilliseconds, toBackup == true)
+      (request.salvages, request.isJoint, request.abandonsData) = (
+        salvage == true, joint == true, abandonData == true
+      )
       if action == .restore { (request.copy, request.port) = (database.namesVolume ? "" : copy, port) }
       if action == .copy {
         request.source = CopySource(database: source ?? "", repository: repository, script: sql ?? "")

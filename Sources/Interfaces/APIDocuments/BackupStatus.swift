@@ -29,6 +29,10 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   public var lastRestore: Result?
   /// `STANZA/LABEL` of the backup that the last restore in place began with.
   public var restoredFrom: String?
+  /// For people: how late the backup is, and what it waits for. Missing unless it is overdue.
+  public var overdue: String?
+  /// For a volume: the others with backups that a restore on another node takes along. Missing if there are none.
+  public var connectedVolumes: [String]?
 
   package init(repository: String) { self.repository = repository }
 
@@ -77,6 +81,8 @@ public struct BackupStatus: Hashable, Codable, Sendable {
     public var endedMilliseconds: Int64
     public var outcome: Outcome
     public var message: String
+    /// The flaws of a run that has succeeded; missing if it has none.
+    public var warnings: [String]?
 
     package init(
       id: UInt64, node: String, startedMilliseconds: Int64, endedMilliseconds: Int64, outcome: Outcome,
@@ -123,6 +129,10 @@ public struct BackupStatus: Hashable, Codable, Sendable {
     }
     if let last = lastDrill, !last.hasSucceeded, last.outcome != .cancelled {
       add(.backupDrillFailed, "the last restore drill failed on \(last.node): \(last.message)")
+    }
+    if let overdue { add(.backupOverdue, overdue) }
+    if let warnings = lastGoodBackup?.warnings {
+      add(.backupWarning, "the last backup succeeded, but \(warnings.joined(separator: "; "))")
     }
     return problems
   }

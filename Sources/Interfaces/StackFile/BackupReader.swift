@@ -19,7 +19,9 @@ enum BackupReader {
   }
 
   /// Reads the keys that the record may have.
-  static func read(_ record: Record, in element: Element, secrets: SecretDefinitions, isForDatabase: Bool) -> BackupSettings? {
+  static func read(_ record: Record, in element: Element, secrets: SecretDefinitions, isForDatabase: Bool)
+    -> BackupSettings?
+  {
     let location = readLocation(record, in: element)
     let schedule = record["schedule"].map { $0.schedule() } ?? element.schedule(from: "0 2 * * *")
     let drill =
@@ -89,7 +91,9 @@ enum BackupReader {
     }
     guard var location = value.nonEmptyText().map(BackupSettings.Location.init) else { return nil }
     (location.endpoint, location.region) = (record["endpoint"]?.text(), record["region"]?.nonEmptyText())
-    (location.usesPathStyle, location.authorityFile) = (record["path_style"]?.bool(), record["ca_file"]?.nonEmptyText())
+    (location.usesPathStyle, location.authorityFile) = (
+      record["path_style"]?.bool(), record["ca_file"]?.nonEmptyText()
+    )
     return location
   }
 

@@ -23,7 +23,9 @@ extension BackupSettings {
   package init(_ location: Location, schedule: Schedule, isForDatabase: Bool) throws(Mistake) {
     var path = location.repository
     while path.hasSuffix("/") { path.removeLast() }
-    if let reason = Self.diagnostic(aboutRepository: path) { throw Mistake(key: "repository", message: reason) }
+    if let reason = Self.diagnostic(aboutRepository: path) {
+      throw Mistake(key: "repository", message: reason)
+    }
     self.init(repository: path, schedule: schedule)
     guard let bucket else { return }
     guard let host = location.endpoint?.trimmingPrefix("https://").split(separator: "/") else {
@@ -31,7 +33,8 @@ extension BackupSettings {
     }
     guard host.count == 1 else {
       throw Mistake(
-        key: "endpoint", message: "the endpoint is not a host name", remedy: "write HOST or HOST:PORT; pgBackRest needs HTTPS")
+        key: "endpoint", message: "the endpoint is not a host name",
+        remedy: "write HOST or HOST:PORT; pgBackRest needs HTTPS")
     }
     guard location.authorityFile?.hasPrefix("/") != false else {
       throw Mistake(key: "ca_file", message: "the path is not absolute", remedy: "name a file on the nodes")

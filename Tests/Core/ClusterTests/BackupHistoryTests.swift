@@ -175,3 +175,35 @@ struct BackupExpiryTests {
     #expect(expiry(BackupHistory("n", of: "new", at: 86_400, 9 * 86_400)).labels == [])
   }
 }
+
+@Suite("A database's backups and its volumes' points")
+struct NeededPointTests {
+  @Test("the retention keeps the backup and the history of a needed point")
+  func retention() throws {
+    var work = try BackupWork(.backup, stanza: "now")
+    work.formerStanzas = ["old"]
+    let histories = [
+      BackupHistory("old", of: "new", at: 1), BackupHistory("now", of: "new", at: 10, 20, 30, 40, 50),
+    ]
+    work.neededPoints = [("old", 2_000), ("now", 30_500)].map {
+      RestorePoint(milliseconds: $1, record: .init(stanza: $0, name: "p", timeline: 1, position: LSN(1)))
+    }
+    let expiry = work.expiry(among: histories, now: 60)
+    #expect(expiry.labels == ["now@10", "now@30"] && expiry.stanzas.isEmpty && expiry.note != nil)
+  }
+
+  @Test("the end of the WAL stands in for a volume's time only if the database left no later trace")
+  func earlyEnd() throws {
+    var work = try BackupWork(.restore, exported: BackupOwner(cluster: "old", stanzas: ["one"]))
+    func mayEnd(beside others: BackupHistory...) -> Bool {
+      work.mayEndEarly(
+        in: "one", afterBackupEnded: 10, among: [BackupHistory("one", of: "old", at: 10)] + others)
+    }
+    #expect(!mayEnd())
+    work.request.aim(at: RestorePoint(milliseconds: 20_000))
+    #expect(mayEnd(beside: BackupHistory("two", of: "staging", at: 30)))
+    #expect(!mayEnd(beside: BackupHistory("two", of: "old", at: 30)))
+    work.formerStanzas = ["one"]
+    #expect(!mayEnd())
+  }
+}

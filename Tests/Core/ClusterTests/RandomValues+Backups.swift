@@ -29,6 +29,7 @@ extension RandomValues {
         startedMilliseconds: $0.int64())
       (run.phase, run.message) = ($0.raw(3), $0.text())
       run.origin = $0.restoreOrigin()
+      (run.restorePoint, run.warnings) = ($0.restorePoint(), $0.texts())
       return run
     }
     (backups.lastBackup, backups.lastGoodBackup) = (backupResult(), backupResult())
@@ -37,6 +38,8 @@ extension RandomValues {
     )
     backups.seed = optional { RestoreSeed(node: $0.text(), token: $0.text(), isInPlace: $0.bool()) }
     (backups.ancestors, backups.restoredFrom, backups.isGuest) = (backupOwners(), restoreOrigin(), bool())
+    backups.awaitedSinceMilliseconds = optional { $0.int64() }
+    if let point = restorePoint() { backups.gap = RestoreGap(point: point, untilMilliseconds: int64()) }
     return backups
   }
 
@@ -60,11 +63,19 @@ extension RandomValues {
     seen.conflict = optional { ArchiveConflict(stanza: $0.text(), file: $0.text()) }
     (seen.spooledSegments, seen.spoolFailure) = (int(), optional { $0.text() })
     (seen.mark, seen.sharingFailure) = (optional { $0.text() }, optional { $0.text() })
+    if bool() { seen.restorePoints = [volumeStepReport()] }
     return seen
   }
 
   private mutating func backupOwners() -> [BackupOwner] {
     texts().map { BackupOwner(cluster: $0, stanzas: texts()) }
+  }
+
+  private mutating func restorePoint() -> RestorePoint? {
+    let record = optional {
+      RestorePoint.Record(stanza: $0.text(), name: $0.text(), timeline: $0.uint(), position: LSN($0.uint()))
+    }
+    return optional { RestorePoint(milliseconds: $0.int64(), record: record) }
   }
 
   private mutating func restoreOrigin() -> RestoreOrigin? {
@@ -79,6 +90,7 @@ extension RandomValues {
     )
     (request.targetMilliseconds, request.port) = (optional { $0.int64() }, optional { $0.int() })
     request.history = optional { $0.text() }
+    (request.salvages, request.isJoint, request.point) = (bool(), bool(), restorePoint())
     request.source = optional {
       CopySource(database: $0.text(), repository: $0.backupSettings(), script: $0.text())
     }
@@ -88,6 +100,7 @@ extension RandomValues {
   mutating func backupOutcome() -> BackupOutcome {
     var outcome = BackupOutcome(raw(5), text())
     (outcome.hasExpiredFormer, outcome.origin) = (bool(), restoreOrigin())
+    (outcome.restorePoint, outcome.warnings) = (restorePoint(), texts())
     return outcome
   }
 

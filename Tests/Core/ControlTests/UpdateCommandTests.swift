@@ -230,6 +230,18 @@ struct UpdateCommandTests {
     #expect(running(Self.before).map(image) == ["web:2"])
   }
 
+  @Test("a volume that an update adds is not backed up first, also after the command has failed")
+  mutating func addedVolume() throws {
+    scene.stampsProposals = true
+    release("web:1")
+    for succeeds in [false, true] {
+      scene.accept(try Self.deployWithVolume("web:2"))
+      pass()
+      #expect(running(Self.before).count == 1 && volumeRun == nil)
+      end(Self.before, succeeded: succeeds)
+    }
+  }
+
   @Test("in a recovered stack both commands wait for the data, and then need no backup")
   mutating func recovery() throws {
     scene.accept(.volume(.hold(stack: "shop", true)), try Self.deployWithVolume("web:1", isImported: true))

@@ -87,6 +87,18 @@ extension RealServers {
       }
     }
 
+    @Test("the end of the WAL stands in for a volume's later time, with a warning")
+    func timeBeyondWAL() async throws {
+      try await BackedUpNode.run { site in
+        let later = try site.now() + 3_600_000
+        var request = BackupRequest.restore(to: later)
+        try await site.fail(request, saying: "the archived WAL ends before that time")
+        request.aim(at: RestorePoint(milliseconds: later))
+        let outcome = try await site.perform(request).outcome
+        #expect(outcome.verdict == .succeeded && outcome.warnings.count == 1, "\(outcome.message)")
+      }
+    }
+
     @Test("a restore that ends inside DROP DATABASE fails, and an earlier one succeeds")
     func drop() async throws {
       try await BackedUpNode.run { site in

@@ -46,6 +46,19 @@ struct AlertRulesTests {
     nodes[1].failures.append(failure)
   }
 
+  @Test("an overdue backup and a backup's warning have alerts of their own")
+  mutating func overdueBackup() {
+    var backup = BackupStatus(repository: "/backups")
+    backup.overdue = "late"
+    backup.lastGoodBackup = .init(
+      id: 1, node: "a", startedMilliseconds: 0, endedMilliseconds: 0, outcome: .succeeded, message: "")
+    backup.lastGoodBackup?.warnings = ["flaw"]
+    status.databases[0].backup = backup
+    status.problemDetails = backup.problems.map { ProblemDetail($0, cause: nil, nextStep: "") }
+    let all = AlertRules(status: status, causes: causes, nodes: nodes, open: open, now: 0).findings
+    #expect(all.map(\.kind) == ["backup_overdue", "backup_warning"])
+  }
+
   @Test("a host's problems are one alert for each kind and node")
   mutating func hostProblems() {
     status.problemDetails = [

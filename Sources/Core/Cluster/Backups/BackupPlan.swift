@@ -22,6 +22,8 @@ public struct ArchiveWork: Hashable, Sendable {
   public var expectsBackup = false
   /// The token of a running drill, for which the primary makes a test commit.
   public var drill: String?
+  /// The steps of volumes' backups that wait for a restore point.
+  public var restorePoints: [String] = []
 
   public init(database: String, settings: BackupSettings) {
     self.database = database
@@ -46,7 +48,8 @@ public struct SpoolWork: Hashable, Sendable {
   }
 }
 
-/// A node's proof that it shares a database's repository with the other node: it writes a mark, and finds the other's.
+/// A node's proof that it shares a database's repository with the other node: in a directory it writes a mark, and finds
+/// the other's. In a bucket it finds the stanza.
 public struct RepositoryWork: Hashable, Sendable {
   public var database: String
   /// Always with a stanza.
@@ -108,6 +111,10 @@ public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var target: Specification?
   /// This node has a server of a copy's source with every commit.
   public var hasSourceServer = false
+  /// `State.neededPoints(of:)`.
+  public var neededPoints: [RestorePoint] = []
+  /// The cluster's, for `BackupOutcome.limited(to:)`.
+  public var featureLevel = FeatureLevel.current
 
   public init(token: String, request: BackupRequest, specification: Specification) {
     self.token = token
@@ -131,6 +138,7 @@ extension Backups {
     // The primary's manager may be of a release that makes none.
     work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .drillsTestCommit
     work.reportsOrigin = state.featureLevel >= .recordsBackupOrigins
+    work.featureLevel = state.featureLevel
     work.provenLabel = lastGoodDrill?.label
     if let verdict = lastDrill?.outcome.verdict, verdict != .succeeded {
       // Another failure may have replaced the record of damage. But without a schedule, no drill may ever follow it.
@@ -172,6 +180,8 @@ public struct BackupObservation: Hashable, Sendable {
   public var mark: String?
   /// Why this node cannot prove that it shares the repository.
   public var sharingFailure: String?
+  /// The answers to `ArchiveWork.restorePoints`.
+  public var restorePoints: [VolumeStepReport] = []
 
   public init() {}
 }

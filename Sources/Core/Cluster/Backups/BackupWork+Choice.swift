@@ -58,6 +58,21 @@ extension RunWork {
     return isLatest && ownsRepository ? .onlyEarlier(own.stanza) : .history(own.stanza)
   }
 
+  /// Whether the end of the WAL may stand in for a volume's time that it does not reach. That takes a backup after which
+  /// the database left no other trace: otherwise WAL is missing, or another history was live at that time.
+  public func mayEndEarly(in stanza: String, afterBackupEnded ended: Int64, among histories: [BackupHistory])
+    -> Bool
+  {
+    guard let point = request.point, point.record == nil, !formerStanzas.contains(stanza),
+      specification.backup?.stanza ?? stanza == stanza,
+      let own = histories.first(where: { $0.stanza == stanza })
+    else { return false }
+    return !histories.contains { other in
+      (other.cluster == own.cluster || owners.contains { $0.owns(other) })
+        && (other.isUnreadable || other.backups.contains { $0.ended > ended })
+    }
+  }
+
   /// Why nothing is restored after a choice that names no history, and what to do.
   ///
   /// - Parameters:

@@ -17,11 +17,30 @@ extension RunWork {
       && formerStanzas.allSatisfy { expiry.stanzas.contains($0) || !present.contains($0) }
   }
 
-  /// Applies the retention by pgBackRest's rules, but keeps the newest backup that passed a drill: every later one may
-  /// be a faithful copy of damaged data.
+  /// Applies the retention, but keeps what the `neededPoints` are restored from.
   ///
   /// - Parameter now: Unix seconds.
   public func expiry(among histories: [BackupHistory], now: Int64) -> BackupExpiry {
+    var expiry = outdated(among: histories, now: now)
+    let (all, current) = (expiry, specification.backup?.stanza)
+    let fulls = histories.first { $0.stanza == current }?.backups.filter(\.isFull) ?? []
+    for point in neededPoints {
+      if let stanza = point.record?.stanza, stanza != current {
+        expiry.stanzas.removeAll { $0 == stanza }
+      } else {
+        let base = fulls.last { $0.ended < point.milliseconds / 1_000 } ?? fulls.first
+        expiry.labels.removeAll { $0 == base?.label }
+      }
+    }
+    if expiry != all, expiry.note == nil {
+      expiry.note = "an older backup and its WAL are kept for the newest backup of its volume"
+    }
+    return expiry
+  }
+
+  /// Follows pgBackRest's rules, but keeps the newest backup that passed a drill: every later one may be a faithful copy
+  /// of damaged data.
+  private func outdated(among histories: [BackupHistory], now: Int64) -> BackupExpiry {
     var expiry = BackupExpiry()
     guard let settings = specification.backup,
       let current = histories.first(where: { $0.stanza == settings.stanza })

@@ -24,6 +24,8 @@ extension Backups: WireRecord {
     coder.field(17, &ancestors)
     coder.field(18, &restoredFrom)
     coder.field(19, &isGuest)
+    coder.field(30, &awaitedSinceMilliseconds)
+    coder.field(31, &gap)
   }
 }
 
@@ -81,6 +83,9 @@ extension BackupRequest: WireRecord {
     coder.field(10, &history)
     coder.field(20, &source)
     coder.field(30, &abandonsData)
+    coder.field(31, &salvages)
+    coder.field(32, &isJoint)
+    coder.field(33, &point)
   }
 }
 
@@ -97,6 +102,8 @@ extension BackupRun: WireRecord {
     coder.field(6, &phase)
     coder.field(7, &message)
     coder.field(8, &origin)
+    coder.field(30, &restorePoint)
+    coder.field(31, &warnings)
   }
 }
 
@@ -108,6 +115,8 @@ extension BackupOutcome: WireRecord {
     coder.field(2, &message)
     coder.field(3, &hasExpiredFormer)
     coder.field(4, &origin)
+    coder.field(30, &restorePoint)
+    coder.field(31, &warnings)
   }
 }
 
@@ -151,6 +160,7 @@ extension BackupObservation: WireRecord {
     coder.field(20, &spoolFailure)
     coder.field(21, &mark)
     coder.field(22, &sharingFailure)
+    coder.field(30, &restorePoints)
     coder.skipUnknownFields()
   }
 }

@@ -5,6 +5,9 @@ import Raft
 extension BackupRequest {
   /// Why it is invalid whatever the state is; nil if it is valid.
   var diagnostic: String? {
+    if isJoint, !isInPlace || source != nil {
+      return "only a restore in place can match a volume and its database"
+    }
     if let label, !isValidName(label) { return "the backup's label is invalid" }
     if let history, history.isEmpty || history.utf8.count > 256 {
       return "the history's name is invalid"
@@ -48,6 +51,11 @@ extension Backups {
   mutating func end(_ outcome: BackupOutcome, time: Int64) {
     guard let run else { return }
     self.run = nil
+    var outcome = outcome
+    if outcome.verdict == .succeeded {
+      outcome.warnings = run.warnings + outcome.warnings.filter { !run.warnings.contains($0) }
+      outcome.restorePoint = run.restorePoint
+    }
     let result = BackupResult(
       id: run.id, node: run.node, startedMilliseconds: run.startedMilliseconds, endedMilliseconds: time,
       outcome: outcome)
@@ -55,6 +63,7 @@ extension Backups {
     case (.backup, .succeeded):
       (lastBackup, lastGoodBackup) = (result, result)
       (ownsRepository, needsBackup, needsFull, failures) = (true, false, false, 0)
+      awaitedSinceMilliseconds = nil
       if firstBackupMilliseconds == 0 { firstBackupMilliseconds = time }
       if outcome.hasExpiredFormer { formerStanzas = [] }
     case (.backup, let verdict):
@@ -103,7 +112,7 @@ extension Backups {
     var fresh = Backups()
     (fresh.location, fresh.run, fresh.lastRestore) = (settings.location, next.run, next.lastRestore)
     (fresh.seed, fresh.stoppedAt) = (seed, stoppedAt)
-    (fresh.ancestors, fresh.restoredFrom) = (ancestors, restoredFrom)
+    (fresh.ancestors, fresh.restoredFrom, fresh.gap) = (ancestors, restoredFrom, gap)
     return fresh
   }
 }

@@ -41,6 +41,10 @@ public struct Backups: Hashable, Sendable {
   public var restoredFrom: RestoreOrigin?
   /// The data was restored from another cluster's history, and an operator's first backup sets `ownsRepository`.
   public var isGuest = false
+  /// Since when the present history has had no backup; nil once it has one.
+  public var awaitedSinceMilliseconds: Int64?
+  /// Only for a volume.
+  public var gap: RestoreGap?
 
   public init() {}
 }
@@ -98,6 +102,12 @@ public struct BackupRequest: Hashable, Sendable {
   public var source: CopySource?
   /// A volume's restore on another node may leave behind its services' volumes that have no backup.
   public var abandonsData = false
+  /// A volume's restore takes the intact files of a damaged backup.
+  public var salvages = false
+  /// A volume is restored in place together with its `database`; a database, to match its restored volumes.
+  public var isJoint = false
+  /// Where a database's restore ends: see `aim(at:)`.
+  public var point: RestorePoint?
 
   public init(_ kind: Kind) { self.kind = kind }
 
@@ -114,13 +124,23 @@ public struct BackupRun: Hashable, Sendable {
     /// The restored data is being started. An in-place restore renames the old data directory and cannot be
     /// cancelled.
     case opening = 2
-    // MARK: Only for the backups of volumes
+    // MARK: Only for volumes and joint restores
     /// The services are stopped, and the node copies what has changed.
     case lastPass = 7
     /// The services run again, and the node completes the backup.
     case finishing = 8
-    /// A job runs that the backup must not overlap.
+    /// A backup waits for a job or for its database's backup; a database's restore, for its volume to be staged.
     case waiting = 9
+    /// The database's primary makes a restore point.
+    case marking = 10
+    /// The same, once more, after the services have stopped.
+    case lastMarking = 11
+    /// The volume's restored data waits for the database's.
+    case staged = 12
+
+    public var isMarking: Bool { self == .marking || self == .lastMarking }
+    /// The phases that a volume's `time_limit` bounds together.
+    public var keepsServicesStopped: Bool { self == .stopping || self == .lastMarking || self == .lastPass }
   }
 
   /// The index of the entry that began it.
@@ -135,6 +155,10 @@ public struct BackupRun: Hashable, Sendable {
   public var message = ""
   /// `BackupOutcome.origin`, after `working`.
   public var origin: RestoreOrigin?
+  /// That of the volume's backup which is made or restored.
+  public var restorePoint: RestorePoint?
+  /// Those of the phases so far.
+  public var warnings: [String] = []
 
   public init(id: Index, token: String, request: BackupRequest, node: String, startedMilliseconds: Int64) {
     self.id = id
@@ -164,10 +188,32 @@ public struct BackupOutcome: Hashable, Sendable {
   public var hasExpiredFormer = false
   /// Of a restore that succeeded, from `FeatureLevel.recordsBackupOrigins`.
   public var origin: RestoreOrigin?
+  /// That of the volume's backup which was made or restored.
+  public var restorePoint: RestorePoint?
+  /// The flaws of a run that has succeeded. Those of a backup are a problem until the next one.
+  public var warnings: [String] = []
 
   public init(_ verdict: Verdict, _ message: String) {
     self.verdict = verdict
     self.message = String(message.prefix(800))
+  }
+
+  /// Without the fields that a manager of this level cannot read.
+  public func limited(to level: FeatureLevel) -> BackupOutcome {
+    var outcome = self
+    if level < .restoresJointly { outcome.restorePoint = nil }
+    guard level < .auditsBackups else { return outcome }
+    // An empty message means that the run goes on.
+    if !message.isEmpty { outcome.message = ([message] + warnings).joined(separator: "; ") }
+    outcome.warnings = []
+    return outcome
+  }
+
+  /// That of its newest fields.
+  var requiredLevel: FeatureLevel {
+    if restorePoint != nil { return .restoresJointly }
+    if !warnings.isEmpty { return .auditsBackups }
+    return origin == nil ? .backsUpDatabases : .recordsBackupOrigins
   }
 }
 
@@ -223,15 +269,18 @@ public enum BackupChange: Hashable, Sendable {
     switch self {
     case .inherit, .diverge: .recordsBackupOrigins
     case .begin(let request) where request.abandonsData: .locatesVolumes
+    case .begin(let request) where request.isJoint || request.point != nil: .restoresJointly
+    case .begin(let request) where request.salvages: .auditsBackups
     case .begin(let request) where request.source != nil: .copiesDatabases
     case .begin(let request) where request.history != nil: .recordsBackupOrigins
-    case .finish(_, let outcome) where outcome.origin != nil: .recordsBackupOrigins
-    case .begin, .cancel, .finish, .replace: .backsUpDatabases
+    case .finish(_, let outcome): outcome.requiredLevel
+    case .begin, .cancel, .replace: .backsUpDatabases
     }
   }
 
   var summary: String {
     switch self {
+    case .begin(let request) where request.isJoint: "restore in place, so that rows and files match"
     case .begin(let request) where request.kind == .restore:
       request.source.map { "replace its data with a copy of \($0.database)" }
         ?? request.copy.map { $0.isEmpty ? "restore beside it" : "restore into \($0)" } ?? "restore in place"

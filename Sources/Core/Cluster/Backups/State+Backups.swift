@@ -11,6 +11,9 @@ extension State {
     let run = database.backups.run
     let refusal: String?
     switch change {
+    case .begin(let request) where request.salvages: refusal = "only a volume's backup can be salvaged"
+    case .begin(let request) where request.isJoint:
+      refusal = begin(matching: request, of: database, time: time, at: index)
     case .begin(let request):
       refusal = begin(database.backups.completed(request, of: proposal), of: database, time: time, at: index)
     case .inherit(let owners):
@@ -30,7 +33,7 @@ extension State {
     case .finish(let id, let outcome):
       guard let run, run.id == id,
         run.phase == .working
-          || outcome.verdict != .succeeded && (run.phase == .stopping || !run.request.isInPlace)
+          || outcome.verdict != .succeeded && (run.phase != .opening || !run.request.isInPlace)
       else { return .refused(reason: "database \(name): run \(id) has moved on") }
       if run.request.kind == .restore, outcome.verdict == .succeeded {
         takeRestoredData(of: database, run, outcome, time: time, at: index)
@@ -39,7 +42,7 @@ extension State {
       }
       refusal = nil
     case .replace(let id):
-      guard let run, run.id == id, run.phase == .stopping else {
+      guard let run, run.id == id, run.phase == .stopping, !run.request.isJoint else {
         return .refused(reason: "database \(name): run \(id) has moved on")
       }
       replaceData(of: database, run, time: time)
@@ -49,7 +52,7 @@ extension State {
   }
 
   /// Returns the reason for a refusal, or nil after the run has begun.
-  private mutating func begin(_ request: BackupRequest, of database: Database, time: Int64, at index: Index)
+  mutating func begin(_ request: BackupRequest, of database: Database, time: Int64, at index: Index)
     -> String?
   {
     let name = database.specification.name

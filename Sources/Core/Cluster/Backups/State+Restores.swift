@@ -74,17 +74,21 @@ extension State {
     of database: Database, _ run: BackupRun, _ outcome: BackupOutcome, time: Int64, at index: Index
   ) {
     let name = database.specification.name
-    if let reason = refusalToRestore(run.request, database, on: run.node) {
+    if let reason = refusalToRestore(run.request, database, on: run.node)
+      ?? mismatch(of: run, restoredFrom: outcome.origin)
+    {
       return endRun(of: name, BackupOutcome(.failed, reason), time: time)
     }
     databases.update(name) {
+      $0.backups.run?.warnings += outcome.warnings
       $0.backups.run?.message = outcome.message
       $0.backups.run?.origin = outcome.origin
       $0.backups.run?.phase = run.request.isInPlace ? .stopping : .opening
       if run.request.isInPlace { $0.backups.stoppedAt = index }
     }
     guard let specification = copySpecification(run.request, of: database, on: run.node) else {
-      return stopTasks(ofStack: database.stack, time: time, at: index)
+      stopTasks(ofStack: database.stack, time: time, at: index)
+      return stopVolume(joinedBy: run, at: index)
     }
     let epoch = (removedDatabases[specification.name]?.epoch ?? 0) + 1
     var copy = Database(specification: specification, stack: database.stack, epoch: epoch, mode: .waiting)

@@ -86,6 +86,8 @@ public enum ProblemCode: OpenEnum {
   case backupGap
   case backupBadPages
   case backupFailed
+  case backupOverdue
+  case backupWarning
   case backupDrillFailed
   case backupRepositoryNotShared
   case restoreAwaited
@@ -200,6 +202,8 @@ public enum ProblemCode: OpenEnum {
     .backupGap: "backup_gap",
     .backupBadPages: "backup_bad_pages",
     .backupFailed: "backup_failed",
+    .backupOverdue: "backup_overdue",
+    .backupWarning: "backup_warning",
     .backupDrillFailed: "backup_drill_failed",
     .backupRepositoryNotShared: "backup_repository_not_shared",
     .restoreAwaited: "restore_awaited",

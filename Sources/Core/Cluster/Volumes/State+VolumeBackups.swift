@@ -115,10 +115,15 @@ extension State {
       return reason
     }
     if request.kind == .backup, let reason = obstacle(toStoppingWritersOf: volume, on: node) { return reason }
+    if request.isJoint, let reason = claimDatabase(of: volume, for: request, time: time, at: index) {
+      return reason
+    }
     let suffix = runSuffix(at: index, time: time)
     var run = BackupRun(
       id: index, token: "\(index)-\(suffix)", request: request, node: node, startedMilliseconds: time)
-    if request.kind == .backup, runningExcludedJob(of: volume) != nil { run.phase = .waiting }
+    if request.kind == .backup, runningExcludedJob(of: volume) != nil || database(of: volume) != nil {
+      run.phase = .waiting
+    }
     let cipher = Self.hash(withSecretValues(volume.specification).backup?.passphrase ?? "")
     volumes.update(name) { volume in
       volume.backups.end(BackupOutcome(.cancelled, "a restore took its place"), time: time)
@@ -137,6 +142,25 @@ extension State {
       .first(where: \.request.isInPlace)?.node
   }
 
+  /// Whether the volume has no data to back up yet. Docker may not even have created it.
+  public func isNew(_ volume: VolumeState) -> Bool {
+    let source = volume.specification.source
+    guard volume.backups.lastGoodBackup == nil, volume.backups.restoredFrom == nil, !volume.awaitsRestore,
+      localVolumes[source]?.homes.contains(where: { $0.confirmedEpoch > 0 }) != true
+    else { return false }
+    let writers = users(of: [source], writing: true).filter { updatedService(of: $0) == nil }
+    func writes(_ template: TaskTemplate?) -> Bool {
+      template?.mounts(anyOf: [source], writing: true) == true
+    }
+    // An update command that failed may have had a task, and yet no container.
+    let isHeldBack =
+      !writers.isEmpty && !writers.contains { writes(services[$0]?.admitted?.specification.template) }
+    return (isHeldBack || !wasWritten(source))
+      && !writers.contains { name in
+        tasks(of: name).contains { writes(services[name]?.template(of: $0.revision)) }
+      }
+  }
+
   /// The service whose move takes the volume along; nil if there is none.
   public func movedService(using volume: VolumeState) -> ServiceName? {
     volumeMoves.first {
@@ -151,41 +175,56 @@ extension State {
   private mutating func advance(
     _ run: BackupRun, of volume: VolumeState, _ outcome: BackupOutcome, time: Int64, at index: Index
   ) {
-    let name = volume.name
-    var next: BackupRun.Phase?
+    guard outcome.verdict == .succeeded else { return end(run, of: volume, outcome, time: time) }
+    let next: BackupRun.Phase
     switch (run.request.kind, run.phase) {
-    case _ where outcome.verdict != .succeeded: break
-    case (_, .waiting): next = .working
+    case (_, .waiting): next = database(of: volume) == nil ? .working : .marking
+    case (_, .marking): next = .working
     // A node that was told of no stop has finished the whole backup.
     case (.backup, .working) where outcome.message.isEmpty: next = .stopping
-    case (.backup, .stopping): next = .lastPass
+    case (.backup, .stopping): next = run.restorePoint == nil ? .lastPass : .lastMarking
+    case (_, .lastMarking): next = .lastPass
     case (.backup, .lastPass): next = .finishing
-    case (.restore, .working) where run.request.isInPlace: next = .stopping
+    case (.restore, .working) where run.request.isInPlace: next = run.request.isJoint ? .staged : .stopping
+    // The database's run ends this phase.
+    case (_, .staged): return
     case (.restore, .stopping):
+      guard !run.request.isJoint || replaceDatabase(joinedBy: run, time: time) else { return }
       next = .opening
       reserveEpochs(for: [volume.specification.source])
     case (.restore, .opening): return open(run, of: volume, kept: outcome.message, time: time, at: index)
-    default: break
+    default: return end(run, of: volume, outcome, time: time)
     }
-    guard let next else {
-      let cluster = cluster
-      return volumes.update(name) {
-        // As a new volume that finds an earlier one's backups, it writes and expires nothing from now on.
-        if outcome.verdict == .foreignRepository { $0.backups.leaveHistories(in: cluster) }
-        $0.backups.end(outcome, time: time)
-      }
+    var advanced = run
+    (advanced.phase, advanced.restorePoint) = (next, outcome.restorePoint ?? run.restorePoint)
+    advanced.warnings += outcome.warnings
+    if run.phase == .working { (advanced.message, advanced.origin) = (outcome.message, outcome.origin) }
+    volumes.update(volume.name) {
+      $0.backups.run = advanced
+      if next == .stopping { $0.backups.stoppedAt = index }
     }
-    volumes.update(name) {
-      $0.backups.run?.phase = next
-      guard next == .stopping else { return }
-      $0.backups.run?.message = outcome.message
-      $0.backups.run?.origin = outcome.origin
-      $0.backups.stoppedAt = index
-    }
+    if next == .staged { stageDatabase(of: volume, run, at: outcome.restorePoint, time: time) }
     guard next == .stopping else { return }
     // The caches of a storage server's clients would be ahead of the restored data.
     if run.request.kind == .restore { stopTasks(ofStack: volume.stack, time: time, at: index) }
     stopHeldServices(at: index)
+  }
+
+  private mutating func end(_ run: BackupRun, of volume: VolumeState, _ outcome: BackupOutcome, time: Int64) {
+    var (volume, outcome) = (volume, outcome)
+    // As a new volume that finds an earlier one's backups, it writes and expires nothing from now on.
+    if outcome.verdict == .foreignRepository { volume.backups.leaveHistories(in: cluster) }
+    // No backup follows by itself: the live data may be the reason for the restore.
+    if outcome.verdict == .damaged, run.request.kind == .restore, featureLevel >= .auditsBackups {
+      volume.backups.needsFull = true
+    }
+    if run.request.isJoint, run.phase == .opening {
+      volume.awaitsRestore = true
+      outcome.message +=
+        "; its database is replaced already, so its services wait until you repeat the restore"
+    }
+    volume.backups.end(outcome, time: time)
+    volumes[volume.name] = volume
   }
 
   /// The restored data is the volume's now. On a new node, the services' other volumes have to follow.
@@ -200,6 +239,7 @@ extension State {
     }
     volumes.update(name) {
       $0.awaitsRestore = false
+      $0.backups.gap = run.restorePoint.map { RestoreGap(point: $0, untilMilliseconds: time) }
       $0.backups.takeRestoredData(of: run, for: name, in: cluster, time: time)
       $0.backups.end(BackupOutcome(.succeeded, run.message + (kept.isEmpty ? "" : "; \(kept)")), time: time)
     }
@@ -208,7 +248,7 @@ extension State {
 
   /// Ends the runs and moves that an accepted intent has made pointless.
   mutating func recordVolumeData(after proposal: Proposal) {
-    guard hasVolumeData, !proposal.intent.isPurge else { return }
+    guard !proposal.intent.isPurge else { return }
     var isRecovery = false
     if case .recovery = proposal.intent { isRecovery = true }
     let time = proposal.wallClockMilliseconds
@@ -219,6 +259,8 @@ extension State {
       }
       volumes.update(volume.name) { $0.backups = backups }
     }
+    endBrokenJointRestores(time: time)
+    recordAwaitedBackups(time: time)
     checkMoves(isRecovery: isRecovery)
     for (name, volume) in localVolumes where volume.pendingEpoch != nil && !isMoving(volume: name) {
       if backedUpVolume(source: name)?.backups.run?.phase != .opening {

@@ -108,7 +108,7 @@ extension State {
     volumes.removeAll { $1.stack == stack }
   }
 
-  private func wasWritten(_ source: String) -> Bool {
+  func wasWritten(_ source: String) -> Bool {
     localVolumes[source]?.slots.isEmpty == false
       || volumeRecords.values.contains { $0.volumes.contains(source) && !$0.slots.isEmpty }
   }

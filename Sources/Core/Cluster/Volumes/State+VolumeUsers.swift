@@ -162,7 +162,7 @@ extension State {
         continue
       }
       let isStopped =
-        (run.phase == .stopping || run.phase == .lastPass) && service.mounts(anyOf: source, writing: true)
+        run.phase.keepsServicesStopped && service.mounts(anyOf: source, writing: true)
       if isStopped || excludes(name, from: volume) { return "volume \(volume.name) is being backed up" }
     }
     return nil

@@ -70,6 +70,8 @@ public struct VolumeJob: Hashable, Sendable {
   public var check: TaskLaunch?
   /// The last good backup. A repository with neither this nor a later one is not the one that was written to.
   public var lastLabel: String?
+  /// A backup stores it, and its restore returns it in the outcome.
+  public var restorePoint: RestorePoint?
 
   public init(stack: String, run: RunWork<VolumeSpecification>) {
     self.stack = stack
@@ -171,7 +173,7 @@ extension State {
   private func step(of run: BackupRun, _ volume: VolumeState) -> VolumeStep? {
     let work: VolumeStep.Work
     switch (run.request.kind, run.phase) {
-    case (_, .waiting), (_, .stopping): return nil
+    case (_, .waiting), (_, .marking), (_, .staged), (_, .stopping), (_, .lastMarking): return nil
     case (.backup, .working):
       work = .backUp(job(for: run, volume), volume.specification.procedure.stops ? .first : .whole)
     case (_, .lastPass): work = .backUp(job(for: run, volume), .last)
@@ -199,6 +201,7 @@ extension State {
       stack: volume.stack,
       run: volume.backups.work(for: run, of: effectiveSpecification(of: volume), in: self))
     job.service = commandService(of: volume)
+    job.restorePoint = run.restorePoint
     job.lastLabel = volume.backups.lastGoodBackup?.label
     guard run.request.kind == .drill, let name = job.service, let revision = services[name]?.revision
     else { return job }

@@ -4,10 +4,12 @@ public import Raft
 ///
 /// Its runs pass through these phases. `VolumeStep` has the node's work in each.
 ///
-///     backup:                 waiting → working
-///     backup with `stop`:     waiting → working → stopping → lastPass → finishing
+///     backup:                 waiting → (marking) → working
+///     backup with `stop`:     waiting → (marking) → working → stopping → (lastMarking) → lastPass → finishing
 ///     drill, restore beside:  working
-///     restore in place:       working → stopping → opening
+///     restore in place:       working → (staged) → stopping → opening
+///
+/// Those in parentheses are for its `database`.
 public struct VolumeState: Hashable, Sendable {
   public var stack: String
   public var specification: VolumeSpecification
@@ -25,7 +27,8 @@ public struct VolumeState: Hashable, Sendable {
 
   /// Whether an in-place restore keeps the services stopped.
   var isBeingReplaced: Bool {
-    backups.run.map { $0.request.kind == .restore && $0.phase != .working } ?? false
+    backups.run.map { $0.request.kind == .restore && ($0.phase == .stopping || $0.phase == .opening) }
+      ?? false
   }
 }
 
@@ -97,7 +100,8 @@ public enum VolumeChange: Hashable, Sendable {
     switch self {
     case .accept, .confirm: .locatesVolumes
     case .backup(_, let change): max(change.requiredLevel, .managesVolumeData)
-    case .move, .cancelMove, .hold, .endStep: .managesVolumeData
+    case .endStep(_, let outcome): max(outcome.requiredLevel, .managesVolumeData)
+    case .move, .cancelMove, .hold: .managesVolumeData
     }
   }
 
@@ -116,11 +120,11 @@ public enum VolumeChange: Hashable, Sendable {
     }
   }
 
-  /// A restore on a named node moves the pin, as `tercet release` does.
+  /// A restore on a named node moves the pin, as `tercet release` does. A joint one needs the right to restore a database.
   var scope: IntentRule.Scope {
     switch self {
     case .backup(let volume, .cancel): .stack(String(volume.prefix { $0 != "/" }))
-    case .backup(let volume, .begin(let request)) where request.node == nil:
+    case .backup(let volume, .begin(let request)) where request.node == nil && !request.isJoint:
       .stack(String(volume.prefix { $0 != "/" }))
     default: .cluster
     }

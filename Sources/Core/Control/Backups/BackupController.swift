@@ -52,6 +52,8 @@ extension Controllers {
     }
     guard input.silence(of: run.node) < settings.nodeHeardWithin else { return nil }
     if run.phase == .stopping {
+      // Its volume's run replaces both.
+      guard !run.request.isJoint else { return nil }
       let services = input.state.services.keys.filter { $0.stack == database.stack }
       return hasStopped(services, since: database.backups.stoppedAt, input) ? .replace(run: run.id) : nil
     }

@@ -16,7 +16,7 @@ extension Controllers {
       backups = database.backups
       (kind, begin, isReady) = ("database", .backup(name, request), readyPrimary(of: database, input) != nil)
     } else if let volume = input.state.volumes[name], volume.specification.backup != nil {
-      if plan.precedesData(of: volume) { return nil }
+      if input.state.isNew(volume) || plan.precedesFirstVersion(writing: volume) { return nil }
       backups = volume.backups
       (kind, begin, isReady) = (
         "volume", .volume(.backup(name, request)), readyHolder(of: volume, input) != nil

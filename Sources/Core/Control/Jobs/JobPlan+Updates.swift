@@ -35,10 +35,10 @@ extension JobPlan {
     return unready.map { "it waits for database \($0.specification.name)" }
   }
 
-  /// Whether this is an update command before a new volume's first writer. Docker may not even have created it.
-  func precedesData(of volume: VolumeState) -> Bool {
-    let state = input.state
-    let writers = state.users(of: [volume.specification.source], writing: true).filter { !state.isJob($0) }
+  /// Whether this is an update command before any service has run on the volume. A backup's commands would need one.
+  func precedesFirstVersion(writing volume: VolumeState) -> Bool {
+    let (state, source) = (input.state, [volume.specification.source])
+    let writers = state.users(of: source, writing: true).filter { !state.isJob($0) }
     return volume.backups.lastGoodBackup == nil
       && state.updatedService(of: name).map(writers.contains) == true
       && writers.allSatisfy { state.services[$0]?.gate == .beforeFirstVersion }

@@ -65,7 +65,7 @@ extension Controllers {
       return BackupOutcome(.failed, "its services left node \(run.node) meanwhile")
     }
     let limit = volume.specification.procedure.timeLimit
-    if run.phase == .stopping || run.phase == .lastPass,
+    if run.phase.keepsServicesStopped,
       timers.hasHeld(.volumeStopped(run: run.id), for: limit, &pass)
     {
       return BackupOutcome(
@@ -73,15 +73,26 @@ extension Controllers {
     }
     switch run.phase {
     case .waiting:
-      return state.runningExcludedJob(of: volume) == nil ? done : nil
+      return state.runningExcludedJob(of: volume) != nil || awaitsDatabase(run, volume, input, &pass)
+        ? nil : done
+    case .marking, .lastMarking: return restorePoint(for: run, volume, input, &pass)
+    case .staged: return nil
     case .stopping:
+      // After the replacement, each half waits for its node.
+      if let partner = state.partner(of: run)?.run,
+        [run.node, partner.node].contains(where: { input.silence(of: $0) >= settings.nodeHeardWithin })
+      {
+        return nil
+      }
       let own = isBackup ? [] : state.services.keys.filter { $0.stack == volume.stack }
       let stopped = own + state.users(of: source, writing: isBackup)
       let isQuiet = state.runningCommand(on: source, writing: isBackup) == nil
       return isQuiet && hasStopped(stopped, since: volume.backups.stoppedAt, input) ? done : nil
     case .working, .lastPass, .finishing, .opening:
       guard let outcome = outcome(of: run.stepID, on: run.node, input) else { return nil }
-      guard isBackup, run.phase == .working, outcome == done else { return outcome }
+      guard isBackup, run.phase == .working, outcome.verdict == .succeeded, outcome.message.isEmpty else {
+        return outcome
+      }
       // The stop is next.
       if let reason = state.obstacle(toStoppingWritersOf: volume, on: run.node) {
         return BackupOutcome(.failed, reason)
@@ -93,7 +104,9 @@ extension Controllers {
   private mutating func due(for volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> BackupRequest.Kind?
   {
-    guard let plan = volume.specification.backup, let node = readyHolder(of: volume, input) else {
+    guard let plan = volume.specification.backup, !input.state.isNew(volume),
+      let node = readyHolder(of: volume, input)
+    else {
       return nil
     }
     let steady = Condition.volumeSteady(volume: volume.name, node: node)

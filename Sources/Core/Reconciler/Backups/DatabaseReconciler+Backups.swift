@@ -9,7 +9,9 @@ extension DatabaseReconciler {
       if database.specification.backup != nil || database.backups.run != nil { plan.databases.append(name) }
       if let spool = database.spoolWork(on: node) { plan.spools.append(spool) }
       if let proof = database.repositoryWork(on: node, others: others) { plan.repositories.append(proof) }
-      if database.primary == node, let archive = database.archiveWork { plan.archives.append(archive) }
+      if database.primary == node, let archive = database.archiveWork(in: state) {
+        plan.archives.append(archive)
+      }
       if let seed = database.backups.seed, seed.node == node { plan.seeds.append(seed.token) }
       guard let run = database.backups.run, run.node == node else { continue }
       if run.phase == .stopping { plan.seeds.append(run.token) }
@@ -30,7 +32,9 @@ extension Database {
   }
 
   fileprivate func work(for run: BackupRun, in state: State) -> BackupWork {
-    backups.work(for: run, of: effectiveSpecification, in: state)
+    var work = backups.work(for: run, of: effectiveSpecification, in: state)
+    work.neededPoints = state.neededPoints(of: self)
+    return work
   }
 
   fileprivate func copyWork(for run: BackupRun, in state: State) -> BackupWork? {
@@ -59,7 +63,8 @@ extension Database {
   /// Nothing is written into a repository that may be another database's.
   fileprivate func repositoryWork(on node: String, others: [Report]) -> RepositoryWork? {
     guard specification.zones.count > 1, members.contains(node), backups.ownsRepository,
-      let settings = effectiveSpecification.backup, settings.stanza != nil
+      let settings = effectiveSpecification.backup, settings.stanza != nil,
+      settings.bucket == nil || !backups.lacksBackup
     else { return nil }
     let name = specification.name
     let marks = members.sorted().compactMap { member in
@@ -69,11 +74,13 @@ extension Database {
     return RepositoryWork(database: name, settings: settings, marks: marks)
   }
 
-  fileprivate var archiveWork: ArchiveWork? {
+  fileprivate func archiveWork(in state: State) -> ArchiveWork? {
     guard let settings = effectiveSpecification.backup, settings.stanza != nil else { return nil }
     var archive = ArchiveWork(database: specification.name, settings: settings)
     archive.expectsBackup = !backups.needsBackup && backups.run?.request.kind != .backup
     if backups.run?.request.kind == .drill { archive.drill = backups.run?.token }
+    archive.restorePoints = state.volumes(matching: self).compactMap(\.backups.run).filter(\.phase.isMarking)
+      .map(\.stepID)
     return archive
   }
 }

@@ -73,7 +73,11 @@ struct VolumeReconciler: ResourceReconciler {
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
-    report.volumeSteps = steps
+    report.volumeSteps = steps.map { step in
+      var step = step
+      step.outcome = step.outcome?.limited(to: state.featureLevel)
+      return step
+    }
     report.markedVolumes = sightings.compactMap(\.confirmation)
   }
 }

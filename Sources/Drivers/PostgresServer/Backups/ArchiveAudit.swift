@@ -119,6 +119,35 @@ actor ArchiveAudit {
     return failure
   }
 
+  /// Makes a restore point, and confirms that the repository has a backup and all WAL up to it.
+  ///
+  /// - Returns: nil if that is worth another attempt.
+  func archiveRestorePoint() async throws -> RestorePoint? {
+    guard let connection = try? session.connectToPrimary()?.connection else { return nil }
+    let name = "tercet-" + String(UInt64.random(in: 0 ... .max), radix: 16)
+    let row = try connection.query(
+      """
+      SELECT lsn, pg_walfile_name(lsn), (extract(epoch FROM clock_timestamp()) * 1000)::bigint
+      FROM pg_create_restore_point($1) AS lsn
+      """, [name], within: .seconds(30)
+    ).first
+    guard let position = row?[0].flatMap({ LSN($0) }), let segment = row?[1],
+      let timeline = UInt64(segment.prefix(8), radix: 16), let time = row?[2].flatMap({ Int64($0) })
+    else { throw PostgresError.connectionFailed("an answer without a WAL position") }
+    try await queue.flush(connection, files: files, pgBackRest: try pgBackRest())
+    await check()
+    if let reason = finding.hasNoBackup
+      ? "the repository has no backup of it" : finding.gap ?? finding.failure
+    {
+      throw BackupError(reason)
+    }
+    guard let ledger, ledger.backup.end <= position, ledger.confirmedSegment ?? "" >= segment,
+      ledger.unconfirmed.allSatisfy({ $0 > segment })
+    else { return nil }
+    return RestorePoint(
+      milliseconds: time, record: .init(stanza: stanza, name: name, timeline: timeline, position: position))
+  }
+
   func check() async {
     let (began, trigger) = (revision, trigger)
     do {

@@ -56,6 +56,7 @@ extension BackupJob {
     ]
     var outcome = BackupOutcome(.succeeded, parts.compactMap(\.self).joined(separator: "; "))
     outcome.hasExpiredFormer = expiry?.hasExpiredFormer == true
+    outcome.warnings = expiry?.warnings ?? []
     // The leader would answer an outdated finding with another backup.
     await audit?.restart()
     return outcome
@@ -102,13 +103,15 @@ extension BackupJob {
     return Int64(time(nil)) - full.started >= Int64(pgBackRest.settings.fullEveryDays) * 86_400 - 3_600
   }
 
-  /// Frees space for the WAL archive.
+  /// Frees space in a directory for the WAL archive. pgBackRest would leave that to the next backup.
   private func removeUnfinishedBackups(of stanza: String) async throws {
-    guard let known = try await pgBackRest.catalog()[stanza], known.error == nil else { return }
+    guard let path = pgBackRest.directory(of: work.specification.name),
+      let known = try await pgBackRest.catalog()[stanza], known.error == nil
+    else { return }
     let names = try await pgBackRest.output(["repo-ls", "backup/" + stanza]).split(separator: "\n")
     for name in names
     where name.first?.isNumber == true && !known.backups.contains(where: { $0.label == name }) {
-      _ = try await pgBackRest.output(["--recurse", "repo-rm", "backup/\(stanza)/\(name)"])
+      try await pgBackRest.runUtility("rm", ["-rf", "\(path)/backup/\(stanza)/\(name)"])
     }
   }
 }

@@ -15,7 +15,9 @@ extension BackupJob {
   /// Has the primary commit and archive. Nil if the run needs nothing newer than the archive has.
   func prepareProof() async throws -> Proof? {
     // A test commit would write to a copy's source.
-    guard pgBackRest.settings.stanza != nil, !work.request.stopsAtBackup, work.target == nil else {
+    guard pgBackRest.settings.stanza != nil, !work.request.stopsAtBackup, work.target == nil,
+      work.request.point?.record == nil
+    else {
       return nil
     }
     progress("archiving WAL")
@@ -58,16 +60,14 @@ extension BackupJob {
   /// - Returns: the time of the last commit that was replayed, and a warning if later ones may exist.
   func checkEnd(
     _ connection: Connection, _ stanza: BackupCatalog.Stanza?, from backup: BackupCatalog.Backup,
-    proof: Proof?
+    isToEnd: Bool, proof: Proof?
   ) throws -> (lastCommit: String?, warning: String?) {
     let row = try connection.query(
       "SELECT pg_last_xact_replay_timestamp(), pg_walfile_name(pg_last_wal_replay_lsn() + 1)",
       within: .seconds(30)
     ).first
     let lastCommit = row?[0]
-    guard work.request.targetMilliseconds == nil, !work.request.stopsAtBackup else {
-      return (lastCommit, nil)
-    }
+    guard isToEnd else { return (lastCommit, nil) }
     let remedy = "what comes before restores with `--to \(lastCommit.map { "'\($0)'" } ?? "backup")`"
     if let reached = row?[1], let last = stanza?.lastSegment, reached.dropFirst(8) < last.dropFirst(8) {
       throw BackupError(

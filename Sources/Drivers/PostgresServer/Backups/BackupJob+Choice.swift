@@ -37,8 +37,23 @@ extension BackupJob {
     }
   }
 
+  private func newestBackup(in stanza: BackupCatalog.Stanza, before record: RestorePoint.Record) async throws
+    -> BackupCatalog.Backup
+  {
+    for backup in stanza.backups.reversed()
+    where backup.end <= record.position && backup.timeline <= record.timeline {
+      if backup.timeline == record.timeline { return backup }
+      let history = try await pgBackRest.output([
+        "repo-get", "archive/\(stanza.name)/\(backup.archive)/" + RecoveryPath.fileName(of: record.timeline),
+      ])
+      if let fork = forkPosition(of: backup.timeline, history: history), backup.end <= fork { return backup }
+    }
+    throw BackupError("the backups of history \(stanza.name) from before the restore point have expired")
+  }
+
   /// A primary that was cut off may have finished a backup with WAL that its successor never received.
   private func newestUsableBackup(in stanza: BackupCatalog.Stanza) async throws -> BackupCatalog.Backup {
+    if let record = work.request.point?.record { return try await newestBackup(in: stanza, before: record) }
     // The stanza was chosen because it has one.
     let candidates = Array(
       stanza.backups.filter { work.request.fits(label: $0.label, ended: $0.ended) }.reversed())

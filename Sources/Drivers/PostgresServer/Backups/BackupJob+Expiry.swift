@@ -12,7 +12,7 @@ extension BackupJob {
 
   /// Carries out `BackupWork.expiry`. pgBackRest's own retention cannot spare a backup.
   func expire(in stanza: String, _ catalog: BackupCatalog) async throws -> (
-    note: String?, hasExpiredFormer: Bool
+    note: String?, hasExpiredFormer: Bool, warnings: [String]
   ) {
     // A drill of an earlier release, or on a node that cannot write to the repository, has left no record.
     for backup in catalog.backups where backup.label == work.provenLabel {
@@ -40,8 +40,8 @@ extension BackupJob {
       }
     } catch {
       // The backup itself is good, and the next expiry tries again.
-      return (expiry.note, false)
+      return (expiry.note, false, ["earlier histories have not expired: \(error)"])
     }
-    return (expiry.note, work.removesFormerStanzas(by: expiry, among: catalog.stanzas.map(\.name)))
+    return (expiry.note, work.removesFormerStanzas(by: expiry, among: catalog.stanzas.map(\.name)), [])
   }
 }

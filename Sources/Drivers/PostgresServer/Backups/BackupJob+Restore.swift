@@ -8,7 +8,9 @@ extension BackupJob {
     let scratch = ScratchServer(
       token: work.token, configuration: configuration, files: files, owner: pgBackRest.owner)
     // The Raft log may already rely on this data.
-    if let message = DurableFile.text(scratch.marker) { return success(message, scratch.origin) }
+    if let message = DurableFile.text(scratch.marker) {
+      return success(message, scratch.origin, scratch.warnings)
+    }
     try scratch.remove()
     do {
       let proof = try await prepareProof()
@@ -19,12 +21,12 @@ extension BackupJob {
       try Task.checkCancellation()
       guard work.request.kind == .drill else {
         try scratch.complete(message, origin)
-        return success(message, origin)
+        return success(message, origin, scratch.warnings)
       }
       try scratch.remove()
       // The log has the result too, and the next backup repeats this.
       try? await withDeadline(.seconds(BackupFiles.archiveSeconds)) { try await self.recordDrill(of: backup) }
-      return success(message, nil)
+      return success(message, nil, [])
     } catch {
       PgBackRest.kill(naming: pgBackRest.file)
       try? scratch.remove()
@@ -32,8 +34,9 @@ extension BackupJob {
     }
   }
 
-  private func success(_ message: String, _ origin: RestoreOrigin?) -> BackupOutcome {
+  private func success(_ message: String, _ origin: RestoreOrigin?, _ warnings: [String]) -> BackupOutcome {
     var outcome = BackupOutcome(.succeeded, message)
+    outcome.warnings = warnings
     if work.reportsOrigin { outcome.origin = origin }
     return outcome
   }
@@ -68,11 +71,22 @@ extension BackupJob {
       try await scratch.start(for: work, limits: limits, stoppingBefore: position, fetchingWith: fetch, tools)
       recovered = try await awaitRecovery(of: scratch, check: watchRoom)
     }
+    var isToEnd = request.targetMilliseconds == nil && !request.stopsAtBackup && request.point == nil
+    if recovered == nil, scratch.hasMissedTarget,
+      work.mayEndEarly(in: backup.stanza, afterBackupEnded: backup.ended, among: catalog.histories)
+    {
+      var whole = work
+      (whole.request.targetMilliseconds, isToEnd) = (nil, true)
+      try await scratch.start(for: whole, limits: limits, fetchingWith: fetch, tools)
+      recovered = try await awaitRecovery(of: scratch, check: watchRoom)
+      try scratch.warn("its archive ends before the volume's backup began, so it may be older than the files")
+    }
     guard let server = recovered else {
       throw recoveryFailure(of: scratch, catalog[backup.stanza], from: backup)
     }
     let end = try checkEnd(
-      scratch.session.connect(to: server), catalog[backup.stanza], from: backup, proof: proof)
+      scratch.session.connect(to: server), catalog[backup.stanza], from: backup, isToEnd: isToEnd,
+      proof: proof)
     var notes = [end.lastCommit.map { "last commit at \($0)" }, end.warning].compactMap(\.self)
     notes += try checkDatabase(of: scratch, server, lastCommit: end.lastCommit)
     if let note = try scratch.mergeTablespaces(server, progress: progress) { notes.append(note) }
@@ -88,11 +102,12 @@ extension BackupJob {
   }
 
   /// Replaying prepared transactions needs the limits that were in force, wherever they were set. The control files
-  /// of the backup and of the live server record them.
+  /// of the backup and of the live server record them. A drill must do without the second, as a new machine would.
   private func recoveryLimits(of scratch: ScratchServer, _ tools: Tools) async -> [Setting] {
     var recorded: [ControlData] = []
     let version = DurableFile.text(scratch.data + "/PG_VERSION")
-    for data in [scratch.data, directory.data] where DurableFile.text(data + "/PG_VERSION") == version {
+    let sources = work.request.kind == .drill ? [scratch.data] : [scratch.data, directory.data]
+    for data in sources where DurableFile.text(data + "/PG_VERSION") == version {
       // The live data may be damaged.
       if let control = try? await tools.controlData(of: data) { recorded.append(control) }
     }
@@ -139,7 +154,7 @@ extension BackupJob {
         "the WAL after backup \(backup.label) creates a tablespace, which cannot be replayed beside the live server; "
           + "restore to an earlier time, or from a later backup", .damaged)
     }
-    guard scratch.lastLogged(after: "recovery ended before configured recovery target") == nil else {
+    guard !scratch.hasMissedTarget else {
       let lastCommit = scratch.lastLogged(after: "last completed transaction was at log time ")
       let later = stanza?.backups.first { $0.ended > backup.ended }
       let resumes = later.map {
@@ -154,7 +169,10 @@ extension BackupJob {
     guard let text = reason ?? fatal, !text.contains("signal") else {
       return BackupError("the scratch server was ended while it replayed WAL")
     }
-    let isDamaged = Self.showsDamage(text) || ServerLog.showsDamage(text)
+    // A limit was raised after the backup. The next one records it.
+    let isDamaged =
+      text.contains("maximum number of prepared transactions") || Self.showsDamage(text)
+      || ServerLog.showsDamage(text)
     return BackupError(
       "the WAL after backup \(backup.label) cannot be replayed: \(text)", isDamaged ? .damaged : .failed)
   }

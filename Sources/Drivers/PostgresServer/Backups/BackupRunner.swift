@@ -22,6 +22,8 @@ final class BackupRunner: Sendable {
     var proofs: [String: (proof: RepositoryProof, task: Task<Void, Never>)] = [:]
     /// The test commits of drills, by token.
     var commits: [String: Task<Void, Never>] = [:]
+    /// The restore points of volumes' backups, by step.
+    var points: [String: (task: Task<Void, Never>, report: VolumeStepReport)] = [:]
   }
 
   init(configuration: PostgresServer.Configuration, logger: Logger) {
@@ -36,6 +38,7 @@ final class BackupRunner: Sendable {
     shared.withLock { shared in
       shared.plan = plan
       applyArchives(&shared, changed: changed)
+      applyRestorePoints(&shared, changed: changed)
       applySpools(&shared, changed: changed)
       applyProofs(&shared, changed: changed)
       for (database, run) in shared.runs where !plan.work.contains(where: { $0.token == run.seen.token }) {
@@ -88,6 +91,40 @@ final class BackupRunner: Sendable {
     }
   }
 
+  private func applyRestorePoints(_ shared: inout Shared, changed: @escaping @Sendable (String) -> Void) {
+    let archives = shared.plan.archives
+    for (step, known) in shared.points where !archives.contains(where: { $0.restorePoints.contains(step) }) {
+      known.task.cancel()
+      shared.points[step] = nil
+    }
+    for archive in archives {
+      guard let audit = shared.audits[archive.database]?.audit else { continue }
+      for step in archive.restorePoints where shared.points[step] == nil {
+        let task = Task {
+          let outcome = await Self.restorePoint(from: audit)
+          guard !Task.isCancelled else { return }
+          self.shared.withLock { $0.points[step]?.report.outcome = outcome }
+          changed(archive.database)
+        }
+        shared.points[step] = (task, VolumeStepReport(id: step))
+      }
+    }
+  }
+
+  /// The leader sets the time limit.
+  private static func restorePoint(from audit: ArchiveAudit) async -> BackupOutcome {
+    var outcome = BackupOutcome(.succeeded, "")
+    do {
+      try await waitUntil(every: .seconds(2)) {
+        outcome.restorePoint = try await audit.archiveRestorePoint()
+        return outcome.restorePoint != nil
+      }
+    } catch {
+      return BackupOutcome(.failed, "\(error)")
+    }
+    return outcome
+  }
+
   private func applySpools(_ shared: inout Shared, changed: @escaping @Sendable (String) -> Void) {
     for (database, known) in shared.spools where !shared.plan.spools.contains(known.archiver.work) {
       known.task.cancel()
@@ -125,7 +162,7 @@ final class BackupRunner: Sendable {
     let tasks = shared.withLock {
       [
         $0.runs.values.map(\.task), $0.audits.values.map(\.task), $0.spools.values.map(\.task),
-        $0.proofs.values.map(\.task), Array($0.commits.values),
+        $0.proofs.values.map(\.task), Array($0.commits.values), $0.points.values.map(\.task),
       ].joined()
     }
     for task in tasks { task.cancel() }
@@ -162,6 +199,9 @@ final class BackupRunner: Sendable {
     }
     if let proof = shared.withLock({ $0.proofs[database]?.proof })?.finding {
       (seen.mark, seen.sharingFailure) = (proof.mark, proof.failure)
+    }
+    seen.restorePoints = shared.withLock { shared in
+      (archive?.restorePoints ?? []).compactMap { shared.points[$0]?.report }
     }
     seen.hasGap = seen.gapReason != nil || access(files.gap, F_OK) == 0
     return seen
@@ -226,7 +266,7 @@ final class BackupRunner: Sendable {
       level: outcome.verdict == .succeeded ? .info : .error,
       "database \(database): \(work.request.kind) \(outcome.verdict == .succeeded ? "done" : "failed"): \(outcome.message)"
     )
-    note { $0.outcome = outcome }
+    note { $0.outcome = outcome.limited(to: work.featureLevel) }
   }
 
   /// Removes the files of finished runs and removed databases, including those of an earlier process.

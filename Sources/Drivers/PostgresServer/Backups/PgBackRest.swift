@@ -56,7 +56,9 @@ struct PgBackRest: Sendable {
   }
 
   /// A database's part of the repository; nil in a bucket.
-  func directory(of database: String) -> String? { settings.bucket == nil ? settings.repository + "/" + database : nil }
+  func directory(of database: String) -> String? {
+    settings.bucket == nil ? settings.repository + "/" + database : nil
+  }
 
   /// Runs one of the coreutils as pgBackRest's user. Its own commands that change single files are internal.
   func runUtility(_ name: String, _ arguments: [String]) async throws {

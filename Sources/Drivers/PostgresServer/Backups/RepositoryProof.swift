@@ -81,7 +81,8 @@ actor RepositoryProof {
       try await withDeadline(limit, throwing: tool.silence) {
         // A mark would create the directory of a missing mount.
         try await tool.checkRepository()
-        return try await tool.output(["--io-timeout=15", "repo-ls", directory]).split(separator: "\n").map(String.init)
+        return try await tool.output(["--io-timeout=15", "repo-ls", directory]).split(separator: "\n").map(
+          String.init)
       }
     }
     func run(_ utility: String, _ arguments: String...) async throws {

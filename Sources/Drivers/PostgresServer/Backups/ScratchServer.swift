@@ -39,6 +39,15 @@ struct ScratchServer: Sendable {
     return RestoreOrigin(cluster: String(lines[0]), stanza: String(lines[1]), label: String(lines[2]))
   }
 
+  var warnings: [String] {
+    (DurableFile.text(path + "/warnings") ?? "").split(separator: "\n").map(String.init)
+  }
+
+  /// Adds a line to the outcome of the run, also if another process reports that.
+  func warn(_ line: String) throws {
+    try DurableFile.write((warnings + [line]).joined(separator: "\n"), to: path + "/warnings")
+  }
+
   func complete(_ message: String, _ origin: RestoreOrigin?) throws {
     if let origin {
       try DurableFile.write("\(origin.cluster)\n\(origin.stanza)\n\(origin.label)", to: path + "/origin")
@@ -115,6 +124,11 @@ struct ScratchServer: Sendable {
     }
     if let position {
       settings += [("recovery_target_lsn", position.description), ("recovery_target_inclusive", "off")]
+    } else if let record = work.request.point?.record {
+      // A failover may have left the point behind.
+      settings += [
+        ("recovery_target_name", record.name), ("recovery_target_timeline", String(record.timeline)),
+      ]
     } else if let time = work.request.targetMilliseconds {
       settings.append(("recovery_target_time", utcText(milliseconds: time)))
     } else if work.request.stopsAtBackup {
@@ -153,6 +167,9 @@ struct ScratchServer: Sendable {
     else { return nil }
     return LSN(String(context.prefix { $0 != " " }))
   }
+
+  /// Whether the WAL ended before the target. Postgres has no exit code for that.
+  var hasMissedTarget: Bool { lastLogged(after: "recovery ended before configured recovery target") != nil }
 
   func allowTablespaceChanges() throws { try Directory.make(tablespaceLinks, mode: 0o700, owner: owner) }
 

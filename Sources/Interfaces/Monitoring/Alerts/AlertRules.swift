@@ -139,9 +139,10 @@ package struct AlertRules {
 
   private var backups: [Finding] {
     status.databases.compactMap { database in
-      guard let backup = database.backup, let problem = backup.problems.last?.message else { return nil }
+      let problems = (database.backup?.problems ?? []).filter { $0.code.alert == nil }
+      guard let problem = problems.last?.message else { return nil }
       // These are retried within seconds.
-      let isPassing = backup.problems.allSatisfy {
+      let isPassing = problems.allSatisfy {
         $0.code == .backupArchiveFailed || $0.code == .backupRepositoryNotShared
       }
       return Finding(
@@ -152,7 +153,9 @@ package struct AlertRules {
 
   private var volumeBackups: [Finding] {
     (status.volumes ?? []).compactMap { volume in
-      guard !volume.awaitsRestore, let problem = volume.problems.last else { return nil }
+      guard !volume.awaitsRestore, let problem = volume.problems.last(where: { $0.code.alert == nil }) else {
+        return nil
+      }
       // An update may have tasks on two nodes for a moment, and NFS shows new files late.
       let isPassing = volume.obstacle != nil || problem.code == .backupRepositoryNotShared
       return Finding(

@@ -9,6 +9,9 @@ extension ProblemCode {
     case .dockerNetworkMissing, .hostKeepsChanging, .hostUnfit, .nodeAddressMissing: ("host_changed", 5_000)
     case .ingressAddressInUse: ("address_in_use", 5_000)
     case .packetsDropped: ("packets_dropped", 0)
+    // A backup that was missed is made up at once.
+    case .backupOverdue: ("backup_overdue", 60_000)
+    case .backupWarning: ("backup_warning", 0)
     case .restoreAwaited: ("restore_awaited", 3_600_000)
     case .nodeCertificateInvalid, .nodeRejected: ("node_rejected", 10_000)
     case .databaseReplicationStalled: ("replication_stalled", 45_000)

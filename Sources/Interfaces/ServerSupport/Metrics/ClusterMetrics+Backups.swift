@@ -21,6 +21,11 @@ extension ClusterMetrics {
         { age($0.lastGoodDrill) }
       ),
       ("tercet_backup_failed", "1 if the last backup did not succeed.", { failed($0.lastBackup) }),
+      ("tercet_backup_overdue", "1 if a backup is overdue, also the first.", { $0.overdue != nil ? 1 : 0 }),
+      (
+        "tercet_backup_warnings", "Warnings of the last good backup.",
+        { Double($0.lastGoodBackup?.warnings?.count ?? 0) }
+      ),
       (
         "tercet_backup_drill_failed", "1 if the last restore drill did not succeed.", { failed($0.lastDrill) }
       ),

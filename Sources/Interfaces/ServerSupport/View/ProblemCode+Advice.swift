@@ -112,6 +112,9 @@ extension Problem {
     case .backupBadPages: "Check the node's disk, then switch to the secondary or restore."
     case .backupFailed:
       "Run the command that it names, or remove that cause; a failed backup is retried by itself."
+    case .backupOverdue:
+      "Remove the cause that it names; otherwise `tercet backup create \(subject)` shows it."
+    case .backupWarning: "Remove that cause, then run `tercet backup create \(subject)`."
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
     case .backupRepositoryNotShared:
       "Remove that cause: both nodes must read and write one repository. The proof is repeated by itself."

@@ -1,12 +1,14 @@
 import APIDocuments
 import Cluster
+import Manager
+import Raft
 
 extension ViewReader {
   /// Nil for a database without `backup:`.
   func backupStatus(of database: Database) -> BackupStatus? {
     guard let settings = database.specification.backup else { return nil }
     let (name, backups) = (database.specification.name, database.backups)
-    var status = BackupStatus(backups, in: settings) { progress(of: $0, database) }
+    var status = backupStatus(backups, in: settings) { progress(of: $0, database) }
     // A generation's first backup creates the stanza, and reports archiving's failures itself.
     let isFirstBackup = backups.run?.request.kind == .backup && backups.lastBackup == nil
     if let primary = database.primary, let seen = observation(of: name, on: primary)?.backup,
@@ -32,6 +34,20 @@ extension ViewReader {
     return status
   }
 
+  private func backupStatus(_ backups: Backups, in settings: BackupSettings, progress: (BackupRun) -> String)
+    -> BackupStatus
+  {
+    var status = BackupStatus(backups, in: settings, progress: progress)
+    guard let seconds = backups.overdueSeconds(by: settings.schedule, at: view.wallClockMilliseconds) else {
+      return status
+    }
+    let delay = seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
+    status.overdue =
+      "its \(backups.lastGoodBackup == nil ? "first " : "")backup is overdue by \(delay)"
+      + (status.running.map { " (\($0.kind) on \($0.node): \($0.progress))" } ?? "")
+    return status
+  }
+
   func run(of database: Database) -> BackupStatus.Run? {
     database.backups.run.map { $0.status(progress: progress(of: $0, database)) }
   }
@@ -41,13 +57,74 @@ extension ViewReader {
       return "waiting for node \(run.node)"
     }
     switch run.phase {
-    case .working, .waiting, .lastPass, .finishing:
+    case .waiting: return "waiting for the restore of its volume"
+    case .working, .marking, .lastMarking, .lastPass, .finishing, .staged:
       return own.backup.flatMap { $0.token == run.token && !$0.progress.isEmpty ? $0.progress : nil }
         ?? "starting"
     case .stopping: return "stopping the services of stack \(database.stack)"
     case .opening:
       return run.request.copy.map { "starting database \($0)" }
         ?? "moving the old data directory away and starting the restored database"
+    }
+  }
+}
+
+// MARK: Volumes
+
+extension ViewReader {
+  func backupStatus(of volume: VolumeState, in settings: BackupSettings) -> BackupStatus {
+    var status = backupStatus(volume.backups, in: settings) { progress(of: $0, volume) }
+    status.sharingFailure = sharingFailure(of: volume)
+    status.overdue = overdueJob(of: volume) ?? status.overdue
+    // No node has an empty name, so all homes count.
+    let connected = state.volumes(restoredWith: volume, on: "")
+    if !connected.isEmpty { status.connectedVolumes = connected }
+    return status
+  }
+
+  private func overdueJob(of volume: VolumeState) -> String? {
+    guard let run = volume.backups.run, run.phase == .waiting, let job = state.runningExcludedJob(of: volume),
+      view.wallClockMilliseconds - run.startedMilliseconds
+        > volume.specification.procedure.timeLimit.milliseconds
+    else { return nil }
+    return "its backup is overdue: it has waited for job \(job) longer than its `time_limit`; "
+      + "if that hangs, run `tercet job stop \(job)`"
+  }
+
+  /// The backups of the volumes that have `x-backup`, by name.
+  var volumeBackups: [(name: String, backup: BackupStatus)] {
+    state.volumes.values.compactMap { volume in
+      volume.specification.backup.map { (volume.name, backupStatus(of: volume, in: $0)) }
+    }
+  }
+
+  private func sharingFailure(of volume: VolumeState) -> String? {
+    guard let id = volume.repositoryStepID else { return nil }
+    for node in state.nodes.keys {
+      let outcome = freshReport(of: node)?.volumeSteps.first { $0.id == id }?.outcome
+      if let outcome, outcome.verdict != .succeeded { return "node \(node) \(outcome.message)" }
+    }
+    return nil
+  }
+
+  private func progress(ofDatabaseOf volume: VolumeState) -> String {
+    guard let database = state.database(of: volume) else { return "starting" }
+    let name = database.specification.name
+    return run(of: database).map { "waiting for the \($0.kind) of database \(name): \($0.progress)" }
+      ?? "waiting for database \(name)"
+  }
+
+  private func progress(of run: BackupRun, _ volume: VolumeState) -> String {
+    switch run.phase {
+    case .waiting:
+      state.runningExcludedJob(of: volume).map { "waiting for job \($0)" } ?? progress(ofDatabaseOf: volume)
+    case .staged: progress(ofDatabaseOf: volume)
+    case .marking, .lastMarking: "making a restore point in its database"
+    case .stopping: "stopping its services"
+    case .opening:
+      "putting the restored data in place: \(progress(ofStep: run.stepID, on: run.node, using: []))"
+    case .working, .lastPass, .finishing:
+      progress(ofStep: run.stepID, on: run.node, using: [volume.specification.source])
     }
   }
 }
@@ -83,9 +160,11 @@ extension BackupResult {
       case .foreignRepository: .foreignRepository
       case .cancelled: .cancelled
       }
-    return .init(
+    var result = BackupStatus.Result(
       id: id, node: node, startedMilliseconds: startedMilliseconds, endedMilliseconds: endedMilliseconds,
       outcome: name,
       message: outcome.message)
+    if !outcome.warnings.isEmpty { result.warnings = outcome.warnings }
+    return result
   }
 }

@@ -98,45 +98,14 @@ extension ViewReader {
       status.disposable = true
       return status
     }
-    status.backup = BackupStatus(volume.backups, in: settings) { progress(of: $0, volume) }
-    status.backup?.sharingFailure = sharingFailure(of: volume)
+    status.backup = backupStatus(of: volume, in: settings)
     (status.obstacle, status.awaitsRestore) = (state.backupObstacle(of: volume), volume.awaitsRestore)
     status.database = volume.specification.procedure.database
     status.spareNode = state.newNode(for: state.group(of: volume), besides: state.holder(of: volume))
     return status
   }
 
-  /// The backups of the volumes that have `x-backup`, by name.
-  var volumeBackups: [(name: String, backup: BackupStatus)] {
-    state.volumes.values.compactMap { volume in
-      guard let settings = volume.specification.backup else { return nil }
-      var backup = BackupStatus(volume.backups, in: settings) { _ in "" }
-      backup.sharingFailure = sharingFailure(of: volume)
-      return (volume.name, backup)
-    }
-  }
-
-  private func sharingFailure(of volume: VolumeState) -> String? {
-    guard let id = volume.repositoryStepID else { return nil }
-    for node in state.nodes.keys {
-      let outcome = freshReport(of: node)?.volumeSteps.first { $0.id == id }?.outcome
-      if let outcome, outcome.verdict != .succeeded { return "node \(node) \(outcome.message)" }
-    }
-    return nil
-  }
-
-  private func progress(of run: BackupRun, _ volume: VolumeState) -> String {
-    switch run.phase {
-    case .waiting: "waiting for job \(state.runningExcludedJob(of: volume)?.description ?? "")"
-    case .stopping: "stopping its services"
-    case .opening:
-      "putting the restored data in place: \(progress(ofStep: run.stepID, on: run.node, using: []))"
-    case .working, .lastPass, .finishing:
-      progress(ofStep: run.stepID, on: run.node, using: [volume.specification.source])
-    }
-  }
-
-  private func progress(ofStep id: String, on node: String, using storage: [String]) -> String {
+  func progress(ofStep id: String, on node: String, using storage: [String]) -> String {
     guard let report = freshReport(of: node) else { return "waiting for node \(node)" }
     let step = report.volumeSteps.first { $0.id == id }
     if step?.outcome != nil, let service = state.runningCommand(on: storage) {

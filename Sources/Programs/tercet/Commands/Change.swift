@@ -30,11 +30,16 @@ struct Change {
       return nil
     }
     do {
+      let awaited = goal(reply)
       let report = try await Waiting(
         client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp,
         patience: patience
-      ).wait(for: goal(reply))
-      printResult(reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done")
+      ).wait(for: awaited)
+      let warnings = awaited.warnings(in: report)
+      for warning in warnings { StandardError.line("tercet: warning: \(warning)") }
+      printResult(
+        reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done",
+        warnings: warnings)
       return report
     } catch {
       let failure = Self.failure(error, after: reply)
@@ -53,8 +58,9 @@ struct Change {
   }
 
   /// Ends a command that has made several changes, up to the entry at `index`.
-  func finish(at index: UInt64) {
-    let report = ChangeReport(index: index, outcome: .accepted, result: "done")
+  func finish(at index: UInt64, warnings: [String] = []) {
+    let report = ChangeReport(
+      index: index, outcome: .accepted, result: "done", warnings: warnings.isEmpty ? nil : warnings)
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : "done")
   }
 
@@ -66,8 +72,10 @@ struct Change {
       "accepted at index \(reply.index); the cluster continues, but its progress is unknown: \(error)")
   }
 
-  private func printResult(_ reply: IntentReply, result: String, _ sentence: String) {
-    let report = ChangeReport(index: reply.index, outcome: reply.outcome, result: result)
+  private func printResult(_ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [])
+  {
+    let report = ChangeReport(
+      index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings)
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
   }
 }
@@ -78,6 +86,8 @@ private struct ChangeReport: Encodable {
   let outcome: IntentReply.Outcome
   /// `done`, `detached`, `rolledBack`, `unfinished` or `failed`.
   let result: String
+  /// Missing if there are none.
+  var warnings: [String]?
 }
 
 extension CommandFailure.Code {

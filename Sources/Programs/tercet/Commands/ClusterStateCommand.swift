@@ -142,7 +142,8 @@ struct ClusterStateCommand: AsyncParsableCommand {
       try await recovery.holdNewStacks()
       try await importer.run(progress: progress)
       let suspended = try await recovery.restoreAndStart()
-      let summary = ExportSummary(importer.export)
+      var summary = ExportSummary(importer.export)
+      if !recovery.restoration.warnings.isEmpty { summary.warnings = recovery.restoration.warnings }
       Terminal.standardOutput.line(
         cluster.json ? JSON.text(summary) : "recovered \(summary.text)" + summary.omissionLines)
       for name in suspended {
@@ -189,6 +190,8 @@ private struct ExportSummary: Encodable {
   let configs: [String]
   let histories: [String: [BackupHistories]]?
   let omissions: [String]?
+  /// Those of a recovery; missing if there are none.
+  var warnings: [String]?
 
   init(_ export: ClusterExport) {
     let all = (export.secrets + export.stacks.flatMap { $0.secrets ?? [] }).map(\.id).sorted()

@@ -34,11 +34,15 @@ struct ReleaseCommand: ClusterCommand {
       "With --restore, the new node; the one with the fewest tasks if left out.", valueName: "node"))
   var node: String?
 
+  @Flag(help: BackupCommand.salvageHelp)
+  var salvage = false
+
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
   func validate() throws {
     if node != nil, !restore { throw ValidationError("--node is only for --restore") }
+    if salvage, !restore { throw ValidationError("--salvage is only for --restore") }
     if restore, waiting.detach { throw ValidationError("--restore cannot be combined with --detach") }
   }
 
@@ -76,7 +80,15 @@ struct ReleaseCommand: ClusterCommand {
     async throws
   {
     let isResumed = volumes.contains(where: \.awaitsRestore)
-    let restored = volumes.filter { $0.backup != nil && (!isResumed || $0.awaitsRestore) }
+    let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
+    // A repeated command asks nothing, so it gives nothing up.
+    let abandonsData = try await restoration.supports(.locatesVolumes) && !isResumed
+    var restored = volumes.filter { $0.backup != nil && (!isResumed || $0.awaitsRestore) }
+    let backedUp = restored.filter { $0.backup?.lastGoodBackup != nil || $0.backup?.restoredFrom != nil }
+    if abandonsData, !backedUp.isEmpty { restored = backedUp }
+    let losses = volumes.filter { !isResumed && !restored.contains($0) }.map {
+      "\($0.source) has no backup and starts empty"
+    }
     guard let first = restored.first else {
       throw CommandFailure(.error, "nothing was changed: no volume of \(names[0]) has `x-backup`")
     }
@@ -98,36 +110,35 @@ struct ReleaseCommand: ClusterCommand {
       BackupStatus.age(seconds: Int64(Date().timeIntervalSince1970) - milliseconds / 1_000)
     }
     if !isConfirmed, !isResumed {
-      let facts = volumes.map { volume in
-        volume.backup.map { backup in
-          "\(volume.name) was last backed up "
-            + (backup.lastGoodBackup.map { age($0.startedMilliseconds) } ?? "elsewhere")
-        } ?? "\(volume.source) has no backup and starts empty"
+      let facts = restored.map { volume in
+        "\(volume.name) was last backed up "
+          + (volume.backup?.lastGoodBackup.map { age($0.startedMilliseconds) } ?? "elsewhere")
       }
       try Question.confirm(
         "Start \(names.joined(separator: ", ")) on node \(target) and give up the data on node \(node)? "
-          + facts.joined(separator: "; ") + ".")
+          + (facts + losses).joined(separator: "; ") + ".")
     }
     Interrupt.announce(
       "the restore continues; see `tercet status`, and repeat the command if a volume still waits")
-    let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
+    for loss in losses { restoration.warn(loss) }
     for volume in restored {
       var order = BackupOrder(database: volume.name, action: .restoreInPlace)
-      order.node = target
-      try await restoration.restore(order)
+      (order.node, order.abandonData, order.salvage) = (
+        target, abandonsData ? true : nil, salvage ? true : nil
+      )
+      try await restoration.restore(order, database: volume.database)
       guard let backup = try? await restoration.restoredBackup(of: volume.name) else {
         StandardError.line(
           "tercet: volume \(volume.name) is restored; `tercet backup ls \(volume.name)` has the backup's age")
         continue
       }
-      let rest = volume.database.map { "; database \($0) may refer to newer files" } ?? ""
       StandardError.line(
-        "tercet: volume \(volume.name) has the state of backup \(backup.label), made \(age(backup.startedMilliseconds))\(rest)"
+        "tercet: volume \(volume.name) has the state of backup \(backup.label), made \(age(backup.startedMilliseconds))"
       )
     }
     let index = try await client.status(isCurrent: true).appliedIndex
     try await restoration.wait(for: ServicesGoal(index: index, names: names))
-    Change(client: client, cluster: cluster, waiting: waiting).finish(at: index)
+    restoration.finish(at: index)
   }
 
   private static func name(_ text: String) throws -> ServiceArgument {

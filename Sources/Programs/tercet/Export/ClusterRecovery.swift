@@ -49,34 +49,43 @@ struct ClusterRecovery {
     return backups.filter { $0.1?.lastBackup?.outcome == .foreignRepository }.map(\.0)
   }
 
-  /// The volumes come first, because a database may have to match them.
+  /// A database is restored with the last of its volumes, and the cluster then matches it to all of them.
   private func restoreData(of stack: Stack, isHeld: Bool) async throws {
-    let volumes = (stack.volumes ?? []).filter { $0.backup != nil }
-    for name in volumes.map({ "\(stack.name)/\($0.name)" }) {
-      guard try await settledStatus(of: name).volume?.awaitsRestore == true else { continue }
-      progress("restoring volume \(name)")
-      try await restoration.restore(BackupOrder(database: name, action: .restoreInPlace))
+    var volumes: [VolumeStatus] = []
+    for volume in stack.volumes ?? [] where volume.backup != nil {
+      if let status = try await settledStatus(of: "\(stack.name)/\(volume.name)").volume {
+        volumes.append(status)
+      }
     }
+    var databases: [String] = []
     for database in stack.databases where database.backup != nil {
       let backup = try await settledStatus(of: database.name).backup
-      guard backup.restoredFrom == nil, backup.lastGoodBackup == nil else { continue }
+      if backup.restoredFrom == nil, backup.lastGoodBackup == nil { databases.append(database.name) }
+    }
+    let awaited = volumes.filter(\.awaitsRestore)
+    let joined = databases.compactMap { name in awaited.last { $0.database == name } }
+    for volume in awaited where !joined.contains(volume) {
+      progress("restoring volume \(volume.name)")
+      let unmatched = volume.database.flatMap { databases.contains($0) ? nil : $0 }
+      try await restoration.restore(
+        BackupOrder(database: volume.name, action: .restoreInPlace), database: unmatched)
+    }
+    for name in databases {
       guard isHeld else {
         throw CommandFailure(
           .error,
           "stack \(stack.name) was running before, so its database may have new data; "
-            + "`tercet backup restore \(database.name) --in-place` replaces that")
+            + "`tercet backup restore \(name) --in-place` replaces that")
       }
-      var matching: [String] = []
-      for volume in volumes where volume.procedure.database == database.name {
-        let name = "\(stack.name)/\(volume.name)"
-        if try await BackupCommand.status(of: name, client).backup.restoredFrom != nil {
-          matching.append(name)
-        }
+      let volume = joined.first { $0.database == name }
+      var order = BackupOrder(database: volume?.name ?? name, action: .restoreInPlace)
+      if volume != nil || volumes.contains(where: { $0.database == name && $0.backup?.restoredFrom != nil }) {
+        order.joint = true
       }
-      progress("restoring database \(database.name)")
+      progress("restoring database \(name)" + (volume.map { " with volume \($0.name)" } ?? ""))
       let index = try await client.status(isCurrent: true).appliedIndex
-      try await restoration.wait(for: PrimaryGoal(index: index, database: database.name))
-      try await restoration.restore(database: database.name, matching: matching)
+      try await restoration.wait(for: PrimaryGoal(index: index, database: name))
+      try await restoration.restore(order, database: volume?.database)
     }
   }
 

@@ -6,6 +6,11 @@ struct BackupGoal: Goal {
   let index: UInt64
   /// Or `stack/volume`.
   let database: String
+  /// The database that is restored with the volume. Its run has the same identity.
+  var joined: String?
+
+  private var partner: BackupGoal? { joined.map { BackupGoal(index: index, database: $0) } }
+  private var subject: String { "\(database.namesVolume ? "volume" : "database") \(database)" }
 
   func progress(in report: ProgressReport) -> Progress {
     guard let status = status(in: report) else {
@@ -15,16 +20,21 @@ struct BackupGoal: Goal {
     guard let result = result(in: report) else {
       return .stuck("a later run has replaced the result; see `tercet log`")
     }
-    let kind = database.namesVolume ? "volume" : "database"
-    return result.hasSucceeded ? .done : .failed("\(kind) \(database) on \(result.node): \(result.message)")
+    guard result.hasSucceeded else { return .failed("\(subject) on \(result.node): \(result.message)") }
+    return partner?.progress(in: report) ?? .done
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     if let run = status(in: report)?.running, run.id == index {
       return [.init(name: database, text: "\(run.kind) on \(run.node): \(run.progress)")]
     }
-    return result(in: report).map { [.init(name: database, text: $0.hasSucceeded ? $0.message : "failed")] }
-      ?? []
+    guard let result = result(in: report) else { return [] }
+    guard result.hasSucceeded else { return [.init(name: database, text: "failed")] }
+    return [.init(name: database, text: result.message)] + (partner?.items(in: report) ?? [])
+  }
+
+  func warnings(in report: ProgressReport) -> [String] {
+    (result(in: report)?.warnings ?? []).map { "\(subject): \($0)" } + (partner?.warnings(in: report) ?? [])
   }
 
   private func result(in report: ProgressReport) -> BackupStatus.Result? {

@@ -21,4 +21,10 @@ protocol Goal: Sendable {
   func progress(in report: ProgressReport) -> Progress
   /// The lines of the progress display.
   func items(in report: ProgressReport) -> [ProgressDisplay.Item]
+  /// The flaws of a goal that is reached.
+  func warnings(in report: ProgressReport) -> [String]
+}
+
+extension Goal {
+  func warnings(in report: ProgressReport) -> [String] { [] }
 }

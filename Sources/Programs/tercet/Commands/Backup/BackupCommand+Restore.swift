@@ -13,7 +13,8 @@ extension BackupCommand {
         the old data is moved away, the caches are flushed and the services start again.
 
         A volume is restored into a directory beside it. In place, the `database` of its `x-backup` is restored too, \
-        to the time of the volume's backup.
+        to the restore point of the volume's backup; if either fails, neither is replaced. With another --node, its \
+        services move there, and their other volumes are restored too.
 
         Examples:
           tercet backup restore plone
@@ -66,6 +67,9 @@ extension BackupCommand {
     @Flag(help: "Leave the volume's `database` as it is.")
     var volumeOnly = false
 
+    @Flag(help: BackupCommand.salvageHelp)
+    var salvage = false
+
     @OptionGroup var waiting: Wait
     @OptionGroup var cluster: ClusterOptions
 
@@ -79,6 +83,7 @@ extension BackupCommand {
       if volumeOnly, !inPlace || !database.namesVolume {
         throw ValidationError("--volume-only is only for a volume with --in-place")
       }
+      if salvage, !database.namesVolume { throw ValidationError("--salvage is only for a volume") }
       if !inPlace, confirm != nil { throw ValidationError("--confirm is only for --in-place") }
       try RestoreTime.check(to)
     }
@@ -111,23 +116,73 @@ extension BackupCommand {
       }
     }
 
+    /// The other volumes with backups that have to be on the same node; none without --in-place and --node.
+    private func connectedVolumes(_ client: OperatorClient) async throws -> [VolumeStatus] {
+      guard inPlace, node != nil else { return [] }
+      let all = try await client.status(isCurrent: true).supportedVolumes()
+      guard let own = all.first(where: { $0.name == database }) else { return [] }
+      // The cluster names only those that have data on a node.
+      return all.filter {
+        $0.name != database && $0.backup != nil
+          && (own.backup?.connectedVolumes?.contains($0.name) == true
+            || $0.services.contains(where: own.services.contains))
+      }
+    }
+
+    /// The first restore moves the services, and their other volumes then await theirs.
+    private func restore(
+      _ order: BackupOrder, joining joined: String?, andThen others: [VolumeStatus],
+      _ restoration: Restoration
+    ) async throws {
+      let client = restoration.client
+      Interrupt.announce("it continues; `tercet status` then names any volume that still awaits its restore")
+      try await restoration.restore(order, database: joined)
+      var failures: [String] = []
+      for other in others {
+        guard try await BackupCommand.status(of: other.name, client).volume?.awaitsRestore == true else {
+          continue
+        }
+        var next = order
+        (next.database, next.label, next.history) = (other.name, nil, nil)
+        if other.database != joined { next.joint = nil }
+        do {
+          try await restoration.restore(next, database: other.database)
+        } catch {
+          failures.append((error as? CommandFailure)?.message ?? "\(error)")
+        }
+      }
+      let remedies = try await connectedVolumes(client).filter(\.awaitsRestore).map {
+        "run `tercet backup restore \($0.name) --in-place`"
+      }
+      guard failures.isEmpty, remedies.isEmpty else {
+        throw CommandFailure(
+          .unfinished,
+          "volume \(database) is restored, but its services still wait: "
+            + (failures + remedies).joined(separator: "; "))
+      }
+      restoration.finish(at: try await client.status(isCurrent: true).appliedIndex)
+    }
+
     private func restore(_ volume: VolumeStatus, _ order: BackupOrder, _ client: OperatorClient) async throws
     {
-      let companion = inPlace && !volumeOnly ? volume.database : nil
-      if companion != nil, waiting.detach {
-        throw CommandFailure(.error, "--detach cannot restore a volume together with its database")
+      var order = order
+      let joined = inPlace && !volumeOnly ? volume.database : nil
+      (order.joint, order.salvage) = (joined == nil ? nil : true, salvage ? true : nil)
+      let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
+      try await restoration.check(order)
+      let others = try await connectedVolumes(client).filter { $0.awaitsRestore || $0.nodes != [node ?? ""] }
+      if let other = others.first, waiting.detach {
+        throw CommandFailure(
+          .error, "nothing was changed: --detach would not restore volume \(other.name) too")
       }
       if inPlace {
-        let also = companion.map { " and that of database \($0)" } ?? ""
+        let also = others.map { "volume \($0.name)" } + (joined.map { ["database \($0)"] } ?? [])
         try Question.confirm(
-          "This replaces the data of volume \(database)\(also) with a backup and restarts stack \(volume.stack).",
-          byTyping: database, given: confirm)
+          "This replaces the data of volume \(database)\(also.map { " and that of \($0)" }.joined()) with a backup "
+            + "and restarts stack \(volume.stack).", byTyping: database, given: confirm)
       }
-      if let companion {
-        try await Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
-          .restore(order, with: companion, ofStack: volume.stack)
-        Change(client: client, cluster: cluster, waiting: waiting.options)
-          .finish(at: try await client.status(isCurrent: true).appliedIndex)
+      if inPlace, node != nil, !waiting.detach {
+        try await restore(order, joining: joined, andThen: others, restoration)
       } else if try await BackupCommand.run(order, client, cluster, waiting) == nil {
         return
       }

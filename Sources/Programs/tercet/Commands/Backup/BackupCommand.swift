@@ -44,6 +44,10 @@ struct BackupCommand: ParsableCommand {
     ArgumentHelp("The database's name, or STACK/VOLUME.", valueName: "name")
   }
 
+  static var salvageHelp: ArgumentHelp {
+    "Restore the intact files of a volume's damaged backup, and name the lost ones."
+  }
+
   /// - Throws: `CommandFailure` if there is no such database or volume, or it has no backups.
   static func status(of name: String, _ client: OperatorClient) async throws -> Subject {
     guard !name.namesVolume else {
@@ -117,9 +121,15 @@ struct BackupCommand: ParsableCommand {
         return try await change.make(
           .backup(order),
           interrupted: "it continues; see `tercet status`, or run `tercet backup cancel \(name)`"
-        ) { BackupGoal(index: $0.index, database: name) }
-      } catch ClientError.refused(let reason) where queues && reason.contains("is running; wait for it") {
-        // A scheduled run started first. Wait for it and retry.
+        ) {
+          BackupGoal(
+            index: $0.index, database: name, joined: order.joint == true ? subject.volume?.database : nil)
+        }
+      } catch let error as ClientError {
+        // A scheduled run may have started first.
+        guard queues, case .refused = error,
+          try await status(of: name, client).backup.newestRun > subject.backup.newestRun
+        else { throw error }
       }
     }
   }
@@ -216,5 +226,11 @@ struct BackupCommand: ParsableCommand {
         .backup(BackupOrder(database: database, action: .cancel)), interrupted: "it is cancelled"
       ) { AppliedGoal(index: $0.index) }
     }
+  }
+}
+
+extension BackupStatus {
+  fileprivate var newestRun: UInt64 {
+    [running?.id, lastBackup?.id, lastDrill?.id, lastRestore?.id].compactMap(\.self).max() ?? 0
   }
 }

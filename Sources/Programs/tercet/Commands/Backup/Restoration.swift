@@ -1,23 +1,66 @@
 import APIClient
 import APIDocuments
+import Cluster
 
-/// Restores in place, for the commands that combine several of them.
-struct Restoration {
+/// Restores in place, for the commands that combine several of them. It collects their warnings.
+final class Restoration {
   let client: OperatorClient
-  let cluster: ClusterOptions
-  let timeout: TimeLimit
+  private let cluster: ClusterOptions
+  private let timeout: TimeLimit
+  private(set) var warnings: [String] = []
 
-  private var options: WaitOptions { .until(timeout) }
-
-  /// Prints nothing but progress, and waits for a run that an interrupted command has left.
-  func restore(_ order: BackupOrder) async throws {
-    let reply = try await client.submit(.backup(order))
-    try await wait(for: BackupGoal(index: reply.index, database: order.database))
+  init(client: OperatorClient, cluster: ClusterOptions, timeout: TimeLimit) {
+    (self.client, self.cluster, self.timeout) = (client, cluster, timeout)
   }
 
-  func wait(for goal: some Goal) async throws {
-    _ = try await Waiting(client: client, options: options, isSilent: cluster.json, followUp: "tercet status")
-      .wait(for: goal)
+  /// Prints nothing but progress and warnings.
+  ///
+  /// - Parameter database: the volume's `database`, if it has one.
+  func restore(_ order: BackupOrder, database: String? = nil) async throws {
+    try await check(order)
+    let reply = try await client.submit(.backup(order))
+    let goal = BackupGoal(
+      index: reply.index, database: order.database, joined: order.joint == true ? database : nil)
+    for warning in goal.warnings(in: try await wait(for: goal)) { warn(warning) }
+    if let database, order.joint != true {
+      warn("database \(database) may refer to files that the backup of volume \(order.database) lacks")
+    }
+  }
+
+  /// An older manager would ignore these keys.
+  func check(_ order: BackupOrder) async throws {
+    if order.salvage == true, try await !supports(.auditsBackups) {
+      throw CommandFailure(.error, "nothing was changed: --salvage needs all managers upgraded")
+    }
+    if order.joint == true, try await !supports(.restoresJointly) {
+      throw CommandFailure(
+        .error,
+        "\(order.database) was not restored: matching a volume and its database needs all managers upgraded. Until "
+          + "then, restore the volume with --volume-only, and the database with --to the time when that backup began"
+      )
+    }
+  }
+
+  func supports(_ feature: FeatureLevel) async throws -> Bool {
+    try await client.nodes()?.featureLevel ?? 0 >= feature.rawValue
+  }
+
+  func warn(_ warning: String) {
+    warnings.append(warning)
+    StandardError.line("tercet: warning: \(warning)")
+  }
+
+  @discardableResult
+  func wait(for goal: some Goal) async throws -> ProgressReport {
+    try await Waiting(
+      client: client, options: .until(timeout), isSilent: cluster.json, followUp: "tercet status"
+    )
+    .wait(for: goal)
+  }
+
+  /// Prints the command's result.
+  func finish(at index: UInt64) {
+    Change(client: client, cluster: cluster, waiting: .until(timeout)).finish(at: index, warnings: warnings)
   }
 
   func hold(_ stack: String, _ isHeld: Bool) async throws -> IntentReply {
@@ -32,65 +75,5 @@ struct Restoration {
       throw CommandFailure(.error, "the repository lacks the backup that volume \(volume) was restored from")
     }
     return backup
-  }
-
-  /// Restores a database to the time at which the earliest of these volumes' restored backups began. Every file that
-  /// a row of that time refers to is in those backups.
-  func restore(database: String, matching volumes: [String]) async throws {
-    var order = BackupOrder(database: database, action: .restoreInPlace)
-    for volume in volumes {
-      let began = try await restoredBackup(of: volume).startedMilliseconds
-      order.toMilliseconds = min(began, order.toMilliseconds ?? began)
-    }
-    do {
-      try await restore(order)
-    } catch let failure as CommandFailure
-      where order.toMilliseconds != nil
-      && failure.message?.contains("the archived WAL ends before that time") == true
-      && failure.message?.contains("it can be restored again from") != true
-    {
-      // Nothing was committed after that time, so the latest state is the one that matches.
-      order.toMilliseconds = nil
-      try await restore(order)
-    }
-  }
-
-  /// Replaces a volume and its database. The stack stays stopped in between, also if this command is interrupted.
-  func restore(_ order: BackupOrder, with database: String, ofStack stack: String) async throws {
-    let wasHeld = try await hold(stack, true).outcome == .unchanged
-    Interrupt.announce(
-      "stack \(stack) stays stopped; repeat the command, or run `tercet cluster resume \(stack)`")
-    var order = order
-    // The earlier attempt may have restored the volume, whose new history has no backup yet.
-    if wasHeld, order.history == nil,
-      case let backup = try await BackupCommand.status(of: order.database, client).backup,
-      backup.stanza == nil
-    {
-      order.history = backup.restoredFrom.map { String($0.prefix { $0 != "/" }) }
-    }
-    do {
-      try await restore(order)
-    } catch {
-      // Unless it may still be running, nothing has changed.
-      let hasFailed = (error as? CommandFailure)?.code == .error || (error as? ClientError)?.isRefusal == true
-      if hasFailed, !wasHeld { _ = try await hold(stack, false) }
-      throw error
-    }
-    do {
-      try await restore(database: database, matching: [order.database])
-    } catch {
-      throw CommandFailure(
-        .unfinished,
-        "the volume is restored, but not its database, and stack \(stack) stays stopped: "
-          + "\((error as? CommandFailure)?.message ?? "\(error)"). Repeat the command, or run `tercet cluster resume \(stack)`"
-      )
-    }
-    _ = try await hold(stack, false)
-  }
-}
-
-extension ClientError {
-  fileprivate var isRefusal: Bool {
-    if case .refused = self { true } else { false }
   }
 }

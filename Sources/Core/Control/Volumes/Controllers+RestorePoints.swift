@@ -1,0 +1,64 @@
+import Cluster
+import Raft
+
+// A volume's backup takes a restore point from its `database`. Without one it goes on with a warning, because the files
+// may have no other copy.
+
+extension Controllers {
+  /// A volume's backup waits this long for a primary, and for its restore point.
+  private static let databaseAnswersWithin = Duration.seconds(90)
+  /// The same while its services are stopped.
+  private static let lastPointWithin = Duration.seconds(15)
+
+  /// Whether the database has yet to get the backup that a restore to the point would begin with. It begins that backup.
+  mutating func awaitsDatabase(
+    _ run: BackupRun, _ volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass
+  ) -> Bool {
+    guard let database = input.state.database(of: volume) else { return false }
+    let backups = database.backups
+    let needsBackup = backups.lacksBackup || backups.needsBackup
+    if let other = backups.run {
+      // Only an earlier point keeps a running backup from expiring its predecessors.
+      let isFirst =
+        volume.backups.lastGoodBackup?.outcome.restorePoint?.record?.stanza != backups.generation?.stanza
+      return needsBackup || other.request.isInPlace || other.request.kind == .backup && isFirst
+    }
+    guard needsBackup, !backups.isSuspended, !input.state.heldStacks.contains(database.stack),
+      backups.lastBackup?.id ?? 0 < run.id
+    else { return false }
+    guard readyPrimary(of: database, input) != nil else {
+      return !timers.hasHeld(.databaseAwaited(step: run.stepID), for: Self.databaseAnswersWithin, &pass)
+    }
+    let begin = Intent.backup(database.specification.name, .begin(BackupRequest(.backup)))
+    if !pass.intents.contains(begin) { pass.propose(begin) }
+    return true
+  }
+
+  /// How a marking phase has ended; nil while it goes on.
+  mutating func restorePoint(
+    for run: BackupRun, _ volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass
+  ) -> BackupOutcome? {
+    guard let database = input.state.database(of: volume) else { return BackupOutcome(.succeeded, "") }
+    let (name, isLast) = (database.specification.name, run.phase == .lastMarking)
+    func warning(_ reason: String) -> BackupOutcome {
+      var outcome = BackupOutcome(.succeeded, "")
+      let flaw =
+        isLast
+        ? "its restore point in database \(name) is from before the stop"
+        : "it has no restore point in database \(name), so it may restore only with --volume-only"
+      outcome.warnings = ["\(flaw): \(reason.prefix(300))"]
+      return outcome
+    }
+    guard !database.backups.lacksBackup else {
+      return warning("that has no backup; run `tercet backup create \(name)`")
+    }
+    let seen = database.primary.flatMap { input.database(name, on: $0) }?.backup
+    if let outcome = seen?.restorePoints.first(where: { $0.id == run.stepID })?.outcome {
+      return outcome.verdict == .succeeded ? outcome : warning(outcome.message)
+    }
+    let half = Duration(nanoseconds: volume.specification.procedure.timeLimit.nanoseconds / 2)
+    let limit = isLast ? min(Self.lastPointWithin, half) : Self.databaseAnswersWithin
+    guard timers.hasHeld(.databaseAwaited(step: run.stepID), for: limit, &pass) else { return nil }
+    return warning("its primary has archived none within \(limit.milliseconds / 1_000) s")
+  }
+}
