@@ -8,7 +8,7 @@ internal import Foundation
 /// |---|---|
 /// | `incoming` | Data that is being restored or received |
 /// | `staged` | The same, once it is complete and on the disk |
-/// | `kept` | The data that was replaced or set aside. Never deleted |
+/// | `kept` | The data that was replaced or set aside. Only `tercet volume prune` deletes it |
 /// | `restored` | A restore beside the volume. Never deleted |
 /// | `leaving` | An empty file, by which a move's receiver sees that it shares the directory with the sender |
 struct DataDirectory: Sendable {
@@ -100,6 +100,9 @@ struct DataDirectory: Sendable {
       .filter { ($0 + "/").hasPrefix(path + "/") }
   }
 
+  /// Without a disk no page ever becomes clean, so a write through a memory mapping may leave the file's times alone.
+  var hidesMappedWrites: Bool { tercet_is_memory_filesystem(path) != 0 }
+
   var freeBytes: UInt64 {
     var bytes: UInt64 = 0
     return tercet_get_free_bytes(parent, &bytes) == 0 ? bytes : .max
@@ -148,6 +151,7 @@ struct DataDirectory: Sendable {
 
   /// Makes the staged data the volume's. It can be repeated, and changes nothing if it throws.
   func install() throws {
+    defer { markKept() }
     guard Self.exists(staged) else {
       guard Self.exists(kept), Self.exists(path) else {
         throw VolumeError("the new data in \(staged) is gone")
@@ -173,6 +177,7 @@ struct DataDirectory: Sendable {
   /// Leaves an empty directory, as a volume needs one. It can be repeated. A directory that other nodes may see is left
   /// alone, because it may hold the present data, and so are single files and the system's directories.
   func setAside() throws {
+    defer { markKept() }
     if !Self.exists(kept) {
       // The data would return with its disk.
       try requireParent()
@@ -189,6 +194,9 @@ struct DataDirectory: Sendable {
     try require(mkdir(path, 0o700), "create \(path)")
     try Self.own(path, user: old.user, group: old.group, mode: old.mode)
   }
+
+  /// Tells `VolumeCopies` that the directory is not a user's of a similar name. Without the mark it asks an operator.
+  private func markKept() { _ = tercet_set_attribute(kept, "trusted.tercet.kept", token) }
 
   static func own(_ path: String, user: uid_t, group: gid_t, mode: mode_t) throws {
     try require(chown(path, user, group), "set the owner of \(path)")

@@ -13,12 +13,7 @@ struct GrownFiles: Sendable {
 
   static let tagName = "changed"
   /// restic miscounts only where it cuts a piece, and no piece but the last has under 512 KiB.
-  private static let large = ["-type", "f", "-size", "+511k"]
-
-  /// The test of `find` for the files that have changed since a pass began. File times can lag behind the clock.
-  static func test(sinceMilliseconds start: Int64) -> [String] {
-    large + ["-newerct", "@\(start / 1_000 - 2)", "-print0"]
-  }
+  static let leastBytes: UInt64 = 512 << 10
 
   /// - Parameter names: nil if they are unknown.
   static func tag(naming names: [String]?) -> String {
@@ -39,7 +34,7 @@ struct GrownFiles: Sendable {
     async throws
   {
     var find = workspace.program("find", directory)
-    find.command += Self.large + ["-printf", "%s %T@ ./%P\\0"]
+    find.command += ["-type", "f", "-size", "+\(Self.leastBytes - 1)c", "-printf", "%s %T@ ./%P\\0"]
     for line in try await find.output(toDo: "read \(directory)").split(separator: 0) {
       // A repaired name could be that of a link or a pipe.
       guard let text = String(validating: line, as: UTF8.self) else { continue }

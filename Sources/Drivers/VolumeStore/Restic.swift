@@ -4,15 +4,21 @@ internal import ProgramRunner
 internal import Support
 internal import Synchronization
 
-/// One volume's restic repository. It works with restic 0.14, which has neither exit codes nor JSON for its errors.
+/// One of a volume's restic repositories. It works with restic 0.14, which has neither exit codes nor JSON for its errors.
 struct Restic: Sendable {
   let settings: BackupSettings
+  /// From 1. See `BackupDestination`.
+  private(set) var number = 1
+  private var cache: String?
+  private let firstPlace: String
   private let template: Program
   private let root: String
   private let stallLimit: Duration
 
   /// restic encrypts every repository, so one without a `passphrase` gets this.
   static let defaultPassphrase = "tercet"
+  /// Each adds half a second to a listing.
+  static let mostRepositories = 8
 
   /// - Parameter root: the driver's directory.
   init(_ volume: VolumeSpecification, stack: String, root: String, stallLimit: Duration) throws {
@@ -22,9 +28,10 @@ struct Restic: Sendable {
     self.settings = settings
     self.root = root
     self.stallLimit = stallLimit
-    var program = Program(
-      [try Program.installed("restic"), "--cache-dir", root + "/cache", "--cleanup-cache"], owner: root)
+    cache = root + "/cache"
+    var program = Program([try Program.installed("restic")], owner: root)
     let place = Self.place(ofVolume: "\(stack)/\(volume.name)")
+    firstPlace = settings.repository + place
     program.environment["RESTIC_REPOSITORY"] = "local:" + settings.repository + place
     program.environment["RESTIC_PASSWORD"] =
       settings.passphrase.isEmpty ? Self.defaultPassphrase : settings.passphrase
@@ -46,8 +53,33 @@ struct Restic: Sendable {
   /// Its path beneath the `repository`. No database can have this name.
   static func place(ofVolume name: String) -> String { "/_volumes/\(name)" }
 
-  private func program(_ arguments: [String]) -> Program {
+  /// For messages.
+  var place: String { firstPlace + subdirectory }
+  private var subdirectory: String { number == 1 ? "" : "/\(number)" }
+
+  func repository(_ number: Int) -> Restic {
+    var other = self
+    other.number = number
+    return other
+  }
+
+  /// The node's cache has intact copies of snapshots, indexes and trees, which hide their damage in the repository.
+  ///
+  /// - Parameter workspace: its cache begins empty, as a new machine's does. With nil, there is no cache.
+  func withCache(of workspace: Workspace?) -> Restic {
+    var other = self
+    other.cache = workspace.map { $0.path + "/cache" }
+    return other
+  }
+
+  static func pattern(matching path: String) -> String {
+    path.unicodeScalars.map { #"\*?["#.unicodeScalars.contains($0) ? "\\\($0)" : String($0) }.joined()
+  }
+
+  func program(_ arguments: [String]) -> Program {
     var program = template
+    program.environment["RESTIC_REPOSITORY"]?.append(subdirectory)
+    program.command += cache.map { ["--cache-dir", $0, "--cleanup-cache"] } ?? ["--no-cache"]
     program.command += arguments
     return program
   }
@@ -59,8 +91,8 @@ struct Restic: Sendable {
 
   /// Runs a command that reports no progress of its own, and ends it when it moves under 1 MB within the stall limit.
   /// Retries and status lines stay below that.
-  private func run(
-    _ command: Program, written: @escaping @Sendable (UInt64) -> Void = { _ in },
+  func run(
+    _ command: Program, keepsOutput: Bool = false, written: @escaping @Sendable (UInt64) -> Void = { _ in },
     errorLine: @escaping @Sendable (String) throws -> Void = { _ in }
   ) async throws -> Program.Ending {
     let watch = Watch()
@@ -73,14 +105,15 @@ struct Restic: Sendable {
         seen.done = megabytes
       }
     }
+    let discard: @Sendable ([UInt8]) async throws -> Void = { _ in }
     return try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
-      try await command.stream(errorLine: errorLine, output: { _ in }, eachSecond: measure)
+      try await command.stream(errorLine: errorLine, output: keepsOutput ? nil : discard, eachSecond: measure)
     }
   }
 
   // MARK: Reading
 
-  /// Nil if the volume has no repository there yet. It writes nothing, not even a lock.
+  /// Of all the volume's repositories; nil if it has none yet. It writes nothing, not even a lock.
   func catalog(within limit: Duration = .seconds(60)) async throws -> VolumeCatalog? {
     let silence = VolumeError("\(settings.location) does not answer; check that this node reaches it")
     return try await withDeadline(limit, throwing: silence) {
@@ -91,15 +124,50 @@ struct Restic: Sendable {
         throw VolumeError(
           "the directory \(settings.repository) does not exist on this node; create or mount it")
       }
-      let ending = try await program(["snapshots", "--json", "--no-lock"]).stream()
-      guard ending.code != 0 else { return try VolumeCatalog(snapshots: ending.output) }
-      let isAbsent = ending.errorLines.contains {
-        $0.contains("unable to open config file")
-          && ($0.contains("no such file or directory") || $0.contains("The specified key does not exist"))
+      var (catalog, exists, failure) = (VolumeCatalog(), false, VolumeError?.none)
+      for number in 1...Self.mostRepositories {
+        do {
+          guard try await repository(number).list(into: &catalog) else { break }
+          exists = true
+          // A damaged repository that loses its key as well must not take its successor's backups along.
+          if catalog.backups.contains(where: { $0.repository == number }) { failure = nil }
+        } catch let error as VolumeError {
+          guard failure == nil, !Self.meansOutage(error.description) else { throw failure ?? error }
+          failure = error
+        }
       }
-      guard isAbsent else { throw failure("read", ending) }
-      return nil
+      if let failure { throw failure }
+      return exists ? catalog : nil
     }
+  }
+
+  /// What the repositories hold after a change. `tag` and `forget` can exit with 0 after a failure.
+  func readBack() async throws -> VolumeCatalog {
+    guard let catalog = try await withCache(of: nil).catalog() else {
+      throw VolumeError("\(firstPlace) is gone")
+    }
+    return catalog
+  }
+
+  /// Returns whether this repository exists. restic exits with 0 if it cannot read a snapshot, or their list.
+  private func list(into catalog: inout VolumeCatalog) async throws -> Bool {
+    let unreadable = Mutex([String]())
+    let ending = try await program(["snapshots", "--json", "--no-lock"]).stream(errorLine: { line in
+      for opening in ["could not load snapshot ", "Ignoring \""] where line.hasPrefix(opening) {
+        unreadable.withLock { $0.append(String(line.dropFirst(opening.count).prefix(8))) }
+      }
+    })
+    if ending.code == 0, !ending.message.contains("could not load snapshots") {
+      try catalog.add(
+        repository: number, snapshots: ending.output, unreadable: unreadable.withLock { $0.sorted() })
+      return true
+    }
+    let isAbsent = ending.errorLines.contains {
+      $0.contains("unable to open config file")
+        && ($0.contains("no such file or directory") || $0.contains("The specified key does not exist"))
+    }
+    guard isAbsent else { throw failure("read", ending) }
+    return false
   }
 
   /// restic 0.15 added `restore --sparse`.
@@ -109,22 +177,22 @@ struct Restic: Sendable {
   }
 
   func restore(
-    _ snapshot: String, to target: String, options: [String], written: @escaping @Sendable (UInt64) -> Void
+    _ snapshot: String, to target: String, options: [String], written: @escaping @Sendable (UInt64) -> Void,
+    errorLine: @escaping @Sendable (String) throws -> Void = { _ in }
   ) async throws {
+    let damage = Mutex(String?.none)
     let ending = try await run(
       program(["restore", snapshot, "--no-lock", "--target", target] + options).filling(target),
       written: written,
-      errorLine: {
-        if $0.contains("no space left on device") { throw VolumeError("the disk of \(target) is full") }
+      errorLine: { line in
+        if line.contains("no space left on device") { throw VolumeError("the disk of \(target) is full") }
+        if Self.meansDamage(line) { damage.withLock { $0 = $0 ?? line } }
+        try errorLine(line)
       })
     guard ending.code != 0 else { return }
-    let text = ending.message.lowercased()
-    let isOutage = [
-      "dial tcp", "timeout", "connection re", "permission denied", "not permitted", "read-only file",
-    ]
-    .contains { text.contains($0) }
-    var error = failure("restore from", ending)
-    if ending.code < 128, !isOutage { error.verdict = .damaged }
+    let cause = damage.withLock { $0 }
+    var error = failure("restore from", ending, cause: cause)
+    if ending.code < 128, cause != nil || !Self.meansOutage(ending.message) { error.verdict = .damaged }
     throw error
   }
 
@@ -147,11 +215,22 @@ struct Restic: Sendable {
 
   /// Runs a command that changes the repository. After a lock it removes those that restic finds stale, and tries again.
   func change(_ arguments: [String]) async throws {
-    let ending = try await unlocking { try await run(program(arguments), errorLine: checkRoom) }
-    guard ending.code == 0 else { throw failure("write to", ending) }
+    let skipped = Mutex(String?.none)
+    @Sendable func errorLine(_ line: String) throws {
+      try checkRoom(line)
+      // These leave the exit code at 0.
+      if line.hasPrefix("unable to modify")
+        || line.hasPrefix("unable to remove") && line.hasSuffix("repository")
+      {
+        skipped.withLock { $0 = $0 ?? line }
+      }
+    }
+    let ending = try await unlocking { try await run(program(arguments), errorLine: errorLine) }
+    let cause = skipped.withLock { $0 }
+    guard ending.code == 0, cause == nil else { throw failure("write to", ending, cause: cause) }
   }
 
-  private func unlocking(_ attempt: () async throws -> Program.Ending) async throws -> Program.Ending {
+  func unlocking(_ attempt: () async throws -> Program.Ending) async throws -> Program.Ending {
     let ending = try await attempt()
     guard ending.code != 0, ending.message.contains("already locked") else { return ending }
     _ = try await run(program(["unlock"]))
@@ -191,12 +270,13 @@ struct Restic: Sendable {
 
   private final class Watch: Sendable {
     let seen = Mutex((done: UInt64(0), summary: Message?.none, unreadable: String?.none))
+    let vanished = Mutex(Set<String>())
     let pulse = Pulse()
   }
 
-  /// Saves a snapshot of files in a directory, and returns its summary.
+  /// Saves a snapshot of files in a directory, and returns its summary and the first entries that vanished.
   func backUp(_ directory: String, arguments: [String], progress: @escaping @Sendable (String) -> Void)
-    async throws -> Message
+    async throws -> (summary: Message, vanished: Set<String>)
   {
     let (watch, began) = (Watch(), Date())
     let lines = Lines { line in
@@ -217,7 +297,11 @@ struct Restic: Sendable {
       // An entry that a service deletes or replaces meanwhile is no loss.
       let isGone = line.contains("no such file") || line.contains(#""Err":2}"#)
       let path = item.hasPrefix("/") ? item : "\(directory)/\(item)"
-      guard !isGone, !ReadError.concernsVanishedEntry(path, since: began) else { return }
+      guard !isGone, !ReadError.concernsVanishedEntry(path, since: began) else {
+        return watch.vanished.withLock {
+          if $0.count < 10_000 { $0.insert(String(path.dropFirst(directory.count))) }
+        }
+      }
       watch.seen.withLock { $0.unreadable = $0.unreadable ?? item }
     }
     let backup = program(["backup", "--json", "--host", "tercet"] + arguments).reading(directory)
@@ -226,20 +310,24 @@ struct Restic: Sendable {
     }
     let seen = watch.seen.withLock { $0 }
     if let item = seen.unreadable {
-      throw VolumeError("restic cannot read \(item.prefix(200)); check the disk")
+      // restic 0.14 reports an entry in the same way if it cannot read that of the parent snapshot.
+      var error = VolumeError("restic cannot read \(item.prefix(200)); check the disk")
+      error.suggestsDamage = true
+      throw error
     }
     // 3: some files could not be read.
     guard [0, 3].contains(ending.code), let summary = seen.summary, summary.snapshot != nil else {
       throw failure("write to", ending)
     }
-    return summary
+    return (summary, watch.vanished.withLock { $0 })
   }
 
   /// A newer restic's last error line.
   private struct Fatal: Decodable { let message: String }
 
-  private func failure(_ verb: String, _ ending: Program.Ending) -> VolumeError {
-    let lines = ending.errorLines.map {
+  /// - Parameter cause: an error line that says more than the last ones.
+  func failure(_ verb: String, _ ending: Program.Ending, cause: String? = nil) -> VolumeError {
+    let lines = (cause.map { [$0] } ?? ending.errorLines).map {
       (try? JSONDecoder().decode(Fatal.self, from: Data($0.utf8)))?.message ?? $0
     }
     var text =
@@ -261,6 +349,8 @@ struct Restic: Sendable {
         "the repository in \(settings.location) is \(lock.prefix { $0 != "\n" }). If that process is gone, its lock "
           + "is removed after 30 minutes, or now by `restic unlock --remove-all`")
     }
-    return VolumeError("restic cannot \(verb) \(settings.location): \(text)")
+    var error = VolumeError("restic cannot \(verb) \(settings.location): \(text)")
+    error.suggestsDamage = Self.meansDamage(text)
+    return error
   }
 }

@@ -23,21 +23,35 @@ struct VolumeBackup: Sendable {
     /// The snapshots' IDs; empty for none.
     var files = ""
     var fileStorages = ""
+    /// `Restic.number`.
+    var repository = 1
+    var findings = LivePass.Findings()
+    var warnings: [String] = []
 
     var note: [String] {
-      [id, "\(startedMilliseconds)", "\(hasFiles)", "\(bytes)", "\(addedBytes)", files, fileStorages]
+      [
+        id, "\(startedMilliseconds)", "\(hasFiles)", "\(bytes)", "\(addedBytes)", files, fileStorages,
+        "\(repository)",
+        "\(findings.canBeParent)",
+      ] + warnings
     }
 
     init() {}
 
+    /// A note of the previous release has seven fields.
     init?(note: [String]?) {
-      guard let note, note.count == 7, let started = Int64(note[1]) else { return nil }
+      guard let note, note.count >= 7, let started = Int64(note[1]) else { return nil }
       (id, startedMilliseconds, hasFiles) = (note[0], started, note[2] == "true")
       (bytes, addedBytes, files, fileStorages) = (
         UInt64(note[3]) ?? 0, UInt64(note[4]) ?? 0, note[5], note[6]
       )
+      repository = note.dropFirst(7).first.flatMap { Int($0) } ?? 1
+      (findings.canBeParent, warnings) = (note.dropFirst(8).first == "true", Array(note.dropFirst(9)))
     }
   }
+
+  /// A pass is repeated if a rename may have hidden files from it.
+  private static let mostPasses = 3
 
   init(_ job: VolumeJob, _ storage: Mount, _ workspace: Workspace) throws {
     guard let history = job.run.specification.backup?.stanza else {
@@ -54,7 +68,7 @@ struct VolumeBackup: Sendable {
       else {
         throw VolumeError("the last pass is lost")
       }
-      return try await finish(copy, catalog, changed: [])
+      return try await finish(copy, catalog)
     }
     let directory = try await workspace.directory(of: storage, creating: false)
     try await blocking {
@@ -64,21 +78,22 @@ struct VolumeBackup: Sendable {
     }
     if pass == .last {
       try await workspace.waitUntilUnused(storage, directory, writing: true)
-      let first = Copy(note: try await workspace.read("first"))
-      var last = try await copy(directory, after: first)
-      last.addedBytes += first?.addedBytes ?? 0
-      guard last.hasFiles || first?.hasFiles == false else { throw emptiness }
+      guard let first = Copy(note: try await workspace.read("first")) else {
+        throw VolumeError("the first pass is lost")
+      }
+      var last = try await copy(
+        directory, into: restic.repository(first.repository), after: first, isLive: false)
+      last.addedBytes += first.addedBytes
+      last.warnings += first.warnings.filter { !last.warnings.contains($0) }
+      guard last.hasFiles || !first.hasFiles else { throw emptiness }
       try await workspace.write(last.note, to: "last")
       return BackupOutcome(.succeeded, "")
     }
-    let catalog = try await prepare(directory)
-    let made = try await withCommands { try await copy(directory, after: parent(in: catalog)) }
+    let found = try await prepare(directory)
+    let catalog = found ?? VolumeCatalog()
+    let made = try await copyLive(directory, into: found, passes: pass == .first ? 1 : Self.mostPasses)
     if !made.hasFiles, written(in: catalog).last?.hasFiles == true { throw emptiness }
-    guard pass == .first else {
-      let test = GrownFiles.test(sinceMilliseconds: made.startedMilliseconds)
-      // The copy is complete, even if a service's changes make this search fail.
-      return try await finish(made, catalog, changed: try? await find(test, in: directory.path))
-    }
+    guard pass == .first else { return try await finish(made, catalog) }
     try await workspace.write(made.note, to: "first")
     // Without a message the run goes on to its stop.
     return BackupOutcome(.succeeded, "")
@@ -95,13 +110,14 @@ struct VolumeBackup: Sendable {
 
   // MARK: Before the copy
 
-  /// Checks that the data may be written into the repository, and creates that.
-  private func prepare(_ directory: DataDirectory) async throws -> VolumeCatalog {
+  /// Checks that the data may be written into the repository. Returns nil if there is none yet.
+  private func prepare(_ directory: DataDirectory) async throws -> VolumeCatalog? {
     workspace.progress("reading the repository")
-    let found = try await restic.catalog()
+    let found = try await restic.withCache(of: nil).catalog()
     let catalog = found ?? VolumeCatalog()
     if let last = job.lastLabel, !job.run.request.startsOver,
-      !catalog.backups.contains(where: { $0.label >= last })
+      !catalog.backups.contains(where: { $0.label >= last }),
+      catalog.unreadableSnapshots(after: catalog.backups.last).isEmpty
     {
       throw VolumeError(
         "\(restic.settings.location) lacks backup \(last), as if it were not mounted, or were another directory on this "
@@ -109,7 +125,14 @@ struct VolumeBackup: Sendable {
     }
     let own = written(in: catalog)
     let hasBegun = own.contains { $0.history == history }
-    if !job.run.ownsRepository, !hasBegun, !catalog.backups.isEmpty {
+    let mark = try await blocking { directory.mark }
+    if !job.run.ownsRepository, !hasBegun, let newest = catalog.backups.last {
+      if case .history(newest.history, let copied) = mark, copied >= newest.startedMilliseconds {
+        throw VolumeError(
+          "\(restic.settings.location) holds backups of this same data from an earlier deploy, so nothing needs to be "
+            + "restored. Go on with `tercet backup create \(job.name) --start-over`, which keeps them",
+          .foreignRepository)
+      }
       throw VolumeError(
         "\(restic.settings.location) holds backups of an earlier volume of this name. "
           + Backups.choices(for: job.name),
@@ -117,7 +140,7 @@ struct VolumeBackup: Sendable {
     }
     let newest = own.last { $0.history == history }
     let isOtherData =
-      switch try await blocking({ directory.mark }) {
+      switch mark {
       case .missing: own.contains(where: \.hasFiles)
       case .history(let name, let copied):
         newest.map { name != history || copied < $0.startedMilliseconds } ?? false
@@ -128,16 +151,14 @@ struct VolumeBackup: Sendable {
         "the volume on this node is not the one that was backed up: it was created anew, replaced, or reverted to a "
           + "snapshot. " + Backups.choices(for: job.name), .foreignRepository)
     }
-    if found == nil { try await restic.change(["init"]) }
-    // Otherwise restic would not store again what it believes that it has.
-    if found != nil, job.run.request.isFull { try await restic.change(["rebuild-index"]) }
-    return catalog
+    return found
   }
 
   /// The newest backup, whose unchanged files need not be read again.
   private func parent(in catalog: VolumeCatalog) -> Copy? {
-    guard !job.run.request.isFull, let backup = written(in: catalog).last else { return nil }
+    guard let backup = written(in: catalog).last, backup.repository == catalog.current else { return nil }
     var copy = Copy()
+    copy.findings.canBeParent = catalog.snapshot("files", of: backup)?["parent"] == "yes"
     copy.files = catalog.snapshot("files", of: backup)?.id ?? ""
     copy.fileStorages = catalog.snapshot("filestorage", of: backup)?.id ?? ""
     return copy
@@ -173,28 +194,69 @@ struct VolumeBackup: Sendable {
 
   // MARK: The copy
 
-  private func copy(_ directory: DataDirectory, after parent: Copy?) async throws -> Copy {
+  /// Copies the volume while its services run, and leaves a repository behind that turns out to be damaged.
+  private func copyLive(_ directory: DataDirectory, into catalog: VolumeCatalog?, passes: Int) async throws
+    -> Copy
+  {
+    var destination = BackupDestination(restic.repository(catalog?.current ?? 1), workspace)
+    func attempt(after parent: Copy?) async throws -> Copy {
+      try await withCommands {
+        var made = try await copy(directory, into: destination.restic, after: parent, isLive: true)
+        for _ in 1..<passes where made.findings.gap != nil {
+          let added = made.addedBytes
+          made = try await copy(directory, into: destination.restic, after: made, isLive: true)
+          made.addedBytes += added
+        }
+        made.warnings += [destination.warning].compactMap(\.self)
+        return made
+      }
+    }
+    guard let catalog else {
+      try await restic.change(["init"])
+      return try await attempt(after: nil)
+    }
+    if !job.run.request.isFull, !catalog.unreadable.contains(where: { $0.repository == catalog.current }) {
+      do {
+        return try await attempt(after: parent(in: catalog))
+      } catch let error as VolumeError where error.suggestsDamage {
+        guard try await destination.restic.withCache(of: workspace).isDamaged(readingData: false) else {
+          throw error
+        }
+      }
+    }
+    try await destination.verify()
+    return try await attempt(after: nil)
+  }
+
+  private func copy(_ directory: DataDirectory, into restic: Restic, after earlier: Copy?, isLive: Bool)
+    async throws -> Copy
+  {
     var copy = Copy()
     let path = directory.path
-    guard let root = try await blocking({ DataDirectory.status(of: path) }) else {
-      throw VolumeError("\(path) is gone")
+    let (root, hidesWrites) = try await blocking {
+      (try RootAttributes(of: path), directory.hidesMappedWrites)
     }
+    let parent = earlier?.findings.canBeParent == true && !hidesWrites ? earlier : nil
+    (copy.repository, copy.warnings) = (restic.number, [root.warning].compactMap(\.self))
+    let live = isLive ? try await LivePass(beginningIn: path, workspace) : nil
+    var vanished = Set<String>()
     try await blocking { [copied = copy.startedMilliseconds] in
       try directory.mark(as: history, copied: copied)
     }
     var tags = [
       "history=\(history)", "cluster=\(job.run.owners.first?.cluster ?? "")", "copy=\(copy.id)",
       "started=\(copy.startedMilliseconds)",
-      "root=\(root.user):\(root.group):\(String(root.mode, radix: 8))",
     ]
+    tags += root.tags
     if let origin = job.run.restoredFrom { tags.append("restored-from=\(origin.stanza)/\(origin.label)") }
     func save(_ part: String, of source: String, after parent: String?, _ arguments: [String]) async throws
       -> String
     {
       let base = parent.flatMap { $0.isEmpty ? nil : ["--parent", $0] } ?? ["--force"]
       let options = (tags + ["part=\(part)"]).flatMap { ["--tag", $0] } + base
-      let summary = try await restic.backUp(
+      let (summary, missed) = try await restic.backUp(
         source, arguments: options + arguments, progress: workspace.progress)
+      vanished.formUnion(missed)
       copy.bytes += summary.bytes ?? 0
       copy.addedBytes += summary.addedBytes ?? 0
       return summary.snapshot ?? ""
@@ -223,7 +285,7 @@ struct VolumeBackup: Sendable {
     // An index may be ahead of the copied file, and ZODB builds it again.
     let excluded = storages.flatMap { storage in
       ["", ".index", ".index.index_tmp", ".index_tmp", ".lock", ".tmp", ".old", ".pack"].flatMap {
-        ["--exclude", Self.pattern(matching: path + storage.name.dropFirst() + $0)]
+        ["--exclude", Restic.pattern(matching: path + storage.name.dropFirst() + $0)]
       }
     }
     // Without anything else, the snapshot would be empty.
@@ -235,6 +297,7 @@ struct VolumeBackup: Sendable {
     guard try await fileStorages(in: path).elementsEqual(storages, by: ==) else {
       throw VolumeError("the FileStorage was packed or replaced meanwhile; name the pack job in `not_during`")
     }
+    if let live { copy.findings = try await live.end(vanished: vanished) }
     return copy
   }
 
@@ -266,35 +329,34 @@ struct VolumeBackup: Sendable {
     return ending.output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
   }
 
-  private static func pattern(matching path: String) -> String {
-    path.map { #"\*?["#.contains($0) ? "\\\($0)" : String($0) }.joined()
-  }
-
   // MARK: After the copy
 
-  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]?) async throws -> BackupOutcome
-  {
-    var catalog = known
-    if !catalog.backups.contains(where: { $0.copy == copy.id }) {
-      let backup = VolumeCatalog.Backup(
-        label: Self.label(at: copy.startedMilliseconds), history: history,
-        startedMilliseconds: copy.startedMilliseconds,
-        endedMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000), bytes: copy.bytes,
-        addedBytes: copy.addedBytes,
-        hasFiles: copy.hasFiles, copy: copy.id)
-      let tags = [
-        "label=\(backup.label)", "ended=\(backup.endedMilliseconds)",
-        "content=\(copy.hasFiles ? "files" : "none")",
-        "bytes=\(copy.bytes)", "added=\(copy.addedBytes)", GrownFiles.tag(naming: changed),
+  private func finish(_ copy: Copy, _ known: VolumeCatalog) async throws -> BackupOutcome {
+    if !known.backups.contains(where: { $0.copy == copy.id }) {
+      var tags = [
+        "label=\(Self.label(at: copy.startedMilliseconds))",
+        "ended=\(Int64(Date().timeIntervalSince1970 * 1_000))",
+        "content=\(copy.hasFiles ? "files" : "none")", "bytes=\(copy.bytes)", "added=\(copy.addedBytes)",
+        GrownFiles.tag(naming: copy.findings.largeChangedFiles),
+        "parent=\(copy.findings.canBeParent ? "yes" : "no")",
       ]
+      if let point = job.restorePoint { tags.append("restore-point=\(point.text)") }
       workspace.progress("completing the backup")
-      try await restic.change(["tag", "--add", tags.joined(separator: ","), copy.files])
-      catalog.backups.append(backup)
+      try await restic.repository(copy.repository).change([
+        "tag", "--add", tags.joined(separator: ","), copy.files,
+      ])
+    }
+    let catalog = try await restic.readBack()
+    guard let backup = catalog.backups.first(where: { $0.copy == copy.id }),
+      copy.fileStorages.isEmpty || catalog.snapshot("filestorage", of: backup) != nil
+    else {
+      throw VolumeError(
+        "the new backup cannot be read back from \(restic.settings.location); check the storage")
     }
     var notes = [
       "backup \(Self.label(at: copy.startedMilliseconds)) of \(sizeText(copy.bytes)), \(sizeText(copy.addedBytes)) new"
     ]
-    var hasExpiredFormer = false
+    var (hasExpiredFormer, warnings) = (false, copy.warnings)
     do {
       // A volume without files ages no backup out.
       let expiry =
@@ -306,10 +368,20 @@ struct VolumeBackup: Sendable {
       hasExpiredFormer = job.run.removesFormerStanzas(by: expiry, among: catalog.histories.map(\.stanza))
     } catch let error as VolumeError {
       // The backup itself is good, and the next expiry tries again.
-      notes.append("old backups have not expired: \(error)")
+      warnings.append("old backups have not expired: \(error)")
+    }
+    // restic prunes nothing beside an unreadable snapshot.
+    if let spent = catalog.unreadable.map(\.repository).first(where: {
+      !catalog.snapshots.map(\.repository).contains($0)
+    }) {
+      notes.append(cleanUp(of: spent))
     }
     var outcome = BackupOutcome(.succeeded, notes.joined(separator: "; "))
     outcome.hasExpiredFormer = hasExpiredFormer
+    let gap = copy.findings.gap.map {
+      "backup \(backup.label) may lack files after \(Self.mostPasses) passes: \($0). Use `stop: true` or `not_during`"
+    }
+    outcome.warnings = [gap].compactMap(\.self) + warnings
     return outcome
   }
 
@@ -333,15 +405,45 @@ struct VolumeBackup: Sendable {
       job.run.writtenStanzas.contains(snapshot["history"] ?? "")
         && !kept.contains { $0.copy == snapshot["copy"] }
     }
+    var pruned = Set(gone.filter { $0["label"] != nil }.map(\.repository))
+    // Every backup prunes until that has succeeded.
+    let debt = "\(workspace.root)/unpruned-\(job.stack)+\(job.run.specification.name)"
+    if pruned.contains(catalog.current) {
+      try await blocking { _ = FileManager.default.createFile(atPath: debt, contents: nil) }
+    } else if try await blocking({ DataDirectory.exists(debt) }) {
+      pruned.insert(catalog.current)
+    }
+    guard !gone.isEmpty || !pruned.isEmpty else { return }
+    workspace.progress("removing old backups")
+    var left = catalog.snapshots
     // Labelled snapshots go first, so that an interruption leaves no backup without a part.
-    let batches = [gone.filter { $0["label"] != nil }, gone.filter { $0["label"] == nil }].filter {
-      !$0.isEmpty
+    for batch in [gone.filter { $0["label"] != nil }, gone.filter { $0["label"] == nil }] where !batch.isEmpty
+    {
+      for (number, snapshots) in Dictionary(grouping: batch, by: \.repository) {
+        try await restic.repository(number).change(["forget"] + snapshots.map(\.id))
+      }
+      left = try await restic.readBack().snapshots
+      guard Set(batch.map(\.id)).isDisjoint(with: left.map(\.id)) else {
+        throw VolumeError("restic has not removed their snapshots from \(restic.settings.location)")
+      }
     }
-    for (place, batch) in batches.enumerated() {
-      workspace.progress("removing old backups")
-      let prunes = place == batches.count - 1 && kept.count < catalog.backups.count
-      try await restic.change(["forget"] + (prunes ? ["--prune"] : []) + batch.map(\.id))
+    // The current repository comes first, because a damaged one may refuse. That is pruned after its last backup.
+    for number in pruned.sorted(by: >)
+    where number == catalog.current || !left.contains(where: { $0.repository == number }) {
+      do {
+        try await restic.repository(number).change(["prune"])
+        if number == catalog.current { try await blocking { _ = unlink(debt) } }
+      } catch is VolumeError where number < catalog.current {
+        throw VolumeError(cleanUp(of: number))
+      } catch let error as VolumeError where error.suggestsDamage {
+        throw VolumeError(
+          "the repository is damaged; run `tercet backup create \(job.name) --full`. \(error)")
+      }
     }
+  }
+
+  private func cleanUp(of number: Int) -> String {
+    "the damaged \(restic.repository(number).place) has no backup left; empty its `data`, `index` and `snapshots`"
   }
 
   /// Such as `20260105-020000`, in UTC.

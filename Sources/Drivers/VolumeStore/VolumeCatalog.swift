@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Foundation
 
-/// The content of a volume's repository. All that Tercet knows of a snapshot is in its tags, as `NAME=VALUE`.
+/// The content of a volume's repositories. All that Tercet knows of a snapshot is in its tags, as `NAME=VALUE`.
 ///
 /// | Tags | Meaning |
 /// |---|---|
@@ -10,13 +10,20 @@ internal import Foundation
 /// | `part` | `filestorage` for the FileStorages, which are copied first; `files` for the rest; `empty` for no data |
 /// | `parts` | `2` on the `files` of a pass that has a `filestorage` too |
 /// | `root` | Owner, group and mode of the volume's directory |
+/// | `attributes` | Its extended attributes: name, zero byte and value in Base64, joined by colons |
 /// | `label`, `ended`, `content`, `bytes`, `added` | Added last. A pass without them is no backup |
 /// | `changed` | Added with those: the names of the `GrownFiles` in Base64, joined by colons, or `*` for any |
+/// | `parent` | Added with those: `yes` if the next pass may skip the files whose times are unchanged (`LivePass`) |
+/// | `restore-point` | Added with those: the `RestorePoint` of the volume's database |
 /// | `drill` | `passed` |
 public struct VolumeCatalog: Sendable {
   struct Snapshot: Decodable, Sendable {
     let id: String
     let tags: [String]?
+    /// `Restic.number`.
+    var repository = 1
+
+    private enum CodingKeys: CodingKey { case id, tags }
 
     subscript(name: String) -> String? {
       tags?.first { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
@@ -39,24 +46,38 @@ public struct VolumeCatalog: Sendable {
     public var hasPassedDrill = false
     var hasFiles: Bool
     var copy: String
+    var repository: Int
+    var restorePoint: RestorePoint?
   }
 
   var snapshots: [Snapshot] = []
   /// Oldest first.
   var backups: [Backup] = []
 
+  /// The number of the repository that is written to. The earlier ones are damaged.
+  private(set) var current = 1
+  /// The snapshots that restic cannot read. Any of them may have been a backup.
+  private(set) var unreadable: [(id: String, repository: Int)] = []
+
   init() {}
 
-  init(snapshots json: [UInt8]) throws {
-    guard let found = try? JSONDecoder().decode([Snapshot].self, from: Data(json)) else {
+  mutating func add(repository: Int, snapshots json: [UInt8], unreadable ids: [String]) throws {
+    guard var found = try? JSONDecoder().decode([Snapshot].self, from: Data(json)) else {
       throw VolumeError("restic's list of snapshots cannot be read")
     }
-    snapshots = found.sorted { $0.startedMilliseconds < $1.startedMilliseconds }
+    for place in found.indices { found[place].repository = repository }
+    unreadable += ids.map { ($0, repository) }
+    (current, backups) = (repository, [])
+    // Of two snapshots of one pass, the later one has more tags.
+    snapshots = (snapshots + found).sorted {
+      ($0.startedMilliseconds, $1.tags?.count ?? 0) < ($1.startedMilliseconds, $0.tags?.count ?? 0)
+    }
     for snapshot in snapshots {
       // `restic tag` saves the new snapshot before it deletes the old one.
       guard let label = snapshot["label"], let history = snapshot["history"], let copy = snapshot["copy"],
         let ended = snapshot["ended"].flatMap({ Int64($0) }), !backups.contains(where: { $0.copy == copy })
       else { continue }
+      let point = snapshot["restore-point"].flatMap { RestorePoint(text: $0) }
       backups.append(
         Backup(
           label: label, history: history, cluster: snapshot["cluster"],
@@ -64,7 +85,8 @@ public struct VolumeCatalog: Sendable {
           startedMilliseconds: snapshot.startedMilliseconds, endedMilliseconds: ended,
           bytes: snapshot["bytes"].flatMap { UInt64($0) } ?? 0,
           addedBytes: snapshot["added"].flatMap { UInt64($0) } ?? 0,
-          hasPassedDrill: snapshot["drill"] == "passed", hasFiles: snapshot["content"] != "none", copy: copy))
+          hasPassedDrill: snapshot["drill"] == "passed", hasFiles: snapshot["content"] != "none", copy: copy,
+          repository: snapshot.repository, restorePoint: point))
     }
   }
 
@@ -78,6 +100,11 @@ public struct VolumeCatalog: Sendable {
             hasPassedDrill: $0.hasPassedDrill)
         })
     }
+  }
+
+  /// The short IDs of the unreadable snapshots that could be later than a backup.
+  func unreadableSnapshots(after backup: Backup?) -> [String] {
+    unreadable.filter { $0.repository >= backup?.repository ?? 1 }.map(\.id)
   }
 
   func snapshot(_ part: String, of backup: Backup) -> Snapshot? {

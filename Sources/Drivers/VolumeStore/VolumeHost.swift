@@ -55,6 +55,8 @@ public typealias VolumeConnector =
 public struct VolumeError: Error, CustomStringConvertible {
   public let description: String
   var verdict = BackupOutcome.Verdict.failed
+  /// Damage in the repository could be the cause.
+  var suggestsDamage = false
   /// The passphrase does not open the repository.
   public internal(set) var isUndecipherable = false
 

@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Foundation
 internal import Support
+internal import Synchronization
 
 /// Builds a backup's files beside the volume, for a restore or a drill. The volume itself is not touched.
 struct VolumeRestore: Sendable {
@@ -11,8 +12,10 @@ struct VolumeRestore: Sendable {
 
   init(_ job: VolumeJob, _ storage: Mount, _ workspace: Workspace) throws {
     (self.job, self.storage, self.workspace) = (job, storage, workspace)
-    restic = try Restic(
+    let cached = try Restic(
       job.run.specification, stack: job.stack, root: workspace.root, stallLimit: workspace.stallLimit)
+    // A drill proves what a new machine could restore. A restore takes any help.
+    restic = job.run.request.kind == .drill ? cached.withCache(of: workspace) : cached
   }
 
   /// The message begins with `backup LABEL`, which `RunWork.provenLabel` is read from.
@@ -21,6 +24,8 @@ struct VolumeRestore: Sendable {
     workspace.progress("reading the repository")
     let catalog = try await restic.catalog() ?? VolumeCatalog()
     let (backup, origin) = try choose(from: catalog)
+    let loss = loss(after: backup, in: catalog)
+    if let loss, request.kind == .drill { throw VolumeError(loss, .damaged) }
     let directory = try await workspace.directory(of: storage, creating: true)
     try await blocking {
       try directory.requireParent()
@@ -29,7 +34,7 @@ struct VolumeRestore: Sendable {
     try await workspace.claim(directory)
     // An earlier process may have come this far.
     for scratch in [directory.incoming, directory.staged] { try await workspace.remove(scratch) }
-    try await build(backup, of: catalog, in: directory)
+    let warnings = try await build(backup, of: catalog, in: directory)
     var message = "backup \(backup.label) restored"
     if request.kind == .drill {
       try await check(backup, in: directory)
@@ -47,7 +52,11 @@ struct VolumeRestore: Sendable {
       if !request.isInPlace { message += " into \(directory.restored)" }
     }
     var outcome = BackupOutcome(.succeeded, message)
-    if request.kind == .restore { outcome.origin = origin }
+    outcome.warnings = (loss.map { ["\($0); backup \(backup.label) was restored"] } ?? []) + warnings
+    if request.kind == .restore {
+      outcome.origin = origin
+      outcome.restorePoint = backup.restorePoint ?? RestorePoint(milliseconds: backup.startedMilliseconds)
+    }
     return outcome
   }
 
@@ -61,18 +70,38 @@ struct VolumeRestore: Sendable {
         $0.history == name && job.run.request.fits(label: $0.label, ended: $0.endedMilliseconds / 1_000)
       })
     else {
-      throw VolumeError(job.run.explain(choice, for: job.name, kind: "volume") { utcText(milliseconds: $0) })
+      let reason = job.run.explain(choice, for: job.name, kind: "volume") { utcText(milliseconds: $0) }
+      guard let id = catalog.unreadableSnapshots(after: catalog.backups.last).first else {
+        throw VolumeError(reason)
+      }
+      throw VolumeError("snapshot \(id) is damaged, and \(reason)", .damaged)
     }
     return (backup, RestoreOrigin(cluster: job.run.writer(of: history), stanza: name, label: backup.label))
   }
 
+  /// Why a later backup than the chosen one may have fitted the request; nil if none would have.
+  private func loss(after backup: VolumeCatalog.Backup, in catalog: VolumeCatalog) -> String? {
+    let (request, location) = (job.run.request, restic.settings.location)
+    guard request.label == nil else { return nil }
+    let unreadable = catalog.unreadableSnapshots(after: backup).first
+    if let last = job.lastLabel, request.targetMilliseconds == nil,
+      !catalog.backups.contains(where: { $0.label >= last })
+    {
+      return "the newest backup, \(last), is \(unreadable == nil ? "missing" : "damaged") in \(location)"
+    }
+    return unreadable.map {
+      "snapshot \($0) in \(location) is damaged"
+        + (job.lastLabel == backup.label ? "" : ", and may be a later backup")
+    }
+  }
+
+  /// Returns warnings.
   private func build(_ backup: VolumeCatalog.Backup, of catalog: VolumeCatalog, in directory: DataDirectory)
-    async throws
+    async throws -> [String]
   {
+    let restic = restic.repository(backup.repository)
     let main = catalog.snapshot("files", of: backup) ?? catalog.snapshot("empty", of: backup)
-    let numbers = main?["root"]?.split(separator: ":") ?? []
-    guard let main, numbers.count == 3, let user = uid_t(numbers[0]), let group = gid_t(numbers[1]),
-      let mode = mode_t(numbers[2], radix: 8)
+    guard let main, let root = RootAttributes(of: main)
     else { throw VolumeError("backup \(backup.label) lacks the tags that Tercet gave it", .damaged) }
     let parts = (main["parts"] == "2" ? ["filestorage"] : []) + (main["part"] == "files" ? ["files"] : [])
     let isSparse = try await restic.restoresSparseFiles()
@@ -81,19 +110,34 @@ struct VolumeRestore: Sendable {
       guard isSparse || directory.freeBytes >= backup.bytes &+ DataDirectory.reserveBytes else {
         throw VolumeError.diskFull(directory)
       }
-      try require(mkdir(directory.incoming, 0o700), "create \(directory.incoming)")
+      try root.create(directory.incoming)
     }
     let activity = "restoring backup \(backup.label) of \(sizeText(backup.bytes))"
     workspace.progress(activity)
     var restored: [String] = []
+    let (salvages, options) = (job.run.request.salvages, isSparse ? ["--sparse"] : [])
+    let lost = Mutex(Set<String>())
     for part in parts {
       guard let snapshot = catalog.snapshot(part, of: backup) else {
-        throw VolumeError("backup \(backup.label) lacks its snapshot of the \(part)", .damaged)
+        guard salvages else { throw damage(of: backup, "It lacks its snapshot of the \(part)") }
+        lost.withLock { _ = $0.insert("*.fs") }
+        continue
       }
-      try await workspace.watchingRoom(of: directory) {
-        try await restic.restore(snapshot.id, to: directory.incoming, options: isSparse ? ["--sparse"] : []) {
-          workspace.progress("\(activity): \(sizeText($0)) of the \(part) written")
+      @Sendable func written(_ bytes: UInt64) {
+        workspace.progress("\(activity): \(sizeText(bytes)) of the \(part) written")
+      }
+      do {
+        try await workspace.watchingRoom(of: directory) {
+          guard salvages else {
+            return try await restic.restore(
+              snapshot.id, to: directory.incoming, options: options, written: written)
+          }
+          let names = try await Salvage(restic: restic, target: directory.incoming)
+            .restore(snapshot.id, options: options, written: written)
+          lost.withLock { $0.formUnion(names) }
         }
+      } catch let error as VolumeError where error.verdict == .damaged && !salvages {
+        throw damage(of: backup, error.description)
       }
       if part == "filestorage" { try await requirePlainFiles(in: directory.incoming, of: backup) }
       restored.append(snapshot.id)
@@ -104,11 +148,30 @@ struct VolumeRestore: Sendable {
       }
       return nil
     }
-    try await blocking {
+    let refusal = try await blocking {
       if !isSparse { try directory.punchHolesInIncoming() }
-      try DataDirectory.own(directory.incoming, user: user, group: group, mode: mode)
       try DataDirectory.mark(directory.incoming, as: "restored from \(backup.history)")
+      return try root.apply(to: directory.incoming)
     }
+    return [try await report(lost: lost.withLock { $0.sorted() }, of: backup), refusal].compactMap(\.self)
+  }
+
+  private func damage(of backup: VolumeCatalog.Backup, _ cause: String) -> VolumeError {
+    VolumeError(
+      "backup \(backup.label) is damaged; a restore takes its intact files with `--salvage`, or another backup with "
+        + "`--backup LABEL`. \(cause)", .damaged)
+  }
+
+  /// Writes the list of a salvage's lost entries, and returns the warning.
+  private func report(lost: [String], of backup: VolumeCatalog.Backup) async throws -> String? {
+    guard !lost.isEmpty else { return nil }
+    let file = "\(workspace.root)/lost-\(workspace.token).txt"
+    let lines = lost.map { $0.debugDescription + "\n" }.joined()
+    try await blocking { try AtomicFile(file).write(Array(lines.utf8), mode: 0o600) }
+    return
+      "backup \(backup.label) is damaged, and has lost \(lost.count) of its files and directories, which \(file) on "
+      + "the node lists: " + lost.prefix(3).map(quoted).joined(separator: ", ")
+      + (lost.count > 3 ? ", …" : "")
   }
 
   /// The next part is restored over these files, and a container may have swapped one while it was copied.
@@ -146,7 +209,11 @@ struct VolumeRestore: Sendable {
     let labelled = catalog.snapshots.filter { $0["copy"] == backup.copy && $0["label"] != nil }
     guard !backup.hasPassedDrill, job.run.writtenStanzas.contains(backup.history) else { return "" }
     do {
-      try await restic.change(["tag", "--add", "drill=passed"] + labelled.map(\.id))
+      try await restic.repository(backup.repository).change(
+        ["tag", "--add", "drill=passed"] + labelled.map(\.id))
+      guard
+        try await restic.readBack().backups.contains(where: { $0.copy == backup.copy && $0.hasPassedDrill })
+      else { throw VolumeError("restic has not saved the tag") }
       return ""
     } catch {
       return "; the repository has no record of that: \(error)"

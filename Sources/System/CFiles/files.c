@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/falloc.h>
+#include <linux/magic.h>
 #include <linux/stat.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -21,11 +22,31 @@ int tercet_get_status(const char *path, tercet_file_status *result) {
   return 0;
 }
 
-int tercet_get_birth_time(const char *path, double *result) {
+int tercet_get_entry_status(int directory, const char *name, tercet_entry_status *result) {
   struct statx status;
-  if (syscall(SYS_statx, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &status) < 0) return -1;
-  *result = status.stx_mask & STATX_BTIME ? status.stx_btime.tv_sec + status.stx_btime.tv_nsec / 1e9 : 0;
+  if (syscall(SYS_statx, directory, name, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, &status) < 0) return -1;
+  *result = (tercet_entry_status){
+      .inode = status.stx_ino,
+      .size = status.stx_size,
+      .birth_time = status.stx_mask & STATX_BTIME ? status.stx_btime.tv_sec + status.stx_btime.tv_nsec / 1e9 : 0,
+      .change_time = status.stx_ctime.tv_sec + status.stx_ctime.tv_nsec / 1e9,
+      .is_directory = S_ISDIR(status.stx_mode),
+      .is_file = S_ISREG(status.stx_mode),
+      .is_protected = (status.stx_attributes & (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)) != 0};
   return 0;
+}
+
+const char *tercet_next_name(void *stream, int *error) {
+  errno = 0;
+  for (struct dirent *entry; (entry = readdir(stream));)
+    if (strcmp(entry->d_name, ".") && strcmp(entry->d_name, "..")) return entry->d_name;
+  *error = errno;
+  return NULL;
+}
+
+int tercet_touch(int directory, const char *name) {
+  struct timespec times[] = {{.tv_nsec = UTIME_NOW}, {.tv_nsec = UTIME_OMIT}};
+  return utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW);
 }
 
 int tercet_get_free_bytes(const char *path, unsigned long long *result) {
@@ -35,12 +56,27 @@ int tercet_get_free_bytes(const char *path, unsigned long long *result) {
   return 0;
 }
 
-int tercet_get_attribute(const char *path, const char *name, char *value, int capacity) {
+int tercet_get_attribute(const char *path, const char *name, void *value, int capacity) {
   return (int)lgetxattr(path, name, value, capacity);
 }
 
 int tercet_set_attribute(const char *path, const char *name, const char *value) {
   return lsetxattr(path, name, value, strlen(value), 0);
+}
+
+int tercet_set_binary_attribute(const char *path, const char *name, const void *value, int length) {
+  return lsetxattr(path, name, value, length, 0);
+}
+
+int tercet_remove_attribute(const char *path, const char *name) { return lremovexattr(path, name); }
+
+int tercet_list_attributes(const char *path, void *names, int capacity) { return (int)llistxattr(path, names, capacity); }
+
+int tercet_is_memory_filesystem(const char *path) {
+  struct statfs status;
+  if (statfs(path, &status) < 0) return -1;
+  unsigned type = (unsigned)status.f_type;
+  return type == TMPFS_MAGIC || type == RAMFS_MAGIC || type == HUGETLBFS_MAGIC;
 }
 
 int tercet_is_network_filesystem(const char *path) {

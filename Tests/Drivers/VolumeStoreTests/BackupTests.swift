@@ -44,6 +44,24 @@ struct BackupTests {
     }
   }
 
+  @Test("a page that was dirty during one backup, and is written again, is in the next")
+  func mappedWrites() async throws {
+    try await Node.with { node in
+      let mapped = try MappedFile(node.data + "/mapped")
+      async let first = node.backUp()
+      let snapshots = node.repository + "/_volumes/shop/data/snapshots"
+      try await eventually("the file is copied", within: .seconds(120)) {
+        mapped.write("1")
+        return (try? FileManager.default.contentsOfDirectory(atPath: snapshots))?.isEmpty == false
+      }
+      mapped.write("2")
+      #expect(try await first.verdict == .succeeded)
+      #expect(try await node.backUp().warnings == [])
+      let copy = try await node.restoreAnew().path
+      #expect(try node.shell("cat \(copy)/mapped") == "2")
+    }
+  }
+
   @Test("a FileStorage is copied before its blobs, without its index and lock")
   func zodb() async throws {
     try await Node.with { node in
@@ -364,7 +382,13 @@ struct BackupTests {
         $0.ownsRepository = false
         $0.specification.backup?.stanza = "data-2"
       }
-      #expect(foreign.verdict == .foreignRepository)
+      #expect(foreign.verdict == .foreignRepository && !foreign.message.contains("--in-place"))
+      try node.shell("cd ..; mv _data away; mkdir _data")
+      let fresh = try await node.backUp {
+        $0.ownsRepository = false
+        $0.specification.backup?.stanza = "data-2"
+      }
+      #expect(fresh.verdict == .foreignRepository && fresh.message.contains("--in-place"))
       #expect(try node.listing(of: node.repository) == before)
     }
   }

@@ -39,7 +39,8 @@ final class DirectoryHost: VolumeHost {
 final class Node: Sendable {
   static let storage = Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "")
 
-  let root = NSTemporaryDirectory() + "tercet-volumes-\(UInt64.random(in: 0 ... .max))"
+  /// On a disk: in a tmpfs, as /tmp may be, every pass reads all files.
+  let root = "/var/tmp/tercet-volumes-\(UInt64.random(in: 0 ... .max))"
   let host: DirectoryHost
   let driver: VolumeDriver
   private let reports = Mutex<[VolumeStepReport]>([])
@@ -128,6 +129,16 @@ final class Node: Sendable {
     return try await perform(.backUp(job, .whole), token: job.run.token)
   }
 
+  /// Restores beside the volume on a node without restic's cache.
+  func restoreAnew(_ change: (inout VolumeJob) -> Void = { _ in }) async throws -> (
+    outcome: BackupOutcome, path: String
+  ) {
+    try shell("rm -rf \(root)/driver/cache")
+    var job = try job(.restore) { $0.request.copy = "" }
+    change(&job)
+    return (try await perform(.restore(job), token: job.run.token), "\(data).restored-\(job.run.token)")
+  }
+
   func labels() async throws -> [String] {
     try await driver.backups(of: try job(.backup).run.specification, inStack: "shop").map(\.label)
   }
@@ -138,3 +149,19 @@ let oddFiles = """
   mkdir -p d/empty; echo a > d/a; ln d/a hard; ln -s /etc/passwd link; mkfifo pipe; truncate -s 30M sparse
   echo end >> sparse; chown 500:501 . d d/a; chmod 2750 .; chmod 4755 d/a
   """
+
+/// A file that is written through a shared memory mapping.
+final class MappedFile {
+  private let page: UnsafeMutableRawPointer
+
+  init(_ path: String) throws {
+    let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+    defer { close(file) }
+    try #require(ftruncate(file, 1) == 0)
+    page = try #require(mmap(nil, 1, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0))
+  }
+
+  deinit { munmap(page, 1) }
+
+  func write(_ letter: Unicode.Scalar) { page.storeBytes(of: UInt8(ascii: letter), as: UInt8.self) }
+}

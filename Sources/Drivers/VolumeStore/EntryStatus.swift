@@ -1,0 +1,22 @@
+internal import CFiles
+
+/// What `statx` says of a directory's entry.
+struct EntryStatus: Sendable {
+  let inode: UInt64
+  let size: UInt64
+  /// In seconds since 1970; 0 if the file system does not record it.
+  let birthTime: Double
+  let changeTime: Double
+  let isDirectory: Bool
+  let isFile: Bool
+  /// Immutable or append-only.
+  let isProtected: Bool
+
+  /// It follows no link. After nil, `errno` has the reason.
+  init?(of name: UnsafePointer<CChar>, in directory: Int32) {
+    var status = tercet_entry_status()
+    guard tercet_get_entry_status(directory, name, &status) == 0 else { return nil }
+    (inode, size, birthTime, changeTime) = (status.inode, status.size, status.birth_time, status.change_time)
+    (isDirectory, isFile, isProtected) = (status.is_directory, status.is_file, status.is_protected)
+  }
+}

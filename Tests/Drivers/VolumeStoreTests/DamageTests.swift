@@ -1,0 +1,84 @@
+import Cluster
+import Foundation
+import TestTraits
+import Testing
+import VolumeStore
+
+@Suite("Damaged repositories of volumes", .long, .serialized, .timed(.servers))
+struct DamageTests {
+  enum Damage: CaseIterable {
+    case dataPack, missingPack, treePack, index, snapshot
+
+    /// The files that a salvage restores.
+    var intact: String {
+      switch self {
+      case .dataPack, .missingPack: "./new\n./old/a"
+      case .treePack: "./new"
+      case .index, .snapshot: "./new\n./old/a\n./old/a: timeout\n./old/twin"
+      }
+    }
+
+    /// Lists the repository's files to damage, while it has one backup.
+    var victims: String {
+      switch self {
+      case .dataPack, .missingPack: "ls -S data/*/* | head -1"
+      case .treePack: "ls -S data/*/* | tail -1"
+      case .index: "ls index/*"
+      case .snapshot: "ls snapshots/*"
+      }
+    }
+  }
+
+  private func flipBit(in file: String) throws {
+    var bytes = try Data(contentsOf: URL(fileURLWithPath: file))
+    bytes[40] ^= 1
+    try bytes.write(to: URL(fileURLWithPath: file))
+  }
+
+  @Test(
+    "a drill finds damage despite the cache, a salvage takes the rest, and the next backup is whole",
+    arguments: Damage.allCases)
+  func damaged(_ damage: Damage) async throws {
+    try await Node.with { node in
+      let repository = node.repository + "/_volumes/shop/data"
+      // The file has several pieces. It must not count as changed during the backup, so that both share its tree.
+      try node.shell("mkdir old; cd old; touch a; head -c 9M /dev/urandom > twin; ln twin 'a: timeout'")
+      if damage == .treePack { try node.shell("sleep 2.1") }
+      _ = try await node.backUp()
+      let victim = try repository + "/" + node.shell("cd \(repository); \(damage.victims)")
+      try node.shell("echo new > new")
+      _ = try await node.backUp()
+      if damage == .missingPack { try node.shell("rm \(victim)") } else { try flipBit(in: victim) }
+      // restic 0.14 waits a minute for a missing pack.
+      if damage != .missingPack {
+        let job = try node.job(.drill)
+        let drill = try await node.perform(.restore(job), token: job.run.token)
+        #expect(drill.verdict == .damaged, "\(drill.message)")
+      }
+      let salvage = try await node.restoreAnew { $0.run.request.salvages = true }
+      try #require(salvage.outcome.verdict == .succeeded, "\(salvage.outcome.message)")
+      #expect(try node.shell("cd \(salvage.path); find . -type f | LC_ALL=C sort") == damage.intact)
+      let warning = salvage.outcome.warnings.joined()
+      switch damage {
+      case .dataPack, .missingPack: #expect(warning.hasSuffix(#": "/old/a: timeout", "/old/twin""#))
+      case .treePack: #expect(warning.hasSuffix(#": "/old/""#))
+      case .snapshot: #expect(warning.contains("is damaged, and may be a later backup"))
+      case .index: #expect(warning.isEmpty)
+      }
+      // Without the cache, a backup meets the other kinds by itself.
+      try node.shell("rm -rf \(node.root)/driver/cache")
+      if damage == .index { try flipBit(in: node.shell("ls \(repository)/index/* | head -1")) }
+      let next = try await node.backUp {
+        $0.request.isFull = damage == .dataPack
+        guard damage == .dataPack else { return }
+        $0.specification.backup?.retention = 1
+        $0.specification.backup?.isRetentionInDays = false
+      }
+      #expect(next.verdict == .succeeded && next.warnings.count == (damage == .index ? 0 : 1), "\(next)")
+      if damage == .dataPack { #expect(try node.shell("find \(repository)/data -type f") == "") }
+      let whole = try await node.restoreAnew()
+      #expect(whole.outcome.warnings == [])
+      #expect(try node.listing(of: whole.path) == node.listing())
+    }
+  }
+}
