@@ -60,6 +60,9 @@ struct VolumeSender: Sendable {
   /// rsync skips a file whose size and time are those of its copy. That misses a write in the same clock tick as the
   /// one before, a write through a memory mapping, and a program that sets the time back. So the content of every file
   /// whose inode has changed since the previous pass began is compared first.
+  ///
+  /// Those files are updated in place, unless they are sparse: with `--inplace --sparse`, rsync before 3.3.0 leaves the
+  /// old bytes where a file now ends with zeros.
   private func pass(_ source: String, _ directory: DataDirectory, mark name: String, isLast: Bool)
     async throws
   {
@@ -70,21 +73,19 @@ struct VolumeSender: Sendable {
       // After this, the next write to a mapped page changes the file's times.
       try await workspace.synchronize(directory.path)
     }
-    var options = ["--delete"]
+    let replacing = ["--sparse", "--partial"]
+    var options = ["--delete"] + replacing
     if try await blocking({ DataDirectory.exists(mark) }) {
-      // It fails if a directory is deleted meanwhile, and has listed the others.
-      let ending = try await workspace.program("find", ".", "-type", "f", "-cnewer", mark, "-fprint0", list)
-        .reading(directory.path).stream()
-      guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") })
-      else {
-        throw VolumeError("cannot read \(directory.path): \(ending.message)")
-      }
-      if try await blocking({ DataDirectory.status(of: list)?.size != 0 }) {
+      let files = try await changedFiles(in: directory, since: mark, isLast: isLast)
+      for (names, method) in [(files.dense, ["--inplace"]), (files.sparse, replacing)] where !names.isEmpty {
+        try await blocking { try Data(names).write(to: URL(fileURLWithPath: list)) }
         let changed = [
           "--files-from=\(list)", "--from0", "--ignore-times", "--force", "--ignore-missing-args",
         ]
-        try await session(source, directory, changed, isLive: !isLast, completes: false)
+        try await session(source, directory, changed + method, isLive: !isLast, completes: false)
       }
+      // A file that has changed again is on the next pass's list, and needs no second copy beside it now.
+      if !isLast { options.append("--ignore-existing") }
     } else {
       options.append("--ignore-times")
     }
@@ -92,6 +93,29 @@ struct VolumeSender: Sendable {
     try await session(
       source, directory, options + (isLast ? ["--hard-links"] : []), isLive: !isLast, completes: isLast)
     if !isLast { try await blocking { try require(rename(mark + ".next", mark), "write \(mark)") } }
+  }
+
+  /// Each name ends with a zero byte.
+  private func changedFiles(in directory: DataDirectory, since mark: String, isLast: Bool) async throws
+    -> (dense: [UInt8], sparse: [UInt8])
+  {
+    let takesAll = try await blocking { isLast && directory.hidesMappedWrites }
+    var find = workspace.program("find", ".", "-type", "f")
+    find.command += (takesAll ? [] : ["-cnewer", mark]) + ["-printf", "%b %s %p\\0"]
+    // It fails if a directory is deleted meanwhile, and has listed the others.
+    let ending = try await find.reading(directory.path).stream()
+    guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") }) else {
+      throw VolumeError("cannot read \(directory.path): \(ending.message)")
+    }
+    var (dense, sparse) = ([UInt8](), [UInt8]())
+    for line in ending.output.split(separator: 0) {
+      let fields = line.split(separator: UInt8(ascii: " "), maxSplits: 2)
+      let numbers = fields.prefix(2).compactMap { UInt64(String(decoding: $0, as: UTF8.self)) }
+      guard fields.count == 3, numbers.count == 2 else { throw VolumeError("find's output cannot be read") }
+      // A small file can be stored in its inode.
+      if numbers[0] + 8 < numbers[1] / 512 { sparse += fields[2] + [0] } else { dense += fields[2] + [0] }
+    }
+    return (dense, sparse)
   }
 
   private func session(
@@ -104,9 +128,7 @@ struct VolumeSender: Sendable {
       "sh", "-c", #"exec "$@" 3<&0 4>&1 </dev/null >&2"#, "sh", try Program.installed("rsync"))
     // The end of the input ends both directions: rsync's keep-alives would put its own timeout off for ever.
     program.environment["RSYNC_CONNECT_PROG"] = "(exec 4>&- 2>/dev/null; cat <&3; kill $$) & exec cat >&4"
-    program.command += [
-      "--archive", "--acls", "--xattrs", "--sparse", "--numeric-ids", "--inplace", "--no-whole-file",
-    ]
+    program.command += ["--archive", "--acls", "--xattrs", "--numeric-ids", "--no-whole-file"]
     // The timeout makes rsync send keep-alives, well within the operator API's limit for idle connections.
     program.command += ["--modify-window=-1", "--timeout=40"] + options + ["./", "rsync://receiver/volume/"]
     let client = program.reading(directory.path)

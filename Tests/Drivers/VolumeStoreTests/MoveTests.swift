@@ -68,6 +68,32 @@ struct MoveTests {
     }
   }
 
+  @Test(
+    "a move brings zeroed ends, new holes, changed types and writes through a mapping",
+    arguments: [false, true])
+  func hiddenChanges(isInMemory: Bool) async throws {
+    try await withNodes { from, to in
+      let volume = from.root + "/volumes/shop_data"
+      if isInMemory { try from.shell("mount -t tmpfs tmpfs \(volume); mkdir \(from.data)") }
+      defer { if isInMemory { _ = try? from.shell("umount --lazy \(volume)") } }
+      let mapped = try MappedFile(from.data + "/mapped")
+      mapped.write("1")
+      // A pass takes the changes of the last 2 s for its own.
+      try from.shell(
+        "for f in dense sparse grows kind; do seq 50000 > $f; done; truncate -s 9M sparse; sleep 2.1")
+      #expect(try await from.perform(.send(to: "b", isLast: false), token: "move").verdict == .succeeded)
+      try from.shell("rm kind; mkdir -p kind/d; echo 1 > kind/d/file")
+      #expect(try await from.perform(.send(to: "b", isLast: false), token: "move").verdict == .succeeded)
+      mapped.write("2")
+      try from.shell(
+        "for f in dense sparse; do dd if=/dev/zero of=$f bs=100k seek=1 count=2 conv=notrunc status=none; done; "
+          + "truncate -s 9M grows")
+      #expect(try await from.perform(.send(to: "b", isLast: true), token: "move").verdict == .succeeded)
+      #expect(try await to.perform(.install, token: "move").verdict == .succeeded)
+      #expect(try to.listing() == from.listing())
+    }
+  }
+
   @Test("old data on a disk that is not mounted, or at a mount point, does not count as set aside")
   func notSetAside() async throws {
     try await Node.with { node in
