@@ -15,21 +15,11 @@ from backed_up import PASSPHRASE, repository
 from checks import Failure, check, say
 from labs import Flavour
 from timing import within
+from volume_stacks import IMAGE, tercet
 
-IMAGE = "example/shop:1"
 PORT = 9000
 # A write is acknowledged after it has reached the file.
 WRITE = '#!/bin/sh\necho "$QUERY_STRING" >>/data/log && printf "Content-Type: text/plain\\r\\n\\r\\nok"\n'
-
-
-def tercet(*arguments, exit_code=0, seconds=300):
-    """Returns both outputs."""
-    command = [lab.SCRIPT, "exec", "c", "timeout", str(seconds), "tercet", *map(str, arguments)]
-    result = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    output = result.stdout + result.stderr
-    if result.returncode != exit_code:
-        raise Failure(f"'tercet {' '.join(command[6:])}' ended with {result.returncode}, not {exit_code}:\n{output}")
-    return output
 
 
 def fails(words, *arguments):

@@ -1,0 +1,70 @@
+"""The volumes of the last release that pinned services, and not volumes."""
+
+import lab
+import pytest
+from checks import check, step
+from labs import Flavour
+from release import CURRENT, RELEASES, using
+from released_shop import containers
+from timing import throughout, within
+from upgrade_steps import SETTLE_SECONDS, restart
+from volume_stacks import Stack, job, service, tercet
+
+RELEASE = RELEASES["dd7e7e40"]
+
+
+class ReleasedZones(Flavour):
+    def create(self, resources):
+        RELEASE.provide()
+        with using(RELEASE.programs):
+            lab.run("up")
+        for zone in lab.DATA_ZONES:
+            lab.run("exec", zone, str(lab.EXAMPLES / "shop/build-image"))
+
+
+@pytest.mark.full
+@pytest.mark.lab(ReleasedZones(), reusable=False)
+def test_volumes_are_adopted():
+    """Pinned, moved and backed-up volumes keep their containers and their files, and their backups restore."""
+    stack = Stack("files", "/var/backups/tercet")
+    stack.backed_up = ["moved"]
+    with using(RELEASE.programs):
+        stack.deploy(
+            app=service("moved"),
+            search=service("pinned", on="a"),
+            proxy=service("pinned:ro", on="a"),
+            report=job("pinned"),
+            web=service("cache", replicas=2),
+        )
+        stack.write("search", "pinned")
+        stack.write("app", "moved")
+        tercet("backup", "create", stack / "moved")
+        saved, old = dict(stack.notes), stack.node("app")
+        tercet("move", stack / "app")
+        stack.wait_until_set_aside("moved", old)
+        stack.write("app", "moved", text="second")
+        before = containers(stack.name)
+    check(len(before) == 5, "the release runs five containers")
+
+    step("The managers are upgraded one at a time")
+    for zone in "cba":
+        restart(zone, CURRENT)
+        within(60, "the cluster has a leader", lambda: lab.status()["isCurrent"], interval=0.2)
+        stack.wait_until_ready()
+    stack.wait_until_marked("moved", "pinned")
+    throughout(SETTLE_SECONDS, "the containers are the same", lambda: containers(stack.name) == before, interval=1)
+    stack.check_sees("app", "moved")
+    stack.check_sees("proxy", "pinned")
+    check(tercet("exec", stack / "app", "--", "busybox", "ls", "-A", "/moved") == "note\n", "there is no new file")
+    check(stack.listed("moved")["nodes"] == [lab.other(old)] and not stack.causes(), "the volume is where it was")
+    tercet("job", "run", stack / "report")
+
+    step("The release's backup, and the copy that it has set aside")
+    tercet("backup", "restore", stack / "moved", "--in-place", "--confirm", stack / "moved")
+    stack.notes = saved
+    stack.wait_until_ready()
+    stack.check_sees("app", "moved")
+    (kept,) = stack.directory("moved", old).parent.glob("_data.kept-*")
+    check("it has no mark" in tercet("volume", "prune", "--yes") and kept.exists(), "a prune spares the copy")
+    tercet("volume", "prune", stack / "moved", "--force", "--yes")
+    check(not kept.exists(), "it is deleted on request")
