@@ -22,10 +22,12 @@ struct VolumeHomeTests {
   private static func name(_ service: String) -> ServiceName { ServiceName(stack: "shop", service: service) }
 
   /// Each line is a service and its volumes, such as `proxy media:ro logs @b`. `tidy` is a job.
-  private mutating func deploy(_ lines: String..., backups: [String] = [], imported: Bool = false) throws {
+  private mutating func deploy(
+    _ lines: String..., backups: [String] = [], imported: Bool = false, replicas: Int = 1
+  ) throws {
     let services = lines.map { line in
       let words = line.split(separator: " ").map(String.init)
-      var service = Service(name: words[0], template: template())
+      var service = Service(name: words[0], template: template(), mode: .replicated(replicas))
       if service.name == "tidy" { service.job = Job() }
       for word in words.dropFirst() {
         if word.hasPrefix("@") {
@@ -175,6 +177,8 @@ struct VolumeHomeTests {
     start(app, on: "a")
     run(.backup, "data")
     #expect(run(.restore, "data", on: "b").isRefused && homes("data", "notes") == ["a", "a"])
+    #expect(run(.restore, "data", on: "b", abandoning: true).isRefused)
+    replica.accept(.health(node: "a", .lost))
     #expect(run(.restore, "data", on: "b", abandoning: true) == .accepted && start(app, on: "b"))
   }
 
@@ -206,6 +210,36 @@ struct VolumeHomeTests {
       homes("media", "logs", "notes") == ["b", "a", "b"] && state.tasks == tasks
         && state.volumeRecords.isEmpty)
     #expect(state.volumePlan(on: "b").watched.filter { $0.verdict(on: .unmarked) == .needsMark }.count == 2)
+  }
+
+  @Test("a host path pins the readers of its writer's stack, and no others")
+  mutating func hostPath() throws {
+    try deploy("app /var/log", "proxy /var/log:ro")
+    start(app, on: "a")
+    replica.accept(
+      .deploy(Stack(name: "other", services: [try #require(state.services[proxy]).specification])))
+    #expect(!start(proxy, on: "b") && start(ServiceName(stack: "other", service: "proxy"), on: "b"))
+    #expect(state.pinGroup(of: app) == [app, proxy])
+  }
+
+  @Test("a constraint does not take replicas away from a volume with backups")
+  mutating func replicas() throws {
+    try deploy("app data @a", backups: ["data"], replicas: 2)
+    start(app, on: "a")
+    try deploy("app data @b", backups: ["data"], replicas: 2)
+    #expect(state.volumeSplit(of: app) != nil && !start(app, on: "b"))
+    replica.accept(.scale(app, replicas: 1))
+    move(app, to: "b")
+    replica.accept(.scale(app, replicas: 2))
+    #expect(start(app, on: "b"))
+  }
+
+  @Test("an imported volume awaits its restore after its stack was removed")
+  mutating func removedImport() throws {
+    try deploy("app data", backups: ["data"], imported: true)
+    replica.accept(.remove(stack: "shop"))
+    try deploy("app data", backups: ["data"])
+    #expect(!start(app, on: "a"))
   }
 
   // MARK: Identities

@@ -151,6 +151,25 @@ struct VolumeTests {
     #expect(scene.state.tasks.values.map(\.node) == ["b1", "b1", "b1"])
   }
 
+  @Test("the old version is kept up while the new one's volumes are on two nodes")
+  func split() {
+    var (web, files) = (Service.stateful("web"), Service.stateful("files"))
+    (files.template.mounts[0].source, files.template.mounts[0].target) = ("shop_files", "/files")
+    var scene = Self.scene()
+    scene.change(.services(web, files))
+    func tasks() -> [Task] { scene.state.tasks(of: .web) }
+    let old = tasks()[0]
+    web.template.mounts += files.template.mounts
+    scene.change(.services(web, files))
+    #expect(tasks() == [old] && scene.controllers.problems.contains { $0.code == .volumesSplit })
+    for _ in 1...3 {
+      scene.phases[tasks()[0].id] = .ended(succeeded: false, message: "crashed")
+      #expect((scene.act() + scene.act(after: .seconds(5))).added.map(\.revision) == [old.revision])
+    }
+    scene.change(.scale(.web, replicas: 0))
+    #expect(tasks() == [])
+  }
+
   @Test("a renamed service finds its volume")
   func renamed() {
     var scene = Self.scene()

@@ -70,7 +70,7 @@ extension State {
       guard var before = old.tasks[id] else {
         check(id.placedAt == appliedIndex, "a new task's ID names the entry that placed it")
         check(nodes[task.node]?.takesTasks == true, "a new task is on a node that takes tasks")
-        check(volumeHold(on: task.service) == nil, "a service that is held gets no task")
+        check(volumeStop(of: task.service) == nil, "a service that is held gets no task")
         if old.featureLevel >= .pinsVolumes {
           check(
             old.hasData(for: task.service, revision: task.revision, on: task.node),

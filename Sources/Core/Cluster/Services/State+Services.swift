@@ -274,7 +274,7 @@ extension State {
         return .refused(reason: "node \(assignment.node) takes no tasks")
       }
       if let reason = pinConflict(of: assignment) { return .refused(reason: reason) }
-      if let reason = volumeHold(on: assignment.service) {
+      if let reason = volumeStop(of: assignment.service) {
         return .refused(reason: "\(assignment.service) cannot start: \(reason)")
       }
       if let shortage = addressShortage(on: assignment.node, adding: add.count { $0.node == assignment.node })

@@ -84,10 +84,9 @@ extension State {
       {
         (volume.backups, volume.awaitsRestore) = (known.backups, known.awaitsRestore)
       } else if specification.backup != nil {
-        let former = localVolumes[specification.source]?.formerBackups.flatMap {
-          $0.name == volume.name ? $0 : nil
-        }
-        volume.backups = former?.backups ?? Backups()
+        let former = localVolumes[specification.source]?.formerBackups
+        // Under another key it has another repository.
+        if let former, former.name == volume.name { volume.backups = former.backups }
         volume.awaitsRestore =
           former?.awaitsRestore == true || isImported && !wasWritten(specification.source)
       }
@@ -103,7 +102,9 @@ extension State {
       let source = volume.specification.source
       volume.specification = VolumeSpecification(name: volume.specification.name, source: source, backup: nil)
       volume.backups.run = nil
-      if wasWritten(source) { localVolumes.update(source) { $0.formerBackups = volume } }
+      if wasWritten(source) || volume.awaitsRestore {
+        localVolumes.update(source) { $0.formerBackups = volume }
+      }
     }
     volumes.removeAll { $1.stack == stack }
   }

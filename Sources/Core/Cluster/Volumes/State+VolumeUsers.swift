@@ -139,11 +139,11 @@ extension State {
 // MARK: Services that may not run
 
 extension State {
-  /// Why no task of the service may start; nil if one may. The text does not change while the cause lasts.
+  /// Why no task of the service's current version may start; nil if one may. The text does not change while the cause lasts.
   public func volumeHold(on name: ServiceName) -> String? { volumeStop(of: name) ?? volumeSplit(of: name) }
 
-  /// Why the service's running tasks have to end too.
-  private func volumeStop(of name: ServiceName) -> String? {
+  /// Why the service's running tasks have to end too, and no version may start.
+  public func volumeStop(of name: ServiceName) -> String? {
     if heldStacks.contains(name.stack) { return "its stack is stopped for a restore" }
     guard mayHoldServices, let service = services[name] else { return nil }
     for (moved, move) in volumeMoves

@@ -189,8 +189,9 @@ extension ServicePlan {
     return input.reports[node]?.images.first { $0.image == image }
   }
 
-  /// Replaces a place's task with the new revision. Returns false if no node has capacity.
+  /// Replaces a place's task with the new revision. Returns false if no node has capacity, or its volumes.
   private mutating func replace(_ place: Place, _ pass: inout ControllerPass) -> Bool {
+    guard input.state.volumeSplit(of: name) == nil else { return false }
     let task = place.tasks[0].task
     // An ended task need not wait for its successor.
     if case .ended? = place.tasks[0].phase {

@@ -7,7 +7,7 @@ extension Controllers {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (position, (name, service)) in input.state.services.enumerated() where !service.isJob {
-      guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeHold(on: name) == nil,
+      guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeStop(of: name) == nil,
         let survey = taskCache.survey(
           at: position, pinnedTo: input.state.pinnedNode(of: name, revision: service.admitted?.revision))
       else { continue }

@@ -205,7 +205,9 @@ extension ServicePlan {
       !wasSeen && (task.attempt <= limit || timers.hasHeld(.failed(task.id), for: window, &pass))
     let isAtLimit = limit > 0 && task.attempt >= limit && !isRare && !isTried
     let failsAgain = task.attempt > 0 && window > .zero && !ranLongEnough && wasSeen
-    let isHopeless = (failsAgain || isAtLimit) && service.rollout?.isMoving == true
+    let isHopeless =
+      (failsAgain || isAtLimit) && service.rollout?.isMoving == true
+      && input.state.volumeSplit(of: name) == nil
     let revision = isHopeless ? service.revision : revision(inPlaceOf: task)
     // Rare failures must not exhaust the limit, or a new leader could not tell the slot from an abandoned
     // one.

@@ -5,7 +5,7 @@ import Raft
 
 /// The services that mount one volume.
 private struct Users: Hashable {
-  /// Those for which `Service.followsVolumes` holds.
+  /// Those that have to run where its data is.
   var followers: [ServiceName] = []
   var writers: [ServiceName] = []
 
@@ -75,7 +75,7 @@ extension State {
       let written = service.volumeNames(for: name, writing: true)
       for volume in service.volumeNames(for: name) {
         var known = users[volume] ?? Users()
-        if service.specification.followsVolumes { known.followers.append(name) }
+        if follows(name, volume: volume) { known.followers.append(name) }
         if written.contains(volume) { known.writers.append(name) }
         users[volume] = known
       }
@@ -170,12 +170,12 @@ extension State {
     return true
   }
 
-  /// Data is checked unless it is disposable or its name has placeholders. That of replicas is taken for a cache unless it
+  /// Data is checked unless it is disposable, temporary, or named with placeholders. That of replicas is taken for a cache unless it
   /// has backups.
   private mutating func updateEpochs(of name: String) {
     let declared = volumes.values.filter { $0.specification.source == name }
     let hasBackups = declared.contains { $0.specification.backup != nil }
-    let isExempt = !declared.isEmpty && !hasBackups || name.contains("{")
+    let isExempt = !declared.isEmpty && !hasBackups || name.contains("{") || (name + "/").hasPrefix("/tmp/")
     localVolumes.update(name) { [epochFloor] volume in
       for (place, home) in volume.homes.enumerated() {
         if isExempt || home.role == .spread && !hasBackups {

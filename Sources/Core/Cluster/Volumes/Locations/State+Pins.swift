@@ -34,7 +34,7 @@ extension PlanningState {
 
   /// The nodes whose data a service may take for this volume; empty if the volume does not pin it.
   func homeNodes(ofVolume name: String, for user: ServiceName) -> [String] {
-    guard let volume = localVolumes[name], services[user]?.specification.followsVolumes == true else {
+    guard let volume = localVolumes[name], follows(user, volume: name) else {
       return []
     }
     let homes = volume.homes.filter { $0.role != .spread }.map(\.node)
@@ -51,6 +51,14 @@ extension PlanningState {
     }
   }
 
+  /// Whether a service that mounts the volume has to run where its data is. Every machine has its own `/var/log`, so a host
+  /// path that only other stacks write to is not taken for the service's data.
+  func follows(_ user: ServiceName, volume name: String) -> Bool {
+    guard services[user]?.specification.followsVolumes == true else { return false }
+    return !name.hasPrefix("/") || localVolumes[name]?.slots.has(.init(service: user)) == true
+      || services.contains { $0.stack == user.stack && $1.volumeNames(for: $0, writing: true).contains(name) }
+  }
+
   /// Whether the node satisfies the service's constraints.
   public func fits(_ name: ServiceName, on node: String) -> Bool {
     nodes[node]?.satisfies(services[name]?.specification.placement.constraints ?? []) == true
@@ -63,14 +71,31 @@ extension State {
     guard let owner = featureLevel >= .locatesVolumes ? updatedService(of: name) ?? name : nil else {
       return pinnedNode(of: name) ?? node == node
     }
-    return pinnedNode(of: name, revision: revision) ?? node == node
+    return pinnedNode(of: name, revision: revision) ?? node == node && excludedHome(of: owner) == nil
       && homeNodes(for: owner, running: services[name]?.template(of: revision)).allSatisfy {
         $0.contains(node)
       }
   }
 
-  /// Why no node has all volumes of the service; nil if one has.
+  /// Replicas are not pinned, but a constraint must not take them away from data that is worth a backup.
+  private func excludedHome(of name: ServiceName) -> (volume: String, node: String)? {
+    guard services[name]?.specification.placement.constraints.isEmpty == false else { return nil }
+    for volume in volumes(of: name) {
+      for home in volume.homes where home.role == .spread && home.epoch > 0 && !fits(name, on: home.node) {
+        if volume.slots.contains(where: { $0.service == name && $1 == home.node }) {
+          return (volume.name, home.node)
+        }
+      }
+    }
+    return nil
+  }
+
+  /// Why no node can give the service all of its volumes; nil if one can.
   public func volumeSplit(of name: ServiceName) -> String? {
+    if let (volume, node) = excludedHome(of: name) {
+      return
+        "its constraints exclude node \(node), which has \(volume); scale it to 1 and run `tercet move \(name) NODE`"
+    }
     guard featureLevel >= .locatesVolumes, let service = services[name], let node = pinnedNode(of: name),
       !hasData(for: name, revision: service.revision, on: node)
     else { return nil }
@@ -152,7 +177,7 @@ extension State {
       guard featureLevel >= .locatesVolumes else { return volumeRecords[member]?.volumes ?? [] }
       guard services[member]?.specification.followsVolumes == true else { return [] }
       return volumes(of: member).map(\.name).filter {
-        node.map(homeNodes(ofVolume: $0, for: member).contains) ?? true
+        node.map(homeNodes(ofVolume: $0, for: member).contains) ?? follows(member, volume: $0)
       }
     }
     return Set(names).sorted()
