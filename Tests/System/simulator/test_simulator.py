@@ -5,6 +5,7 @@ import re
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import lab
 import pytest
@@ -51,6 +52,15 @@ def check_equal(one, other):
 @pytest.mark.parametrize("file", SCENARIOS, ids=lambda file: file.stem)
 def test_scenario_file(file):
     simulate("run", file)
+
+
+def test_readme_replay(monkeypatch):
+    """The README's first command prints the events that it quotes, in their order."""
+    monkeypatch.chdir(lab.ROOT)
+    example = re.search(r"swift run tercet-sim (.+)\n\n(?:\S.*\n)+\n((?:    .+\n)+)", Path("README.md").read_text())
+    printed = iter(simulator(*example[1].split()).splitlines())
+    for event in map(str.strip, example[2].splitlines()):
+        check(any(line.endswith(event) for line in printed), f"it prints '{event}'")
 
 
 def test_fixed_seeds():
