@@ -37,8 +37,6 @@ secrets:
 
 @dataclass
 class Pipeline(Flavour):
-    needs = ("swarm",)
-
     def create(self, resources):
         lab.run("up")
         lab.join_network("net")
@@ -61,6 +59,7 @@ class Pipeline(Flavour):
 
 
 pytestmark = pytest.mark.lab(Pipeline())
+docker_29 = pytest.mark.needs("swarm")
 
 
 def fetch(zone, path="/", port=8080):
@@ -111,7 +110,7 @@ def test_deploy_update_remove():
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("version, manager", [("debian", "a"), ("29", "b")])
+@pytest.mark.parametrize("version, manager", [("debian", "a"), pytest.param("29", "b", marks=docker_29)])
 def test_stack_lifecycle(version, manager):
     """The database is declared once, and outlives deployments with --prune and the stack's removal."""
     docker, file = Client(version, manager), WORK / "stack.yml"
@@ -138,6 +137,7 @@ def test_stack_lifecycle(version, manager):
 
 
 @pytest.mark.full
+@docker_29
 def test_service_commands():
     """Services outside a stack, with secrets, jobs, logs and nodes."""
     old, new = Client("debian", "a"), Client("29", "b")
@@ -177,6 +177,7 @@ def test_service_commands():
 
 
 @pytest.mark.full
+@docker_29
 def test_concurrent_writers():
     """Two pipelines deploy parts of one stack through different managers."""
 
@@ -193,6 +194,7 @@ def test_concurrent_writers():
 
 
 @pytest.mark.full
+@docker_29
 def test_containers_only_read():
     """Root in a container may not write until its service has the label."""
     docker = Client("29")
@@ -287,6 +289,7 @@ def public_stacks(pytestconfig):
 
 @pytest.mark.full
 @pytest.mark.lab(Pipeline(), reusable=False)
+@docker_29
 def test_same_services(public_stacks):
     """Both commands store the same services for each file. The nodes are drained, so nothing is pulled or run."""
     for zone in lab.DATA_ZONES:

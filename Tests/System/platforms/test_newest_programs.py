@@ -39,6 +39,7 @@ def test_image_stores():
     roots.system_tests("newest", "nodes/test_image_stores.py", "--full")
 
 
+@pytest.mark.needs("traefik")
 def test_programs():
     """Traefik 2 on the Swarm API, Docker's raw table, and the reported versions."""
     roots.system_tests("newest", "nodes/test_programs.py", "--full")
