@@ -106,6 +106,16 @@ def test_split_volumes(stack, command):
     stack.check_sees("both", "left", "right")
 
 
+@shared_lab
+def test_replicas_constrained_away(stack):
+    """Replicas have no pin, but do not leave a volume that has backups."""
+    stack.backed_up = ["files"]
+    stack.deploy(web=service("files", replicas=2, on="a"))
+    output = stack.deploy(web=service("files", replicas=2, on="b"), exit_code=4)
+    check(f"tercet: {stack / 'web'} cannot start: its constraints exclude node a" in output, "the deploy says why")
+    check(not stack.containers(zones="b"), "nothing starts empty")
+
+
 @own_lab
 def test_recovery_of_connected_volumes(stack):
     """Two services have a volume each, and a job mounts both."""

@@ -21,7 +21,9 @@ struct ServicesGoal: Goal {
       {
         return .failed(reason)
       }
-      if !service.converged, let blocked = service.blockedProgress(since: index) {
+      // A split also holds tasks that are ready, but on the wrong node.
+      let isSplit = service.job == nil && service.volumeObstacle?.code == .volumesSplit
+      if isSplit || !service.converged, let blocked = service.blockedProgress(since: index) {
         guard case .halted = blocked else { return blocked }
         halt = blocked
       }
