@@ -195,9 +195,6 @@ struct DataDirectory: Sendable {
     try Self.own(path, user: old.user, group: old.group, mode: old.mode)
   }
 
-  /// Tells `VolumeCopies` that the directory is not a user's of a similar name. Without the mark it asks an operator.
-  private func markKept() { _ = tercet_set_attribute(kept, "trusted.tercet.kept", token) }
-
   static func own(_ path: String, user: uid_t, group: gid_t, mode: mode_t) throws {
     try require(chown(path, user, group), "set the owner of \(path)")
     try require(chmod(path, mode & 0o7777), "set the mode of \(path)")

@@ -1,4 +1,3 @@
-internal import CFiles
 public import Cluster
 internal import Foundation
 internal import ProgramRunner
@@ -9,8 +8,7 @@ public struct VolumeCopies: Sendable {
   public struct Copy: Hashable, Sendable {
     public enum Role: Hashable, Sendable {
       case volume
-      /// - Parameter isMarked: false if only its name says that Tercet has set it aside.
-      case kept(token: String, isMarked: Bool)
+      case kept(token: String, KeptOrigin)
       case restored
     }
 
@@ -92,10 +90,7 @@ public struct VolumeCopies: Sendable {
     let token = suffix.trimmingPrefix(".kept-").dropLast(
       suffix.hasSuffix(trashSuffix) ? trashSuffix.count : 0)
     guard suffix.hasPrefix(".kept-"), isToken(token) else { return nil }
-    var mark = [CChar](repeating: 0, count: 64)
-    let length = tercet_get_attribute(path, "trusted.tercet.kept", &mark, 64)
-    let bytes = mark.prefix(max(0, Int(length))).map { UInt8(truncatingIfNeeded: $0) }
-    return .kept(token: String(token), isMarked: bytes.elementsEqual(token.utf8))
+    return .kept(token: String(token), DataDirectory.origin(ofKept: path, token: String(token)))
   }
 
   /// A log index and eight hexadecimal digits, followed by `-undone` if a move was taken back.

@@ -39,6 +39,7 @@ struct VolumeSender: Sendable {
       }
       if number > 1, .now - began < Self.shortPass { break }
     }
+    for directory in directories where isLast { try await blocking { directory.markSuperseded() } }
   }
 
   private func repeating(_ attempt: () async throws -> Void) async throws {

@@ -28,7 +28,7 @@ struct VolumeCopiesTests {
       try node.shell("ln -s _data ../_data.kept-8-0a1b2c3d")
       let store = VolumeCopies(host: node.host, plan: VolumePlan(), mounted: [])
       let expected: [VolumeCopies.Copy.Role] = [
-        .volume, .kept(token: Self.token, isMarked: true), .kept(token: "9-20260101", isMarked: false),
+        .volume, .kept(token: Self.token, .displaced), .kept(token: "9-20260101", .unknown),
         .restored,
       ]
       #expect(try await store.copies(of: "shop_data").map(\.role) == expected)

@@ -63,6 +63,26 @@ def test_prune_deletes_only_old_copies(stack):
     check((stack.directory("files", new) / "note").exists(), "so does the volume")
 
 
+@shared_lab
+def test_prune_spares_abandoned_data(stack):
+    """A whole backup supersedes the data that it replaces. Data that was given up has no successor."""
+    stack.backed_up = ["files"]
+    stack.deploy(app=service("files", "index"))
+    stack.write("app", "files", "index")
+    old = stack.node("app")
+    tercet("backup", "create", stack / "files")
+    tercet("backup", "restore", stack / "files", "--in-place", "--confirm", stack / "files")
+    check("deleted 1 of 1" in tercet("volume", "prune", stack / "files", "--yes"), "the replaced data is deleted")
+    lab.cut(old)
+    within(30, "the node is lost", lambda: "service_pinned" in problems(), interval=0.5)
+    tercet("release", stack / "app", "--restore", "--yes")
+    stack.write("app", "index", text="second")
+    lab.run("heal")
+    prune = "volume", "prune", stack / "index", "--yes"
+    within(60, "the prune doubts the copy", lambda: "no move or restore has carried over" in tercet(*prune), interval=1)
+    check(any(stack.directory("index", old).parent.glob("_data.kept-*/note")), "it is spared")
+
+
 @own_lab
 def test_copies_on_worker_and_lost_node(stack):
     """A worker lists and deletes its copies. While the volume's node is lost, that needs --force."""

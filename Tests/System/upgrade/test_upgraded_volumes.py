@@ -22,6 +22,10 @@ class ReleasedZones(Flavour):
             lab.run("exec", zone, str(lab.EXAMPLES / "shop/build-image"))
 
 
+def steady_containers():
+    return {each for each in containers("files") if "_stray." not in each}
+
+
 @pytest.mark.full
 @pytest.mark.lab(ReleasedZones(), reusable=False)
 def test_volumes_are_adopted():
@@ -29,13 +33,11 @@ def test_volumes_are_adopted():
     stack = Stack("files", "/var/backups/tercet")
     stack.backed_up = ["moved"]
     with using(RELEASE.programs):
-        stack.deploy(
-            app=service("moved"),
-            search=service("pinned", on="a"),
-            proxy=service("pinned:ro", on="a"),
-            report=job("pinned"),
-            web=service("cache", replicas=2),
-        )
+        others = {"app": service("moved"), "report": job("pinned"), "web": service("cache", replicas=2)}
+        # The readers stay where they are when their constraints go. One has never seen the data.
+        for near, far in ("a", "b"), (None, None):
+            readers = {"proxy": service("pinned:ro", on=near), "stray": service("pinned:ro", on=far)}
+            stack.deploy(search=service("pinned", on=near), **readers, **others)
         stack.write("search", "pinned")
         stack.write("app", "moved")
         tercet("backup", "create", stack / "moved")
@@ -43,8 +45,8 @@ def test_volumes_are_adopted():
         tercet("move", stack / "app")
         stack.wait_until_set_aside("moved", old)
         stack.write("app", "moved", text="second")
-        before = containers(stack.name)
-    check(len(before) == 5, "the release runs five containers")
+        before = steady_containers()
+    check(len(before) == 5 and stack.node("stray") == "b", "the release runs five containers, and the stray reader")
 
     step("The managers are upgraded one at a time")
     for zone in "cba":
@@ -52,9 +54,11 @@ def test_volumes_are_adopted():
         within(60, "the cluster has a leader", lambda: lab.status()["isCurrent"], interval=0.2)
         stack.wait_until_ready()
     stack.wait_until_marked("moved", "pinned")
-    throughout(SETTLE_SECONDS, "the containers are the same", lambda: containers(stack.name) == before, interval=1)
+    throughout(SETTLE_SECONDS, "the containers are the same", lambda: steady_containers() == before, interval=1)
     stack.check_sees("app", "moved")
-    stack.check_sees("proxy", "pinned")
+    stack.wait_until_ready()
+    for reader in "proxy", "stray":
+        stack.check_sees(reader, "pinned")
     check(tercet("exec", stack / "app", "--", "busybox", "ls", "-A", "/moved") == "note\n", "there is no new file")
     check(stack.listed("moved")["nodes"] == [lab.other(old)] and not stack.causes(), "the volume is where it was")
     tercet("job", "run", stack / "report")

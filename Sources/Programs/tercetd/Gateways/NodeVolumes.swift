@@ -66,9 +66,14 @@ struct NodeVolumes {
       switch found.role {
       case .volume: copy.problem = mismatch(mark)
       case .restored: copy.kind = .restored
-      case .kept(_, let isMarked):
+      case .kept(_, let origin):
         copy.kind = .kept
-        copy.doubt = isMarked ? nil : "it has no mark: an earlier release has set it aside, or a user made it"
+        copy.doubt =
+          switch origin {
+          case .superseded: nil
+          case .displaced: found.isEmpty ? nil : "it may have files that no move or restore has carried over"
+          case .unknown: "it has no mark: an earlier release has set it aside, or a user made it"
+          }
       }
       copies.append(copy)
     }

@@ -11,9 +11,10 @@ extension VolumeCommand {
         Lists them and asks first. It never deletes a volume, also not an unused one, a restore beside a volume, or a \
         copy that a container, a move or a restore uses.
 
-        A copy is spared if its volume is missing, empty or on a node that does not answer, or if only its name says \
-        that Tercet has set it aside. To delete those too, name the volume and add --force. The exit code is 1 if a \
-        node did not answer or could not delete a copy.
+        It deletes a copy that a move has sent, or that a whole backup has replaced in place. It spares any other, as \
+        after `release --restore` or a salvage, and all copies of a volume that is missing, empty or on a node that does \
+        not answer. To delete those too, name the volume and add --force. The exit code is 1 if a node did not answer or \
+        could not delete a copy.
 
         Examples:
           tercet volume prune
