@@ -34,6 +34,9 @@ public actor VolumeDriver {
   private var tidying: _Concurrency.Task<Void, Never>?
   /// The pause between two looks at the marks.
   private let surveyPause = Pause()
+  /// The sources whose marks are being read.
+  private var surveying = Set<String>()
+  private var sightings: [VolumeProof: VolumeSighting] = [:]
   private var observer: (@Sendable (Observation) -> Void)?
 
   /// - Parameters:
@@ -57,11 +60,9 @@ public actor VolumeDriver {
     var last: [VolumeSighting] = []
     while !_Concurrency.Task.isCancelled {
       let watched = plan?.watched ?? []
-      var seen: [VolumeSighting] = []
-      // An engine that does not answer has a problem of its own.
-      for proof in watched {
-        if let sighting = try? await VolumeMarks(host: host).look(at: proof) { seen.append(sighting) }
-      }
+      for proof in watched where !_Concurrency.Task.isCancelled { await survey(proof) }
+      let seen = watched.compactMap { sightings[$0] }
+      sightings = Dictionary(seen.map { ($0.proof, $0) }) { first, _ in first }
       if seen != last { report(.volumeMarks(seen)) }
       last = seen
       await surveyPause.sleep(for: .seconds(seen.count < watched.count ? 5 : 30))
@@ -69,6 +70,20 @@ public actor VolumeDriver {
     observer = nil
     for step in running.values { step.task.cancel() }
     for session in sessions.values { session.task.cancel() }
+  }
+
+  /// A call into a hung file system cannot be cancelled, so it is left behind, and its source waits for it.
+  private func survey(_ proof: VolumeProof) async {
+    guard surveying.insert(proof.source).inserted else { return }
+    let waiting = Pause()
+    _Concurrency.Task {
+      // An engine that does not answer has a problem of its own.
+      let sighting = try? await VolumeMarks(host: host).look(at: proof)
+      sightings[proof] = sighting
+      surveying.remove(proof.source)
+      waiting.end()
+    }
+    await waiting.sleep(for: .seconds(2))
   }
 
   /// Returns at once.

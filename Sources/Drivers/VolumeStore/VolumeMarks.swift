@@ -45,8 +45,8 @@ struct VolumeMarks: Sendable {
   }
 
   private static func read(_ proof: VolumeProof, at directory: String) throws -> VolumeMark {
-    // Only root sees the namespace, and a reboot may replace /tmp.
-    guard geteuid() == 0, directory != "/tmp" else { return .unmarkable }
+    // Only root sees the namespace.
+    guard geteuid() == 0 else { return .unmarkable }
     guard DataDirectory.exists(directory) else { return .absent }
     guard DataDirectory.isDirectory(directory), tercet_is_network_filesystem(directory) == 0 else {
       return .unmarkable

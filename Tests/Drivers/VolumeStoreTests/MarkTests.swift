@@ -1,4 +1,7 @@
 import Cluster
+import Eventually
+import Logging
+import Synchronization
 import TestTraits
 import Testing
 
@@ -25,6 +28,32 @@ struct MarkTests {
       try await marks.verify([proof(5...5)])
       try node.shell("cd ..; rm -r _data; mkdir _data")
       await #expect(throws: VolumeError.self) { try await marks.verify([proof(5...5)]) }
+    }
+  }
+
+  @Test("a volume that hangs is asked once, and holds up neither the others nor the end")
+  func hung() async throws {
+    try await Node.with { node in
+      defer { for call in node.host.hung.withLock({ $0 }) { call.resume() } }
+      let driver = VolumeDriver(
+        directory: node.root + "/other", host: node.host, logger: Logger(label: "marks"))
+      let seen = Mutex((marks: [VolumeMark](), hasEnded: false))
+      let running = _Concurrency.Task {
+        await driver.run {
+          if case .volumeMarks(let new) = $0 { seen.withLock { $0.marks = new.map(\.mark) } }
+        }
+        seen.withLock { $0.hasEnded = true }
+      }
+      defer { running.cancel() }
+      for epoch: UInt64 in [5, 6] {
+        var plan = VolumePlan()
+        plan.watched = [proof(of: "hung", 0...epoch), proof(key: epoch, 0...epoch)]
+        await driver.apply(plan)
+        try await eventually("the other volume is marked") { seen.withLock { $0.marks } == [.epoch(epoch)] }
+      }
+      running.cancel()
+      try await eventually("the driver ends") { seen.withLock { $0.hasEnded } }
+      #expect(node.host.hung.withLock { $0.count } == 1)
     }
   }
 

@@ -11,10 +11,15 @@ final class DirectoryHost: VolumeHost {
   let root: String
   /// The commands that ran in the service, and the exit code of the next ones.
   let commands = Mutex((ran: [[String]](), code: 0))
+  /// The calls for the volume `hung`, which ignore cancellation.
+  let hung = Mutex([CheckedContinuation<Void, Never>]())
 
   init(root: String) { self.root = root }
 
   func directory(ofVolume storage: Mount, creating: Bool) async throws -> String? {
+    if storage.source == "hung" {
+      await withCheckedContinuation { call in hung.withLock { $0.append(call) } }
+    }
     let path = "\(root)/volumes/\(storage.source)/_data"
     if creating { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) }
     return FileManager.default.fileExists(atPath: path) ? path : nil
@@ -90,7 +95,7 @@ final class Node: Sendable {
   func listing(of directory: String = ".") throws -> String {
     try shell(
       "cd \(directory); find . -printf '%p %y %U:%G %m %l\\n' | sort; find . -type f -printf '%p %n %T@\\n' | sort; "
-        + "find . -type f -size +1M -printf '%p %k\\n' | awk '{print $1, $2 < 1000}'; find . -type f | sort | xargs -r md5sum"
+        + "find . -type f -size +1M -printf '%p %k\\n' | awk '{print $1, $2 < 1000}' | sort; find . -type f | sort | xargs -r md5sum"
     )
   }
 
