@@ -16,8 +16,12 @@ struct BackupDestination: Sendable {
   mutating func verify() async throws {
     workspace.progress("checking the repository")
     let uncached = restic.withCache(of: workspace)
-    try await uncached.rebuildIndex()
-    guard try await uncached.isDamaged(readingData: true) else { return }
+    var damage = try await uncached.damage(readingData: true)
+    if damage == .index {
+      try await uncached.rebuildIndex()
+      damage = try await uncached.damage(readingData: true)
+    }
+    guard damage != nil else { return }
     guard restic.number < Restic.mostRepositories else {
       throw VolumeError(
         "the backups in \(restic.settings.location) were damaged \(restic.number) times; deploy a `repository` on other storage"

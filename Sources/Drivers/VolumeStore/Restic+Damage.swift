@@ -23,13 +23,20 @@ extension Restic {
     .contains { text.contains($0) }
   }
 
-  /// Replaces damaged or missing index files, and drops missing packs from the index. It changes no pack.
+  enum Damage: Error {
+    /// An index file is unreadable, or the index lacks a piece.
+    case index
+    case content
+  }
+
+  /// Only for `Damage.index`: it also drops a truncated pack, whose first pieces the old index still finds.
   func rebuildIndex() async throws { try await change(["rebuild-index"]) }
 
-  /// Checks the indexes, snapshots and trees, as far as the cache lacks them.
-  func isDamaged(readingData: Bool) async throws -> Bool {
-    struct Found: Error {}
-    let check = program(["check", "--with-cache"] + (readingData ? ["--read-data"] : []))
+  /// Checks the indexes, the packs' sizes, the snapshots and the trees, in that order and as far as the cache lacks
+  /// them. Returns the first finding.
+  func damage(readingData: Bool = false, locking: Bool = true) async throws -> Damage? {
+    let check = program(
+      ["check", "--with-cache"] + (readingData ? ["--read-data"] : []) + (locking ? [] : ["--no-lock"]))
     let outage = Mutex(String?.none)
     do {
       let ending = try await unlocking {
@@ -38,18 +45,27 @@ extension Restic {
           errorLine: { line in
             // A second attempt may read the right bytes.
             guard !line.contains("retrying after") else { return }
-            if Self.meansDamage(line) { throw Found() }
+            if line.hasPrefix("pack "),
+              line.hasSuffix(": does not exist") || line.contains(": unexpected file size")
+            {
+              throw Damage.content
+            }
+            if Self.meansDamage(line) {
+              throw line.contains("error loading index") || line.contains(" not found in ")
+                ? Damage.index : .content
+            }
             if Self.meansOutage(line) { outage.withLock { $0 = line } }
           })
       }
-      if ending.code == 0 { return false }
+      if ending.code == 0 { return nil }
       let cause = outage.withLock { $0 }
       guard cause == nil,
         ["contains errors", "LoadIndex returned errors"].contains(where: { ending.message.contains($0) })
       else { throw failure("check", ending, cause: cause) }
-      return true
-    } catch is Found {
-      return true
+      return ending.message.contains("LoadIndex") || ending.message.contains("index is damaged")
+        ? .index : .content
+    } catch let damage as Damage {
+      return damage
     }
   }
 

@@ -16,10 +16,11 @@ struct Salvage: Sendable {
   func restore(_ snapshot: String, options: [String], written: @escaping @Sendable (UInt64) -> Void)
     async throws -> Set<String>
   {
-    // A repository that is read-only may still have a usable index.
-    try? await restic.rebuildIndex()
+    let damage = try await restic.damage(locking: false)
+    // The index of a repository that is read-only may still find most files.
+    if damage == .index { try? await restic.rebuildIndex() }
     // With one of these, restic would restore no file at all.
-    let unindexed = try await restic.unindexedFiles(in: snapshot)
+    let unindexed = damage == nil ? [] : try await restic.unindexedFiles(in: snapshot)
     let exclusions = unindexed.map { "--exclude=" + Restic.pattern(matching: $0) }
     guard exclusions.reduce(0, { $0 + $1.utf8.count + 9 }) < 1_500_000 else { throw Self.excess }
     let reports = Mutex((all: [String](), isComplete: false))

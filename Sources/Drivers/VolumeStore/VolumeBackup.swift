@@ -219,7 +219,7 @@ struct VolumeBackup: Sendable {
       do {
         return try await attempt(after: parent(in: catalog))
       } catch let error as VolumeError where error.suggestsDamage {
-        guard try await destination.restic.withCache(of: workspace).isDamaged(readingData: false) else {
+        guard try await destination.restic.withCache(of: workspace).damage() != nil else {
           throw error
         }
       }

@@ -48,9 +48,13 @@ struct DamageTests {
       let victim = try repository + "/" + node.shell("cd \(repository); \(damage.victims)")
       try node.shell("echo new > new")
       _ = try await node.backUp()
-      if damage == .missingPack { try node.shell("rm \(victim)") } else { try flipBit(in: victim) }
-      // restic 0.14 waits a minute for a missing pack.
-      if damage != .missingPack {
+      if damage == .missingPack {
+        // As a full backup of the previous release left it. restic 0.14 waits a minute for a pack that is still indexed.
+        try node.shell(
+          "rm \(victim); RESTIC_PASSWORD='the passphrase' restic --no-cache -r \(repository) rebuild-index 2>&1"
+        )
+      } else {
+        try flipBit(in: victim)
         let job = try node.job(.drill)
         let drill = try await node.perform(.restore(job), token: job.run.token)
         #expect(drill.verdict == .damaged, "\(drill.message)")
@@ -79,6 +83,24 @@ struct DamageTests {
       let whole = try await node.restoreAnew()
       #expect(whole.outcome.warnings == [])
       #expect(try node.listing(of: whole.path) == node.listing())
+    }
+  }
+
+  @Test("a pack that has lost its last byte still restores after a full backup and a salvage")
+  func truncatedPack() async throws {
+    try await Node.with { node in
+      let repository = node.repository + "/_volumes/shop/data"
+      try node.shell("head -c 100k /dev/urandom > file")
+      _ = try await node.backUp()
+      let (original, label) = (try node.listing(), try await node.labels().first)
+      try node.shell("echo other > file; cd \(repository); truncate -s -1 $(\(Damage.dataPack.victims))")
+      let index = try node.listing(of: repository + "/index")
+      #expect(try await node.backUp { $0.request.isFull = true }.warnings.count == 1)
+      let copy = try await node.restoreAnew {
+        ($0.run.request.label, $0.run.request.salvages) = (label, true)
+      }
+      #expect(try node.listing(of: copy.path) == original)
+      #expect(try node.listing(of: repository + "/index") == index)
     }
   }
 }
