@@ -53,7 +53,7 @@ struct DatabaseRevertTests {
     reboot("b", at: 4, asStandby: true)
     #expect(run(seconds: 60) == [])
     #expect(problem(.databaseCopyBehind)?.contains("It waits for a") == true)
-    #expect(problem(.databaseCopyBehind)?.contains("promote db --on b --accept-lost-commits") == true)
+    #expect(problem(.databaseCopyBehind)?.contains("promote db --node b --accept-lost-commits") == true)
     scene.accept(.takeOver(database: "db", on: "b"))
     #expect(lineage.formerCopies == ["a"] && lineage.acknowledged == nil)
   }
@@ -63,7 +63,7 @@ struct DatabaseRevertTests {
     reboot("a", at: 4)
     reboot("b", at: 3, asStandby: true)
     #expect(run(seconds: 60) == [])
-    #expect(problem(.databaseCopyBehind)?.contains("promote db --on a --accept-lost-commits") == true)
+    #expect(problem(.databaseCopyBehind)?.contains("promote db --node a --accept-lost-commits") == true)
     scene.accept(.takeOver(database: "db", on: "a"))
     #expect(lineage.formerCopies == ["b"])
   }
@@ -80,7 +80,7 @@ struct DatabaseRevertTests {
     let modes = run(seconds: 2)
     guard secondarysEnd > 6 else { return #expect(modes == [.syncing(primary: "a", secondary: "b")]) }
     #expect(modes == [] && !scene.database.mayServe(on: "a") && scene.database.duty(of: "b") == .standDown)
-    #expect(problem(.databaseHistoriesConflict)?.contains("--on b --accept-lost-commits") == true)
+    #expect(problem(.databaseHistoriesConflict)?.contains("--node b --accept-lost-commits") == true)
     #expect(scene.apply(.databaseChange("db", .reinit(node: "b"))).isRefused)
     scene.accept(.takeOver(database: "db", on: "b"))
     #expect(lineage.formerCopies == ["a"] && scene.database.condition == .normal)

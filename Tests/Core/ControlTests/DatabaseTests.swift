@@ -307,7 +307,8 @@ struct DatabaseTests {
       scene.silence("a")
       scene.act(after: .seconds(2))
       #expect(scene.reconcile(after: .seconds(60)).modes == [])
-      #expect(scene.controllers.problems.map(\.message).contains { $0.contains("tercet promote db --on b") })
+      #expect(
+        scene.controllers.problems.map(\.message).contains { $0.contains("tercet db promote db --node b") })
     }
   }
 

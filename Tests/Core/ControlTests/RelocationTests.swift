@@ -52,7 +52,7 @@ struct RelocationTests {
   @Test("a manager stays while it has the primary, or the copy that a failover needs")
   func removal() {
     var scene = Scene.replicated()
-    #expect(scene.state.databaseConflict(ofRemoving: "a")?.contains("tercet drain a") == true)
+    #expect(scene.state.databaseConflict(ofRemoving: "a")?.contains("tercet node drain a") == true)
     #expect(scene.state.databaseConflict(ofRemoving: "b") == nil)
     scene.accept(.health(node: "a", .lost))
     #expect(scene.state.databaseConflict(ofRemoving: "b") != nil)

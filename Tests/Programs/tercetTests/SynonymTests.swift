@@ -72,7 +72,7 @@ struct SynonymTests {
       ("image list --on a --node b --on=c", "image ls --node a --node b --node=c"),
       ("exec -iu root --on a shop/web rm --on b", "exec -iu root --node a shop/web rm --on b"),
       ("run --on=a shop/web tool --on=b -d=true", "run --node=a shop/web tool --on=b -d=true"),
-      ("init --data-folder /srv", "init --data-directory /srv"),
+      ("init --cluster shop --data-folder /srv", "init --cluster shop --data-directory /srv"),
     ])
   func resolves(given: String, declared: String) throws {
     let words = Tercet.resolvingSynonyms(in: given.components(separatedBy: " "))

@@ -45,8 +45,8 @@ def test_damaged_only_copy(drill):
     cluster.tercet("db", "reinit", NAME, "b", "--detach")
     wait_for_problem("the copy from the primary has failed", 30)
     delete_site_files("a")
-    wait_for_problem(f"`tercet promote {NAME} --on b --accept-lost-commits`", 60)
-    cluster.tercet("promote", NAME, "--on", "b", "--accept-lost-commits")
+    wait_for_problem(f"`tercet db promote {NAME} --node b --accept-lost-commits`", 60)
+    cluster.tercet("promote", NAME, "--node", "b", "--accept-lost-commits")
     check(servers.query("b", "SELECT * FROM kept") == [(7,)], "b has its data")
     drill.inserts.start("b")
 
@@ -76,8 +76,8 @@ def test_damage_behind_a_full_disk(drill):
         throughout(10, "b is not copied", lambda: drill.logged("b", "cloned from") == copies)
     os.kill(servers.postmaster("a"), signal.SIGINT)
     throughout(15, "b is not copied after the restart", lambda: drill.logged("b", "cloned from") == copies)
-    wait_for_problem(f"`tercet promote {NAME} --on b --accept-lost-commits`", 60)
-    cluster.tercet("promote", NAME, "--on", "b", "--accept-lost-commits")
+    wait_for_problem(f"`tercet db promote {NAME} --node b --accept-lost-commits`", 60)
+    cluster.tercet("promote", NAME, "--node", "b", "--accept-lost-commits")
     check(servers.query("b", "SELECT * FROM kept") == [(7,)], "b has its data")
     drill.inserts.start("b")
 

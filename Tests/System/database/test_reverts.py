@@ -103,9 +103,9 @@ def check_recovers(drill):
 
 def choose(message, zone):
     """Runs the command that the problem names."""
-    named = re.search(rf"tercet promote {NAME} --on \w+ --accept-lost-commits", message)
+    named = re.search(rf"tercet db promote {NAME} --node \w+ --accept-lost-commits", message)
     check(named, f"it names the command that chooses: {message}")
-    cluster.tercet("promote", NAME, "--on", zone, "--accept-lost-commits")
+    cluster.tercet("promote", NAME, "--node", zone, "--accept-lost-commits")
 
 
 def check_serves(zone, expected):

@@ -96,7 +96,7 @@ def test_second_of_two_dies(drill):
     check("Switch b off first" in output, "the recovery warns of the sole voter")
     lab.run("start", "a")
     within(30, "b counts as lost", lambda: cluster.status("a")["nodes"][1]["health"] == "lost", interval=0.2)
-    takeover = f"promote {NAME} --on a --accept-lost-commits"
+    takeover = f"promote {NAME} --node a --accept-lost-commits"
     within(30, "the status names the takeover", lambda: takeover in str(cluster.status("a")["problems"]), interval=0.2)
     cluster.tercet(*takeover.split(), "--manager", "a")
     drill.inserts.wait_for_writes("a")
@@ -122,7 +122,7 @@ def test_secondary_removed(drill):
     join_again("c", "a")
     join_again("b", "a")
     cluster.wait_until_replicated()
-    check("tercet drain a" in refusal("manager", "remove", "a"), "the primary's node has to be drained first")
+    check("tercet node drain a" in refusal("manager", "remove", "a"), "the primary's node has to be drained first")
     drill.check_undisturbed()
 
 

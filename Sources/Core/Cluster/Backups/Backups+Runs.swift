@@ -31,7 +31,7 @@ extension Backups {
   }
 
   /// Why the present run keeps another from beginning; nil if it does not. A restore is urgent: it ends a backup or a
-  /// drill, and with --on a restore whose data does not start.
+  /// drill, and with --node a restore whose data does not start.
   func refusal(of request: BackupRequest, for name: String) -> String? {
     guard let run else { return nil }
     let isStuck = run.phase == .opening && request.node != nil

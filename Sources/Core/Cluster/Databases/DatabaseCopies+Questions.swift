@@ -79,7 +79,7 @@ extension DatabaseCopies {
 
   /// The command that makes a node's copy the primary.
   public func takeover(on node: String) -> String {
-    "`tercet promote \(name) --on \(node) --accept-lost-commits`"
+    "`tercet db promote \(name) --node \(node) --accept-lost-commits`"
   }
 
   /// Adds to a step what is known about the copies, so that the log has it when the step takes effect.

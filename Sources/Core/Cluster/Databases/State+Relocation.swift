@@ -46,7 +46,7 @@ extension State {
     if let reason = database.refusalWhilePaused { return .blocked(reason) }
     if let secondary, stays(secondary) {
       return nodes[secondary]?.availability == .active
-        ? .switchOver : .blocked("\(secondary) is drained; run `tercet activate \(secondary)`")
+        ? .switchOver : .blocked("\(secondary) is drained; run `tercet node activate \(secondary)`")
     }
     // A mistyped zone must not cost the second copy.
     let zones = database.specification.zones.filter { $0 != nodes[primary]?.zone }
@@ -71,9 +71,9 @@ extension State {
       }
       let remedy =
         if nodes[node]?.health == .lost {
-          "replace the manager, restore the database, or run `tercet promote \(name) --on NODE --accept-lost-commits`"
+          "replace the manager, restore the database, or run `tercet db promote \(name) --node NODE --accept-lost-commits`"
         } else if database.members.count > 1 {
-          "run `tercet drain \(node)` first"
+          "run `tercet node drain \(node)` first"
         } else {
           "deploy it with another machine's zone in `zones` first, or remove the database"
         }

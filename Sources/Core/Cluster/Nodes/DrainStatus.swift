@@ -1,4 +1,4 @@
-/// The progress of a node's drain. `tercet drain`, `tercet maintain` and the drain at shutdown all use this
+/// The progress of a node's drain. `tercet node drain`, `tercet maintain` and the drain at shutdown all use this
 /// definition, and differ only in how long they wait.
 public struct DrainStatus: Hashable, Sendable {
   /// Ordered from finished to not begun.

@@ -15,7 +15,7 @@ public struct DatabaseSearchBounds: Hashable, Sendable {
     public var cuts: UInt8 = 0
     /// Snapshots of a data node, each of which may be put back once while the node is off.
     public var reverts: UInt8 = 0
-    /// Runs of `tercet promote`.
+    /// Runs of `tercet db promote`.
     public var switchovers: UInt8 = 0
     /// Runs of a command that the status names, before the faults have ended.
     public var remedies: UInt8 = 0

@@ -3,11 +3,11 @@ import Cluster
 // The checkers read a problem as an operator does.
 
 extension Problem {
-  /// The nodes for which its message names `tercet promote --on NODE --accept-lost-commits`.
+  /// The nodes for which its message names `tercet db promote --node NODE --accept-lost-commits`.
   var namedTakeovers: [String] {
     let words = message.split { $0 == " " || $0 == "`" }
     return words.indices.dropLast(2).compactMap {
-      words[$0] == "--on" && words[$0 + 2] == "--accept-lost-commits" ? String(words[$0 + 1]) : nil
+      words[$0] == "--node" && words[$0 + 2] == "--accept-lost-commits" ? String(words[$0 + 1]) : nil
     }
   }
 

@@ -290,7 +290,7 @@ public enum Operation: Hashable, Sendable {
   /// `tercet restart` of the web service.
   case restart
   case promote
-  /// `take-over m1`: `tercet promote --on m1 --accept-lost-commits`.
+  /// `take-over m1`: `tercet db promote --node m1 --accept-lost-commits`.
   case takeOver(Target)
   /// `database restart`
   case database(DatabaseOperation)
