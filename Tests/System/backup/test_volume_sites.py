@@ -4,7 +4,6 @@ import base64
 import http.client
 import json
 import secrets
-import shutil
 import subprocess
 import threading
 from dataclasses import dataclass
@@ -17,7 +16,7 @@ from checks import Failure, check, step
 from client import text_file, unique_word
 from labs import Flavour
 from timing import throughout, within
-from volume_lab import own_lab, problems, start_zones, tercet
+from volume_lab import keep_export, own_lab, problems, start_zones, tercet
 
 pytestmark = pytest.mark.full
 
@@ -134,12 +133,6 @@ class Content:
         names = [item["@id"].rpartition("/")[2] for item in found]
         sizes = {len(self.call("GET", f"/{name}/@@download/file", accept="*/*")) for name in names}
         check(sizes == {200_000}, f"each of the site's {len(names)} files has its blob")
-
-
-def keep_export(directory):
-    tercet("cluster", "export", directory / "export")
-    shutil.copytree(lab.DIRECTORY / "cluster/authority", directory / "authority")
-    return directory / "export", "--authority", directory / "authority"
 
 
 def running_containers():

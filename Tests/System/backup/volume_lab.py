@@ -3,6 +3,7 @@
 import http.client
 import json
 import secrets
+import shutil
 import subprocess
 import threading
 from contextlib import contextmanager, suppress
@@ -54,6 +55,12 @@ def start_zones():
     lab.join_network("net")
     for zone in lab.DATA_ZONES:
         lab.run("exec", zone, str(lab.EXAMPLES / "shop/build-image"))
+
+
+def keep_export(directory):
+    tercet("cluster", "export", directory / "export")
+    shutil.copytree(lab.DIRECTORY / "cluster/authority", directory / "authority")
+    return directory / "export", "--authority", directory / "authority"
 
 
 def problems():
