@@ -59,6 +59,14 @@ struct AlertRulesTests {
     #expect(all.map(\.kind) == ["backup_overdue", "backup_warning"])
   }
 
+  @Test("a volume with other data and split volumes open alerts")
+  mutating func volumes() {
+    status.problemDetails = [Problem(.volumeMismatch, ""), Problem(.volumesSplit, "")].map {
+      ProblemDetail($0, cause: nil, nextStep: "")
+    }
+    #expect(findings.map(\.kind) == ["volume_mismatch", "volumes_split"])
+  }
+
   @Test("a host's problems are one alert for each kind and node")
   mutating func hostProblems() {
     status.problemDetails = [

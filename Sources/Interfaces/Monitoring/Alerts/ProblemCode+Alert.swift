@@ -12,6 +12,8 @@ extension ProblemCode {
     // A backup that was missed is made up at once.
     case .backupOverdue: ("backup_overdue", 60_000)
     case .backupWarning: ("backup_warning", 0)
+    case .volumeMismatch: ("volume_mismatch", 5_000)
+    case .volumesSplit: ("volumes_split", 30_000)
     case .restoreAwaited: ("restore_awaited", 3_600_000)
     case .nodeCertificateInvalid, .nodeRejected: ("node_rejected", 10_000)
     case .databaseReplicationStalled: ("replication_stalled", 45_000)
