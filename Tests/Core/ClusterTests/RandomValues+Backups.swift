@@ -89,6 +89,7 @@ extension RandomValues {
       optional { $0.text() }, optional { $0.text() }, optional { $0.text() }
     )
     (request.targetMilliseconds, request.port) = (optional { $0.int64() }, optional { $0.int() })
+    request.abandonsData = bool()
     request.history = optional { $0.text() }
     (request.salvages, request.isJoint, request.point) = (bool(), bool(), restorePoint())
     request.source = optional {

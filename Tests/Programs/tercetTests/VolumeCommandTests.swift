@@ -76,6 +76,43 @@ struct VolumeCommandTests {
     }
   }
 
+  @Test(
+    "release --restore of a split service takes only the lost node's volumes",
+    arguments: [("a", "b"), ("b", "a")])
+  func releaseOfSplit(lost: String, healthy: String) async throws {
+    let manager = FakeManager()
+    manager.registerNodes()
+    manager.decide(.raise(.current))
+    func service(_ name: String, _ volumes: String...) -> Service {
+      var service = Service(name: name, template: TaskTemplate(image: "web:1"))
+      service.template.mounts = volumes.map {
+        Mount(kind: .volume(driverOptions: []), source: "shop_\($0)", target: "/\($0)")
+      }
+      return service
+    }
+    var stack = Stack(name: "shop", services: [service("a", "on-a", "tmp-a"), service("b", "on-b", "tmp-b")])
+    let settings = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
+    stack.volumes = ["on-a", "on-b"].map {
+      VolumeSpecification(name: $0, source: "shop_\($0)", backup: settings)
+    }
+    manager.decide(.deploy(stack))
+    for (name, service) in await manager.view().state.services {
+      let task = Assignment(service: name, slot: 1, node: name.service, revision: service.revision)
+      manager.decide(.assign(remove: [], add: [task]))
+    }
+    stack.services.append(service("web", "on-a", "on-b"))
+    manager.decide(.deploy(stack))
+    manager.decide(.health(node: lost, .lost))
+    try await Operator.withManager(manager) { ana async throws in
+      let question = try await ana.tercet("release", "shop/web", "--restore").errors
+      #expect(question.contains("shop/on-\(lost) was") && !question.contains("on-\(healthy)"), "\(question)")
+      let errors = try await ana.tercet("release", "shop/web", "--restore", "-y", "--timeout", "1s").errors
+      #expect(errors.contains("warning: shop_tmp-\(lost) has no backup and starts empty"), "\(errors)")
+      let run = await manager.view().state.volumes["shop/on-\(lost)"]?.backups.run
+      #expect(run?.node == healthy && run?.request.abandonsData == true, "\(errors)")
+    }
+  }
+
   @Test("a stack that a restore has left stopped is a problem, until it is resumed")
   func resume() async throws {
     let manager = await Self.scene()

@@ -56,13 +56,8 @@ struct ReleaseCommand: ClusterCommand {
     guard let pin = status.pin else {
       throw CommandFailure(.error, "\(service) is not pinned to a node, so there is nothing to release")
     }
-    let names = [status.name] + pin.sharedWith
-    let volumes = Set(services.filter { names.contains($0.name) }.flatMap { $0.pin?.volumes ?? [] })
-    if restore {
-      let known = try whole.supportedVolumes().filter { volumes.contains($0.source) }
-      let isLost = whole.nodes.first { $0.name == pin.node }?.health != .ready
-      return try await restore(known, of: names, from: pin.node, isLost: isLost, client)
-    }
+    if restore { return try await restore(status.name, pin, in: whole, client) }
+    let (names, volumes) = whole.group(of: status.name, on: pin.node)
     if !isConfirmed {
       try Question.confirm(
         "Move \(names.joined(separator: ", ")) off node \(pin.node) and leave the data in "
@@ -75,11 +70,19 @@ struct ReleaseCommand: ClusterCommand {
 
   /// The first restore moves the pin, and the other volumes then await theirs. So a repeated command goes on with those.
   private func restore(
-    _ volumes: [VolumeStatus], of names: [String], from node: String, isLost: Bool, _ client: OperatorClient
-  )
-    async throws
-  {
-    let isResumed = volumes.contains(where: \.awaitsRestore)
+    _ service: String, _ pin: PinStatus, in status: ClusterStatus, _ client: OperatorClient
+  ) async throws {
+    let all = try status.supportedVolumes()
+    func stored(on node: String) -> [VolumeStatus] {
+      let sources = status.group(of: service, on: node).volumes
+      return all.filter { sources.contains($0.source) }
+    }
+    // If its volumes are on several nodes, those on a healthy one keep their data.
+    let healthy = pin.nodes.filter { name in status.nodes.first { $0.name == name }?.health == .ready }
+    let awaiting = pin.nodes.first { stored(on: $0).contains(where: \.awaitsRestore) }
+    let node = awaiting ?? pin.nodes.first { !healthy.contains($0) } ?? pin.node
+    let (names, volumes) = (status.group(of: service, on: node).services, stored(on: node))
+    let isResumed = awaiting != nil
     let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
     // A repeated command asks nothing, so it gives nothing up.
     let abandonsData = try await restoration.supports(.locatesVolumes) && !isResumed
@@ -90,20 +93,21 @@ struct ReleaseCommand: ClusterCommand {
       "\($0.source) has no backup and starts empty"
     }
     guard let first = restored.first else {
-      throw CommandFailure(.error, "nothing was changed: no volume of \(names[0]) has `x-backup`")
+      let place = pin.nodes.count > 1 ? " on node \(node)" : ""
+      throw CommandFailure(.error, "nothing was changed: no volume of \(names[0])\(place) has `x-backup`")
     }
     if let busy = volumes.first(where: {
       $0.backup?.running?.kind == .restore && $0.backup?.running?.node != node
     }) {
       throw CommandFailure(.unfinished, "volume \(busy.name) is being restored already; see `tercet status`")
     }
-    guard isLost || isResumed else {
+    guard !healthy.contains(node) || isResumed else {
       throw CommandFailure(
         .error,
         "nothing was changed: \(names[0]) has its data on node \(node), which is not lost. `tercet move \(names[0])` "
           + "takes that along, and `tercet backup restore \(first.name) --in-place` replaces it")
     }
-    guard let target = isResumed ? node : self.node ?? first.spareNode else {
+    guard let target = isResumed ? node : self.node ?? healthy.first ?? first.spareNode else {
       throw CommandFailure(.error, "nothing was changed: no other node can take \(names[0])")
     }
     func age(_ milliseconds: Int64) -> String {
@@ -146,5 +150,22 @@ struct ReleaseCommand: ClusterCommand {
       throw ValidationError("write STACK/SERVICE, such as shop/search")
     }
     return name
+  }
+}
+
+extension ClusterStatus {
+  /// The service, those that volumes on the node connect it to, and these volumes.
+  fileprivate func group(of service: String, on node: String) -> (services: [String], volumes: Set<String>) {
+    func sources(of status: Service) -> [String] {
+      status.pin.map { pin in pin.volumes.filter { pin.elsewhere?[$0] ?? pin.node == node } } ?? []
+    }
+    var (names, found) = ([service], Set(services.filter { $0.name == service }.flatMap(sources)))
+    while let next = services.first(where: {
+      !names.contains($0.name) && !found.isDisjoint(with: sources(of: $0))
+    }) {
+      names.append(next.name)
+      found.formUnion(sources(of: next))
+    }
+    return (names, found)
   }
 }

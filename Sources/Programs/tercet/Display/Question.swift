@@ -20,6 +20,7 @@ enum Question {
     var answer = given
     if answer == nil {
       guard isatty(STDIN_FILENO) == 1 else {
+        StandardError.line(question)
         throw CommandFailure(.error, "nothing was changed: without a terminal, pass --confirm \(name)")
       }
       StandardStream.error.write("\(question) Type its name to confirm: ")

@@ -170,7 +170,9 @@ extension BackupCommand {
       (order.joint, order.salvage) = (joined == nil ? nil : true, salvage ? true : nil)
       let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
       try await restoration.check(order)
-      let others = try await connectedVolumes(client).filter { $0.awaitsRestore || $0.nodes != [node ?? ""] }
+      let others = try await connectedVolumes(client).filter {
+        $0.awaitsRestore || $0.nodes.contains { $0 != node && volume.nodes.contains($0) }
+      }
       if let other = others.first, waiting.detach {
         throw CommandFailure(
           .error, "nothing was changed: --detach would not restore volume \(other.name) too")
