@@ -216,7 +216,9 @@ struct Restic: Sendable {
   /// Runs a command that changes the repository. After a lock it removes those that restic finds stale, and tries again.
   func change(_ arguments: [String]) async throws {
     let skipped = Mutex(String?.none)
+    let trace = StackTrace()
     @Sendable func errorLine(_ line: String) throws {
+      trace.take(line)
       try checkRoom(line)
       // These leave the exit code at 0.
       if line.hasPrefix("unable to modify")
@@ -226,7 +228,7 @@ struct Restic: Sendable {
       }
     }
     let ending = try await unlocking { try await run(program(arguments), errorLine: errorLine) }
-    let cause = skipped.withLock { $0 }
+    let cause = skipped.withLock { $0 } ?? (ending.code == 0 ? nil : trace.cause)
     guard ending.code == 0, cause == nil else { throw failure("write to", ending, cause: cause) }
   }
 
@@ -278,7 +280,7 @@ struct Restic: Sendable {
   func backUp(_ directory: String, arguments: [String], progress: @escaping @Sendable (String) -> Void)
     async throws -> (summary: Message, vanished: Set<String>)
   {
-    let (watch, began) = (Watch(), Date())
+    let (watch, trace, began) = (Watch(), StackTrace(), Date())
     let lines = Lines { line in
       guard let message = try? JSONDecoder().decode(Message.self, from: Data(line.utf8)) else { return }
       if let fraction = message.fraction {
@@ -293,6 +295,7 @@ struct Restic: Sendable {
     }
     @Sendable func errorLine(_ line: String) throws {
       try checkRoom(line)
+      trace.take(line)
       guard let item = (try? JSONDecoder().decode(Message.self, from: Data(line.utf8)))?.item else { return }
       // An entry that a service deletes or replaces meanwhile is no loss.
       let isGone = line.contains("no such file") || line.contains(#""Err":2}"#)
@@ -317,9 +320,27 @@ struct Restic: Sendable {
     }
     // 3: some files could not be read.
     guard [0, 3].contains(ending.code), let summary = seen.summary, summary.snapshot != nil else {
-      throw failure("write to", ending)
+      throw failure("write to", ending, cause: trace.cause)
     }
     return (summary, watch.vanished.withLock { $0 })
+  }
+
+  /// restic follows an unexpected error with a stack trace, which fills the last lines.
+  private final class StackTrace: Sendable {
+    private let lines = Mutex((sentence: String?.none, cause: String?.none))
+
+    /// The sentence before the first trace.
+    var cause: String? { lines.withLock { $0.cause } }
+
+    func take(_ line: String) {
+      lines.withLock {
+        if line.hasPrefix("\t"), line.contains(".go:") {
+          $0.cause = $0.cause ?? $0.sentence
+        } else if line.contains(" ") {
+          $0.sentence = line
+        }
+      }
+    }
   }
 
   /// A newer restic's last error line.

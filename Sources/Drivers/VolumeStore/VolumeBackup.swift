@@ -408,9 +408,10 @@ struct VolumeBackup: Sendable {
     var pruned = Set(gone.filter { $0["label"] != nil }.map(\.repository))
     // Every backup prunes until that has succeeded.
     let debt = "\(workspace.root)/unpruned-\(job.stack)+\(job.run.specification.name)"
+    let isRetry = try await blocking { DataDirectory.exists(debt) }
     if pruned.contains(catalog.current) {
       try await blocking { _ = FileManager.default.createFile(atPath: debt, contents: nil) }
-    } else if try await blocking({ DataDirectory.exists(debt) }) {
+    } else if isRetry {
       pruned.insert(catalog.current)
     }
     guard !gone.isEmpty || !pruned.isEmpty else { return }
@@ -431,7 +432,8 @@ struct VolumeBackup: Sendable {
     for number in pruned.sorted(by: >)
     where number == catalog.current || !left.contains(where: { $0.repository == number }) {
       do {
-        try await restic.repository(number).change(["prune"])
+        // restic 0.14 keeps in its cache the bad bytes that it has read once.
+        try await (isRetry ? restic.withCache(of: workspace) : restic).repository(number).change(["prune"])
         if number == catalog.current { try await blocking { _ = unlink(debt) } }
       } catch is VolumeError where number < catalog.current {
         throw VolumeError(cleanUp(of: number))

@@ -103,4 +103,28 @@ struct DamageTests {
       #expect(try node.listing(of: repository + "/index") == index)
     }
   }
+
+  @Test("a prune that meets a bad tree names the damage, and succeeds once the pack is intact again")
+  func failedPrune() async throws {
+    try await Node.with { node in
+      let repository = node.repository + "/_volumes/shop/data"
+      try node.shell("echo 1 > file")
+      _ = try await node.backUp()
+      let tree = try node.shell(
+        """
+        cd \(repository); ls data/*/* > ../known
+        RESTIC_PASSWORD='the passphrase' restic --no-cache -r . backup \(node.data)/file >/dev/null
+        ls data/*/* | grep -vxFf ../known
+        """)
+      try flipBit(in: "\(repository)/\(tree)")
+      let failed = try await node.backUp {
+        $0.specification.backup?.retention = 1
+        $0.specification.backup?.isRetentionInDays = false
+      }
+      #expect(failed.warnings.joined().contains("the repository is damaged"), "\(failed)")
+      try flipBit(in: "\(repository)/\(tree)")
+      let next = try await node.backUp()
+      #expect(next.verdict == .succeeded && next.warnings == [], "\(next)")
+    }
+  }
 }
