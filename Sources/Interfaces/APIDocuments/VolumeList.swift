@@ -17,6 +17,8 @@ public struct VolumeList: Hashable, Codable, Sendable {
     public var lastBackupMilliseconds: Int64?
     /// The identity of its data, which rises with each move and restore; missing if the data is not checked.
     public var epoch: UInt64?
+    /// Whether its nodes have marked the data, and would refuse any other directory.
+    public var marked = false
     /// Why its data is about to be replaced, such as `it is moving`.
     public var activity: String?
     /// Only in `tercet volume ls --json`, which asks each node.

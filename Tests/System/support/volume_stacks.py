@@ -105,8 +105,7 @@ class Stack:
 
     def wait_until_marked(self, *volumes):
         """Before the log knows the mark, a node adopts whatever it finds."""
-        entries = [f"has marked volume {self.name}_{volume}" for volume in volumes]
-        within(40, "the volumes are marked", lambda: all(each in tercet("log") for each in entries), interval=0.2)
+        within(40, "the volumes are marked", lambda: all(self.listed(each)["marked"] for each in volumes), interval=0.2)
 
     def wait_until_set_aside(self, volume, zone):
         directory = self.directory(volume, zone)

@@ -30,6 +30,7 @@ extension ViewReader {
     (volume.disposable, volume.backedUp) = (status?.disposable == true, status?.backup != nil)
     volume.lastBackupMilliseconds = status?.backup?.lastGoodBackup?.endedMilliseconds
     volume.epoch = homes.map(\.epoch).filter { $0 > 0 }.max()
+    volume.marked = !homes.isEmpty && homes.allSatisfy { $0.confirmedEpoch > 0 }
     volume.activity = activity(on: source, users: users)
     return volume
   }
