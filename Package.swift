@@ -281,7 +281,7 @@ package.targets.append(
     name: "benchmarks", dependencies: ["LogStore", "Peers", arguments], path: "Tests/Benchmarks",
     swiftSettings: strict))
 
-// `deploy/build` sets the two variables below.
+// `deploy/build` sets the variables below.
 
 // The quickstart and the tests share a debug build. Only the code that the simulator runs for minutes, and the tests that
 // run it, gain more time from the optimizer than it takes.
@@ -303,6 +303,13 @@ if Context.environment["TERCET_OPTIMIZE"] == "yes" {
     var flags = droppable + (fast.contains(target.name) ? [] : ["-Osize"])
     if modules(in: "Core").contains(target.name) { flags += inlinable }
     target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .release)))
+  }
+}
+
+// `deploy/build` makes no index, but SwiftPM generates the test program's entry point from that of the tests.
+if let store = Context.environment["TERCET_TEST_INDEX"] {
+  for target in package.targets where target.isTest {
+    target.swiftSettings?.append(.unsafeFlags(["-index-store-path", store, "-index-ignore-system-modules"]))
   }
 }
 
