@@ -3,9 +3,10 @@ import Cluster
 import FakeManager
 import Manager
 import ServerSupport
+import TestTraits
 import Testing
 
-@Suite("Warnings of volumes that differ between nodes")
+@Suite("Warnings of volumes that differ between nodes", .timed(.clients))
 struct VolumeWarningTests {
   /// The services are separated by commas. Each has a number of replicas or `global`, and may have `reads`, `movable` and
   /// the only node that fits it.

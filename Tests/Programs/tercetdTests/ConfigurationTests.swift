@@ -68,7 +68,7 @@ struct ConfigurationTests {
     }
   }
 
-  @Test("HAProxy's settings are accepted", arguments: ["off", "stdout", "/dev/log", "'[::1]:514'"])
+  @Test("HAProxy's settings are accepted", .needs("HAProxy"), arguments: ["off", "stdout", "/dev/log", "'[::1]:514'"])
   func haproxy(accessLog: String) async throws {
     let text = ManagerDirectory.sound.replacing(
       "docker: {socket: /var/run/docker.sock}",
@@ -233,7 +233,7 @@ struct ConfigurationTests {
       "postgres: {binaries: /nonexistent/bin, dataFolder: /nonexistent/postgres}", line: 15,
       says: "postgres.binaries: there is no program postgres in /nonexistent/bin; install Postgres 15"),
     Mistake(
-      "a secret of Varnish that is not there", "secret: /etc/varnish/secret", "secret: /nonexistent/secret",
+      "a secret of Varnish that is not there", "secret: /dev/null", "secret: /nonexistent/secret",
       line: 16,
       says: "varnish.secret: /nonexistent/secret cannot be read; name the file that varnishd was given"),
     Mistake(

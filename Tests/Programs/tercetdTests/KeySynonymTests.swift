@@ -21,7 +21,7 @@ struct KeySynonymTests {
   }
 
   @Test(
-    "either name is accepted, also beside the other name of another key",
+    "either name is accepted, also beside the other name of another key", .needs("Postgres"),
     arguments: ["door", "zoneEndpoint"], ["dataFolder", "dataDirectory"])
   func accepted(_ endpoint: String, _ data: String) async throws {
     try await ManagerDirectory.with(Self.configuration(endpoint, data)) { directory in

@@ -3,7 +3,7 @@ import Foundation
 import TestTraits
 import Testing
 
-@Suite("The daemon's Postgres certificate", .timed(.servers))
+@Suite("The daemon's Postgres certificate", .timed(.servers), .needs("Postgres and OpenSSL"))
 struct PostgresCertificateTests {
   /// Runs `body` with a manager that runs Postgres and has no certificate for it yet.
   ///
@@ -89,7 +89,7 @@ struct PostgresCertificateTests {
     }
   }
 
-  @Test("the check refuses an expired certificate", .needs("OpenSSL"))
+  @Test("the check refuses an expired certificate")
   func expired() async throws {
     try await Self.withManager { directory, authority in
       try directory.write(try authority.issuePostgres(node: "a", addresses: []), as: "postgres")

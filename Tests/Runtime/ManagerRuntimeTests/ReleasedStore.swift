@@ -23,8 +23,12 @@ struct ReleasedStore {
   init(_ release: ReleaseFixture, key: StorageKey?) async throws {
     let status: Status = try release.document("status")
     let copy = FileManager.default.temporaryDirectory.appendingPathComponent("released-\(UUID().uuidString)")
-    try FileManager.default.copyItem(at: release.url("data"), to: copy)
+    try FileManager.default.createDirectory(at: copy, withIntermediateDirectories: false)
     defer { try? FileManager.default.removeItem(at: copy) }
+    // `copyItem` would also copy the owner, which fails in another user's checkout.
+    for name in try FileManager.default.contentsOfDirectory(atPath: release.url("data").path) {
+      try Data(contentsOf: release.url("data/\(name)")).write(to: copy.appending(path: name))
+    }
     let manager = try #require(status.managers.first { $0.name == status.answeredBy })
     let (store, restored) = try LogStore.open(
       directory: copy.path, identity: StoreIdentity(cluster: status.cluster, node: NodeID(manager.id)),
