@@ -60,7 +60,7 @@ struct DeploymentTests {
   func moreOrders(seed: UInt64, exists: Bool) throws { try interleaved(seed: seed, exists: exists) }
 
   @Test(
-    "in any order of their requests, one succeeds and the stack ends as its file has it",
+    "in any order of their requests, one succeeds and the stack ends as its file has it", .slow,
     arguments: 1...8 as ClosedRange<UInt64>, [false, true])
   func interleaved(seed: UInt64, exists: Bool) throws {
     var (scene, generator) = (Scene.writable, SplitMix64(seed: seed))

@@ -23,6 +23,7 @@ struct ReadBackTests {
 
   @Test(
     "random specifications read back equal, then as `PreviousSpec`, and a reader sees no secret of them",
+    .slow,
     arguments: 1...10 as ClosedRange<UInt64>)
   func random(seed: UInt64) throws {
     var scene = self.scene
@@ -61,7 +62,7 @@ struct ReadBackTests {
   }
 
   @Test(
-    "after any updates, a service runs as if its last specification had created it",
+    "after any updates, a service runs as if its last specification had created it", .slow,
     arguments: 1...10 as ClosedRange<UInt64>)
   func history(seed: UInt64) throws {
     var (updated, created) = (scene, scene)

@@ -90,7 +90,8 @@ struct BootstrapTests {
   }
 
   @Test(
-    "the examples in a manager's configuration are what its daemon takes, once the marks before them are gone", .needs("root, Postgres, Varnish and HAProxy"))
+    "the examples in a manager's configuration are what its daemon takes, once the marks before them are gone",
+    .needs("root, Postgres, Varnish and HAProxy"))
   func examples() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"

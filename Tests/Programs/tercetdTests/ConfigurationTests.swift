@@ -68,7 +68,9 @@ struct ConfigurationTests {
     }
   }
 
-  @Test("HAProxy's settings are accepted", .needs("HAProxy"), arguments: ["off", "stdout", "/dev/log", "'[::1]:514'"])
+  @Test(
+    "HAProxy's settings are accepted", .needs("HAProxy"),
+    arguments: ["off", "stdout", "/dev/log", "'[::1]:514'"])
   func haproxy(accessLog: String) async throws {
     let text = ManagerDirectory.sound.replacing(
       "docker: {socket: /var/run/docker.sock}",
