@@ -99,9 +99,10 @@ extension ClusterSimulation {
   }
 
   mutating func checkMismatch(with proof: VolumeProof, _ reason: String, on index: Int) {
-    guard let directory = volumes.hosts[index].directories[proof.source],
-      directory.content != VolumeHistory.empty, volumes[proof.source].newest == [directory.content],
-      currentVolumePlan(on: index)?.watched.contains(proof) == true
+    let (history, directory) = (volumes[proof.source], volumes.hosts[index].directories[proof.source] ?? .init())
+let isRight = directory.content == VolumeHistory.empty
+? history.allows(directory.content) && !history.wasMissing && !hasRecovered : history.newest == [directory.content]
+guard isRight, currentVolumePlan(on: index)?.watched.contains(proof) == true
     else { return }
     // Nobody knows how far the move got that wrote this mark.
     if directory.predatesRecovery, directory.mark ?? 0 > proof.epoch { return }
