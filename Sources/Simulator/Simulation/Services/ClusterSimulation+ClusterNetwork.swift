@@ -29,7 +29,8 @@ extension ClusterSimulation {
     for (task, attachment) in addresses.last?.tasks ?? SortedMap() where !network.attachments.has(task) {
       checkRelease(of: task, on: attachment.node)
     }
-    if let broken = addresses.check(.init(network)) { violate(broken.invariant, broken.text) }
+    addresses.forgetReplacedServices(in: state)
+if let broken = addresses.check(.init(network)) { violate(broken.invariant, broken.text) }
   }
 
   /// Pools rotate, so an early release would hardly ever show as a collision.
@@ -66,8 +67,11 @@ extension ClusterSimulation {
     if let (task, attachment) = network.attachments.first(where: { !state.tasks.has($0.0) }) {
       return "\(attachment.address) of the ended task \(task) is not released"
     }
-    return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
-      (machine.planShortfall(state) ?? machine.routeShortfall(state) ?? machine.clearTextRoute(state)).map {
+    // The task of a service that waits for its volume has no container.
+let waiting = volumes.isActive ? waitingServices(in: state).flatMap { state.tasks(of: $0.name) } : []
+let down = waiting.map(\.id).filter { task in !machines.contains { $0.containers.runs(task) } }
+return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
+      (machine.planShortfall(state, down: down) ?? machine.routeShortfall(state) ?? machine.clearTextRoute(state)).map {
         "\(machine.name): \($0)"
       }
     }.first
@@ -75,8 +79,8 @@ extension ClusterSimulation {
 }
 
 extension Machine {
-  fileprivate func planShortfall(_ state: State) -> String? {
-    let desired = state.networkPlan(for: name) { task, _ in state.tasks[task]?.isDone == false }
+  fileprivate func planShortfall(_ state: State, down: [TaskID]) -> String? {
+    let desired = state.networkPlan(for: name) { task, _ in state.tasks[task]?.isDone == false && !down.contains(task) }
     return desired != nil && network.plan == desired && !network.hasDrifted
       ? nil : "its network is out of date"
   }

@@ -81,8 +81,9 @@ struct VolumeHistory: Sendable {
   var confirmedAt: Index?
   /// The mark of the newest data, if that was deleted.
   var deletedMark: UInt64?
-  /// It was deleted, or has awaited a restore.
-var wasMissing = false
+  var wasDeleted = false
+/// It has awaited a restore.
+var wasAwaited = false
 var hasBackup = false
 
   func allows(_ content: Int) -> Bool { newest?.contains(content) ?? true }

@@ -8,8 +8,9 @@ extension ScenarioDrawing {
   private static let jobNames = ["pack", "export"]
 
   /// The stack `files` is deployed, and operators work on it during the faults. Recoveries are rare, so each has it.
+  /// It doubles the cost of a run.
   var layoutEpisode: [Scenario.Step] {
-    guard hasExtras, !recovery.isEmpty || dice.isOne(in: 3, "layout") else { return [] }
+    guard hasExtras, !recovery.isEmpty || dice.isOne(in: 6, "layout") else { return [] }
     var layout = firstLayout
     var timed: [(time: Duration, operation: Operation)] = [(.zero, .stack(.deploy(layout)))]
     timed += layout.imported.map { (.seconds(1), .volume(.restore, of: $0)) }
