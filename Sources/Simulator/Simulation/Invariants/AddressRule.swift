@@ -21,17 +21,17 @@ package struct AddressRule: Sendable {
   private(set) var last: Allocation?
   /// The network that `last` was taken from.
   var network: ClusterNetwork?
-private var checkedAt: UInt64 = 0
+  private var checkedAt: UInt64 = 0
 
-package init() {}
+  package init() {}
 
-/// A service that was removed and deployed again since the last check is another one.
-mutating func forgetReplacedServices(in state: State) {
-last?.services.removeAll { [checkedAt] name, _ in
-state.services[name]?.revisions.allSatisfy { $0.number > checkedAt } == true
-}
-checkedAt = state.appliedIndex
-}
+  /// A service that was removed and deployed again since the last check is another one.
+  mutating func forgetReplacedServices(in state: State) {
+    last?.services.removeAll { [checkedAt] name, _ in
+      state.services[name]?.revisions.allSatisfy { $0.number > checkedAt } == true
+    }
+    checkedAt = state.appliedIndex
+  }
 
   package mutating func check(_ allocation: Allocation) -> (invariant: Invariant, text: String)? {
     guard allocation != last else { return nil }

@@ -30,7 +30,7 @@ extension ClusterSimulation {
       checkRelease(of: task, on: attachment.node)
     }
     addresses.forgetReplacedServices(in: state)
-if let broken = addresses.check(.init(network)) { violate(broken.invariant, broken.text) }
+    if let broken = addresses.check(.init(network)) { violate(broken.invariant, broken.text) }
   }
 
   /// Pools rotate, so an early release would hardly ever show as a collision.
@@ -68,19 +68,22 @@ if let broken = addresses.check(.init(network)) { violate(broken.invariant, brok
       return "\(attachment.address) of the ended task \(task) is not released"
     }
     // The task of a service that waits for its volume has no container.
-let waiting = volumes.isActive ? waitingServices(in: state).flatMap { state.tasks(of: $0.name) } : []
-let down = waiting.map(\.id).filter { task in !machines.contains { $0.containers.runs(task) } }
-return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
-      (machine.planShortfall(state, down: down) ?? machine.routeShortfall(state) ?? machine.clearTextRoute(state)).map {
-        "\(machine.name): \($0)"
-      }
+    let waiting = volumes.isActive ? waitingServices(in: state).flatMap { state.tasks(of: $0.name) } : []
+    let down = waiting.map(\.id).filter { task in !machines.contains { $0.containers.runs(task) } }
+    return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
+      (machine.planShortfall(state, down: down) ?? machine.routeShortfall(state)
+        ?? machine.clearTextRoute(state)).map {
+          "\(machine.name): \($0)"
+        }
     }.first
   }
 }
 
 extension Machine {
   fileprivate func planShortfall(_ state: State, down: [TaskID]) -> String? {
-    let desired = state.networkPlan(for: name) { task, _ in state.tasks[task]?.isDone == false && !down.contains(task) }
+    let desired = state.networkPlan(for: name) { task, _ in
+      state.tasks[task]?.isDone == false && !down.contains(task)
+    }
     return desired != nil && network.plan == desired && !network.hasDrifted
       ? nil : "its network is out of date"
   }

@@ -99,14 +99,18 @@ extension ClusterSimulation {
   }
 
   mutating func checkMismatch(with proof: VolumeProof, _ reason: String, on index: Int) {
-    let (history, directory) = (volumes[proof.source], volumes.hosts[index].directories[proof.source] ?? .init())
-let isRight = directory.content == VolumeHistory.empty
-? history.allows(directory.content) && !history.wasDeleted && !history.wasAwaited && !hasRecovered : history.newest == [directory.content]
-guard isRight, currentVolumePlan(on: index)?.watched.contains(proof) == true
+    let (history, directory) = (
+      volumes[proof.source], volumes.hosts[index].directories[proof.source] ?? .init()
+    )
+    let isRight =
+      directory.content == VolumeHistory.empty
+      ? history.allows(directory.content) && !history.wasDeleted && !history.wasAwaited && !hasRecovered
+      : history.newest == [directory.content]
+    guard isRight, currentVolumePlan(on: index)?.watched.contains(proof) == true
     else { return }
     // A container that was starting has created it anew after a deletion.
-if history.wasDeleted, directory.mark == nil { return }
-// Nobody knows how far the move got that wrote this mark.
+    if history.wasDeleted, directory.mark == nil { return }
+    // Nobody knows how far the move got that wrote this mark.
     if directory.predatesRecovery, directory.mark ?? 0 > proof.epoch { return }
     violate(.rightDataIsAccepted, "\(machines[index].name) has the newest data, and says: \(reason)")
   }

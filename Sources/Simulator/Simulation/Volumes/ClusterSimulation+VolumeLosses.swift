@@ -119,7 +119,7 @@ extension ClusterSimulation {
   private mutating func noteRestores(in state: State) {
     for declared in state.volumes.values {
       let volume = declared.specification.source
-if declared.awaitsRestore { volumes[volume].wasAwaited = true }
+      if declared.awaitsRestore { volumes[volume].wasAwaited = true }
       if let run = declared.backups.run, run.phase == .opening { volumes.openings[volume] = run }
       guard let run = volumes.openings[volume], let result = declared.backups.lastRestore,
         result.id == run.id,
@@ -160,7 +160,7 @@ extension ClusterSimulation {
   /// A deletion goes unnoticed until the log has confirmed the first mark.
   mutating func noteDeletion(of volume: String, marked mark: UInt64?) {
     volumes[volume].deletedMark = mark
-volumes[volume].wasDeleted = true
+    volumes[volume].wasDeleted = true
     if volumes[volume].confirmedAt == nil { volumes[volume].newest?.append(VolumeHistory.empty) }
   }
 

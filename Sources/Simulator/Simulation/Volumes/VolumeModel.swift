@@ -82,9 +82,9 @@ struct VolumeHistory: Sendable {
   /// The mark of the newest data, if that was deleted.
   var deletedMark: UInt64?
   var wasDeleted = false
-/// It has awaited a restore.
-var wasAwaited = false
-var hasBackup = false
+  /// It has awaited a restore.
+  var wasAwaited = false
+  var hasBackup = false
 
   func allows(_ content: Int) -> Bool { newest?.contains(content) ?? true }
 

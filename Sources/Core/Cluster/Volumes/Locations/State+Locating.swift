@@ -41,8 +41,10 @@ extension State {
       localVolumes[name] = LocalVolume(name: name)
     }
     guard !localVolumes.isEmpty else { return }
+    // A move stops the task that a planned home may follow from.
+    let moving = volumeMoves.values.filter(\.stopsServices).flatMap(\.storage).map(\.source)
     localVolumes.updateAll { [appliedIndex] in
-      $0.homes.removeAll { $0.role == .planned }
+      if !moving.contains($0.name) { $0.homes.removeAll { $0.role == .planned } }
       $0.unusedSince = users.has($0.name) ? nil : $0.unusedSince ?? appliedIndex
     }
     let placed = placedTasks
@@ -177,7 +179,7 @@ extension State {
     let hasBackups = declared.contains { $0.specification.backup != nil }
     let isExempt = !declared.isEmpty && !hasBackups || name.contains("{") || (name + "/").hasPrefix("/tmp/")
     localVolumes.update(name) { [epochFloor] volume in
-      for (place, home) in volume.homes.enumerated() {
+      for (place, home) in volume.homes.enumerated() where home.role != .planned {
         if isExempt || home.role == .spread && !hasBackups {
           volume.homes[place] = .init(node: home.node, role: home.role)
         } else if volume.formerBackups?.awaitsRestore == true {
