@@ -219,8 +219,10 @@ struct VolumeBackup: Sendable {
       do {
         return try await attempt(after: parent(in: catalog))
       } catch let error as VolumeError where error.suggestsDamage {
-        guard try await destination.restic.withCache(of: workspace).damage() != nil else {
-          throw error
+        if try await destination.restic.withCache(of: workspace).damage() == nil {
+          // restic reports a file whose pieces the index lacks, and has mended that by storing them again.
+          guard let parent = parent(in: catalog) else { throw error }
+          return try await attempt(after: parent)
         }
       }
     }

@@ -72,13 +72,14 @@ struct DamageTests {
       // Without the cache, a backup meets the other kinds by itself.
       try node.shell("rm -rf \(node.root)/driver/cache")
       if damage == .index { try flipBit(in: node.shell("ls \(repository)/index/* | head -1")) }
+      let isMended = damage == .index || damage == .missingPack
       let next = try await node.backUp {
         $0.request.isFull = damage == .dataPack
         guard damage == .dataPack else { return }
         $0.specification.backup?.retention = 1
         $0.specification.backup?.isRetentionInDays = false
       }
-      #expect(next.verdict == .succeeded && next.warnings.count == (damage == .index ? 0 : 1), "\(next)")
+      #expect(next.verdict == .succeeded && next.warnings.count == (isMended ? 0 : 1), "\(next)")
       if damage == .dataPack { #expect(try node.shell("find \(repository)/data -type f") == "") }
       let whole = try await node.restoreAnew()
       #expect(whole.outcome.warnings == [])

@@ -95,7 +95,7 @@ final class Node: Sendable {
   func listing(of directory: String = ".") throws -> String {
     try shell(
       "cd \(directory); find . -printf '%p %y %U:%G %m %l\\n' | sort; find . -type f -printf '%p %n %T@\\n' | sort; "
-        + "find . -type f -size +1M -printf '%p %k\\n' | awk '{print $1, $2 < 1000}' | sort; find . -type f | sort | xargs -r md5sum"
+        + "find . -type f -size +1M -printf '%p %k\\n' | awk '{print $1, $2 < 1000}' | sort; find . -type f -print0 | sort -z | xargs -0r md5sum"
     )
   }
 
