@@ -88,6 +88,7 @@ def test_s3(site):
     site.recover()
     backup("create")
     backup("verify")
+    check(metric("tercet_backup_repository_not_shared") == 0, "both nodes find the history in the bucket")
     check_hidden(ACCESS_KEY, SECRET_KEY, PASSPHRASE)
 
 
