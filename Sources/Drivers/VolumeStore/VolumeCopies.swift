@@ -132,7 +132,10 @@ public struct VolumeCopies: Sendable {
         if place >= 4, let (done, bytes) = await group.next() { sizes[done] = bytes }
         let rest = deadline - ContinuousClock.now
         guard rest > .zero else { break }
-        group.addTask { (path, try? await withDeadline(rest) { try await size(of: path) }) }
+        group.addTask {
+          let bytes = try? await withDeadline(rest) { try await size(of: path) }
+          return (path, bytes)
+        }
       }
       for await (done, bytes) in group { sizes[done] = bytes }
       return sizes
