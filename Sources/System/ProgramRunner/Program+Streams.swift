@@ -40,9 +40,10 @@ extension Program {
     ) { execution in
       try await withThrowingTaskGroup(of: Bool.self) { group in
         group.addTask {
-          // A write fails when the program has ended, and its status says why.
-          while let bytes = await read(), (try? await execution.standardInputWriter.write(bytes)) != nil {}
-          try? await execution.standardInputWriter.finish()
+          // A write fails or is cut short when the program has ended, and its status says why.
+          let input = execution.standardInputWriter
+          while let bytes = await read(), (try? await input.write(bytes)) == bytes.count {}
+          try? await input.finish()
           return false
         }
         group.addTask {
