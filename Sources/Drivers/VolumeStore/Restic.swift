@@ -72,6 +72,14 @@ struct Restic: Sendable {
     return other
   }
 
+  /// restic 0.14 keeps the bad bytes that it has read once, also after the repository is intact again. The directories
+  /// stay, because other volumes' runs share them.
+  func forgetCachedTrees() async throws {
+    guard let cache else { return }
+    let packs = ["-type", "f", "-path", "*/data/??/*", "!", "-name", "tmp-*"]
+    _ = try await Program(["find", cache] + packs + ["-delete"], owner: root).stream()
+  }
+
   static func pattern(matching path: String) -> String {
     path.unicodeScalars.map { #"\*?["#.unicodeScalars.contains($0) ? "\\\($0)" : String($0) }.joined()
   }

@@ -220,7 +220,8 @@ struct VolumeBackup: Sendable {
         return try await attempt(after: parent(in: catalog))
       } catch let error as VolumeError where error.suggestsDamage {
         if try await destination.restic.withCache(of: workspace).damage() == nil {
-          // restic reports a file whose pieces the index lacks, and has mended that by storing them again.
+          // The cache is bad, or the index lacked pieces that restic has just stored again.
+          try await restic.forgetCachedTrees()
           guard let parent = parent(in: catalog) else { throw error }
           return try await attempt(after: parent)
         }
@@ -434,8 +435,8 @@ struct VolumeBackup: Sendable {
     for number in pruned.sorted(by: >)
     where number == catalog.current || !left.contains(where: { $0.repository == number }) {
       do {
-        // restic 0.14 keeps in its cache the bad bytes that it has read once.
-        try await (isRetry ? restic.withCache(of: workspace) : restic).repository(number).change(["prune"])
+        if isRetry { try await restic.forgetCachedTrees() }
+        try await restic.repository(number).change(["prune"])
         if number == catalog.current { try await blocking { _ = unlink(debt) } }
       } catch is VolumeError where number < catalog.current {
         throw VolumeError(cleanUp(of: number))
