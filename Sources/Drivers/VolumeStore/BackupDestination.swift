@@ -4,7 +4,7 @@ internal import Cluster
 ///
 /// restic does not store a piece again that its index lists, so one bad piece spoils every later backup. A damaged
 /// repository therefore gets a successor, and keeps its own backups until they expire. A repair in place would destroy
-/// what can be salvaged, and restic 0.14 can remove neither a bad pack nor an unreadable snapshot.
+/// the salvageable data, and restic 0.14 can remove neither a bad pack nor an unreadable snapshot.
 struct BackupDestination: Sendable {
   private(set) var restic: Restic
   private(set) var warning: String?

@@ -1,6 +1,6 @@
 internal import CFiles
 
-/// What `statx` says of a directory's entry.
+/// The `statx` result for a directory entry.
 struct EntryStatus: Sendable {
   let inode: UInt64
   let size: UInt64

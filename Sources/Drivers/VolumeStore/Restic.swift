@@ -149,7 +149,7 @@ struct Restic: Sendable {
     }
   }
 
-  /// What the repositories hold after a change. `tag` and `forget` can exit with 0 after a failure.
+  /// Reads the catalog again after a change. `tag` and `forget` can exit with 0 after a failure.
   func readBack() async throws -> VolumeCatalog {
     guard let catalog = try await withCache(of: nil).catalog() else {
       throw VolumeError("\(firstPlace) is gone")
