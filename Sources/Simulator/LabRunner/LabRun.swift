@@ -221,6 +221,7 @@ final class LabRun {
     case .leader(let target?): observer.leader.map(faults.zones(target).contains) ?? false
     case .problem(let code):
       goals.currentStatus()?.problemDetails?.contains { $0.code == code.rawValue } ?? false
+    case .operation: false
     case .goal(let goal): goals.shortfall(of: [goal]) == nil
     }
   }
@@ -263,13 +264,13 @@ final class LabRun {
     case .drain(let target): return faults.zones(target).map { .setDrained(true, $0) }
     case .activate(let target): return faults.zones(target).map { .setDrained(false, $0) }
     case .forget(let target): return faults.zones(target).map(Request.forget)
-    case .database(.restart): return [Request("restartDatabase", database, disruption: .database)]
-    case .database(.reinit):
+    case .database(.restart, _): return [Request("restartDatabase", database, disruption: .database)]
+    case .database(.reinit, _):
       let node = ["node": observer.databaseMembers.last?.rawValue ?? ""]
       return [Request("reinitDatabase", database.merging(node) { $1 }, disruption: .failover)]
-    case .database(.pause): return [Request("pauseDatabase", database, disruption: .pause)]
-    case .database(.resume): return [Request("resumeDatabase", database, disruption: .resume)]
-    case .database(.misconfigure): return [clients.deployment { $0.isMisconfigured = true }]
+    case .database(.pause, _): return [Request("pauseDatabase", database, disruption: .pause)]
+    case .database(.resume, _): return [Request("resumeDatabase", database, disruption: .resume)]
+    case .database(.misconfigure, _): return [clients.deployment { $0.isMisconfigured = true }]
     case .release:
       guard let node = goals.currentStatus()?.service(ExampleStack.store)?.pin?.node else { return [] }
       return [Request("release", ["service": ExampleStack.store.description, "node": node.rawValue])]
@@ -289,7 +290,7 @@ extension Scenario.Condition {
     switch self {
     case .mode, .leader: 0.02
     case .bound: 0.1
-    case .goal, .problem: 0.25
+    case .goal, .problem, .operation: 0.25
     }
   }
 }

@@ -105,6 +105,7 @@ extension ClusterSimulation {
       return each(eligible(target) { $0.node.runsBalancer }) { $0.injectBalancerFault($1, fault) }
     case .firewall(let target, let fault):
       return each(eligible(target) { $0.node.runsContainers }) { $0.machines[$1].network.inject(fault) }
+    case .file, .repository: return false
     case .clients(let target, let fault):
       return each(target) { simulation, index in
         simulation.machines[index].isUnheard = fault == .unheard
@@ -400,7 +401,8 @@ extension ClusterSimulation {
     case .activate(let node):
       return machines(node).map { submit(.activate(node: machines[$0].name), to: index) }
     case .forget(let node): return machines(node).map { submit(.forget(node: machines[$0].name), to: index) }
-    case .database(let operation): return operate(operation, via: index)
+    case .cluster, .cancel, .evacuate: return []
+    case .database(let operation, _): return operate(operation, via: index)
     case .release: return operate(.release, of: nil, on: nil, via: index)
     case .volume(let operation, let subject, let node):
       return operate(operation, of: subject, on: node, via: index)

@@ -76,6 +76,11 @@ extension Scenario.Measure.Counter {
     case .volumeRestores: 46
     case .updateCommands: 47
     case .waitingServices: 48
+    case .drills: 49
+    case .copies: 50
+    case .recoveries: 51
+    case .batches: 52
+    case .jointRestores: 53
     }
   }
 }

@@ -13,6 +13,7 @@ extension ClusterSimulation {
     case .leader(nil): leader == nil
     case .leader(let target?): leader.map { machines(target).contains($0) } ?? false
     case .problem(let code): reportedProblems.contains { $0.code == code }
+    case .operation: false
     case .goal(let goal): meets(goal)
     }
   }

@@ -42,7 +42,7 @@ public struct ScenarioRun: Sendable {
     if scenario.settings.contains(.commands) { simulation.updateCommands = UpdateCommandModel() }
     simulation.probesOutside = scenario.settings.contains(.probe)
     simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
-      if case .operate(.database(.upgrade), _) = $0 { true } else { false }
+      if case .operate(.database(.upgrade, _), _) = $0 { true } else { false }
     }
     simulation.losses.isActive = scenario.steps.flatMap(\.incidents).contains {
       switch $0 {

@@ -10,7 +10,7 @@ public struct FaultLedger: Sendable {
   private enum Fault: Hashable {
     case link, manager, frozen, diskStalled, diskFull, drift
     case engineDown, engineOdd, serverFrozen, serverOdd, cacheUnreachable, cacheOdd
-    case balancerDown, balancerOdd, clientsCutOff, firewall, internet
+    case balancerDown, balancerOdd, clientsCutOff, firewall, internet, file, repository
     case image(String)
   }
 
@@ -80,6 +80,10 @@ public struct FaultLedger: Sendable {
     case .firewall(_, .reload): break
     case .firewall(let target, .healthy): end([.firewall], of: target)
     case .firewall(let target, _): begin(.firewall, target, at: place)
+    case .file(let target, .missing): begin(.file, target, at: place)
+    case .file(let target, .present): end([.file], of: target)
+    case .repository(.down): begin(.repository, .all, at: place)
+    case .repository(.up): open.removeAll { $0.fault == .repository }
     case .clients(let target, .healthy): end([.clientsCutOff], of: target)
     case .clients(let target, _): begin(.clientsCutOff, target, at: place)
     case .restore(let target):
@@ -179,7 +183,7 @@ public struct FaultLedger: Sendable {
   private func isEnded(_ fault: Fault, by faults: [Fault]?, of target: Target) -> Bool {
     switch fault {
     case .link: false
-    case .image: target == .all && faults == nil
+    case .image, .repository: target == .all && faults == nil
     default: faults?.contains(fault) ?? true
     }
   }

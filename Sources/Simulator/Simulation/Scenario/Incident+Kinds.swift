@@ -7,7 +7,7 @@ extension Incident {
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): false
     case .postgres(_, .thaw), .postgres(_, .healthy), .varnish(_, .reachable), .varnish(_, .healthy): false
     case .haproxy(_, .up), .haproxy(_, .healthy), .clients(_, .healthy), .firewall(_, .healthy): false
-    case .internet(_, .up): false
+    case .internet(_, .up), .file(_, .present), .repository(.up): false
     case .clockDrift(_, let drift): drift != 0
     default: true
     }
@@ -29,6 +29,8 @@ extension Incident {
     case .firewall(_, let fault): "firewall \(fault.rawValue)"
     case .clients(_, let fault): "clients \(fault.rawValue)"
     case .internet(_, let fault): "internet \(fault.rawValue)"
+    case .file(_, let fault): "file \(fault.rawValue)"
+    case .repository: text
     case .clockJump: "clock jump"
     case .clockDrift: "clock drift"
     case .wallClock: "clock wall"

@@ -34,9 +34,10 @@ extension Incident {
       [.crash, .freeze, .hang, .thaw, .overload, .fill, .healthy].contains(fault) ? .both : .simulated
     case .varnish(_, let fault): [.slow, .halfDone, .answersTwice].contains(fault) ? .simulated : .both
     case .haproxy(_, let fault): [.down, .up, .healthy].contains(fault) ? .both : .simulated
-    case .clients, .firewall: .simulated
+    case .clients, .firewall, .file, .repository: .simulated
+    case .operate(.cluster, _), .operate(.cancel, _), .operate(.evacuate, _): .simulated
     case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
-    case .operate(.database(let operation), _):
+    case .operate(.database(let operation, _), _):
       [.restart, .reinit, .pause, .resume, .misconfigure].contains(operation) ? .both : .simulated
     case .operate(.rollBack, _), .operate(.restart, _), .operate(.volume, _), .operate(.stack, _): .simulated
     case .operate: .both

@@ -68,6 +68,10 @@ public enum Incident: Hashable, Sendable {
   case varnish(Target, CacheFault)
   case haproxy(Target, BalancerFault)
   case firewall(Target, FirewallFault)
+  /// `file b missing`: the machine lacks the file that services bind.
+  case file(Target, FileFault)
+  /// `repository down`: no machine can read or write backups.
+  case repository(RepositoryFault)
 
   // MARK: Clients
   /// `clients @leader unheard`: drops the requests of operators and Plone to the manager, or its responses.
@@ -247,18 +251,38 @@ public enum FirewallFault: String, Hashable, Sendable, CaseIterable {
   case healthy = "well"
 }
 
+public enum FileFault: String, Hashable, Sendable, CaseIterable {
+  case missing, present
+}
+
+public enum RepositoryFault: String, Hashable, Sendable, CaseIterable {
+  case down, up
+}
+
 public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
-  case restart, reinit, pause, resume
+  case restart, reinit, pause, resume, promote
   case cancelReinit = "cancel-reinit"
   /// From Postgres 15 to 18.
   case upgrade
+  case checkUpgrade = "check-upgrade"
   case cancelUpgrade = "cancel-upgrade"
   case rollBackUpgrade = "roll-back-upgrade"
   case finishUpgrade = "finish-upgrade"
   /// Deploys the stack with `backup:`.
   case protect
-  /// A backup, and a restore in place to the newest one.
-  case backup, restore
+  case backup, drill
+  case cancelBackup = "cancel-backup"
+  /// In place, to the end of the archive.
+  case restore
+  /// In place, to three seconds ago.
+  case restoreToTime = "restore-to-time"
+  /// Into the new database `NAME-restored`.
+  case restoreBeside = "restore-beside"
+  case removeRestored = "remove-restored"
+  /// Deploys the stack `staging`, and replaces the data of its database with a copy.
+  case copy
+  /// Deploys a vacuum of large objects that is due every twenty seconds.
+  case vacuum
   /// Deploys the cron job so that each run needs a fresh backup.
   case backupFirst = "backup-first"
   /// Deploys the stack with a parameter that Postgres does not know.
@@ -267,6 +291,14 @@ public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
   case firstZone = "first-zone"
   case secondZone = "second-zone"
   case bothZones = "both-zones"
+}
+
+public enum ClusterRequest: String, Hashable, Sendable, CaseIterable {
+  /// `tercet cluster recover` of the stack `lost`, whose backups another cluster has made.
+  case recover
+  /// Stops a stack, as that command does first.
+  case hold
+  case resume
 }
 
 public enum NetworkRequest: String, Hashable, Sendable, CaseIterable {
@@ -292,11 +324,17 @@ public enum Operation: Hashable, Sendable {
   case promote
   /// `take-over m1`: `tercet db promote --node m1 --accept-lost-commits`.
   case takeOver(Target)
-  /// `database restart`
-  case database(DatabaseOperation)
+  /// `database restart blog`; without a name, of the example's database.
+  case database(DatabaseOperation, of: String? = nil)
+  /// `cluster hold files`; without a name, of the example stack.
+  case cluster(ClusterRequest, of: String? = nil)
+  /// `operation cancel move`: the oldest running operation of this `ClusterOperation.Kind`, or any.
+  case cancel(String?)
   /// With `pages`, a batch of that many addresses beneath the path, of a kibibyte each.
   case purge(path: String, pages: Int? = nil)
   case drain(Target)
+  /// `drain a move-volumes`
+  case evacuate(Target)
   case activate(Target)
   case forget(Target)
   /// `release`: the store gives up its data on the node that it is pinned to.

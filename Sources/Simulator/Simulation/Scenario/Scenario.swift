@@ -193,6 +193,8 @@ extension Scenario {
     case leader(Target?)
     /// `problem=database_copy_behind`: the status has a problem with this code.
     case problem(ProblemCode)
+    /// `operation=move`: one of this `ClusterOperation.Kind` runs. `operation=none`
+    case operation(String?)
     case goal(Goal)
   }
 
@@ -268,6 +270,9 @@ extension Scenario {
       case rows, purges, replays, flushes, intents, refusals, timeouts, starts, crashes, faults
       /// Backups that were made, and restored data that was started.
       case backups, restores
+      /// Operations that have succeeded. A batch is a sequence of restores or moves, such as a recovery.
+      case drills, copies, recoveries, batches
+      case jointRestores = "joint-restores"
       /// Times that the database went on without acknowledged rows: after a takeover, or after a revert that could not be
       /// detected.
       case acceptedLosses = "accepted-losses"

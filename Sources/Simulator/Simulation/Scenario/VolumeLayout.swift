@@ -11,9 +11,13 @@ public struct VolumeLayout: Hashable, Sendable {
     var uses: [Use] = []
     var isJob = false
     var startsFirst = false
+    /// It mounts `boundFile`.
+    var bindsFile = false
     /// The zone that a constraint confines it to.
     var zone: String?
   }
+
+  package static let boundFile = "/etc/tercet-scenario.conf"
 
   var members: [Member] = []
   /// The volumes with `x-backup`.
@@ -39,6 +43,7 @@ public struct VolumeLayout: Hashable, Sendable {
       for use in members[place].uses.indices { add { $0.members[place].uses.remove(at: use) } }
       add { $0.members[place].zone = nil }
       add { $0.members[place].startsFirst = false }
+      add { $0.members[place].bindsFile = false }
     }
     return found
   }
@@ -58,7 +63,14 @@ public enum VolumeOperation: String, Hashable, Sendable, CaseIterable {
   case release
   /// Deploys `x-backup` with `stop`.
   case protect
-  case backup, restore
+  /// The same with `database`, which gets `backup:`.
+  case protectJointly = "protect-jointly"
+  case backup, drill, restore
+  case cancelBackup = "cancel-backup"
+  /// Into a directory beside the volume.
+  case restoreBeside = "restore-beside"
+  /// In place, together with its database.
+  case restoreJointly = "restore-jointly"
   /// `tercet release --restore`.
   case restoreElsewhere = "restore-elsewhere"
   case accept
@@ -66,5 +78,7 @@ public enum VolumeOperation: String, Hashable, Sendable, CaseIterable {
   case delete
 
   var namesService: Bool { [.move, .cancelMove, .release].contains(self) }
+  /// The stack `files` has no database.
+  var isOnlyForStore: Bool { self == .protectJointly || self == .restoreJointly }
   var takesNode: Bool { [.move, .restore, .restoreElsewhere, .accept].contains(self) }
 }

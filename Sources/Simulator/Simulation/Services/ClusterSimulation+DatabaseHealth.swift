@@ -88,6 +88,7 @@ extension ClusterSimulation {
       let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
       intent = .deploy(
         addingIngress(to: Stack(name: database.stack, services: services, databases: [specification])))
+    default: return []
     }
     return [submit(intent, to: index)]
   }

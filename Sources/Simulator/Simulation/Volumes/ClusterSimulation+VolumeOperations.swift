@@ -46,6 +46,7 @@ extension ClusterSimulation {
         request.abandonsData = true
       }
       intent = .volume(.backup("\(service.stack)/\(volume.name)", .begin(request)))
+    default: break
     }
     return intent.map { [submit($0, to: index)] } ?? []
   }

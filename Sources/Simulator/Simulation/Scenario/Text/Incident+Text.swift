@@ -39,6 +39,8 @@ extension Incident {
     case .varnish(let target, let fault): "varnish \(target.text) \(fault.rawValue)"
     case .haproxy(let target, let fault): "haproxy \(target.text) \(fault.rawValue)"
     case .firewall(let target, let fault): "firewall \(target.text) \(fault.rawValue)"
+    case .file(let target, let fault): "file \(target.text) \(fault.rawValue)"
+    case .repository(let fault): "repository \(fault.rawValue)"
     case .clients(let target, let fault): "clients \(target.text) \(fault.rawValue)"
     case .restore(let target): "restore \(target.text)"
     case .operate(let operation, let via): operation.text + (via.map { " via \($0.text)" } ?? "")
@@ -83,11 +85,13 @@ extension Operation {
     case .drain(let target): "drain \(target.text)"
     case .activate(let target): "activate \(target.text)"
     case .forget(let target): "forget \(target.text)"
-    case .database(let operation): "database \(operation.rawValue)"
+    case .evacuate(let target): "drain \(target.text) move-volumes"
+    case .database(let operation, let name): Self.words("database", operation.rawValue, name)
+    case .cluster(let request, let stack): Self.words("cluster", request.rawValue, stack)
+    case .cancel(let kind): Self.words("operation", "cancel", kind)
     case .release: "release"
     case .volume(let operation, let subject, let node):
-      ["volume", operation.rawValue, subject, node.map { "on \($0.text)" }].compactMap(\.self).joined(
-        separator: " ")
+      Self.words("volume", operation.rawValue, subject, node.map { "on \($0.text)" })
     case .stack(let operation): "stack \(operation.text)"
     case .network(let request): "network \(request.rawValue)"
     case .replace(let target): "replace \(target.text)"
@@ -95,6 +99,8 @@ extension Operation {
     case .remove(let target): "remove \(target.text)"
     }
   }
+
+  private static func words(_ words: String?...) -> String { words.compactMap(\.self).joined(separator: " ") }
 }
 
 extension LinkQuality {

@@ -14,7 +14,8 @@ extension ScenarioLine {
     case "leader": return .leader(try leader(comparison))
     case "database": return try mode(comparison)
     case "problem": return .problem(try problem(comparison))
-    default: return .bound(try bound(comparison, known: ["leader", "database", "problem"]))
+    case "operation": return .operation(comparison.value == "none" ? nil : comparison.value)
+    default: return .bound(try bound(comparison, known: ["leader", "database", "problem", "operation"]))
     }
   }
 
@@ -148,6 +149,7 @@ extension Scenario.Condition {
     case .mode(let database, let mode): "database(\(database))=\(mode.rawValue)"
     case .leader(let target): "leader=\(target?.text ?? "none")"
     case .problem(let code): "problem=\(code.rawValue)"
+    case .operation(let kind): "operation=\(kind ?? "none")"
     case .goal(let goal): goal.rawValue
     }
   }

@@ -5,13 +5,13 @@ import Raft
 private enum Verb: String, CaseIterable {
   case cut, isolate, heal, link, clog, flap, internet
   case kill, stop, start, pause, resume, reboot, poweroff, wipe, snapshot, revert, recover, install
-  case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients
+  case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients, file, repository
   case restore
   case rollback
   case takeOver = "take-over"
   case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
-    database, volume, stack
+    database, volume, stack, cluster, operation
 }
 
 extension ScenarioLine {
@@ -55,10 +55,12 @@ extension ScenarioLine {
     case .haproxy: return .haproxy(try target(), try choice("a fault of the load balancer"))
     case .firewall: return .firewall(try target(), try choice("a fault of the firewall"))
     case .clients: return .clients(try target(), try choice("a fault of the clients' connections"))
+    case .file: return .file(try target(), try choice("a state of the bound file"))
+    case .repository: return .repository(try choice("a state of the repository"))
     case .restore: return .restore(try target())
     case .rollback, .restartService, .takeOver: return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
-      .network, .database, .volume, .stack:
+      .network, .database, .volume, .stack, .cluster, .operation:
       return try request(verb)
     }
   }
@@ -212,7 +214,9 @@ extension ScenarioLine {
     case .rollback: return .rollBack
     case .restartService: return .restart
     case .takeOver: return .takeOver(try target())
-    case .drain: return .drain(try target())
+    case .drain:
+      let node = try target()
+      return skip("move-volumes") ? .evacuate(node) : .drain(node)
     case .activate: return .activate(try target())
     case .forget: return .forget(try target())
     case .replace: return .replace(try target())
@@ -221,7 +225,15 @@ extension ScenarioLine {
     case .release: return .release
     case .volume: return try volumeOperation()
     case .stack: return .stack(try stackOperation())
-    case .database: return .database(try choice("an operation on the database"))
+    case .database:
+      return .database(
+        try choice("an operation on the database"), of: isAtArgument ? try partName(of: "database") : nil)
+    case .cluster:
+      let request: ClusterRequest = try choice("an operation on the cluster")
+      return .cluster(request, of: request != .recover && isAtArgument ? try partName(of: "stack") : nil)
+    case .operation:
+      try keyword("cancel")
+      return .cancel(isAtArgument ? try word("a kind of operation").text : nil)
     case .network: return .network(try choice("a change of the cluster network"))
     default: return .promote
     }

@@ -3,12 +3,14 @@
 extension ScenarioLine {
   private enum StackVerb: String, CaseIterable { case deploy, rollback, remove }
 
-  private var isAtArgument: Bool { isAtWord && !startsWith("via") && !startsWith("on") }
+  var isAtArgument: Bool { isAtWord && !startsWith("via") && !startsWith("on") }
 
   /// `move app on m2`
   mutating func volumeOperation() throws(ScenarioError) -> Operation {
     let operation: VolumeOperation = try choice("an operation on a volume")
-    let subject = isAtArgument ? try partName(of: operation.namesService ? "service" : "volume") : nil
+    let subject =
+      isAtArgument && !operation.isOnlyForStore
+      ? try partName(of: operation.namesService ? "service" : "volume") : nil
     return .volume(operation, of: subject, on: operation.takesNode && skip("on") ? try target() : nil)
   }
 
@@ -44,9 +46,10 @@ extension ScenarioLine {
   private mutating func member(named name: String) throws(ScenarioError) -> VolumeLayout.Member {
     var member = VolumeLayout.Member(name: name)
     while !isAtEnd {
-      let word = try word("a volume, `job`, `start-first` or a zone such as @a")
+      let word = try word("a volume, `job`, `bind`, `start-first` or a zone such as @a")
       switch word.text {
       case "job": member.isJob = true
+      case "bind": member.bindsFile = true
       case "start-first": member.startsFirst = true
       case _ where word.text.hasPrefix("@"):
         let zones = names.zones.map { "@\($0)" }
@@ -62,7 +65,7 @@ extension ScenarioLine {
     return member
   }
 
-  private mutating func partName(of kind: String, besides taken: [String] = []) throws(ScenarioError)
+  mutating func partName(of kind: String, besides taken: [String] = []) throws(ScenarioError)
     -> String
   {
     let expected = "a \(kind)'s name of small letters and digits"
@@ -99,6 +102,7 @@ extension VolumeLayout.Member {
   fileprivate var words: [String] {
     var words = isJob ? ["job"] : []
     words += uses.map { $0.isReadOnly ? "\($0.volume):ro" : $0.volume }
+    if bindsFile { words.append("bind") }
     if startsFirst { words.append("start-first") }
     if let zone { words.append("@\(zone)") }
     return words
