@@ -27,6 +27,7 @@ public struct ControllerInput: Sendable {
   public var checksAssertions = false
   /// Built at the start of a pass.
   var index = TaskIndex.empty
+  var cut: ZoneCut?
 
   public init(
     state: State, reports: SortedMap<String, Report>, heard: SortedMap<String, Instant>,

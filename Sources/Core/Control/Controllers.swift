@@ -14,6 +14,8 @@ public struct Controllers: Hashable, Sendable {
   public private(set) var nextPass: Instant = .origin
   /// The first invariant that the last pass violated; always nil without `ControllerInput.checksAssertions`.
   public private(set) var failedAssertion: String?
+  /// The manager that should lead instead, because a site needs a zone that this one is cut off from.
+  public private(set) var mediator: String?
   var timers = Timers()
   /// Each cache's position when the wait for its second pass began.
   var cacheMarks = SortedMap<String, CacheMark>()
@@ -49,6 +51,8 @@ public struct Controllers: Hashable, Sendable {
     decideNodes(input, &pass)
     // The other controllers run only once the nodes' records are up to date.
     if pass.intents.isEmpty {
+      input.cut = findCut(input, &pass)
+      mediator = neededMediator(input, &pass)
       decideDatabases(input, &pass)
       decideBackups(input, &pass)
       decideVolumes(input, &pass)

@@ -5,6 +5,8 @@ import Raft
 enum Condition: Hashable, Comparable, Sendable {
   case engineAway(node: String)
   case takesTasks(node: String)
+  case outOfTouch(node: String)
+  case zonesCut(String, String)
   /// A worker reports a changed description.
   case workerChanged(node: String)
 
@@ -36,7 +38,9 @@ enum Condition: Hashable, Comparable, Sendable {
   case shuttingDown(database: String)
   case stoppedForSwitchover(database: String)
   case outsideLost(database: String)
-  case awaitsWitness(database: String)
+  case awaitsMediator(database: String)
+  /// The primary could go on alone, but its site would be served from the secondary's zone.
+  case siteElsewhere(database: String)
   case databaseSteady(database: String, epoch: UInt64)
   /// A restore has created a new database, which does not serve yet.
   case restoredCopyOpening(run: Index)

@@ -10,6 +10,7 @@ extension Manager {
   /// Leadership that lasts this long counts as stable. It is longer than most of the controllers' timers.
   private static let provenAfter = Duration.seconds(60)
   private static let longestTransferWait = Duration.seconds(600)
+  private static let mediatorRetry = Duration.seconds(1)
 
   /// Runs the controllers, once all their earlier decisions are applied.
   mutating func lead(at now: Instant, into effects: inout [Effect]) {
@@ -42,8 +43,8 @@ extension Manager {
   /// Whether one of the leader's own intents is still on its way.
   var isAwaitingDecision: Bool { leading?.decidedThrough ?? 0 != 0 }
 
-  /// Moves leadership to a witness, so that losing a data zone needs no election, and away from a drained
-  /// node.
+  /// Moves leadership to a witness, so that losing a data zone needs no election, away from a drained
+  /// node, and to the mediator of a cut.
   private mutating func considerTransfer(at now: Instant, into effects: inout [Effect]) {
     guard let better = betterLeader(at: now) else {
       leading?.preferredSince = .never
@@ -51,7 +52,9 @@ extension Manager {
     }
     if leading?.preferredSince == .never { leading?.preferredSince = now }
     let wait = transferAfter
-    if let since = leading?.preferredSince, now - since >= wait {
+    // A site waits for its mediator, so only a repeated attempt is delayed.
+    let urgent = wait > configuration.transferAfter || raft.isTransferring ? Self.mediatorRetry : .zero
+    if let since = leading?.preferredSince, now - since >= (leading?.controllers.mediator == nil ? wait : urgent) {
       leading?.preferredSince = .never
       leaderBackoff.handOver = (now, wait)
       stepRaft(.transfer(to: better), at: now, into: &effects)
@@ -72,7 +75,8 @@ extension Manager {
 
   private func betterLeader(at now: Instant) -> NodeID? {
     let own = rank(configuration.node.name)
-    guard own > 0 else { return nil }
+    let mediator = leading?.controllers.mediator
+    guard own > 0 || mediator != nil else { return nil }
     let last = raft.lastPosition.index
     let candidates = raft.members.filter { member in
       guard raft.membership.voters.contains(member.id), raft.revert(of: member.id) == nil,
@@ -81,12 +85,18 @@ extension Manager {
         return false
       }
       return member.matched + 1_000 >= last && now - member.lastHeard < configuration.control.nodeLostAfter
-        && rank(peer.name) < own
+        && (mediator.map { $0 == peer.name } ?? (rank(peer.name) < own)) && !isAtCut(peer.name, at: now)
     }
     return candidates.min { left, right in
       let names = (manager(left.id)?.name ?? "", manager(right.id)?.name ?? "")
       return (rank(names.0), left.id) < (rank(names.1), right.id)
     }?.id
+  }
+
+  /// Whether a manager is out of touch with another one that this one hears. As the leader it would lose that one.
+  private func isAtCut(_ name: String, at now: Instant) -> Bool {
+    let unheard = reporting.reports[name]?.unheard ?? []
+    return freshReports(at: now).contains { unheard.contains($0.description.name) || $0.unheard?.contains(name) == true }
   }
 
   /// A lower rank is preferred as the leader.

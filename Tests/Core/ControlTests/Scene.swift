@@ -14,6 +14,11 @@ struct Scene {
   var orphans: [TaskReport] = []
   /// Each node's observation of the database.
   var databases = SortedMap<String, DatabaseObservation>()
+  /// Those of further databases.
+  var otherDatabases = SortedMap<String, [DatabaseObservation]>()
+  /// The managers that each node does not hear.
+  var unheard = SortedMap<String, [String]>()
+  var leader = ""
   /// The positions that every node reports.
   var acknowledged: [AcknowledgedPosition] = []
   var caches = SortedMap<String, CacheReport>()
@@ -97,6 +102,7 @@ struct Scene {
       state: state, reports: reports, heard: heard, listeningSince: listeningSince,
       leadingSince: leadingSince, now: now)
     input.wallClockMilliseconds = wallClockOrigin + now.nanoseconds / 1_000_000
+    input.leader = leader
     input.leaderlessUntil = leaderlessUntil
     input.checksAssertions = true
     let intents = controllers.decide(input)
@@ -146,6 +152,8 @@ struct Scene {
     }
     if node.name == state.nodes.keys.first { report.tasks += orphans }
     if let database = databases[node.name] { report.databases = [database] }
+    report.databases += otherDatabases[node.name] ?? []
+    report.unheard = unheard[node.name]
     report.acknowledged = acknowledged
     report.caches = caches[node.name].map { [$0] } ?? []
     return report

@@ -7,7 +7,7 @@ public struct DatabaseTransition: Hashable, Sendable {
     case primaryLost, primaryManagerLost, primaryDown, primaryHung, primaryDiskFull
     case secondaryLost, drained, slowShutdown, switchoverAbandoned
     case primaryDamaged, secondaryDamaged, promotionAbandoned, primaryBehind
-    case zonesChanged, nodeRemoved
+    case zonesChanged, nodeRemoved, zonesCut
     case outsideUnreachable = 58
     case upgraded, upgradeRolledBack
 
@@ -29,6 +29,7 @@ public struct DatabaseTransition: Hashable, Sendable {
       case .primaryBehind: "the primary's data lacks commits that its secondary has"
       case .zonesChanged: "the stack file no longer names the zone"
       case .nodeRemoved: "the node was removed"
+      case .zonesCut: "the zones are cut from each other, and the secondary's serves the site"
       case .outsideUnreachable: "the primary's zone has lost its connection to the outside"
       case .upgraded: "upgraded to a new major version"
       case .upgradeRolledBack: "the upgrade was rolled back"
@@ -39,6 +40,7 @@ public struct DatabaseTransition: Hashable, Sendable {
     public var requiredLevel: FeatureLevel {
       switch self {
       case .zonesChanged, .nodeRemoved: .relocatesDatabases
+      case .zonesCut: .gathersSites
       case .primaryBehind: .recordsCommitPositions
       case .primaryDamaged, .secondaryDamaged: .reportsDamagedCopies
       case .promotionAbandoned: .abandonsPromotions

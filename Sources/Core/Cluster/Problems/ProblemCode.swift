@@ -35,6 +35,7 @@ public enum ProblemCode: OpenEnum {
   // Services and jobs
   case serviceDegraded
   case servicePinned
+  case siteSplit
   case portClosed
   case taskUnplaceable
   case taskRestartLimit
@@ -155,6 +156,7 @@ public enum ProblemCode: OpenEnum {
     .other: "other",
     .serviceDegraded: "service_degraded",
     .servicePinned: "service_pinned",
+    .siteSplit: "site_split",
     .portClosed: "port_closed",
     .taskUnplaceable: "task_unplaceable",
     .taskRestartLimit: "task_restart_limit",

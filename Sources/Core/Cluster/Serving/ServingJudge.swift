@@ -26,7 +26,9 @@ public struct ServingJudge: Sendable {
   private let ingress: String?
   private let publishers: [(name: ServiceName, ports: [Port])]
   /// The pairs of running managers of which one does not hear the other.
-  private var cuts: [(String, String)] = []
+  public private(set) var cuts: [(String, String)] = []
+  /// The nodes on which the leader is about to have databases serve, by database.
+  package var plannedPrimaries = SortedMap<String, String>()
   private var paths = DataPathVerdicts([:])
   /// Empty unless something is out of reach.
   private var dependencies = ServingDependencies()
@@ -197,7 +199,8 @@ public struct ServingJudge: Sendable {
       return ServingFitness(.withoutPorts, "does not reach a task of \(publishers[0].name)")
     }
     let databases = dependencies.databases.filter { name in
-      unreachedDatabases.contains(name) || state.databases[name]?.primary.map(cutOff.contains) == true
+      if let planned = plannedPrimaries[name] { return cutOff.contains(planned) }
+      return unreachedDatabases.contains(name) || state.databases[name]?.primary.map(cutOff.contains) == true
     }
     if let first = databases.first {
       var fitness = ServingFitness(.degraded, "does not reach database \(first)")

@@ -53,8 +53,8 @@ extension Controllers {
     var lasted = timers.duration(of: .outsideLost(database: name))
     // One slow reply of the secondary must not cut the switchover's delay short.
     if !follows { lasted = min(lasted, timers.duration(of: .secondaryMissing(database: name))) }
-    if !follows, awaitsWitness(name, toHear: secondary, input, &pass) { return .wait }
-    guard canReplacePrimary(copies, secondary) else { return .none }
+    if !follows, awaitsMediator(database, toReach: secondary, input, &pass) { return .wait }
+    guard copies.canReplacePrimary(on: secondary) else { return .none }
     // Without its secondary the primary would soon go on alone, and could then not be replaced without loss. The wait
     // only gives the secondary's probe time to fail too.
     var delay = outsideDetectionTime(of: secondary, input)
@@ -83,25 +83,13 @@ extension Controllers {
 
   /// Whether a switchover whose last WAL does not arrive must go forward all the same: back on the old primary the
   /// database would run alone, out of the visitors' reach. The secondary has every acknowledged commit.
-  mutating func finishesForOutside(
+  mutating func finishesForVisitors(
     _ copies: DatabaseCopies, _ from: String, _ to: String, _ input: ControllerInput,
     _ pass: inout ControllerPass
   ) -> Bool {
-    input.onlyOutsideReaches(to, not: from) && !copies.database.isInDoubt && canReplacePrimary(copies, to)
+    if input.site(of: copies.database.stack)?.chosen.promotions[copies.name] == to { return true }
+    return input.onlyOutsideReaches(to, not: from) && !copies.database.isInDoubt && copies.canReplacePrimary(on: to)
       && timers.hasHeld(.outsideLost(database: copies.name), for: settings.shutdownCheckpointWithin, &pass)
-  }
-
-  /// Whether a leader in a data zone should leave a decision to its successor on the witness. It cannot hear the zone
-  /// that visitors reach, and the witness may.
-  mutating func awaitsWitness(
-    _ name: String, toHear node: String, _ input: ControllerInput, _ pass: inout ControllerPass
-  ) -> Bool {
-    guard input.onlyOutsideReaches(node, not: input.leader),
-      input.silence(of: node) * 2 >= settings.databaseFailoverAfter,
-      input.state.nodes[input.leader]?.description.isWitness == false,
-      input.state.nodes.values.contains(where: { $0.description.isWitness && $0.health == .ready })
-    else { return false }
-    return !timers.hasHeld(.awaitsWitness(database: name), for: settings.switchoverWithin, &pass)
   }
 
   /// How long a primary must at least wait for its secondary: one fault may have taken both the secondary and the
@@ -126,12 +114,6 @@ extension Controllers {
       .databaseMovePending,
       "database \(database.specification.name): cannot move to \(other.name), which reaches the outside, until that "
         + "has every commit", subject: database.specification.name, node: primary)
-  }
-
-  /// A standby that only lags in its report is waited for. One that is known to lack commits is not.
-  private func canReplacePrimary(_ copies: DatabaseCopies, _ node: String) -> Bool {
-    guard let seen = copies[node], seen.follower != nil, seen.allowsSwitchover else { return false }
-    return !seen.isUnproven || copies.verdict(on: node, as: .successor).obstacle == nil
   }
 
   private func outsideDetectionTime(of node: String, _ input: ControllerInput) -> Duration {

@@ -53,7 +53,7 @@ extension Controllers {
   ) -> DatabaseTransition.Reason? {
     switch (copies.database.mode, next) {
     case (.sync(let primary, let secondary), .promoting):
-      failure(of: primary, copies, secondary, input, &pass) ?? .outsideUnreachable
+      failure(of: primary, copies, secondary, input, &pass) ?? input.reason(toPrefer: secondary, to: primary)
     case (.sync(_, let secondary), .solo)
     where input.state.featureLevel >= .reportsDamagedCopies && copies[secondary]?.health == .damaged:
       .secondaryDamaged
@@ -80,6 +80,12 @@ extension ControllerInput {
       return node.isRemovedManager == true ? .nodeRemoved : .zonesChanged
     }
     return node.availability == .drained ? .drained : nil
+  }
+
+  /// Why a primary that works is replaced.
+  fileprivate func reason(toPrefer secondary: String, to primary: String) -> DatabaseTransition.Reason? {
+    if onlyOutsideReaches(secondary, not: primary) { return .outsideUnreachable }
+    return state.featureLevel >= .gathersSites ? .zonesCut : nil
   }
 
   /// Whether, by its last report, a node delays the planned stop of its server.

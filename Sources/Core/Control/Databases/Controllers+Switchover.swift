@@ -28,6 +28,7 @@ extension Controllers {
       input.silence(of: from) >= settings.nodeLostAfter
       || input.awaitsHolds(name, on: from) && failure(of: from, copies, to, input, &pass) == .primaryLost
     if isLost, hasDoubts(copies, from, to, &pass) { return nil }
+    if isLost, awaitsMediator(copies.database, toReach: from, input, &pass) { return nil }
     // Until the primary stopped, every commit waited for the secondary, which therefore has them all.
     if isLost, canTakeOver(copies, on: to, input, &pass) { return forward }
     if input.awaitsHolds(name, on: from), input.silence(of: to) >= settings.nodeLostAfter, !isLost {
@@ -48,14 +49,18 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     let name = copies.name
+    // During a cut the last WAL will not arrive, and the site may be served without the secondary's zone.
+    let isCutOff = copies.database.specification.relaxAfter != nil && copies.verdict(on: from, as: .primary).obstacle == nil
+      && input.site(of: copies.database.stack).map { $0.other.zone == input.state.nodes[to]?.zone } == true
     let forward =
-      canTakeOver(copies, on: to, input, &pass) ? Database.Mode.promoting(primary: to, from: from) : nil
+      canTakeOver(copies, on: to, input, &pass) && !isCutOff ? Database.Mode.promoting(primary: to, from: from) : nil
     // The shutdown checkpoint ends at `position`. A secondary that has received it has all WAL.
     if let forward, let received = copies[to]?.follower?.received, received >= position { return forward }
-    if finishesForOutside(copies, from, to, input, &pass), let forward { return forward }
+    if finishesForVisitors(copies, from, to, input, &pass), let forward { return forward }
     // A lost secondary cannot take over.
     let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: settings.switchoverWithin, &pass)
-    guard isOver || input.silence(of: to) >= settings.nodeLostAfter else { return nil }
+    if awaitsMediator(copies.database, toReach: to, input, &pass) { return nil }
+    guard isOver || isCutOff || input.silence(of: to) >= settings.nodeLostAfter else { return nil }
     // Return to the old primary unless it is lost. The secondary lacks only unacknowledged writes.
     guard copies.database.specification.relaxAfter != nil else {
       guard forward == nil else { return forward }

@@ -93,7 +93,7 @@ extension Controllers {
     let failure = failure(of: primary, copies, secondary, input, &pass)
     let isLost = failure == .primaryLost || failure == .primaryManagerLost
     if isLost, hasDoubts(copies, primary, secondary, &pass) { return nil }
-    if isLost, awaitsWitness(name, toHear: primary, input, &pass) { return nil }
+    if isLost, awaitsMediator(database, toReach: primary, input, &pass) { return nil }
     if failure != nil {
       if canTakeOver(copies, on: secondary, input, &pass) {
         return .promoting(primary: secondary, from: primary)
@@ -124,10 +124,10 @@ extension Controllers {
       return .switching(from: primary, to: secondary)
     }
     let alone = withoutSecondary(copies, primary, secondary, input, &pass)
-    guard let isFollowed else { return alone }
+    guard let isFollowed else { return alone == nil ? nil : survivor(of: copies, primary, secondary, input, &pass) }
     let follows = isFollowed && copies[primary]?.primary?.standbySilence == nil
     return switch decideOutside(of: copies, primary, secondary, follows: follows, input, &pass) {
-    case .none: alone
+    case .none: alone == nil ? nil : survivor(of: copies, primary, secondary, input, &pass)
     case .wait: nil
     case .move(let mode): mode
     }

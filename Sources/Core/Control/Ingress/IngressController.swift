@@ -12,12 +12,8 @@ extension Controllers {
 
   mutating func decideIngresses(_ input: ControllerInput, _ pass: inout ControllerPass) {
     unsteadyIngresses.removeAll { input.state.ingresses[$0]?.failovers ?? 0 == 0 }
-    guard !input.state.ingresses.isEmpty else { return }
-    let evidence = input.reports.filter { node, _ in input.hasHeard(node) }.map {
-      ServingJudge.Evidence($1, silence: input.silence(of: $0))
-    }
     for (stack, ingress) in input.state.ingresses {
-      let judge = ServingJudge(input.state, evidence, maximumAge: settings.nodeLostAfter, ingress: stack)
+      let judge = input.servingJudge(settings, ingress: stack)
       // Both run in every pass, to keep their timers.
       let move = nextHolder(of: stack, ingress, judge, input, &pass)
       let handover = progressOfHandover(of: stack, ingress, input, &pass)

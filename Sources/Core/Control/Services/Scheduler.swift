@@ -18,9 +18,10 @@ struct Setbacks: Hashable, Sendable {
   mutating func forget(at now: Instant) { ends.removeAll { $1 <= now } }
 }
 
-/// Chooses nodes for tasks. After filtering, it prefers nodes without repeated failures, then the zone with
-/// the fewest tasks of the service, then the spread labels, then the node with the fewest tasks of the
-/// service, then the fewest overall. Ties go to the first name, so that the choice is deterministic.
+/// Chooses nodes for tasks. After filtering, it prefers nodes without repeated failures, then those that are
+/// not cut off from the service's site, then the zone with the fewest tasks of the service, then the spread labels, then
+/// the node with the fewest tasks of the service, then the fewest overall. Ties go to the first name, so that the choice
+/// is deterministic.
 ///
 /// Local volumes add two preferences: new data goes to a node that fits all single replicas which need it, and among
 /// nodes that are equally good for the spread a slot returns to its previous one.
@@ -218,6 +219,7 @@ struct Scheduler {
       isAvoided: avoids(node.name, for: name) || input.state.releasedNode(of: name) == node.name ? 1 : 0,
       separations: separations(of: name, service.specification, on: node)
         + group.count { !input.state.fits($0, on: node.name) },
+      isCutOff: input.site(of: name.stack)?.other.zone == node.zone,
       zone: spread.zones[node.zone] ?? 0,
       labels: spread.labels.map { $0.counts[node.label($0.name)] ?? 0 },
       node: spread.nodes[node.name] ?? 0,
@@ -229,6 +231,7 @@ struct Scheduler {
   private struct Rank: Comparable {
     var isAvoided: Int
     var separations: Int
+    var isCutOff: Bool
     var zone: Int
     var labels: [Int]
     var node: Int
@@ -239,6 +242,7 @@ struct Scheduler {
     static func < (left: Rank, right: Rank) -> Bool {
       if left.isAvoided != right.isAvoided { return left.isAvoided < right.isAvoided }
       if left.separations != right.separations { return left.separations < right.separations }
+      if left.isCutOff != right.isCutOff { return right.isCutOff }
       if left.zone != right.zone { return left.zone < right.zone }
       for (one, other) in zip(left.labels, right.labels) where one != other { return one < other }
       return (left.node, left.isNew, left.all, left.name) < (right.node, right.isNew, right.all, right.name)

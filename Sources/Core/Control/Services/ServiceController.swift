@@ -19,6 +19,7 @@ extension Controllers {
       plan.settlePlaces(&timers, &pass)
       plan.adjustCount(&pass)
       plan.advanceRollout(&timers, &pass)
+      plan.joinSite()
       plan.rebalance(&timers, &pass)
       plan.checkAssignments(&pass)
       scheduler = plan.finish(&pass)

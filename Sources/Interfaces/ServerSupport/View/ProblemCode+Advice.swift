@@ -46,6 +46,7 @@ extension Problem {
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
     case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."
+    case .siteSplit: "Repair the link. Then `tercet move` the volumes into one zone that has every database."
     case .servicePinned: "Bring the node back. Release the service only if it can do without its latest data."
     case .taskUnplaceable: "Add capacity, or change the service's constraints, reservations or replicas."
     case .taskRestartLimit:

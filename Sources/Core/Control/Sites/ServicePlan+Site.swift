@@ -1,0 +1,24 @@
+import Cluster
+
+extension ServicePlan {
+  /// Moves one task, start-first, to the zone that serves the site during a cut, if that has none.
+  mutating func joinSite() {
+    guard let abandoned = input.site(of: name.stack)?.other.zone, isQuiet, service.isNeededBySite,
+      service.specification.mode != .global, survey.pinnedNode == nil
+    else { return }
+    let (nodes, isUpdating) = (input.state.nodes, service.rollout?.isMoving == true)
+    // A rollout brings its next task there by itself.
+    guard scheduler.nodes(of: name).allSatisfy({ nodes[$0]?.zone == abandoned }),
+      let place = places.last(where: { $0.tasks.count == 1 && $0.tasks[0].standing.isGood || $0.isOutdated && !isUpdating })
+    else { return }
+    let task = place.tasks[0].task
+    let revision = revision(inPlaceOf: task)
+    var trial = scheduler
+    trial.release(task)
+    guard case .success(let node) = trial.place(name, service, slot: task.slot, revision: revision),
+      nodes[node]?.zone != abandoned, !trial.avoids(node, for: name)
+    else { return }
+    scheduler = trial
+    add.append(Assignment(service: name, slot: task.slot, node: node, revision: revision))
+  }
+}
