@@ -221,7 +221,7 @@ final class LabRun {
     case .leader(let target?): observer.leader.map(faults.zones(target).contains) ?? false
     case .problem(let code):
       goals.currentStatus()?.problemDetails?.contains { $0.code == code.rawValue } ?? false
-    case .operation: false
+    case .operation, .served: false
     case .goal(let goal): goals.shortfall(of: [goal]) == nil
     }
   }
@@ -290,7 +290,7 @@ extension Scenario.Condition {
     switch self {
     case .mode, .leader: 0.02
     case .bound: 0.1
-    case .goal, .problem, .operation: 0.25
+    case .goal, .served, .problem, .operation: 0.25
     }
   }
 }

@@ -108,6 +108,7 @@ final class Faults {
     case .follower: Array(Zone.allCases.filter { runsManager($0) && $0 != observer.leader }.prefix(1))
     case .primary: Array(observer.databaseMembers.prefix(1))
     case .secondary: Array(observer.databaseMembers.dropFirst())
+    case .primaryOf, .secondaryOf: []
     case .lastKilled: lastKilled
     case .witness: [.c]
     case .lost: Array(Zone.allCases.filter(wiped.contains).prefix(1))

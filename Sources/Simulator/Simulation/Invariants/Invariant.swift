@@ -129,6 +129,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case ingressHasHolder = "ingress-has-holder"
   /// The ingress leaves a machine that is cut off from the primary, whichever stacks they belong to.
   case ingressReachesPrimary = "ingress-reaches-primary"
+  /// A site that one zone could serve is served within a bound.
+  case siteIsServed = "site-is-served"
   /// The machine to which a provider routes the visitors keeps the address and its proxy.
   case routedNodeServes = "routed-node-serves"
   /// A provider gets no more calls than the ingress's rate limit allows.

@@ -48,7 +48,7 @@ extension ClusterSimulation {
     counters[.lostWrites] += UInt64(waiting - kept)
     machines[index].disk.end(keeping: kept)
     machines[index].process = nil
-    losses.known[index] = nil
+    for name in databaseNames { losses[name].known[index] = nil }
     machines[index].mailbox = []
     machines[index].isPaused = false
     machines[index].wakeNumber += 1

@@ -14,8 +14,10 @@ extension ClusterSimulation {
     case .leader: leader.map { [$0] } ?? []
     case .follower:
       machines.indices.first { machines[$0].process?.read { $0.isLeader } == false }.map { [$0] } ?? []
-    case .primary: databaseMembers.first.map { [$0] } ?? []
-    case .secondary: databaseMembers.dropFirst().first.map { [$0] } ?? []
+    case .primary: machines(.primaryOf(ExampleStack.database))
+    case .secondary: machines(.secondaryOf(ExampleStack.database))
+    case .primaryOf(let database): Array(members(of: database).prefix(1))
+    case .secondaryOf(let database): Array(members(of: database).dropFirst())
     case .lastKilled: lastKilled
     case .witness: machines.indices.filter { !machines[$0].configuration.node.runsContainers }
     case .lost: machines.indices.first { machines[$0].disk.isLost }.map { [$0] } ?? []
@@ -45,7 +47,7 @@ extension ClusterSimulation {
     return best
   }
 
-  private var databaseMembers: [Int] {
-    newestDatabases?.values.first?.members.compactMap { machine(named: $0) } ?? []
+  private func members(of database: String) -> [Int] {
+    newestDatabases?[database]?.members.compactMap { machine(named: $0) } ?? []
   }
 }

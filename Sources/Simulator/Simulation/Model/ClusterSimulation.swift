@@ -37,8 +37,11 @@ public struct ClusterSimulation: Sendable {
   var cronSkipsRunning: Bool?
   /// Whether the machines probe the outside.
   var probesOutside = false
-  /// The epoch of the database's last move that was checked against the uplinks.
-  var checkedMove: UInt64 = 0
+  /// The epoch of each database's last move that was checked against the uplinks.
+  var checkedMoves = SmallMap<String, UInt64>()
+  /// The site's databases, the example's first.
+  var databaseNames = [ExampleStack.database]
+  @Indirect var site = SiteRule()
   /// Whether the example stack has an ingress by now.
   var hasIngress = false
   var ingress = IngressRule()
@@ -79,7 +82,7 @@ public struct ClusterSimulation: Sendable {
   // MARK: Ground truth, independent of the managers' state
   /// By database.
   var acknowledgedRows = SmallMap<String, Acknowledged>()
-  var losses = LossLedger()
+  var losses = LossLedgers()
   var promotions: [String: UInt64] = [:]
   var lastPromotions: [String: Instant] = [:]
   /// The system identifiers that upgrades have committed, and those of them that were rolled back.
@@ -262,7 +265,10 @@ public struct ClusterSimulation: Sendable {
     now = max(now, time)
     events += 1
     note(event, at: time)
-    if now >= outage.nextCheck { checkWayOut() }
+    if now >= outage.nextCheck {
+      checkWayOut()
+      checkSite()
+    }
     switch event {
     case .wake(let index, let number):
       guard machines[index].wakeNumber == number else { return }

@@ -32,7 +32,7 @@ extension ClusterSimulation {
       && hasRightVoters(leader)
   }
 
-  /// Three or more managers all vote. Of two only one does, and that has the primary unless a node is drained.
+  /// Three or more managers all vote. Of two only one does, and that has the most primaries unless a node is drained.
   private func hasRightVoters(_ leader: Int) -> Bool {
     guard let state = newestState, state.featureLevel >= .avoidsTwoVoters,
       let membership = machines[leader].process?.read({ $0.raft.membership })
@@ -40,8 +40,8 @@ extension ClusterSimulation {
     let members = taken.filter { membership.isMember(machines[$0].id) }
     guard members.count == membership.members.count else { return true }
     guard members.count == 2 else { return membership.learners.isEmpty }
-    let primary = members.first { machines[$0].name == state.databases[ExampleStack.database]?.primary }
-    return membership.voters.count == 1 && (hasDrained || primary ?? leader == leader)
+    func primaries(_ index: Int) -> Int { state.databases.values.count { $0.primary == machines[index].name } }
+    return membership.voters.count == 1 && (hasDrained || members.allSatisfy { primaries($0) <= primaries(leader) })
   }
 
   /// All machines but those whose disk was lost, which wait for an operator to set up a new manager, and those whose
@@ -119,7 +119,7 @@ extension ClusterSimulation {
     return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
       && followsSchedule(state) && ingressShortfall(state) == nil
       && servers.allSatisfy { $0.1.rollout?.isMoving != true }
-      && isSpread(containers.map { $0.count { !$0.isOfStore } }) && volumeShortfall(state) == nil
+      && isSpread(containers.map { $0.count { !$0.isOfStore && !$0.isOfSiteStack } }) && volumeShortfall(state) == nil
   }
 
   /// A machine whose server is configured differently from its database's specification; nil if there is
@@ -172,6 +172,12 @@ extension ClusterSimulation {
     return manager.view(at: machines[leader].clock.local(at: now)).reports.flatMap(\.report.problems)
   }
 
+  private func describe(_ database: Database) -> String {
+    let name = database.specification.name
+    let servers = machines.map { "\($0.name) \($0.databases[name]?.server ?? .stopped)" }.joined(separator: ", ")
+    return "database \(name) \(database.mode.summary), servers \(servers), replicated in fact: \(isReplicated(database))"
+  }
+
   /// Describes why a goal is not met.
   func shortfall(of goal: Scenario.Goal) -> String {
     switch goal {
@@ -187,10 +193,7 @@ extension ClusterSimulation {
         }.joined(separator: ", ")
         + "; voters: \(leader.flatMap { machines[$0].manager?.raft.membership.voters } ?? [])"
     case .onePrimary:
-      "database \(newestState?.databases.values.first?.mode.summary ?? "unknown"), servers "
-        + machines.map { "\($0.name) \($0.databases[ExampleStack.database]?.server ?? .stopped)" }
-        .joined(separator: ", ")
-        + ", replicated in fact: \(newestState?.databases.values.allSatisfy(isReplicated) == true), problems \(problems)"
+      (newestDatabases?.values ?? []).map(describe).joined(separator: "; ") + ", problems \(problems)"
     case .desiredIsActual where eventShortfall != nil: eventShortfall ?? ""
     case .desiredIsActual where updateCommandShortfall != nil: updateCommandShortfall ?? ""
     case .desiredIsActual where newestState.flatMap(ingressShortfall) != nil:

@@ -10,6 +10,7 @@ extension ClusterSimulation {
     case .bound(let bound): bound.holds(for: value(of: bound.measure, since: start))
     case .mode(let database, let mode):
       newestDatabases?[database].map { Scenario.ModeName($0.mode) == mode } ?? false
+    case .served(let target): machines(target).contains { siteShortfall(at: $0) == nil }
     case .leader(nil): leader == nil
     case .leader(let target?): leader.map { machines(target).contains($0) } ?? false
     case .problem(let code): reportedProblems.contains { $0.code == code }

@@ -73,8 +73,9 @@ struct LoadGenerator: Sendable {
     -> UInt64?
   {
     let draw = chance.draw(.client, 3 << 32, drawn)
+    let database = simulation.databaseNames[Int(draw >> 16) % simulation.databaseNames.count]
     if kind == .insert {
-      simulation.insert(drawn, into: ExampleStack.database, at: index)
+      simulation.insert(drawn, into: database, at: index)
       return nil
     }
     guard simulation.machines[index].process != nil else { return nil }
@@ -85,7 +86,7 @@ struct LoadGenerator: Sendable {
       case .purge: [simulation.edit("/\(draw % 40)", at: index)]
       case .scale: [simulation.submit(.scale(ExampleStack.web, replicas: Int(1 + draw % 6)), to: index)]
       case .read: [simulation.barrier(at: index)]
-      case .promote: [simulation.submit(.promote(database: ExampleStack.database), to: index)]
+      case .promote: [simulation.submit(.promote(database: database), to: index)]
       case .deploy:
         simulation.operate(
           .deploy(image: "shop:\(draw % 4)", order: draw % 8 < 4 ? .startFirst : .stopFirst),

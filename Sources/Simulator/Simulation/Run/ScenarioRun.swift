@@ -26,6 +26,7 @@ public struct ScenarioRun: Sendable {
     simulation.isDrawn = scenario.allowsMisses
     simulation.hasAgents = scenario.settings.contains(.agents)
     simulation.jobs = scenario.jobs
+    simulation.databaseNames += scenario.stacks.map(\.name.rawValue)
     for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
     simulation.hasStore = scenario.settings.contains(.volume) || scenario.settings.contains(.events)
     let hasLayout = scenario.steps.flatMap(\.incidents).contains {
@@ -132,6 +133,7 @@ public struct ScenarioRun: Sendable {
       simulation.run(within: limit) { $0.meets(.levelRaised) }
     }
     deploy(jobs: 0)
+    deploySiteStacks(within: limit)
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {
       if simulation.newestState?.services.isEmpty == false, goals.allSatisfy({ simulation.meets($0) }) {
@@ -148,6 +150,19 @@ public struct ScenarioRun: Sendable {
     guard simulation.isGoingOn else { return }
     let missing = goals.filter { !simulation.meets($0) }.map { simulation.shortfall(of: $0) }
     fail(.convergence, "the cluster did not settle: \(missing.joined(separator: "; "))")
+  }
+
+  private mutating func deploySiteStacks(within limit: Duration) {
+    for further in scenario.stacks {
+      simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
+      let stack = further.stack(
+        dataZones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
+        namesDatabase: simulation.hasActiveNetwork)
+      simulation.submit(.deploy(stack), to: 0)
+      if !simulation.run(within: limit, until: { $0.newestDatabases?.has(stack.name) == true }), simulation.isGoingOn {
+        fail(.convergence, "stack \(stack.name) was not deployed")
+      }
+    }
   }
 
   private mutating func enableNetwork(within limit: Duration) {
@@ -314,14 +329,16 @@ public struct ScenarioRun: Sendable {
   }
 
   private mutating func insertOne() {
-    let row = UInt64.max
-    let database = ExampleStack.database
+    for (place, database) in simulation.databaseNames.enumerated() { insert(.max - UInt64(place), into: database) }
+  }
+
+  private mutating func insert(_ row: UInt64, into database: String) {
     guard
       let primary = simulation.machines.indices.first(where: {
         simulation.insert(row, into: database, at: $0)
       })
     else {
-      return fail(.convergence, "after the faults ended no server takes writes")
+      return fail(.convergence, "after the faults ended no server of \(database) takes writes")
     }
     if !simulation.run(within: .seconds(3), until: { $0.lastAcknowledgedRow == row }) {
       fail(.convergence, "after the faults ended \(simulation.machines[primary].name) acknowledges no row")
@@ -410,7 +427,7 @@ extension Manager.Configuration {
       case .program(let program): featureLevel = program.featureLevel
       case .events, .commands: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
-        .provider, .addressInUse, .mortalGuards:
+        .provider, .addressInUse, .stacks, .mortalGuards:
         break
       }
     }

@@ -215,7 +215,7 @@ public struct FaultLedger: Sendable {
       nodes.firstIndex { $0.name == name }.map { [$0] } ?? machines(of: .zone(name))
     case .zone(let zone): nodes.indices.filter { nodes[$0].zone == zone }
     case .witness: nodes.last.flatMap { machines(of: .zone($0.zone)) }
-    case .leader, .follower, .primary, .secondary, .lastKilled, .lost: nil
+    case .leader, .follower, .primary, .secondary, .primaryOf, .secondaryOf, .lastKilled, .lost: nil
     }
   }
 }

@@ -108,6 +108,8 @@ extension Scenario {
     case commands
     /// A single replica with a local volume runs beside the replicated service.
     case volume
+    /// The site has further stacks, each with a database.
+    case stacks([SiteStack])
     /// The cluster network is active before the stack is deployed.
     case network
     /// Every machine probes the outside.
@@ -189,6 +191,8 @@ extension Scenario {
     case bound(Bound)
     /// `database(shop)=promoting`: in the newest state of any manager.
     case mode(database: String, ModeName)
+    /// `served=b`: a visitor who arrives at one of these machines is served.
+    case served(Target)
     /// `leader=m3`, `leader=none`
     case leader(Target?)
     /// `problem=database_copy_behind`: the status has a problem with this code.

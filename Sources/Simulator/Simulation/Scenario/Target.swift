@@ -9,9 +9,12 @@ public enum Target: Hashable, Sendable {
   case leader
   /// `@follower`: the first machine, in their order, whose manager runs and does not lead.
   case follower
-  /// `@primary`, `@secondary`: as the newest state of any manager has them, of the first database.
+  /// `@primary`, `@secondary`: as the newest state of any manager has them, of the example's database.
   case primary
   case secondary
+  /// `@primary(blog)`, `@secondary(blog)`
+  case primaryOf(String)
+  case secondaryOf(String)
   /// `@last-killed`: the machines of the latest kill, stop, reboot or pause.
   case lastKilled
   /// `@witness` or `@decider`: the machines that carry no data.

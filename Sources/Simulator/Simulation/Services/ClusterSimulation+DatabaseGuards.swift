@@ -15,12 +15,11 @@ extension ClusterSimulation {
 
   /// The real guard checks ten times a second. The model does so only while a lease is running out.
   mutating func wakeGuards(on index: Int) {
-    let name = ExampleStack.database
-    guard let model = machines[index].databases[name], model.server == .primary, !model.isGuardAwake else {
-      return
+    for name in machines[index].databases.keys {
+      guard let model = machines[index].databases[name], model.server == .primary, !model.isGuardAwake else { continue }
+      machines[index].databases[name]?.isGuardAwake = true
+      stepGuard(of: name, on: index)
     }
-    machines[index].databases[name]?.isGuardAwake = true
-    stepGuard(of: name, on: index)
   }
 
   mutating func stepGuard(of database: String, on index: Int) {

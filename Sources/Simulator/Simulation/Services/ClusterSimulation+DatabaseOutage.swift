@@ -4,10 +4,10 @@ import Raft
 
 // MARK: `Invariant.databaseHasWayOut`
 
-/// Since when the database has taken no writes, under one leader that reaches an intact copy.
+/// Since when each database has taken no writes, under one leader that reaches an intact copy.
 struct DatabaseOutage: Sendable {
   var nextCheck = Instant.origin
-  var began: (at: Instant, term: Term)?
+  var began = SmallMap<String, (at: Instant, term: Term)>()
 }
 
 extension ClusterSimulation {
@@ -16,7 +16,10 @@ extension ClusterSimulation {
 
   mutating func checkWayOut() {
     outage.nextCheck = now + .seconds(1)
-    let name = ExampleStack.database
+    for name in databaseNames { checkWayOut(of: name) }
+  }
+
+  private mutating func checkWayOut(of name: String) {
     guard !machines.indices.contains(where: { takesWrites(name, on: $0) }), let leader,
       let state = machines[leader].process?.manager.state, state.featureLevel >= .abandonsPromotions,
       let database = state.databases[name], hasQuorum(leader),
@@ -24,12 +27,12 @@ extension ClusterSimulation {
         hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader)
       })
     else {
-      outage.began = nil
+      outage.began[name] = nil
       return
     }
     let term = machines[leader].status.term
-    guard let began = outage.began, began.term == term else {
-      outage.began = (now, term)
+    guard let began = outage.began[name], began.term == term else {
+      outage.began[name] = (now, term)
       return
     }
     guard now - began.at > Self.wayOutWithin else { return }
@@ -93,7 +96,7 @@ extension ClusterSimulation {
   /// The commands that `tercet status` names for the database.
   private func remedies(for database: Database, in state: State) -> [Intent] {
     let name = database.specification.name
-    let problems = reportedProblems
+    let problems = reportedProblems.filter { $0.subject ?? name == name }
     var intents = problems.flatMap(\.namedTakeovers).map { Intent.takeOver(database: name, on: $0) }
     // The status derives this one from the state, not from the leader's notes.
     if database.isPaused { intents.append(.databaseChange(name, .resume)) }

@@ -136,7 +136,7 @@ extension ClusterSimulation {
       guard model.server != .stopped || !model.isMarkedStandby else {
         return .failed("its data is a standby's; it can be promoted, not started as the primary")
       }
-      if losses.reverted[index] != nil,
+      if losses[name].reverted[index] != nil,
         newestState?.databases[name]?.mayServe(on: machines[index].name) == true,
         losesRows(of: name, with: model.wal, on: index)
       {
@@ -164,8 +164,8 @@ extension ClusterSimulation {
         violate(
           .copyNeedsEvidence, "\(machines[index].name) replaced data of \(name) that could have followed")
       }
-      if !action.keepsFormerData { checkDiscarded(model, for: source, on: index) }
-      losses.givenUp.remove(index)
+      if !action.keepsFormerData { checkDiscarded(model, of: name, for: source, on: index) }
+      losses[name].givenUp.remove(index)
       counters[.clones] += 1
       model.completedRequest = action.request ?? model.completedRequest
       model.copy(source)

@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Raft
 
-/// The hold in one machine's HAProxy. Every container of the web service has a connection to the database,
+/// The hold in one machine's HAProxy. Every container of the web service has a connection to each database,
 /// and always has requests running unless they are held.
 struct HoldModel: Sendable {
   var plan: HoldPlan?
@@ -24,7 +24,7 @@ extension ClusterSimulation {
     var model = machines[index].process?.hold ?? HoldModel()
     guard model.plan != plan else { return }
     if plan == nil, !isDrawn, model.idleAt != nil, now - model.since < PlannedStop.holdLimit {
-      checkRelease(on: index)
+      for stop in model.plan?.stops ?? [] { checkRelease(of: stop.id.database, on: index) }
     }
     if model.plan?.stops.map(\.id) != plan?.stops.map(\.id) { model.since = now }
     let routes = plan?.routes ?? []
@@ -95,16 +95,18 @@ extension ClusterSimulation {
     }
   }
 
-  private mutating func checkRelease(on index: Int) {
+  private mutating func checkRelease(of name: String, on index: Int) {
     // After a fault a hold ends whatever has become of the database.
     let isCalm = machines.indices.allSatisfy {
       machines[$0].process != nil && !machines[$0].isPaused && network.connects($0, index)
     }
     let balancer = machines[index].balancer
     guard isCalm, !balancer.isDown, !balancer.isFailing, !balancer.isSlow,
-      let route = balancer.balancing.routing?.databases.first
+      let state = newestState, let database = state.databases[name], let service = database.specification.service,
+      let address = state.network?.serviceAddresses[ServiceName(stack: database.stack, service: service.name)],
+      let route = balancer.balancing.routing?.databases.first(where: { $0.address == address.description })
     else { return }
-    let server = machines.first { $0.name == route.primary }?.databases[ExampleStack.database]
+    let server = machines.first { $0.name == route.primary }?.databases[name]
     if server?.server != .primary {
       violate(.plannedStopsAreHeld, "\(machines[index].name) releases requests, and its route has no primary")
     }

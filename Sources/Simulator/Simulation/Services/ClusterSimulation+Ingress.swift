@@ -54,7 +54,7 @@ extension ClusterSimulation {
 
   func addingIngress(to stack: Stack) -> Stack {
     var stack = stack
-    if hasIngress, !hasProxy { stack.ingress = Self.exampleIngress }
+    if hasIngress, !hasProxy, stack.name == ingressStack { stack.ingress = Self.exampleIngress }
     return stack
   }
 

@@ -4,14 +4,11 @@ import Raft
 
 // MARK: `Invariant.noLostRow` and `Invariant.acknowledgedDataIsKept`
 
-/// The facts that decide whether the example's database may lose acknowledged rows. They come from the models and from
+/// The facts that decide whether a database may lose acknowledged rows. They come from the models and from
 /// the drivers' observations in reports, never from the positions that the managers have concluded.
 ///
 /// A row is named by the length of the WAL up to it, in the history that is acknowledged now.
 struct LossLedger: Sendable {
-  /// Whether the scenario has reverts or takeovers. Without them no loss is ever excused.
-  var isActive = false
-  var hasReverted = false
   /// Every row that was acknowledged, in any history.
   var acknowledged: Set<WriteAheadLog.Mark> = []
   /// By machine and the position that its primary showed: the last row that was acknowledged then.
@@ -36,6 +33,20 @@ struct LossLedger: Sendable {
   }
 }
 
+/// The ledger of each database.
+struct LossLedgers: Sendable {
+  /// Whether the scenario has reverts or takeovers. Without them no loss is ever excused.
+  var isActive = false
+  var hasReverted = false
+  private var ledgers = [String: LossLedger]()
+
+  subscript(database: String) -> LossLedger {
+    get { ledgers[database] ?? LossLedger() }
+    // Each acknowledged row would copy the set of all earlier ones.
+    _modify { yield &ledgers[database, default: LossLedger()] }
+  }
+}
+
 extension ClusterSimulation {
   /// Time for a manager to pass a position on to the leader, and for the leader to commit it.
   private static let positionTravelsWithin = Duration.seconds(1)
@@ -43,13 +54,14 @@ extension ClusterSimulation {
   /// So little WAL may be the health probe's, and is recorded later.
   private static let idleRecords = 5
 
-  private func wal(on index: Int) -> WriteAheadLog {
-    machines[index].databases[ExampleStack.database]?.wal ?? WriteAheadLog()
+  private func wal(of name: String, on index: Int) -> WriteAheadLog {
+    machines[index].databases[name]?.wal ?? WriteAheadLog()
   }
 
   // MARK: The managers' knowledge
 
   mutating func noteObserved(_ seen: DatabaseObservation, on index: Int) {
+    let name = seen.database
     // A report shows nothing of commits that wait for a standby which it does not list, and a position at the end of a
     // page may lie inside a record.
     guard let server = seen.primary else { return }
@@ -57,97 +69,101 @@ extension ClusterSimulation {
       server.synchronousStandby == nil
       ? server.position : server.standbys.first(where: \.isSynchronous)?.flushed
     let position = server.position
-    guard let shown, shown.endsRecord, let last = acknowledgedRows[seen.database], last.machine == index,
-      losses.observed[index]?[position] == nil
+    guard let shown, shown.endsRecord, let last = acknowledgedRows[name], last.machine == index,
+      losses[name].observed[index]?[position] == nil
     else { return }
     // A standby that was reverted shows less than it had confirmed.
-    guard shown >= wal(on: index).position(at: last.mark.count) else { return }
-    if !losses.observed.has(index) { losses.observed[index] = SortedMap() }
-    losses.observed[index]?[position] = last.mark.count
+    guard shown >= wal(of: name, on: index).position(at: last.mark.count) else { return }
+    if !losses[name].observed.has(index) { losses[name].observed[index] = SortedMap() }
+    losses[name].observed[index]?[position] = last.mark.count
   }
 
   /// Runs after each step of a manager.
   mutating func noteKnowledge(of index: Int) {
-    guard machines[index].process?.read({ $0.state.databases.has(ExampleStack.database) }) == true,
-      let reports = machines[index].process?.read({ $0.reporting.reports })
-    else { return }
-    let before = losses.known[index]?.last?.row ?? 0
-    var row = before
-    for source in losses.observed.keys {
-      let position = reports[machines[source].name]?.databases.first?.primary?.position
-      row = max(row, position.flatMap { losses.observed[source]?[$0] } ?? 0)
-    }
-    if row > before {
-      if !losses.known.has(index) { losses.known[index] = [] }
-      losses.known[index]?.append((row, now))
-    }
-    guard index == leader else { return }
-    noteRecorded(by: index)
-    if !losses.reverted.isEmpty { noteUndetectable(seenBy: index) }
+    for name in databaseNames { noteKnowledge(of: index, about: name) }
   }
 
-  private mutating func noteRecorded(by leader: Int) {
+  private mutating func noteKnowledge(of index: Int, about name: String) {
+    guard machines[index].process?.read({ $0.state.databases.has(name) }) == true,
+      let reports = machines[index].process?.read({ $0.reporting.reports })
+    else { return }
+    let before = losses[name].known[index]?.last?.row ?? 0
+    var row = before
+    for source in losses[name].observed.keys {
+      let position = reports[machines[source].name]?.databases.first { $0.database == name }?.primary?.position
+      row = max(row, position.flatMap { losses[name].observed[source]?[$0] } ?? 0)
+    }
+    if row > before {
+      if !losses[name].known.has(index) { losses[name].known[index] = [] }
+      losses[name].known[index]?.append((row, now))
+    }
+    guard index == leader else { return }
+    noteRecorded(of: name, by: index)
+    if !losses[name].reverted.isEmpty { noteUndetectable(of: name, seenBy: index) }
+  }
+
+  private mutating func noteRecorded(of name: String, by leader: Int) {
     let term = machines[leader].status.term
     guard hasQuorum(leader),
       !machines.indices.contains(where: { machines[$0].disk.isStalled || machines[$0].disk.isFull })
     else {
-      losses.due = nil
+      losses[name].due = nil
       return
     }
-    if let due = losses.due, due.term == term {
+    if let due = losses[name].due, due.term == term {
       guard now - due.since >= Self.positionRecordedWithin else { return }
-      losses.recorded = max(losses.recorded, due.row - Self.idleRecords)
+      losses[name].recorded = max(losses[name].recorded, due.row - Self.idleRecords)
     }
-    losses.due = (losses.known[leader]?.last?.row ?? 0, term, now)
+    losses[name].due = (losses[name].known[leader]?.last?.row ?? 0, term, now)
   }
 
   // MARK: Reverts
 
-  mutating func noteRevert(from former: WriteAheadLog, on index: Int) {
+  mutating func noteRevert(of name: String, from former: WriteAheadLog, on index: Int) {
     losses.hasReverted = true
-    losses.observed[index] = nil
-    let earlier = losses.reverted[index]?.former
-    losses.reverted[index] = .init(former: earlier.flatMap { $0.count > former.count ? $0 : nil } ?? former)
+    losses[name].observed[index] = nil
+    let earlier = losses[name].reverted[index]?.former
+    losses[name].reverted[index] = .init(former: earlier.flatMap { $0.count > former.count ? $0 : nil } ?? former)
   }
 
   /// The one loss that cannot be detected: a revert took rows that no surviving manager knows of, and no other copy has
   /// them, or none could be compared although the cluster waited for it.
-  private mutating func noteUndetectable(seenBy leader: Int) {
+  private mutating func noteUndetectable(of name: String, seenBy leader: Int) {
     let local = machines[leader].clock.local(at: now)
-    guard let last = acknowledgedRows[ExampleStack.database]?.mark,
-      let manager = machines[leader].manager, let database = manager.state.databases[ExampleStack.database]
+    guard let last = acknowledgedRows[name]?.mark,
+      let manager = machines[leader].manager, let database = manager.state.databases[name]
     else { return }
     func report(of index: Int) -> [DatabaseObservation]? {
       let node = machines[index].name
       let isRecent =
         machines[index].process != nil && manager.reportAge(of: node, at: local) < .milliseconds(500)
-      return isRecent ? manager.reporting.reports[node]?.databases : nil
+      return isRecent ? manager.reporting.reports[node]?.databases.filter { $0.database == name } : nil
     }
-    let known = machines.indices.filter { report(of: $0) != nil }.reduce(losses.recorded) { known, index in
+    let known = machines.indices.filter { report(of: $0) != nil }.reduce(losses[name].recorded) { known, index in
       let delay = index == leader ? .zero : Self.positionTravelsWithin
-      return max(known, losses.known[index]?.last { now - $0.at >= delay }?.row ?? 0)
+      return max(known, losses[name].known[index]?.last { now - $0.at >= delay }?.row ?? 0)
     }
     let wait = min(database.specification.relaxAfter ?? .seconds(5), .seconds(5))
-    for (index, copy) in losses.reverted.sorted(by: { $0.key < $1.key }) {
-      let own = wal(on: index)
+    for (index, copy) in losses[name].reverted.sorted(by: { $0.key < $1.key }) {
+      let own = wal(of: name, on: index)
       guard !own.begins(with: last) else {
-        losses.reverted[index] = nil
+        losses[name].reverted[index] = nil
         continue
       }
-      let kept = own.lastMark(in: losses.acknowledged).count
+      let kept = own.lastMark(in: losses[name].acknowledged).count
       let holders = machines.indices.filter {
-        $0 != index && wal(on: $0).count > own.count
-          && wal(on: $0).lastMark(in: losses.acknowledged).count > kept
-          && !losses.givenUp.contains($0)
+        $0 != index && wal(of: name, on: $0).count > own.count
+          && wal(of: name, on: $0).lastMark(in: losses[name].acknowledged).count > kept
+          && !losses[name].givenUp.contains($0)
       }
       let isComparable = holders.contains { report(of: $0)?.first?.position != nil }
       let isBlind =
         copy.former.begins(with: last) && own.count >= known && report(of: index) != nil && !isComparable
       let since = isBlind ? copy.blindSince ?? now : nil
-      losses.reverted[index]?.blindSince = since
-      if isBlind, holders.isEmpty { return goOn(with: own, on: index, counting: .undetectedLosses) }
+      losses[name].reverted[index]?.blindSince = since
+      if isBlind, holders.isEmpty { return goOn(name, with: own, on: index, counting: .undetectedLosses) }
       // Half of the wait allows for clocks and links.
-      if let since, (now - since) * 2 >= wait { losses.reverted[index]?.isUndetectable = true }
+      if let since, (now - since) * 2 >= wait { losses[name].reverted[index]?.isUndetectable = true }
     }
   }
 
@@ -155,43 +171,47 @@ extension ClusterSimulation {
 
   /// Runs when the log has grown.
   mutating func noteTakeovers(in state: State) {
-    for change in state.databases[ExampleStack.database]?.transitions ?? []
-    where change.epoch > losses.takeoverEpoch && change.reason == .requested {
+    for name in state.databases.keys { noteTakeovers(of: name, in: state) }
+  }
+
+  private mutating func noteTakeovers(of name: String, in state: State) {
+    for change in state.databases[name]?.transitions ?? []
+    where change.epoch > losses[name].takeoverEpoch && change.reason == .requested {
       guard case .solo(let node) = change.mode, let index = machine(named: node)
       else { continue }
-      losses.takeoverEpoch = change.epoch
-      losses.givenUp = Set(machines.indices).subtracting([index])
-      promotions[ExampleStack.database] = machines[index].databases[ExampleStack.database]?.timeline
-      goOn(with: wal(on: index), on: index, counting: .acceptedLosses)
+      losses[name].takeoverEpoch = change.epoch
+      losses[name].givenUp = Set(machines.indices).subtracting([index])
+      promotions[name] = machines[index].databases[name]?.timeline
+      goOn(name, with: wal(of: name, on: index), on: index, counting: .acceptedLosses)
     }
   }
 
   // MARK: Checks
 
   /// Whether a server that begins to serve on this WAL lacks acknowledged rows, and has no excuse.
-  mutating func losesRows(of database: String, with wal: WriteAheadLog, on index: Int) -> Bool {
-    guard let last = acknowledgedRows[database], !wal.begins(with: last.mark), !losses.givenUp.contains(index)
+  mutating func losesRows(of name: String, with wal: WriteAheadLog, on index: Int) -> Bool {
+    guard let last = acknowledgedRows[name], !wal.begins(with: last.mark), !losses[name].givenUp.contains(index)
     else { return false }
-    guard losses.reverted[index]?.isUndetectable == true else { return true }
-    goOn(with: wal, on: index, counting: .undetectedLosses)
+    guard losses[name].reverted[index]?.isUndetectable == true else { return true }
+    goOn(name, with: wal, on: index, counting: .undetectedLosses)
     return false
   }
 
   /// The acknowledged history is this one from now on.
   private mutating func goOn(
-    with wal: WriteAheadLog, on index: Int, counting counter: Scenario.Measure.Counter
+    _ name: String, with wal: WriteAheadLog, on index: Int, counting counter: Scenario.Measure.Counter
   ) {
-    let last = Acknowledged(mark: wal.lastMark(in: losses.acknowledged), machine: index)
-    if acknowledgedRows[ExampleStack.database]?.mark != last.mark { counters[counter] += 1 }
-    acknowledgedRows[ExampleStack.database] = last
-    (losses.observed, losses.known, losses.recorded, losses.due) = (SmallMap(), SmallMap(), 0, nil)
-    losses.reverted[index] = nil
+    let last = Acknowledged(mark: wal.lastMark(in: losses[name].acknowledged), machine: index)
+    if acknowledgedRows[name]?.mark != last.mark { counters[counter] += 1 }
+    acknowledgedRows[name] = last
+    (losses[name].observed, losses[name].known, losses[name].recorded, losses[name].due) = (SmallMap(), SmallMap(), 0, nil)
+    losses[name].reverted[index] = nil
   }
 
   /// A copy or a rewind replaces a server's data without keeping it.
-  mutating func checkDiscarded(_ old: DatabaseModel, for new: DatabaseModel, on index: Int) {
+  mutating func checkDiscarded(_ old: DatabaseModel, of name: String, for new: DatabaseModel, on index: Int) {
     guard old.identifier == new.identifier, old.history == new.history,
-      !new.wal.begins(with: old.wal.lastMark(in: losses.acknowledged))
+      !new.wal.begins(with: old.wal.lastMark(in: losses[name].acknowledged))
     else { return }
     violate(
       .acknowledgedDataIsKept,

@@ -45,10 +45,16 @@ extension ClusterSimulation {
 
   /// Compares a move that the log attributes to an outside probe with the uplinks' true states.
   mutating func checkMoves(in state: State) {
-    guard let move = state.databases[ExampleStack.database]?.transitions.last, move.epoch > checkedMove,
-      move.reason == .outsideUnreachable
-    else { return }
-    checkedMove = move.epoch
+    for (name, database) in state.databases {
+      guard let move = database.transitions.last, move.epoch > checkedMoves[name] ?? 0,
+        move.reason == .outsideUnreachable
+      else { continue }
+      checkedMoves[name] = move.epoch
+      checkMove(move)
+    }
+  }
+
+  private mutating func checkMove(_ move: DatabaseTransition) {
     let (from, to): (String, String)
     switch move.mode {
     case .switching(let old, let new), .promoting(let new, let old), .abandoning(let new, let old):

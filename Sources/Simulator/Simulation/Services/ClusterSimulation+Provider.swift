@@ -1,4 +1,4 @@
-import Cluster
+package import Cluster
 import Manager
 import Raft
 
@@ -7,6 +7,15 @@ import Raft
 extension ExampleStack {
   static let proxy = ServiceName(stack: "edge", service: "proxy")
   static let route = ServiceName(stack: "edge", service: "route")
+
+  package static func proxyStack(ingress: Ingress) -> Stack {
+    var template = TaskTemplate(image: "proxy:1")
+    template.ports = [Port(target: 8443, published: 8443)]
+    template.networks = ["\(web.stack)_default"]
+    var stack = Stack(name: proxy.stack, services: [Service(name: proxy.service, template: template, mode: .global)])
+    stack.ingress = ingress
+    return stack
+  }
 }
 
 /// A hosting provider that routes the ingress address to one machine. Its API is called by the job `route`.
@@ -39,20 +48,15 @@ extension ClusterSimulation {
 
   /// The stack with the ingress, in front of the example's.
   var proxyStack: Stack {
-    var template = TaskTemplate(image: "proxy:1")
-    template.ports = [Port(target: 8443, published: 8443)]
-    template.networks = ["\(ExampleStack.web.stack)_default"]
-    var services = [Service(name: ExampleStack.proxy.service, template: template, mode: .global)]
-    var ingress = Self.exampleIngress
+    var stack = ExampleStack.proxyStack(ingress: Self.exampleIngress)
     if provider != nil {
       var route = Service(name: ExampleStack.route.service, template: TaskTemplate(image: "route:1"))
       route.job = Job()
       route.job?.runsAfterIngressMove = true
-      services.append(route)
-      (ingress.propagationDelay, ingress.rateLimit) = (ProviderModel.lag + .seconds(1), Self.rateLimit)
+      stack.services.append(route)
+      stack.ingress?.propagationDelay = ProviderModel.lag + .seconds(1)
+      stack.ingress?.rateLimit = Self.rateLimit
     }
-    var stack = Stack(name: ExampleStack.proxy.stack, services: services)
-    stack.ingress = ingress
     return stack
   }
 
@@ -103,7 +107,10 @@ extension ClusterSimulation {
       let primary = machine(named: name), holder != primary,
       !network.connects(holder, primary), newestNodes?[name]?.availability == .active,
       [holder, primary].allSatisfy({ isSound($0, withLeader: leader) }), machines[primary].uplink.isUp,
-      !machines[primary].balancer.isDown, let logged = newest({ $0.state.ingresses })?.values.first
+      !machines[primary].balancer.isDown, let logged = newest({ $0.state.ingresses })?.values.first,
+      // Otherwise the primary may come to the holder, which `siteIsServed` judges.
+      newestDatabases?.values.allSatisfy({ $0.primary == name }) == true,
+      newest({ $0.state.pinnedNode(of: ExampleStack.store) ?? name }) == name
     else {
       ingress.strandedSince = nil
       return

@@ -96,7 +96,7 @@ extension ClusterSimulation {
       let primary = machines[index].databases[database],
       checkHistory(of: database, standby: standby, primary: index)
     else { return }
-    losses.givenUp.remove(standby)
+    losses[database].givenUp.remove(standby)
     machines[standby].databases[database]?.receive(primary.wal, upTo: min(count, primary.flushed))
     machines[standby].databases[database]?.timeline = primary.timeline
     machines[standby].databases[database]?.wasPromoted = false
@@ -149,9 +149,9 @@ extension ClusterSimulation {
     guard let last = done.last else { return }
     machines[index].databases[database]?.waiting.removeFirst(done.count)
     guard !abandonedIdentifiers.contains(model.identifier ?? 0) else { return }
-    for commit in done { losses.acknowledged.insert(model.wal.mark(at: commit.count)) }
+    for commit in done { losses[database].acknowledged.insert(model.wal.mark(at: commit.count)) }
     // The operator has accepted the loss of these rows too.
-    guard !losses.givenUp.contains(index) else { return }
+    guard !losses[database].givenUp.contains(index) else { return }
     checkAcknowledged(of: database, before: model.wal, at: index)
     acknowledgedRows[database] = Acknowledged(mark: model.wal.mark(at: last.count), machine: index)
     let longest = UInt64((now - done[done.startIndex].since).milliseconds)

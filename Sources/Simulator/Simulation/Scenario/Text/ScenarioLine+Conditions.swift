@@ -11,11 +11,12 @@ extension ScenarioLine {
         among: Scenario.Goal.allCases.map(\.rawValue))
     }
     switch comparison.name {
+    case "served": return .served(try machines(comparison))
     case "leader": return .leader(try leader(comparison))
     case "database": return try mode(comparison)
     case "problem": return .problem(try problem(comparison))
     case "operation": return .operation(comparison.value == "none" ? nil : comparison.value)
-    default: return .bound(try bound(comparison, known: ["leader", "database", "problem", "operation"]))
+    default: return .bound(try bound(comparison, known: ["served", "leader", "database", "problem", "operation"]))
     }
   }
 
@@ -95,7 +96,11 @@ extension ScenarioLine {
 
   private mutating func leader(_ comparison: Comparison) throws(ScenarioError) -> Target? {
     try requireEqual(comparison)
-    if comparison.value == "none" { return nil }
+    return comparison.value == "none" ? nil : try machines(comparison)
+  }
+
+  private mutating func machines(_ comparison: Comparison) throws(ScenarioError) -> Target {
+    try requireEqual(comparison)
     // `leader=zone a` is two words.
     let zone = comparison.value == "zone" ? try word("a zone").text : nil
     let text = comparison.value + (zone.map { " \($0)" } ?? "")
@@ -112,14 +117,10 @@ extension ScenarioLine {
         at: comparison.nameColumn, expected: "a database in parentheses such as database(shop)",
         found: "`database`")
     }
-    let database = try argument.word("a database")
-    try argument.finish()
-    guard Scenario.databases.contains(database.text) else {
-      throw argument.unknown(database, expected: "a database of the example stack", among: Scenario.databases)
-    }
+    let database = try argument.databaseArgument()
     let mode: Scenario.ModeName = try Self.choice(
       "a database's mode", of: Word(text: comparison.value, column: comparison.valueColumn), in: self)
-    return .mode(database: database.text, mode)
+    return .mode(database: database, mode)
   }
 
   private func problem(_ comparison: Comparison) throws(ScenarioError) -> ProblemCode {
@@ -147,6 +148,7 @@ extension Scenario.Condition {
     switch self {
     case .bound(let bound): bound.text
     case .mode(let database, let mode): "database(\(database))=\(mode.rawValue)"
+    case .served(let target): "served=\(target.text)"
     case .leader(let target): "leader=\(target?.text ?? "none")"
     case .problem(let code): "problem=\(code.rawValue)"
     case .operation(let kind): "operation=\(kind ?? "none")"

@@ -79,6 +79,7 @@ extension ScenarioLine {
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")
       case .ingress: try flag(.ingress, "address")
+      case .stacks: .stacks(try siteStacks())
       case .proxy: try flag(.proxy, "stack")
       case .provider: .provider(try duration())
       case .addressInUse: .addressInUse(try duration())
@@ -202,6 +203,7 @@ extension Scenario.ScenarioSetting {
     case network
     case probe
     case ingress
+    case stacks
     case proxy
     case provider
     case addressInUse = "address-in-use"
@@ -228,6 +230,7 @@ extension Scenario.ScenarioSetting {
     case .network: .network
     case .probe: .probe
     case .ingress: .ingress
+    case .stacks: .stacks
     case .proxy: .proxy
     case .provider: .provider
     case .addressInUse: .addressInUse
@@ -255,6 +258,7 @@ extension Scenario.ScenarioSetting {
       case .network: "enabled"
       case .probe: "outside"
       case .ingress: "address"
+      case .stacks(let stacks): stacks.map(\.text).joined(separator: " ")
       case .proxy: "stack"
       case .mortalGuards: "mortal"
       case .program(let program): program.rawValue

@@ -19,6 +19,10 @@ extension ScenarioLine {
       return .zone(zone.text)
     default:
       if let role = Self.roles.first(where: { $0.name == word.text }) { return role.target }
+      if case (let role, var argument?) = try call(word.text[...], at: word.column) {
+        if role == "@primary" { return .primaryOf(try argument.databaseArgument()) }
+        if role == "@secondary" { return .secondaryOf(try argument.databaseArgument()) }
+      }
       guard names.nodes.contains(word.text) || names.zones.contains(word.text) else {
         let known = names.nodes + names.zones.filter { !names.nodes.contains($0) } + ["all"]
         throw unknown(word, expected: expected, among: known + Self.roles.map(\.name))
@@ -57,6 +61,8 @@ extension Target {
     case .follower: "@follower"
     case .primary: "@primary"
     case .secondary: "@secondary"
+    case .primaryOf(let database): "@primary(\(database))"
+    case .secondaryOf(let database): "@secondary(\(database))"
     case .lastKilled: "@last-killed"
     case .witness: "@decider"
     case .lost: "@lost"

@@ -1,8 +1,8 @@
 import Raft
 
 extension Scenario {
-  /// The databases of the example stack, which every scenario uses.
-  public static let databases = ["shop"]
+  /// The databases of the site. Every scenario has the first.
+  public static let databases = ["shop"] + SiteStack.Name.allCases.map(\.rawValue)
 
   /// Parses a scenario file; `simulations/README.md` describes the format.
   ///

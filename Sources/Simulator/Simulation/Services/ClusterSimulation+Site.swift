@@ -1,0 +1,64 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: Whether the site is served, by the models alone
+
+extension ClusterSimulation {
+  /// Why no machine serves a visitor now; nil if one does.
+  var siteShortfall: String? {
+    guard let state = newestState else { return "no manager runs" }
+    var reasons: [String] = []
+    for index in machines.indices where machines[index].configuration.node.runsBalancer {
+      guard let reason = siteShortfall(at: index, state) else { return nil }
+      reasons.append("\(machines[index].name) \(reason)")
+    }
+    return reasons.joined(separator: ", ")
+  }
+
+  /// Why a visitor who arrives at the machine is not served. A visit needs every service, and writes to every database.
+  func siteShortfall(at index: Int) -> String? {
+    guard let state = newestState else { return "no manager runs" }
+    return siteShortfall(at: index, state)
+  }
+
+  /// The deployed services that answer visitors.
+  func siteServices(in state: State) -> [ServiceName] {
+    state.publishers(ofStack: nil).map(\.name).filter { name in
+      (name.stack == ExampleStack.web.stack || name == ExampleStack.proxy || databaseNames.contains(name.stack))
+        && state.services[name]?.specification.mode != .replicated(0)
+    }
+  }
+
+  private func siteShortfall(at index: Int, _ state: State) -> String? {
+    guard machines[index].isOn, machines[index].uplink.isUp else { return "is out of the visitors' reach" }
+    guard machines[index].configuration.node.runsBalancer, !machines[index].balancer.isDown else {
+      return "has no load balancer"
+    }
+    if ingress.exists, !machines[index].ingress.isHeld { return "does not hold the address" }
+    let reached = machines.indices.filter { machines[$0].isOn && network.connects(index, $0) }
+    for name in databaseNames where state.databases.has(name) {
+      if !reached.contains(where: { commitsNow(name, on: $0) }) { return "cannot write to \(name)" }
+    }
+    for service in siteServices(in: state) {
+      let prefix = "\(service.stack)_\(service.service)."
+      let answers = reached.contains { host in
+        machines[host].containers.running.contains { container in
+          container.isHealthy && container.name.hasPrefix(prefix)
+            && (host != index || machines[index].balancer.servers.contains { $0.task == container.task })
+        }
+      }
+      if !answers { return "reaches no task of \(service)" }
+    }
+    return nil
+  }
+
+  private func commitsNow(_ name: String, on index: Int) -> Bool {
+    guard let model = machines[index].databases[name], model.takesClients else { return false }
+    return model.synchronousStandby == nil
+      || machines.indices.contains {
+        network.connects(index, $0) && source(of: name, standby: $0) == index
+          && machines[$0].databases[name]?.standbyName == model.synchronousStandby
+      }
+  }
+}
