@@ -54,7 +54,9 @@ extension Manager {
     let wait = transferAfter
     // A site waits for its mediator, so only a repeated attempt is delayed.
     let urgent = wait > configuration.transferAfter || raft.isTransferring ? Self.mediatorRetry : .zero
-    if let since = leading?.preferredSince, now - since >= (leading?.controllers.mediator == nil ? wait : urgent) {
+    if let since = leading?.preferredSince,
+      now - since >= (leading?.controllers.mediator == nil ? wait : urgent)
+    {
       leading?.preferredSince = .never
       leaderBackoff.handOver = (now, wait)
       stepRaft(.transfer(to: better), at: now, into: &effects)
@@ -96,7 +98,9 @@ extension Manager {
   /// Whether a manager is out of touch with another one that this one hears. As the leader it would lose that one.
   private func isAtCut(_ name: String, at now: Instant) -> Bool {
     let unheard = reporting.reports[name]?.unheard ?? []
-    return freshReports(at: now).contains { unheard.contains($0.description.name) || $0.unheard?.contains(name) == true }
+    return freshReports(at: now).contains {
+      unheard.contains($0.description.name) || $0.unheard?.contains(name) == true
+    }
   }
 
   /// A lower rank is preferred as the leader.

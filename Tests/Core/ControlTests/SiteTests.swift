@@ -19,31 +19,39 @@ struct SiteTests {
 
   /// A stack with a service, and a database whose secondary has just stopped following.
   private mutating func add(
-    _ name: String, primary: String, relaxAfter: Duration? = .seconds(5), _ change: (inout Service) -> Void = { _ in }
+    _ name: String, primary: String, relaxAfter: Duration? = .seconds(5),
+    _ change: (inout Service) -> Void = { _ in }
   ) {
     let secondary = primary == "a" ? "b" : "a"
     var service = Service(name: "web", template: TaskTemplate(image: "web:1"), mode: .replicated(2))
     service.template.networks = ["public"]
     change(&service)
     let database = DatabaseSpecification(
-      name: name, zones: ["a", "b"], port: 5432 + scene.state.databases.count, owner: name, relaxAfter: relaxAfter)
+      name: name, zones: ["a", "b"], port: 5432 + scene.state.databases.count, owner: name,
+      relaxAfter: relaxAfter)
     scene.accept(.deploy(Stack(name: name, services: [service], databases: [database])))
     let modes: [Database.Mode] = [
-      .initializing(primary: primary), .solo(primary: primary), .syncing(primary: primary, secondary: secondary),
+      .initializing(primary: primary), .solo(primary: primary),
+      .syncing(primary: primary, secondary: secondary),
       .sync(primary: primary, secondary: secondary),
     ]
     for mode in modes {
       let epoch = scene.state.databases[name]?.epoch ?? 0
-      scene.accept(.database(DatabaseStep(database: name, expectedEpoch: epoch, mode: mode, systemIdentifier: 42)))
+      scene.accept(
+        .database(DatabaseStep(database: name, expectedEpoch: epoch, mode: mode, systemIdentifier: 42)))
     }
     let servers: [(String, DatabaseObservation.Server)] = [
       (primary, .primary(position: LSN(5), synchronousStandby: secondary, standbys: [])),
-      (secondary, .standby(received: LSN(5), replayed: LSN(5), streaming: false, name: secondary, upstream: primary)),
+      (
+        secondary,
+        .standby(received: LSN(5), replayed: LSN(5), streaming: false, name: secondary, upstream: primary)
+      ),
     ]
     for (node, server) in servers {
       scene.otherDatabases[node, default: []].append(
         DatabaseObservation(
-          database: name, data: .present(systemIdentifier: 42, timeline: 1, standby: node != primary, shutdown: nil),
+          database: name,
+          data: .present(systemIdentifier: 42, timeline: 1, standby: node != primary, shutdown: nil),
           server: server, epoch: scene.state.databases[name]?.epoch ?? 0))
     }
     scene.settle()
@@ -102,7 +110,8 @@ struct SiteTests {
     #expect(scene.act(after: .seconds(5)).modes == [toB, toB])
   }
 
-  @Test("sites without a common network stay apart, unless `/serving` leads to both", arguments: [false, true])
+  @Test(
+    "sites without a common network stay apart, unless `/serving` leads to both", arguments: [false, true])
   mutating func separateSites(arePublished: Bool) {
     for (name, primary, port) in [("blog", "b", 81), ("shop", "a", 82)] {
       add(name, primary: primary) {
@@ -111,7 +120,8 @@ struct SiteTests {
       }
     }
     cut()
-    #expect(scene.act(after: .seconds(5)).modes == [arePublished ? toA : .solo(primary: "b"), .solo(primary: "a")])
+    #expect(
+      scene.act(after: .seconds(5)).modes == [arePublished ? toA : .solo(primary: "b"), .solo(primary: "a")])
   }
 
   @Test("a single task moves to the primary")
@@ -131,7 +141,8 @@ struct SiteTests {
     cut()
     scene.act(after: .seconds(1))
     let problem = scene.controllers.problems.first { $0.code == .siteSplit }
-    #expect(problem?.message.hasSuffix("a lacks a node for blog/web, and b lacks a node for shop/web") == true)
+    #expect(
+      problem?.message.hasSuffix("a lacks a node for blog/web, and b lacks a node for shop/web") == true)
   }
 
   @Test("a leader at the cut leaves it to the witness if the site needs the far zone")

@@ -88,7 +88,8 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Bool {
     if input.site(of: copies.database.stack)?.chosen.promotions[copies.name] == to { return true }
-    return input.onlyOutsideReaches(to, not: from) && !copies.database.isInDoubt && copies.canReplacePrimary(on: to)
+    return input.onlyOutsideReaches(to, not: from) && !copies.database.isInDoubt
+      && copies.canReplacePrimary(on: to)
       && timers.hasHeld(.outsideLost(database: copies.name), for: settings.shutdownCheckpointWithin, &pass)
   }
 

@@ -50,10 +50,13 @@ extension Controllers {
   ) -> Database.Mode? {
     let name = copies.name
     // During a cut the last WAL will not arrive, and the site may be served without the secondary's zone.
-    let isCutOff = copies.database.specification.relaxAfter != nil && copies.verdict(on: from, as: .primary).obstacle == nil
+    let isCutOff =
+      copies.database.specification.relaxAfter != nil
+      && copies.verdict(on: from, as: .primary).obstacle == nil
       && input.site(of: copies.database.stack).map { $0.other.zone == input.state.nodes[to]?.zone } == true
     let forward =
-      canTakeOver(copies, on: to, input, &pass) && !isCutOff ? Database.Mode.promoting(primary: to, from: from) : nil
+      canTakeOver(copies, on: to, input, &pass) && !isCutOff
+      ? Database.Mode.promoting(primary: to, from: from) : nil
     // The shutdown checkpoint ends at `position`. A secondary that has received it has all WAL.
     if let forward, let received = copies[to]?.follower?.received, received >= position { return forward }
     if finishesForVisitors(copies, from, to, input, &pass), let forward { return forward }

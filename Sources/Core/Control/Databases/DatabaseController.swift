@@ -124,7 +124,9 @@ extension Controllers {
       return .switching(from: primary, to: secondary)
     }
     let alone = withoutSecondary(copies, primary, secondary, input, &pass)
-    guard let isFollowed else { return alone == nil ? nil : survivor(of: copies, primary, secondary, input, &pass) }
+    guard let isFollowed else {
+      return alone == nil ? nil : survivor(of: copies, primary, secondary, input, &pass)
+    }
     let follows = isFollowed && copies[primary]?.primary?.standbySilence == nil
     return switch decideOutside(of: copies, primary, secondary, follows: follows, input, &pass) {
     case .none: alone == nil ? nil : survivor(of: copies, primary, secondary, input, &pass)

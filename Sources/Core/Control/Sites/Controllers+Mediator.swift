@@ -7,11 +7,14 @@ import Raft
 extension Controllers {
   mutating func neededMediator(_ input: ControllerInput, _ pass: inout ControllerPass) -> String? {
     for node in input.state.nodes.keys where !input.isInTouch(with: node, settings) {
-      guard input.state.nodes[node]?.description.isWitness == false, let mediator = input.mediator(to: node, settings),
+      guard input.state.nodes[node]?.description.isWitness == false,
+        let mediator = input.mediator(to: node, settings),
         input.reports[mediator]?.unheard != nil
       else { continue }
       let near = input.state.nodes[input.leader]?.description.isWitness == true ? mediator : input.leader
-      guard needs(node, ratherThan: near, for: choices(between: near, and: node, input), input) else { continue }
+      guard needs(node, ratherThan: near, for: choices(between: near, and: node, input), input) else {
+        continue
+      }
       // Until then the mediator may only not have reported yet that the node is dead.
       let patience = settings.nodeHeardWithin + .milliseconds(200)
       if timers.hasHeld(.outOfTouch(node: node), for: patience, &pass) { return mediator }
@@ -29,10 +32,13 @@ extension Controllers {
     else { return false }
     let site = choice(for: database, between: near, and: node, input)
     return needs(node, ratherThan: near, for: site.map { [$0] } ?? [], input)
-      && !timers.hasHeld(.awaitsMediator(database: database.specification.name), for: settings.switchoverWithin, &pass)
+      && !timers.hasHeld(
+        .awaitsMediator(database: database.specification.name), for: settings.switchoverWithin, &pass)
   }
 
-  private func needs(_ node: String, ratherThan near: String, for sites: [SiteChoice], _ input: ControllerInput) -> Bool {
+  private func needs(
+    _ node: String, ratherThan near: String, for sites: [SiteChoice], _ input: ControllerInput
+  ) -> Bool {
     // A node that is heard never counts as lost, so nothing would leave it although it learns of no decision.
     input.silence(of: node) < settings.nodeHeardWithin && input.isDeaf(node)
       || input.onlyOutsideReaches(node, not: near)
@@ -44,14 +50,17 @@ extension ControllerInput {
   /// Whether the leader and the node hear each other. A worker speaks less often than a manager.
   func isInTouch(with node: String, _ settings: ControlSettings) -> Bool {
     let isManager = state.nodes[node]?.description.isManager == true
-    return silence(of: node) < (isManager ? settings.databaseFailoverAfter : settings.nodeLostAfter) && !isDeaf(node)
+    return silence(of: node) < (isManager ? settings.databaseFailoverAfter : settings.nodeLostAfter)
+      && !isDeaf(node)
   }
 
   fileprivate func isDeaf(_ node: String) -> Bool { reports[node]?.unheard?.contains(leader) == true }
 
   /// A manager in touch with the leader that has not reported the node as silent. A witness that has just started counts.
   func mediator(to node: String, _ settings: ControlSettings) -> String? {
-    guard state.nodes[node]?.description.isManager == true, state.nodes[node]?.isRemovedManager == nil else { return nil }
+    guard state.nodes[node]?.description.isManager == true, state.nodes[node]?.isRemovedManager == nil else {
+      return nil
+    }
     let unheardByNode = report(of: node, within: settings.nodeHeardWithin)?.unheard ?? []
     return reports.keys.first { other in
       guard other != leader, other != node, isInTouch(with: other, settings), !unheardByNode.contains(other),

@@ -43,12 +43,16 @@ extension Controllers {
   }
 
   /// The choice that a cut between two nodes' zones would lead to for a database's site.
-  func choice(for database: Database, between one: String, and other: String, _ input: ControllerInput) -> SiteChoice? {
+  func choice(for database: Database, between one: String, and other: String, _ input: ControllerInput)
+    -> SiteChoice?
+  {
     choices(between: one, and: other, input).first { $0.stacks.contains(database.stack) }
   }
 
   func choices(between one: String, and other: String, _ input: ControllerInput) -> [SiteChoice] {
-    guard let first = input.state.nodes[one]?.zone, let second = input.state.nodes[other]?.zone else { return [] }
+    guard let first = input.state.nodes[one]?.zone, let second = input.state.nodes[other]?.zone else {
+      return []
+    }
     return SiteChoice.all(between: first, and: second, input, settings)
   }
 
@@ -59,10 +63,14 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     let (database, missing) = (copies.database, Condition.secondaryMissing(database: copies.name))
-    if awaitsMediator(database, toReach: secondary, input, &pass) || awaitsMediator(database, toReach: primary, input, &pass) {
+    if awaitsMediator(database, toReach: secondary, input, &pass)
+      || awaitsMediator(database, toReach: primary, input, &pass)
+    {
       return nil
     }
-    guard choice(for: database, between: primary, and: secondary, input)?.chosen.promotions[copies.name] == secondary,
+    guard
+      choice(for: database, between: primary, and: secondary, input)?.chosen.promotions[copies.name]
+        == secondary,
       !timers.hasHeld(.siteElsewhere(database: copies.name), for: settings.databaseRestartWithin, &pass)
     else { return .solo(primary: primary) }
     guard input.cut != nil else {
@@ -83,7 +91,9 @@ extension ControllerInput {
 
   /// It takes the promotions of a cut for done, so that no ingress moves to a primary that is about to be replaced.
   func servingJudge(_ settings: ControlSettings, ingress: String?) -> ServingJudge {
-    let evidence = reports.filter { node, _ in hasHeard(node) }.map { ServingJudge.Evidence($1, silence: silence(of: $0)) }
+    let evidence = reports.filter { node, _ in hasHeard(node) }.map {
+      ServingJudge.Evidence($1, silence: silence(of: $0))
+    }
     var judge = ServingJudge(state, evidence, maximumAge: settings.nodeLostAfter, ingress: ingress)
     for site in cut?.sites ?? [] {
       for (database, node) in site.chosen.promotions { judge.plannedPrimaries[database] = node }

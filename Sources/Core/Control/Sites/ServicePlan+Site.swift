@@ -9,7 +9,9 @@ extension ServicePlan {
     let (nodes, isUpdating) = (input.state.nodes, service.rollout?.isMoving == true)
     // A rollout brings its next task there by itself.
     guard scheduler.nodes(of: name).allSatisfy({ nodes[$0]?.zone == abandoned }),
-      let place = places.last(where: { $0.tasks.count == 1 && $0.tasks[0].standing.isGood || $0.isOutdated && !isUpdating })
+      let place = places.last(where: {
+        $0.tasks.count == 1 && $0.tasks[0].standing.isGood || $0.isOutdated && !isUpdating
+      })
     else { return }
     let task = place.tasks[0].task
     let revision = revision(inPlaceOf: task)

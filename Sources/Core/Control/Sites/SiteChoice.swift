@@ -22,7 +22,9 @@ struct SiteChoice: Sendable {
   }
 
   /// The choice for each site, whether or not the zones are cut now.
-  static func all(between one: String, and another: String, _ input: ControllerInput, _ settings: ControlSettings)
+  static func all(
+    between one: String, and another: String, _ input: ControllerInput, _ settings: ControlSettings
+  )
     -> [SiteChoice]
   {
     let state = input.state
@@ -36,7 +38,8 @@ struct SiteChoice: Sendable {
     }
     // One answer of `/serving` leads the visitors of all these sites, so they stay together where they can.
     let balanced = sites.filter { site in
-      !site.stacks.contains { state.ingresses.has($0) } && site.stacks.contains { !state.publishers(ofStack: $0).isEmpty }
+      !site.stacks.contains { state.ingresses.has($0) }
+        && site.stacks.contains { !state.publishers(ofStack: $0).isEmpty }
     }
     return sites.map { site in
       let group = balanced.contains { $0.stacks == site.stacks } ? balanced : [site]

@@ -20,14 +20,19 @@ struct ZoneProspect: Sendable {
   var flaws: [Int] { [isUngoverned ? 1 : 0, isClosedToVisitors ? 1 : 0, lacks.count] }
   var moves: [Int] { [slowIngressMoves, promotions.count, serviceMoves, ingressMoves] }
 
-  init(of stacks: [String], in zone: String, without other: String, _ input: ControllerInput, _ settings: ControlSettings) {
+  init(
+    of stacks: [String], in zone: String, without other: String, _ input: ControllerInput,
+    _ settings: ControlSettings
+  ) {
     let state = input.state
     let own = state.nodes.values.filter { $0.zone == zone }
     let isInTouch = own.contains { input.isInTouch(with: $0.name, settings) }
     self.zone = zone
     isUngoverned = !isInTouch && own.allSatisfy { input.mediator(to: $0.name, settings) == nil }
     // The leader takes a zone for lost that is only cut off from it.
-    let nodes = state.nodes.values.filter { $0.zone != other && ($0.health == .ready || $0.zone == zone && !isInTouch) }
+    let nodes = state.nodes.values.filter {
+      $0.zone != other && ($0.health == .ready || $0.zone == zone && !isInTouch)
+    }
     addEntrances(of: stacks, nodes.filter { !$0.description.isWitness }, input)
     for database in state.databases.values where stacks.contains(database.stack) {
       add(input.copies(of: database, within: settings.nodeLostAfter), nodes, input, settings)
@@ -40,7 +45,8 @@ struct ZoneProspect: Sendable {
 
   private mutating func addEntrances(of stacks: [String], _ nodes: [Node], _ input: ControllerInput) {
     let open = nodes.map(\.name).filter { node in
-      input.outsideReaches(node) != false && input.reports[node]?.problems.contains { $0.code == .balancerFailed } != true
+      input.outsideReaches(node) != false
+        && input.reports[node]?.problems.contains { $0.code == .balancerFailed } != true
     }
     isClosedToVisitors = open.isEmpty
     for (stack, ingress) in input.state.ingresses where stacks.contains(stack) {
@@ -58,7 +64,9 @@ struct ZoneProspect: Sendable {
     if isClosedToVisitors { lacks.append("a way in for visitors") }
   }
 
-  private mutating func add(_ copies: DatabaseCopies, _ nodes: [Node], _ input: ControllerInput, _ settings: ControlSettings) {
+  private mutating func add(
+    _ copies: DatabaseCopies, _ nodes: [Node], _ input: ControllerInput, _ settings: ControlSettings
+  ) {
     let (database, name) = (copies.database, copies.name)
     let copy = database.completeCopies.compactMap { copy in nodes.first { $0.name == copy } }.first
     guard let copy, ![.hung, .diskFull, .damaged].contains(copies[copy.name]?.health ?? .healthy) else {
@@ -72,7 +80,9 @@ struct ZoneProspect: Sendable {
     promotions[name] = copy.name
   }
 
-  private mutating func add(_ name: ServiceName, _ service: ServiceState, _ nodes: [Node], _ scheduler: Scheduler) {
+  private mutating func add(
+    _ name: ServiceName, _ service: ServiceState, _ nodes: [Node], _ scheduler: Scheduler
+  ) {
     let input = scheduler.input
     let (hosts, pinned) = (scheduler.nodes(of: name), input.state.pinnedNode(of: name))
     if let pinned {
@@ -82,7 +92,8 @@ struct ZoneProspect: Sendable {
     let active = nodes.filter { $0.availability == .active && $0.description.runsContainers }
     if active.contains(where: { hosts.contains($0.name) }) { return }
     let hasRoom = active.contains { node in
-      node.satisfies(service.specification.placement.constraints) && input.reports[node.name]?.lacksEngine != true
+      node.satisfies(service.specification.placement.constraints)
+        && input.reports[node.name]?.lacksEngine != true
         && !scheduler.isFailing(node.name, for: name) && scheduler.shortage(for: service, on: node) == nil
         && scheduler.takenPort(of: name, service, on: node.name) == nil
     }
@@ -93,7 +104,8 @@ struct ZoneProspect: Sendable {
 extension ServiceState {
   /// Visitors do not wait for tasks that run to completion.
   var isNeededBySite: Bool {
-    !isJob && specification.mode != .replicated(0) && (specification.isServer || !specification.isOver(succeeded: true))
+    !isJob && specification.mode != .replicated(0)
+      && (specification.isServer || !specification.isOver(succeeded: true))
   }
 }
 

@@ -59,7 +59,8 @@ extension ClusterSimulation {
       if now - since > bound + patience {
         violate(
           .siteIsServed,
-          "\(machines[index].name) could have served the site for \((now - since).milliseconds / 1_000) s, but \(shortfall)")
+          "\(machines[index].name) could have served the site for \((now - since).milliseconds / 1_000) s, but \(shortfall)"
+        )
       }
     }
   }
@@ -73,7 +74,8 @@ extension ClusterSimulation {
     if let known, known.isBinding, site.troubledAt < known.since { return known }
     guard state.databases.values.allSatisfy({ hasWholeCopy(of: $0, on: index) }) else { return nil }
     // A switchover may pass its point of no return before anybody can know of the cut.
-    let isCalm = now - site.troubledAt >= Self.calmAfter && state.databases.values.allSatisfy { $0.primary != nil }
+    let isCalm =
+      now - site.troubledAt >= Self.calmAfter && state.databases.values.allSatisfy { $0.primary != nil }
     return known ?? SiteRule.Opportunity(since: now, isBinding: isCalm)
   }
 
@@ -92,7 +94,9 @@ extension ClusterSimulation {
     guard state.featureLevel >= .gathersSites, images.values.allSatisfy({ $0 == .healthy }),
       probesOutside || machines.indices.allSatisfy({ machines[$0].uplink.isUp }), now >= ingress.inUseUntil,
       !isStoreRefused(in: state),
-      state.ingresses.values.allSatisfy({ $0.rateLimitDelay(isUrgent: false, at: wallMilliseconds(of: 0)) == nil })
+      state.ingresses.values.allSatisfy({
+        $0.rateLimitDelay(isUrgent: false, at: wallMilliseconds(of: 0)) == nil
+      })
     else { return false }
     return siteServices(in: state).allSatisfy {
       !state.isStoppedForRestore(stack: $0.stack) && state.volumeStop(of: $0) == nil
@@ -107,12 +111,16 @@ extension ClusterSimulation {
   /// The most faultless machines that one voter among them has good links to; empty unless they are a quorum. Their other
   /// links are good or cut.
   private func soundMajority(ledBy leader: Int, _ state: State) -> [Int] {
-    guard flapping.isEmpty, let voters = machines[leader].process?.read({ $0.raft.membership.voters }) else { return [] }
+    guard flapping.isEmpty, let voters = machines[leader].process?.read({ $0.raft.membership.voters }) else {
+      return []
+    }
     func isGood(_ one: Int, _ other: Int) -> Bool {
       network.isSound(from: one, to: other, at: now) && network.isSound(from: other, to: one, at: now)
     }
     let faultless = taken.filter { isFaultless($0, state) }
-    let groups = faultless.filter { voters.contains(machines[$0].id) }.map { hub in faultless.filter { isGood(hub, $0) } }
+    let groups = faultless.filter { voters.contains(machines[$0].id) }.map { hub in
+      faultless.filter { isGood(hub, $0) }
+    }
     guard let group = groups.max(by: { $0.count < $1.count }), group.contains(leader),
       group.count(where: { voters.contains(machines[$0].id) }) * 2 > voters.count,
       group.allSatisfy({ one in group.allSatisfy { isGood(one, $0) || !network.connects(one, $0) } })
@@ -122,11 +130,14 @@ extension ClusterSimulation {
 
   private func isFaultless(_ index: Int, _ state: State) -> Bool {
     let machine = machines[index]
-    guard isAwake(index), !machine.disk.isStalled, !machine.disk.isFull, !machine.disk.isSlow else { return false }
+    guard isAwake(index), !machine.disk.isStalled, !machine.disk.isFull, !machine.disk.isSlow else {
+      return false
+    }
     guard machine.node.runsContainers else { return true }
     let (engine, balancer) = (machine.containers, machine.balancer)
     let faults = [
-      state.nodes[machine.name]?.availability != .active, !machine.uplink.isUp, machine.network.fault != .healthy,
+      state.nodes[machine.name]?.availability != .active, !machine.uplink.isUp,
+      machine.network.fault != .healthy,
       engine.isDown, engine.isFailing, engine.isHalfDone, engine.isFull, engine.extraTime > .zero,
       balancer.isDown, balancer.isFailing, balancer.isHalfDone, balancer.isSlow,
     ]

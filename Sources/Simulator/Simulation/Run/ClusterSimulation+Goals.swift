@@ -40,8 +40,11 @@ extension ClusterSimulation {
     let members = taken.filter { membership.isMember(machines[$0].id) }
     guard members.count == membership.members.count else { return true }
     guard members.count == 2 else { return membership.learners.isEmpty }
-    func primaries(_ index: Int) -> Int { state.databases.values.count { $0.primary == machines[index].name } }
-    return membership.voters.count == 1 && (hasDrained || members.allSatisfy { primaries($0) <= primaries(leader) })
+    func primaries(_ index: Int) -> Int {
+      state.databases.values.count { $0.primary == machines[index].name }
+    }
+    return membership.voters.count == 1
+      && (hasDrained || members.allSatisfy { primaries($0) <= primaries(leader) })
   }
 
   /// All machines but those whose disk was lost, which wait for an operator to set up a new manager, and those whose
@@ -119,7 +122,8 @@ extension ClusterSimulation {
     return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
       && followsSchedule(state) && ingressShortfall(state) == nil
       && servers.allSatisfy { $0.1.rollout?.isMoving != true }
-      && isSpread(containers.map { $0.count { !$0.isOfStore && !$0.isOfSiteStack } }) && volumeShortfall(state) == nil
+      && isSpread(containers.map { $0.count { !$0.isOfStore && !$0.isOfSiteStack } })
+      && volumeShortfall(state) == nil
   }
 
   /// A machine whose server is configured differently from its database's specification; nil if there is
@@ -174,8 +178,10 @@ extension ClusterSimulation {
 
   private func describe(_ database: Database) -> String {
     let name = database.specification.name
-    let servers = machines.map { "\($0.name) \($0.databases[name]?.server ?? .stopped)" }.joined(separator: ", ")
-    return "database \(name) \(database.mode.summary), servers \(servers), replicated in fact: \(isReplicated(database))"
+    let servers = machines.map { "\($0.name) \($0.databases[name]?.server ?? .stopped)" }.joined(
+      separator: ", ")
+    return
+      "database \(name) \(database.mode.summary), servers \(servers), replicated in fact: \(isReplicated(database))"
   }
 
   /// Describes why a goal is not met.

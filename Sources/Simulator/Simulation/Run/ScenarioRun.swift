@@ -159,7 +159,9 @@ public struct ScenarioRun: Sendable {
         dataZones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
         namesDatabase: simulation.hasActiveNetwork)
       simulation.submit(.deploy(stack), to: 0)
-      if !simulation.run(within: limit, until: { $0.newestDatabases?.has(stack.name) == true }), simulation.isGoingOn {
+      if !simulation.run(within: limit, until: { $0.newestDatabases?.has(stack.name) == true }),
+        simulation.isGoingOn
+      {
         fail(.convergence, "stack \(stack.name) was not deployed")
       }
     }
@@ -329,7 +331,9 @@ public struct ScenarioRun: Sendable {
   }
 
   private mutating func insertOne() {
-    for (place, database) in simulation.databaseNames.enumerated() { insert(.max - UInt64(place), into: database) }
+    for (place, database) in simulation.databaseNames.enumerated() {
+      insert(.max - UInt64(place), into: database)
+    }
   }
 
   private mutating func insert(_ row: UInt64, into database: String) {

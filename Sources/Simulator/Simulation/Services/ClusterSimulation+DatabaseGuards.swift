@@ -16,7 +16,9 @@ extension ClusterSimulation {
   /// The real guard checks ten times a second. The model does so only while a lease is running out.
   mutating func wakeGuards(on index: Int) {
     for name in machines[index].databases.keys {
-      guard let model = machines[index].databases[name], model.server == .primary, !model.isGuardAwake else { continue }
+      guard let model = machines[index].databases[name], model.server == .primary, !model.isGuardAwake else {
+        continue
+      }
       machines[index].databases[name]?.isGuardAwake = true
       stepGuard(of: name, on: index)
     }

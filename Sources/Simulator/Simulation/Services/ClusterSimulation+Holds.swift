@@ -102,8 +102,10 @@ extension ClusterSimulation {
     }
     let balancer = machines[index].balancer
     guard isCalm, !balancer.isDown, !balancer.isFailing, !balancer.isSlow,
-      let state = newestState, let database = state.databases[name], let service = database.specification.service,
-      let address = state.network?.serviceAddresses[ServiceName(stack: database.stack, service: service.name)],
+      let state = newestState, let database = state.databases[name],
+      let service = database.specification.service,
+      let address = state.network?.serviceAddresses[
+        ServiceName(stack: database.stack, service: service.name)],
       let route = balancer.balancing.routing?.databases.first(where: { $0.address == address.description })
     else { return }
     let server = machines.first { $0.name == route.primary }?.databases[name]

@@ -90,7 +90,8 @@ extension ClusterSimulation {
     let before = losses[name].known[index]?.last?.row ?? 0
     var row = before
     for source in losses[name].observed.keys {
-      let position = reports[machines[source].name]?.databases.first { $0.database == name }?.primary?.position
+      let position = reports[machines[source].name]?.databases.first { $0.database == name }?.primary?
+        .position
       row = max(row, position.flatMap { losses[name].observed[source]?[$0] } ?? 0)
     }
     if row > before {
@@ -123,7 +124,8 @@ extension ClusterSimulation {
     losses.hasReverted = true
     losses[name].observed[index] = nil
     let earlier = losses[name].reverted[index]?.former
-    losses[name].reverted[index] = .init(former: earlier.flatMap { $0.count > former.count ? $0 : nil } ?? former)
+    losses[name].reverted[index] = .init(
+      former: earlier.flatMap { $0.count > former.count ? $0 : nil } ?? former)
   }
 
   /// The one loss that cannot be detected: a revert took rows that no surviving manager knows of, and no other copy has
@@ -139,7 +141,8 @@ extension ClusterSimulation {
         machines[index].process != nil && manager.reportAge(of: node, at: local) < .milliseconds(500)
       return isRecent ? manager.reporting.reports[node]?.databases.filter { $0.database == name } : nil
     }
-    let known = machines.indices.filter { report(of: $0) != nil }.reduce(losses[name].recorded) { known, index in
+    let known = machines.indices.filter { report(of: $0) != nil }.reduce(losses[name].recorded) {
+      known, index in
       let delay = index == leader ? .zero : Self.positionTravelsWithin
       return max(known, losses[name].known[index]?.last { now - $0.at >= delay }?.row ?? 0)
     }
@@ -190,7 +193,8 @@ extension ClusterSimulation {
 
   /// Whether a server that begins to serve on this WAL lacks acknowledged rows, and has no excuse.
   mutating func losesRows(of name: String, with wal: WriteAheadLog, on index: Int) -> Bool {
-    guard let last = acknowledgedRows[name], !wal.begins(with: last.mark), !losses[name].givenUp.contains(index)
+    guard let last = acknowledgedRows[name], !wal.begins(with: last.mark),
+      !losses[name].givenUp.contains(index)
     else { return false }
     guard losses[name].reverted[index]?.isUndetectable == true else { return true }
     goOn(name, with: wal, on: index, counting: .undetectedLosses)
@@ -204,7 +208,9 @@ extension ClusterSimulation {
     let last = Acknowledged(mark: wal.lastMark(in: losses[name].acknowledged), machine: index)
     if acknowledgedRows[name]?.mark != last.mark { counters[counter] += 1 }
     acknowledgedRows[name] = last
-    (losses[name].observed, losses[name].known, losses[name].recorded, losses[name].due) = (SmallMap(), SmallMap(), 0, nil)
+    (losses[name].observed, losses[name].known, losses[name].recorded, losses[name].due) = (
+      SmallMap(), SmallMap(), 0, nil
+    )
     losses[name].reverted[index] = nil
   }
 

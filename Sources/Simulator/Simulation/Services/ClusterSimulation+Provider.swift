@@ -12,7 +12,8 @@ extension ExampleStack {
     var template = TaskTemplate(image: "proxy:1")
     template.ports = [Port(target: 8443, published: 8443)]
     template.networks = ["\(web.stack)_default"]
-    var stack = Stack(name: proxy.stack, services: [Service(name: proxy.service, template: template, mode: .global)])
+    var stack = Stack(
+      name: proxy.stack, services: [Service(name: proxy.service, template: template, mode: .global)])
     stack.ingress = ingress
     return stack
   }

@@ -25,7 +25,8 @@ extension ClusterSimulation {
   /// The deployed services that answer visitors.
   func siteServices(in state: State) -> [ServiceName] {
     state.publishers(ofStack: nil).map(\.name).filter { name in
-      (name.stack == ExampleStack.web.stack || name == ExampleStack.proxy || databaseNames.contains(name.stack))
+      (name.stack == ExampleStack.web.stack || name == ExampleStack.proxy
+        || databaseNames.contains(name.stack))
         && state.services[name]?.specification.mode != .replicated(0)
     }
   }

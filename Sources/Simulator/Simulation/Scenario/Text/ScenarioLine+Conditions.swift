@@ -16,7 +16,8 @@ extension ScenarioLine {
     case "database": return try mode(comparison)
     case "problem": return .problem(try problem(comparison))
     case "operation": return .operation(comparison.value == "none" ? nil : comparison.value)
-    default: return .bound(try bound(comparison, known: ["served", "leader", "database", "problem", "operation"]))
+    default:
+      return .bound(try bound(comparison, known: ["served", "leader", "database", "problem", "operation"]))
     }
   }
 

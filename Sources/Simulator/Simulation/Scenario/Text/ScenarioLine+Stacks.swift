@@ -11,7 +11,9 @@ extension ScenarioLine {
         throw error(at: word.column, "`\(name)` is named twice")
       }
       if var options = inside {
-        if !options.startsWith("single") { stack.zones = try options.choice("its database's zones, or `single`") }
+        if !options.startsWith("single") {
+          stack.zones = try options.choice("its database's zones, or `single`")
+        }
         stack.isSingle = options.skip("single")
         try options.finish()
       }
