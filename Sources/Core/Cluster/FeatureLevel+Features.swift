@@ -195,6 +195,9 @@ extension FeatureLevel {
   public static let restoresJointly = FeatureLevel(rawValue: 10)
   /// The state has a run's warnings and the time since which data lacks a backup; a restore can salvage.
   public static let auditsBackups = FeatureLevel(rawValue: 10)
+  /// One rule admits operations, their deadlines and holds are stored, a move awaits its services, and stopped tasks
+  /// return to a drained node: `ClusterOperation`.
+  public static let listsOperations = FeatureLevel(rawValue: 10)
   /// A cluster network begins with WireGuard.
   public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
 }

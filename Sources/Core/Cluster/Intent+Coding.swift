@@ -1,3 +1,4 @@
+import Raft
 public import WireFormat
 
 extension Proposal: WireRecord {
@@ -93,6 +94,9 @@ extension Intent: WireRecord {
       $0.add(120, Self.oneOff) { if case .oneOff(let change) = $0 { change } else { nil } }
       $0.add(130, Self.edit) { if case .edit(let edit) = $0 { edit } else { nil } }
       $0.add(135, Self.volume) { if case .volume(let change) = $0 { change } else { nil } }
+      $0.add(175, at: 1, 2, Self.elapsed) {
+        if case .elapsed(let key, let time) = $0 { (key, time) } else { nil }
+      }
     }
   }
 }

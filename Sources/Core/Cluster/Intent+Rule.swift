@@ -175,6 +175,10 @@ extension Intent {
       IntentRule(change.summary, needs: change.requiredLevel) {
         $0.change(change, at: $1.index, time: $1.time)
       }
+    case .elapsed(let key, let time):
+      IntentRule("\(key) has taken \(time.milliseconds / 1_000) s", needs: .listsOperations) { state, _ in
+        state.record(elapsed: time, of: key)
+      }
     case .raise(let level):
       IntentRule("all managers understand feature level \(level.rawValue)", needs: .first) { state, _ in
         state.raise(to: level)

@@ -1,3 +1,5 @@
+public import Raft
+
 /// A requested change, and the unit of the log. Operators and the leader's controllers change the state only
 /// by proposing one.
 public indirect enum Intent: Hashable, Sendable {
@@ -52,6 +54,8 @@ public indirect enum Intent: Hashable, Sendable {
   case database(DatabaseStep)
   case cachePositions([CachePosition])
   case managerStep(ManagerStep)
+  /// So much of a `ClusterOperation.Deadline` is used up.
+  case elapsed(deadline: String, Duration)
   /// All managers understand this level.
   case raise(FeatureLevel)
 

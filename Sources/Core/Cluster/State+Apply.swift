@@ -42,6 +42,10 @@ extension State {
     if case .accepted = outcome { recordBackups(after: proposal) }
     if case .accepted = outcome { recordVolumeData(after: proposal) }
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }
+    if case .accepted = outcome, !proposal.intent.isPurge {
+      forgetFilledVacancies()
+      forgetEndedDeadlines()
+    }
     if proposal.intent.movesTasks { setServiceCaches(at: index) }
     if !proposal.intent.isPurge { forgetUnusedSecrets(time: proposal.wallClockMilliseconds) }
     if let oldObjects { recordObjects(since: oldObjects, proposal, outcome) }
@@ -53,12 +57,16 @@ extension State {
   }
 
   mutating func perform(_ proposal: Proposal, at index: Index) -> Outcome {
-    proposal.intent.rule.apply(&self, IntentRule.Entry(proposal: proposal, index: index))
+    let conflict =
+      featureLevel >= .listsOperations ? obstacle(to: proposal.intent) : releasedConflict(of: proposal.intent)
+    if let conflict { return .refused(reason: conflict) }
+    return proposal.intent.rule.apply(&self, IntentRule.Entry(proposal: proposal, index: index))
   }
 
-  /// Positions of caches and databases, marks of volumes and released addresses are bookkeeping and stay out of the history.
+  /// Positions of caches and databases, marks of volumes, elapsed times and released addresses stay out of the history.
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome, at index: Index) {
     if case .cachePositions = proposal.intent { return }
+    if case .elapsed = proposal.intent { return }
     if case .databaseChange(_, .acknowledged) = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
     if case .volume(.confirm) = proposal.intent { return }

@@ -43,6 +43,10 @@ extension State: WireRecord {
     coder.field(136, entries: &volumeMoves)
     coder.field(137, &staleCopies, by: \.stepID)
     coder.field(138, &heldStacks)
+    coder.field(175, entries: &holdOwners)
+    coder.field(176, entries: &elapsedTimes)
+    coder.field(177, entries: &completions)
+    coder.field(178, entries: &vacatedNodes)
     coder.field(150, &localVolumes, by: \.name)
   }
 }

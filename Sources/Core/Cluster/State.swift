@@ -50,6 +50,14 @@ public struct State: Hashable, Sendable {
   public internal(set) var staleCopies = SortedMap<String, StaleCopy>()
   /// See `VolumeChange.hold`. Sorted.
   public internal(set) var heldStacks: [String] = []
+  /// By stack, unless the owner is `unnamed`.
+  var holdOwners = SortedMap<String, HoldOwner>()
+  /// By `ClusterOperation.Deadline.key`.
+  var elapsedTimes = SortedMap<String, Duration>()
+  /// The number of the last operation of a kind and subject that succeeded, if its resource does not record that.
+  var completions = SortedMap<String, UInt64>()
+  /// The node of each task that an operation has stopped, until it has a successor. See `returnNodes(of:)`.
+  var vacatedNodes = SortedMap<ServiceName, Vacancies>()
   /// By stack, removed ones included.
   /// Invariant: a record is never removed.
   var stackRecords = SortedMap<String, StackRecord>()

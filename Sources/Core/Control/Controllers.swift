@@ -86,6 +86,14 @@ struct ControllerPass {
   }
 
   mutating func propose(_ intent: Intent) { intents.append(intent) }
+
+  /// Proposes work that is due, once, unless an operation is in its way. Returns whether none is.
+  @discardableResult
+  mutating func schedule(_ intent: Intent, _ input: ControllerInput) -> Bool {
+    guard input.state.obstacle(to: intent, isScheduled: true) == nil else { return false }
+    if !intents.contains(intent) { propose(intent) }
+    return true
+  }
   mutating func note(_ code: ProblemCode, _ message: String, subject: String? = nil, node: String? = nil) {
     problems.append(Problem(code, message, subject: subject, node: node))
   }

@@ -42,12 +42,9 @@ enum Condition: Hashable, Comparable, Sendable {
   /// The primary could go on alone, but its site would be served from the secondary's zone.
   case siteElsewhere(database: String)
   case databaseSteady(database: String, epoch: UInt64)
-  /// A restore has created a new database, which does not serve yet.
-  case restoredCopyOpening(run: Index)
-
   case volumeSteady(volume: String, node: String)
-  /// A run or a move keeps services stopped.
-  case volumeStopped(run: Index)
+  /// The log has this time for a `ClusterOperation.Deadline`.
+  case deadline(String, elapsed: Duration)
   /// A step of a volume's backup waits for its database.
   case databaseAwaited(step: String)
 

@@ -180,6 +180,9 @@ public actor VolumeDriver {
     try _Concurrency.Task.checkCancellation()
     guard !step.token.contains("/") else { throw VolumeError("the step is invalid") }
     guard geteuid() == 0 else { throw VolumeError("tercetd must run as root to read and write volumes") }
+    for path in step.boundPaths where try await blocking({ !FileManager.default.fileExists(atPath: path) }) {
+      throw VolumeError("\(path), which a service binds, does not exist; copy it to this node first")
+    }
     if step.work != .setAside, !step.storage.isEmpty { try await workspace.create() }
     if step.work != .install { try await VolumeMarks(host: workspace.host).verify(step.proofs) }
     func onlyStorage() throws -> Mount {

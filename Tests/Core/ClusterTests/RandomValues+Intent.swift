@@ -33,7 +33,7 @@ extension RandomValues {
       .recovery(
         Recovery(survivor: NodeID(uint()), excluded: list { NodeID($0.uint()) }, reason: text()))
     case 15: .forget(node: text())
-    case 16: .raise(FeatureLevel(rawValue: uint()))
+    case 16: bool() ? .raise(FeatureLevel(rawValue: uint())) : .elapsed(deadline: text(), duration())
     case 17: .done(list { $0.taskID() })
     case 18: .failed(list { $0.taskID() })
     case 19: .takeOver(database: text(), on: text())

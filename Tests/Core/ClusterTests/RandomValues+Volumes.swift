@@ -17,7 +17,7 @@ extension RandomValues {
     case 0: .backup(text(), backupChange())
     case 1: .move(serviceName(), to: optional { $0.text() })
     case 2: .cancelMove(serviceName())
-    case 3: .hold(stack: text(), bool())
+    case 3: .hold(stack: text(), bool(), owner: bool() ? .recovery : .unnamed)
     case 4: .accept(source: text(), node: optional { $0.text() })
     case 5: .confirm(volumeConfirmation(), node: text())
     default: .endStep(text(), backupOutcome())

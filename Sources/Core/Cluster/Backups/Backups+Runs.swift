@@ -30,15 +30,6 @@ extension Backups {
     return request
   }
 
-  /// Why the present run keeps another from beginning; nil if it does not. A restore is urgent: it ends a backup or a
-  /// drill, and with --node a restore whose data does not start.
-  func refusal(of request: BackupRequest, for name: String) -> String? {
-    guard let run else { return nil }
-    let isStuck = run.phase == .opening && request.node != nil
-    if request.kind == .restore, run.request.kind != .restore || isStuck { return nil }
-    return "a \(run.request.kind) is running; wait for it, or run `tercet backup cancel \(name)`"
-  }
-
   /// - Parameter first: the generation that a backup begins if there is none; nil if there is no data yet.
   mutating func begin(_ new: BackupRun, or first: BackupGeneration?) {
     run = new

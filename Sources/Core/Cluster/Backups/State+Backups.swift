@@ -60,7 +60,6 @@ extension State {
     guard settings != nil || request.source != nil && request.isInPlace else {
       return "it has no `backup:` in its stack file"
     }
-    if let reason = database.backups.refusal(of: request, for: name) { return reason }
     guard let node = node(for: request, of: database) else {
       return "it is \(database.mode.summary); try again when it has a primary"
         + (request.kind == .restore ? ", or name a node with --on" : "")
@@ -92,10 +91,11 @@ extension State {
   }
 
   /// A drill runs on the secondary if it can. That spares the primary, and proves that both zones read the repository.
-  private func node(for request: BackupRequest, of database: Database) -> String? {
+  func node(for request: BackupRequest, of database: Database) -> String? {
     if request.kind == .restore, let node = request.node { return node }
     if request.kind == .drill, case .sync(_, let secondary) = database.mode,
-      nodes[secondary]?.health == .ready
+      nodes[secondary]?.health == .ready,
+      featureLevel < .listsOperations || nodes[secondary]?.availability == .active
     {
       return secondary
     }

@@ -55,9 +55,7 @@ extension State {
       return
         "it is in one stack with \(name), whose services would be stopped; deploy it in a stack of its own"
     }
-    if isStoppedForRestore(stack: original.stack) || heldStacks.contains(original.stack) {
-      return "the stack of \(name) is being restored; try again later"
-    }
+    if let reason = releasedConflict(ofCopying: original) { return reason }
     guard original.specification.backup == nil else { return nil }
     if request.targetMilliseconds != nil || request.stopsAtBackup || request.label != nil
       || request.history != nil

@@ -36,7 +36,7 @@ extension State {
       // The stack's own services count too.
       return refusal(of: copy, of: "")
     }
-    if let reason = database.refusalWhilePaused ?? database.refusalWhileUpgrading { return reason }
+    if let reason = database.refusalWhilePaused { return reason }
     guard database.specification.zones.contains(nodes[node]?.zone ?? "") || database.members.contains(node)
     else {
       return "node \(node) is in none of its zones"
@@ -111,7 +111,7 @@ extension State {
       _ = change(job: name, .stop, proposedAt: time, at: index)
       jobs.update(name) { $0.forgetEvents() }
     }
-    tasks.removeAll { $1.service.stack == stack && !$1.isDone }
+    vacate { $0.service.stack == stack }
     setServiceCaches(at: index)
   }
 

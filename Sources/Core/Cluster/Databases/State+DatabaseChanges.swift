@@ -35,11 +35,18 @@ extension State {
     case .recovered: (database.condition, refusal) = (.normal, nil)
     case .acknowledged(let epoch, let position):
       refusal = database.change(in: epoch) { $0.lineage.acknowledge(position) }
-    case .pause: refusal = database.refusalWhileUpgrading ?? database.pause()
+    case .pause: refusal = database.pause()
     case .resume: (database.isPaused, refusal) = (false, nil)
     case .maintenance(let change): refusal = database.take(change, at: index)
     case .validated(let verdict): refusal = database.take(verdict)
-    case .completed(let request, let node): refusal = database.complete(request, on: node)
+    case .completed(let id, let node):
+      refusal = database.complete(id, on: node)
+      // The leader also passes over a node that has gone.
+      if let request = before.request, database.request == nil, database.members.contains(node),
+        nodes[node]?.health == .ready
+      {
+        record(.init(request.operationKind, name, id))
+      }
     case .remove:
       databases[name] = nil
       removedDatabases[name] = RemovedDatabase(epoch: database.epoch + 1)
@@ -77,9 +84,6 @@ extension Database {
     guard primary != nil else { return "it is \(mode.summary); try again when it has a primary" }
     if let unknown = nodes.first(where: { !members.contains($0) }) {
       return "it has no server on \(unknown); it is \(mode.summary)"
-    }
-    if let request, request.kind == .reinit, members.contains(where: request.nodes.contains) {
-      return "\(request.nodes.joined()) is being reinitialized; try again afterwards"
     }
     let order = members.reversed().filter { nodes.isEmpty || nodes.contains($0) }
     request = DatabaseRequest(id: index, kind: .restart, nodes: order)

@@ -59,7 +59,7 @@ extension State {
   /// Nil if nothing is to be recorded. The frequent intents that change no object spare the state a copy.
   func objects(before intent: Intent) -> Objects? {
     switch intent {
-    case .purge, .cachePositions, .assign, .databaseChange(_, .acknowledged): nil
+    case .purge, .cachePositions, .elapsed, .assign, .databaseChange(_, .acknowledged): nil
     default:
       featureLevel < .recordsObjects ? nil : Objects(services: services, secrets: secrets, nodes: nodes)
     }

@@ -123,6 +123,9 @@ extension State {
       ingress.unprobedAddresses.removeAll { $0 == address }
     }
     guard ingress != ingresses[stack] else { return .unchanged }
+    if ingress.requestedHolder != nil || ingress.holder != ingresses[stack]?.holder {
+      record(.init(.ingressMove, stack), isCompleted: ingress.requestedHolder == nil)
+    }
     ingresses[stack] = ingress
     return .accepted
   }

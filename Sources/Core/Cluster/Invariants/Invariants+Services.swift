@@ -69,7 +69,9 @@ extension State {
     for (id, task) in tasks {
       guard var before = old.tasks[id] else {
         check(id.placedAt == appliedIndex, "a new task's ID names the entry that placed it")
-        check(nodes[task.node]?.takesTasks == true, "a new task is on a node that takes tasks")
+        check(
+          nodes[task.node]?.takesTasks == true || old.returnNodes(of: task.service).contains(task.node),
+          "a new task is on a node that takes tasks")
         check(volumeStop(of: task.service) == nil, "a service that is held gets no task")
         if old.featureLevel >= .pinsVolumes {
           check(
@@ -144,7 +146,8 @@ extension State {
     }
     for (name, move) in volumeMoves {
       check(
-        move.phase == .ended ? move.outcome != nil : pinningNodes(of: name).contains(move.from),
+        move.phase == .ended
+          ? move.outcome != nil : move.isInstalled || pinningNodes(of: name).contains(move.from),
         "a service stays pinned to its old node until its move has an outcome")
     }
   }

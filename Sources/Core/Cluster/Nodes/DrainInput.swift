@@ -14,6 +14,10 @@ public struct DrainInput: Hashable, Sendable {
   public var ingresses: [IngressPlacement] = []
   /// The node's containers that still run although their tasks were removed.
   public var orphans: [String] = []
+  /// Those that occupy the node; none if it is lost, or a broken machine could never be taken out of service.
+  public var operations: [Operation] = []
+  /// See `State.servicesReturning(to:)`.
+  public var returningServices: [String] = []
 
   public init(node: String, isDrained: Bool, leader: String?, managers: [String]) {
     (self.node, self.isDrained, self.leader, self.managers) = (node, isDrained, leader, managers)
@@ -35,6 +39,13 @@ public struct DrainInput: Hashable, Sendable {
       (self.name, self.tasks) = (name, tasks)
       (self.isJob, self.isUpdating, self.isPinned) = (isJob, isUpdating, isPinned)
     }
+  }
+
+  public struct Operation: Hashable, Sendable {
+    public var id: String
+    public var stopsServices: Bool
+
+    public init(id: String, stopsServices: Bool) { (self.id, self.stopsServices) = (id, stopsServices) }
   }
 
   public struct Task: Hashable, Sendable {

@@ -26,6 +26,8 @@ public struct DrainStatus: Hashable, Sendable {
     case leadershipTransfer
     /// The ingress is about to move, or the node still finishes its connections.
     case movingIngress(stack: String)
+    /// One that has stopped services is near its end. Any other may take hours.
+    case operation(DrainInput.Operation)
 
     /// The task has no replacement, but its service's rollout may make room for one.
     case taskInRollout(String)
@@ -48,6 +50,7 @@ public struct DrainStatus: Hashable, Sendable {
       case .taskInRollout, .noSuccessor, .noPrimary, .noOtherLeader, .election: .waiting
       case .unplacedTask, .pinnedService, .onlyCopy: .blocked
       case .movingIngress: .moving
+      case .operation(let operation): operation.stopsServices ? .moving : .waiting
       case .noIngressSuccessor: .waiting
       case .onlyIngressNode: .blocked
       }
@@ -67,6 +70,7 @@ public struct DrainStatus: Hashable, Sendable {
     found += input.orphans.map { .stoppingContainer($0) }
     found += input.databases.compactMap { input.obstacle(of: $0) }
     found += input.ingressObstacles
+    found += input.operations.map { .operation($0) }
     if let leadership = input.leadershipObstacle { found.append(leadership) }
     obstacles = found
     phase = found.map(\.phase).max() ?? .finished
@@ -78,6 +82,11 @@ extension DrainInput {
 
   fileprivate func obstacles(of service: Service) -> [DrainStatus.Obstacle] {
     if service.isPinned { return [.pinnedService(service.name)] }
+    if returningServices.contains(service.name),
+      !service.tasks.contains(where: { $0.node == node && !$0.hasEnded })
+    {
+      return [service.isUpdating ? .taskInRollout(service.name) : .unplacedTask(service.name)]
+    }
     // An ended task that is to run again does so on another node.
     return service.tasks.filter { $0.node == node && !$0.hasEnded }.map { task in
       let name = "\(service.name).\(task.slot)"
@@ -120,6 +129,7 @@ extension DrainStatus.Obstacle: CustomStringConvertible {
     case .runningJob(let job): "job \(job) is running"
     case .stoppingContainer(let container): "container \(container) has not stopped yet"
     case .switchover(let database): "database \(database) is switching over"
+    case .operation(let operation): "operation \(operation.id) is under way"
     case .leadershipTransfer: "the node is still the leader"
     case .taskInRollout(let task): "\(task) waits for its rollout"
     case .noSuccessor(let database): "database \(database) cannot switch over now"

@@ -150,6 +150,7 @@ extension State {
       }
       managers.change = nil
       let (new, isCompleted) = (begun.change.adding?.node, step == .completed(index))
+      if isCompleted { record(.init(.managerChange, begun.change.subject, index)) }
       // A replacement stays even if it was cancelled, because the manager that it replaced is gone.
       if isCompleted, begun.isTakenBack, begun.change.removing == nil, let new {
         // It was a voter already when the change was cancelled, so it needs an ordinary removal.

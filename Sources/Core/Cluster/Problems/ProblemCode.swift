@@ -92,6 +92,7 @@ public enum ProblemCode: OpenEnum {
   case backupDrillFailed
   case backupRepositoryNotShared
   case restoreAwaited
+  case restoreOverdue
   case volumeFailed
   case volumeMismatch
   case volumesSplit
@@ -209,6 +210,7 @@ public enum ProblemCode: OpenEnum {
     .backupDrillFailed: "backup_drill_failed",
     .backupRepositoryNotShared: "backup_repository_not_shared",
     .restoreAwaited: "restore_awaited",
+    .restoreOverdue: "restore_overdue",
     .volumeFailed: "volume_failed",
     .volumeMismatch: "volume_mismatch",
     .volumesSplit: "volumes_split",

@@ -147,6 +147,7 @@ extension State {
     if let reason = removeCertificates(of: stack) { return .refused(reason: reason) }
     removeVolumes(ofStack: stack)
     heldStacks.removeAll { $0 == stack }
+    holdOwners[stack] = nil
     for name in services.keys where name.stack == stack { removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
@@ -270,7 +271,7 @@ extension State {
       guard service.gate == .open || assignment.revision != service.revision else {
         return .refused(reason: "\(assignment.service) waits for its command before the update")
       }
-      guard nodes[assignment.node]?.takesTasks == true else {
+      guard takesTask(of: assignment.service, on: assignment.node) else {
         return .refused(reason: "node \(assignment.node) takes no tasks")
       }
       if let reason = pinConflict(of: assignment) { return .refused(reason: reason) }
@@ -282,6 +283,7 @@ extension State {
         return .refused(reason: "node \(assignment.node) \(shortage)")
       }
     }
+    let removed = remove.compactMap { tasks[$0] }
     for task in remove { tasks[task] = nil }
     for (ordinal, assignment) in add.enumerated() {
       let id = TaskID(placedAt: index, recoveries: recoveries, ordinal: ordinal)
@@ -290,6 +292,7 @@ extension State {
         revision: assignment.revision, attempt: assignment.attempt)
       attach(id)
     }
+    recordVacancies(removed: removed, added: add)
     forgetUnusedRevisions()
     return .accepted
   }

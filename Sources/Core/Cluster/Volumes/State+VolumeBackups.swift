@@ -9,11 +9,12 @@ extension State {
     case .backup(let name, let change): return self.change(backupsOfVolume: name, change, proposal, at: index)
     case .move(let service, let node): return beginMove(of: service, to: node, time: time, at: index)
     case .cancelMove(let service):
-      guard let name = volumeMoves.first(where: { $1.phase != .ended && $1.services.contains(service) })?.0
+      guard let name = volumeMoves.first(where: { $1.isTransferring && $1.services.contains(service) })?.0
       else { return .unchanged }
       endMove(of: name, BackupOutcome(.cancelled, "an operator cancelled it"))
       return .accepted
-    case .hold(let stack, let isHeld): return hold(stack: stack, isHeld, time: time, at: index)
+    case .hold(let stack, let isHeld, let owner):
+      return hold(stack: stack, isHeld, by: owner, time: time, at: index)
     case .accept(let name, let node): return accept(volume: name, on: node)
     case .confirm(let confirmation, let node): return confirm(confirmation, from: node)
     case .endStep(let id, let outcome):
@@ -32,11 +33,23 @@ extension State {
     }
   }
 
-  private mutating func hold(stack: String, _ isHeld: Bool, time: Int64, at index: Index) -> Outcome {
+  mutating func hold(stack: String, _ isHeld: Bool, by owner: HoldOwner, time: Int64, at index: Index)
+    -> Outcome
+  {
     guard isValidName(stack) else {
       return .refused(reason: "\(stack.prefix(63)) is not a valid name for a stack")
     }
-    guard isHeld != heldStacks.contains(stack) else { return .unchanged }
+    let former = holdOwners[stack]
+    if owner != .unnamed {
+      holdOwners[stack] = isHeld ? owner : nil
+    } else if let former, !isHeld {
+      return .refused(
+        reason: "stack \(stack) stays held for its \(former); repeat `tercet cluster recover`, or run "
+          + "`tercet cluster resume \(stack)`, with the managers' version of tercet")
+    }
+    guard isHeld != heldStacks.contains(stack) else {
+      return holdOwners[stack] == former ? .unchanged : .accepted
+    }
     if isHeld {
       stopTasks(ofStack: stack, time: time, at: index)
       heldStacks = (heldStacks + [stack]).sorted()
@@ -83,9 +96,8 @@ extension State {
     -> String?
   {
     let name = volume.name
-    if let reason = volume.backups.refusal(of: request, for: name) ?? request.diagnostic { return reason }
+    if let reason = request.diagnostic { return reason }
     guard request.source == nil else { return "only a database can be replaced with a copy" }
-    if let service = movedService(using: volume) { return "\(service) is moving; wait for that" }
     if request.kind == .backup, volume.awaitsRestore {
       guard request.startsOver else { return "it awaits a restore. " + Backups.choices(for: name) }
       volumes.update(name) {
@@ -159,13 +171,6 @@ extension State {
       && !writers.contains { name in
         tasks(of: name).contains { writes(services[name]?.template(of: $0.revision)) }
       }
-  }
-
-  /// The service whose move takes the volume along; nil if there is none.
-  public func movedService(using volume: VolumeState) -> ServiceName? {
-    volumeMoves.first {
-      $1.phase != .ended && $1.storage.contains { $0.source == volume.specification.source }
-    }?.0
   }
 }
 

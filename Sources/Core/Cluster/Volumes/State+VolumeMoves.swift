@@ -8,13 +8,8 @@ extension State {
     guard let pinned = pinnedNode(of: name) else {
       return .refused(reason: "\(name) is not pinned to a node, so it has no data to move")
     }
-    if let running = volumeMoves.values.first(where: { $0.phase != .ended && $0.services.contains(name) }) {
-      return .refused(
-        reason: "\(name) is moving to node \(running.to); wait for it, or run `tercet move \(name) --cancel`")
-    }
-    // Volumes that are on different nodes come together, those of one node at a time.
+    guard let from = departure(of: name, to: chosen) else { return .unchanged }
     let chosen = chosen ?? (volumeSplit(of: name) == nil ? nil : pinned)
-    guard let from = pinningNodes(of: name).first(where: { $0 != chosen }) else { return .unchanged }
     let group = pinGroup(of: name, on: from)
     guard let to = chosen ?? newNode(for: group, besides: from) else {
       return .refused(reason: "no other node can take \(name)")
@@ -28,11 +23,18 @@ extension State {
         $0.backups.end(BackupOutcome(.cancelled, "a move took its place"), time: time)
       }
     }
-    volumeMoves.removeAll { $1.phase == .ended && $1.services.contains(name) }
+    volumeMoves.removeAll { !$1.isTransferring && $1.services.contains(name) }
     volumeMoves[name] = VolumeMove(
       id: index, token: "\(index)-\(runSuffix(at: index, time: time))", from: from, to: to, services: group,
       storage: storage)
     return .accepted
+  }
+
+  /// The node that a move would take data from; nil if there is none. Volumes that are on different nodes come
+  /// together, those of one node at a time.
+  func departure(of name: ServiceName, to chosen: String?) -> String? {
+    let target = chosen ?? (volumeSplit(of: name) == nil ? nil : pinnedNode(of: name))
+    return pinningNodes(of: name).first { $0 != target }
   }
 
   private func obstacle(
@@ -51,9 +53,6 @@ extension State {
     if let taken = names.first(where: { localVolumes[$0]?.home(on: target)?.role == .sole }) {
       return "node \(target) has a copy of \(taken) that other services have written"
     }
-    if featureLevel >= .locatesVolumes, let moving = names.first(where: isMoving) {
-      return "volume \(moving) is moving; wait for that"
-    }
     if let other = otherWriter(of: names, besides: group) {
       return "\(other) writes to the same storage and is not pinned with it"
     }
@@ -65,10 +64,7 @@ extension State {
       return
         "\(reader) reads the same storage and does not fit node \(target); deploy another constraint first"
     }
-    let restored = volumes.values.first {
-      names.contains($0.specification.source)
-        && ($0.awaitsRestore || $0.backups.run?.request.kind == .restore)
-    }
+    let restored = volumes.values.first { names.contains($0.specification.source) && $0.awaitsRestore }
     return restored.map { "volume \($0.name) is being restored, or awaits that" }
   }
 
@@ -96,6 +92,9 @@ extension State {
         }
       }
       addStaleCopy(of: move.storage, on: move.from, token: move.token)
+      guard featureLevel >= .listsOperations else { fallthrough }
+      volumeMoves.update(name) { ($0.phase, $0.isInstalled) = (.starting, true) }
+    case .starting:
       let tenths = max(0, time &- move.stoppedMilliseconds) / 100
       let message = "the data is on node \(move.to), after a stop of \(tenths / 10).\(tenths % 10) s"
       volumeMoves.update(name) { ($0.phase, $0.outcome) = (.ended, BackupOutcome(.succeeded, message)) }
@@ -103,25 +102,37 @@ extension State {
     }
   }
 
-  /// The data stays where it was.
+  /// The data stays where it is.
   ///
   /// - Parameter isInDoubt: lost entries may have completed the move, so both nodes keep what they have.
   mutating func endMove(of name: ServiceName, _ outcome: BackupOutcome, isInDoubt: Bool = false) {
     guard let move = volumeMoves[name] else { return }
     var outcome = outcome
-    if move.stopsServices, let reason = misfit(of: move.from, for: move.services) {
+    if move.stopsServices, let reason = misfit(of: move.from, for: move.services, isReturn: true) {
       outcome.message += "; its services cannot start there again: \(reason)"
     }
-    cancelEpochs(for: move.storage.map(\.source), sentBy: isInDoubt ? nil : move.from)
+    if move.isInstalled {
+      outcome.message = "the data is on node \(move.to), but \(outcome.message)"
+    } else {
+      cancelEpochs(for: move.storage.map(\.source), sentBy: isInDoubt ? nil : move.from)
+    }
     if move.phase == .installing, !isInDoubt {
       addStaleCopy(of: move.storage, on: move.to, token: "\(move.token)-undone")
     }
     volumeMoves.update(name) { ($0.phase, $0.outcome) = (.ended, outcome) }
   }
 
-  /// Ends the moves whose services are no longer what they were, and forgets those of removed services.
+  /// Ends the moves whose services or nodes are no longer what they were, and forgets those of removed services.
   mutating func checkMoves(isRecovery: Bool) {
-    for (name, move) in volumeMoves where move.phase != .ended {
+    for (name, move) in volumeMoves where move.phase == .starting && !pinningNodes(of: name).contains(move.to)
+    {
+      endMove(of: name, BackupOutcome(.failed, "its services have left that node meanwhile"))
+    }
+    for (name, move) in volumeMoves where move.isTransferring {
+      if featureLevel >= .listsOperations, nodes[move.to]?.availability == .drained {
+        endMove(of: name, BackupOutcome(.cancelled, "node \(move.to) was drained meanwhile"))
+        continue
+      }
       let names = move.storage.map(\.source)
       let isIntact =
         pinningNodes(of: name).contains(move.from) && pinGroup(of: name, on: move.from) == move.services

@@ -31,7 +31,7 @@ extension State {
   }
 
   func isMoving(volume source: String) -> Bool {
-    volumeMoves.values.contains { $0.phase != .ended && $0.storage.contains { $0.source == source } }
+    volumeMoves.values.contains { $0.isTransferring && $0.storage.contains { $0.source == source } }
   }
 
   /// The node that backs the volume up; nil if no node has its data, or several have copies of their own.
@@ -81,9 +81,13 @@ extension State {
   }
 
   /// Why a node cannot become the home of these services; nil if it can.
-  func misfit(of name: String, for group: [ServiceName]) -> String? {
+  ///
+  /// - Parameter isReturn: they were stopped there, so a drain is no obstacle.
+  func misfit(of name: String, for group: [ServiceName], isReturn: Bool = false) -> String? {
     guard let node = nodes[name] else { return "there is no node \(name)" }
-    guard node.takesTasks else { return "node \(name) is lost, is drained or runs no containers" }
+    guard node.takesTasks || isReturn && group.contains(where: { takesTask(of: $0, on: name) }) else {
+      return "node \(name) is lost, is drained or runs no containers"
+    }
     for member in group {
       let constraints = services[member]?.specification.placement.constraints ?? []
       guard let constraint = constraints.first(where: { !node.satisfies([$0]) }) else { continue }
@@ -168,6 +172,14 @@ extension State {
     return nil
   }
 
+  /// Whether the service stays down until its volumes are restored or brought together, or its stack is resumed.
+  public func awaitsOperator(_ name: ServiceName) -> Bool {
+    heldStacks.contains(name.stack) || volumeSplit(of: name) != nil
+      || volumes.values.contains {
+        $0.awaitsRestore && services[name]?.mounts(anyOf: [$0.specification.source]) == true
+      }
+  }
+
   private var mayHoldServices: Bool {
     volumeMoves.values.contains(where: \.stopsServices)
       || volumes.values.contains { $0.awaitsRestore || $0.backups.run != nil }
@@ -209,7 +221,7 @@ extension State {
 
   /// Its containers do not serve on as orphans either.
   mutating func stopService(_ name: ServiceName, at index: Index) {
-    tasks.removeAll { $1.service == name && !$1.isDone }
+    vacate { $0.service == name }
     services.update(name) { $0.stoppedAt = index }
   }
 

@@ -25,6 +25,7 @@ extension VolumeMove: WireRecord {
     coder.field(7, &phase)
     coder.field(8, &stoppedMilliseconds)
     coder.field(9, &outcome)
+    coder.field(20, &isInstalled)
   }
 }
 
@@ -50,8 +51,10 @@ extension VolumeChange: WireRecord {
         if case .move(let service, let node) = $0 { (service, node) } else { nil }
       }
       $0.add(3, Self.cancelMove) { if case .cancelMove(let service) = $0 { service } else { nil } }
-      $0.add(4, at: 1, 2, Self.hold) {
-        if case .hold(let stack, let isHeld) = $0 { (stack, isHeld) } else { nil }
+      for (number, owner) in [(4, HoldOwner.unnamed), (30, .recovery)] {
+        $0.add(number, at: 1, 2, { .hold(stack: $0, $1, owner: owner) }) {
+          if case .hold(let stack, let isHeld, owner) = $0 { (stack, isHeld) } else { nil }
+        }
       }
       $0.add(5, at: 1, 2, Self.endStep) {
         if case .endStep(let id, let outcome) = $0 { (id, outcome) } else { nil }
@@ -78,3 +81,4 @@ extension VolumeStepReport: WireRecord {
 }
 
 extension VolumeMove.Phase: WireRepresentable {}
+extension HoldOwner: WireRepresentable {}

@@ -50,6 +50,8 @@ public struct VolumeStep: Hashable, Sendable {
   public var awaitedServices: [ServiceName] = []
   /// `install` marks the new data with these. Any other step checks them first, and fails on a mismatch.
   public var proofs: [VolumeProof] = []
+  /// The host paths that the services bind besides their data. The step fails first if the node lacks one.
+  public var boundPaths: [String] = []
 
   public init(id: String, token: String, subject: String, storage: [Mount], work: Work) {
     self.id = id
@@ -143,7 +145,7 @@ extension State {
       plan.tokens.append(run.token)
       if let step = step(of: run, volume) { plan.steps.append(step) }
     }
-    for (name, move) in volumeMoves where move.phase != .ended && [move.from, move.to].contains(node) {
+    for (name, move) in volumeMoves where move.isTransferring && [move.from, move.to].contains(node) {
       plan.tokens.append(move.token)
       if let step = step(of: move, name, on: node) { plan.steps.append(step) }
     }
@@ -190,10 +192,25 @@ extension State {
     } else if run.request.kind == .backup, run.phase != .finishing {
       step.proofs = [proof(ofVolume: source, on: run.node)].compactMap(\.self)
     }
+    if run.phase == .working, run.request.isInPlace {
+      step.boundPaths = boundPaths(of: users(of: [source], writing: true))
+    }
     if run.phase == .lastPass || run.phase == .opening {
       step.awaitedServices = users(of: [source], writing: run.phase == .lastPass)
     }
     return step
+  }
+
+  /// Those that the cluster does not bring to the node, and whose names are known before a task has a place.
+  private func boundPaths(of group: [ServiceName]) -> [String] {
+    let mounts = group.compactMap { services[$0] }.flatMap(\.liveTemplates).flatMap(\.mounts)
+    let written = mounts.filter { !$0.isReadOnly && $0.isLocalStorage }.map(\.storageName)
+    let brought = (written + storageNames(of: group, on: nil)).map { $0 + "/" }
+    let paths = mounts.filter { $0.kind == .bind && !$0.isEngineSocket }.map(\.storageName).filter { path in
+      !path.utf8.contains(UInt8(ascii: "{"))
+        && !brought.contains { (path + "/").hasPrefix($0) || $0.hasPrefix(path + "/") }
+    }
+    return Set(paths).sorted()
   }
 
   private func job(for run: BackupRun, _ volume: VolumeState) -> VolumeJob {
@@ -233,6 +250,7 @@ extension State {
         }
       }
       step.proofs.removeAll(where: \.isHome)
+      step.boundPaths = boundPaths(of: move.services)
       (step.id, step.work) = (move.receiverStepID, .receive(from: move.from, images: images))
       return step
     case (.copying, false), (.stopping, false):

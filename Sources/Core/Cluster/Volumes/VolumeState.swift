@@ -34,7 +34,7 @@ public struct VolumeState: Hashable, Sendable {
 
 /// A pinned service's change of node, with its data.
 ///
-/// The services run on `from` until `stopping`, and nowhere from then on until the move ends. The entry that ends it
+/// The services run on `from` until `stopping`, and nowhere from then on until `installing` ends. That entry
 /// decides which copy is the data: it pins them to `to` only if that node has installed its copy.
 public struct VolumeMove: Hashable, Sendable {
   public enum Phase: UInt64, Hashable, Sendable {
@@ -46,6 +46,8 @@ public struct VolumeMove: Hashable, Sendable {
     case stopping = 2
     /// `to` puts the copy in the volumes' place.
     case installing = 3
+    /// The data is on `to`, and the services have yet to serve there.
+    case starting = 5
     case ended = 4
   }
 
@@ -64,6 +66,11 @@ public struct VolumeMove: Hashable, Sendable {
   public var stoppedMilliseconds: Int64 = 0
   /// Invariant: set exactly in the phase `ended`.
   public var outcome: BackupOutcome?
+  /// The data is on `to`, even if the move fails. Set from `FeatureLevel.listsOperations`.
+  public var isInstalled = false
+
+  /// Whether the data is on its way.
+  public var isTransferring: Bool { phase != .ended && phase != .starting }
 
   var stopsServices: Bool { phase == .stopping || phase == .installing }
 }
@@ -80,6 +87,14 @@ public struct StaleCopy: Hashable, Sendable {
   static let maximumCount = 1_000
 }
 
+/// The party that holds a stack. A hold with a named owner is not released by an unnamed one.
+public enum HoldOwner: UInt64, Hashable, Sendable {
+  /// A command of release 0.3, which also holds the stack around a restore.
+  case unnamed = 0
+  /// `tercet cluster recover`, and `tercet cluster resume` in its place.
+  case recovery = 1
+}
+
 /// An intent about the data of volumes.
 public enum VolumeChange: Hashable, Sendable {
   /// By `stack/volume`. A run ends and advances by `endStep`.
@@ -88,7 +103,7 @@ public enum VolumeChange: Hashable, Sendable {
   case move(ServiceName, to: String?)
   case cancelMove(ServiceName)
   /// A held stack runs no tasks, so that several restores take effect together. It need not be deployed yet.
-  case hold(stack: String, Bool)
+  case hold(stack: String, Bool, owner: HoldOwner = .unnamed)
   /// Whatever the node has under the volume's name is its data from now on. Nil is the volume's own node.
   case accept(source: String, node: String?)
   // MARK: Decisions of the leader
@@ -101,7 +116,8 @@ public enum VolumeChange: Hashable, Sendable {
     case .accept, .confirm: .locatesVolumes
     case .backup(_, let change): max(change.requiredLevel, .managesVolumeData)
     case .endStep(_, let outcome): max(outcome.requiredLevel, .managesVolumeData)
-    case .move, .cancelMove, .hold: .managesVolumeData
+    case .hold(_, _, let owner): owner == .unnamed ? .managesVolumeData : .listsOperations
+    case .move, .cancelMove: .managesVolumeData
     }
   }
 
@@ -113,7 +129,8 @@ public enum VolumeChange: Hashable, Sendable {
     case .backup(let volume, let change): "volume \(volume): \(change.summary)"
     case .move(let service, let node): "move \(service) with its data to \(node ?? "another node")"
     case .cancelMove(let service): "cancel the move of \(service)"
-    case .hold(let stack, let isHeld): isHeld ? "hold stack \(stack) for a restore" : "resume stack \(stack)"
+    case .hold(let stack, let isHeld, _):
+      isHeld ? "hold stack \(stack) for a restore" : "resume stack \(stack)"
     case .endStep(let id, let outcome):
       "volume step \(id) \(outcome.verdict == .succeeded ? "done" : "failed")"
         + (outcome.message.isEmpty ? "" : ": \(outcome.message)")

@@ -94,7 +94,7 @@ public struct WorkerProjection: Sendable {
     }
     for (name, move) in full.volumeMoves where [move.from, move.to].contains(node) {
       result.volumeMoves[name] = move
-      guard move.phase != .ended else { continue }
+      guard move.isTransferring else { continue }
       storage += move.storage
       if move.to == node { started += move.services }
     }
@@ -211,7 +211,7 @@ extension TaskTemplate {
 }
 
 extension Mount {
-  fileprivate var isEngineSocket: Bool { kind == .bind && source.hasSuffix("docker.sock") }
+  var isEngineSocket: Bool { kind == .bind && source.hasSuffix("docker.sock") }
 }
 
 extension Database {

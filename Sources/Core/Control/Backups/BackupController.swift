@@ -4,25 +4,32 @@ import Raft
 extension Controllers {
   /// Backups that the schedule does not ask for wait until the database has kept its roles for this long.
   static let backupSettlesAfter = Duration.seconds(30)
-  /// A restored copy that has not started after this time no longer holds up its source's backups.
-  static let copyStartsWithin = Duration.seconds(300)
 
   /// Begins the backups and drills that are due, and moves each run on when its node has done its part.
   mutating func decideBackups(_ input: ControllerInput, _ pass: inout ControllerPass) {
     for (name, database) in input.state.databases where database.usesBackups {
       if let conflict = conflict(of: database, input) {
         pass.propose(.backup(name, .diverge(conflict)))
-      } else if let run = database.backups.run, run.phase == .opening, let copy = run.request.copy {
-        let waiting = Condition.restoredCopyOpening(run: run.id)
-        guard timers.hasHeld(waiting, for: Self.copyStartsWithin, &pass) else { continue }
-        let reason = "database \(copy) did not start; see `tercet db status \(copy)`"
-        pass.propose(.backup(name, .finish(run: run.id, BackupOutcome(.failed, reason))))
       } else if let run = database.backups.run {
-        if let change = next(of: run, database, input) { pass.propose(.backup(name, change)) }
+        let isLate = hasExpired(input.state.deadline(ofDatabaseRun: run), input, &pass)
+        if let change = next(of: run, database, input) ?? (isLate ? expiry(of: run, name, &pass) : nil) {
+          pass.propose(.backup(name, change))
+        }
       } else if let kind = due(for: database, input, &pass) {
-        pass.propose(.backup(name, .begin(BackupRequest(kind))))
+        pass.schedule(.backup(name, .begin(BackupRequest(kind))), input)
       }
     }
+  }
+
+  private func expiry(of run: BackupRun, _ name: String, _ pass: inout ControllerPass) -> BackupChange? {
+    guard run.phase == .stopping || !run.request.isInPlace else {
+      noteOverdue(run, of: name, &pass)
+      return nil
+    }
+    let reason =
+      run.request.copy.map { "database \($0) did not start; see `tercet db status \($0)`" }
+      ?? "its stack's containers did not stop in time, so nothing was replaced; see `tercet status`"
+    return .finish(run: run.id, BackupOutcome(.failed, reason))
   }
 
   /// Only the primary's finding counts: a replaced one also finds WAL that it did not write.
@@ -77,10 +84,9 @@ extension Controllers {
   private mutating func due(for database: Database, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> BackupRequest.Kind?
   {
-    // The database of a held stack may be an empty one that awaits its data.
-    guard let plan = database.specification.backup, let seen = readyPrimary(of: database, input),
-      !input.state.heldStacks.contains(database.stack)
-    else { return nil }
+    guard let plan = database.specification.backup, let seen = readyPrimary(of: database, input) else {
+      return nil
+    }
     let steady = Condition.databaseSteady(database: database.specification.name, epoch: database.epoch)
     let isSettled = timers.hasHeld(steady, for: Self.backupSettlesAfter, &pass)
     return database.backups.due(

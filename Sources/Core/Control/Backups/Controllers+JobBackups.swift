@@ -32,11 +32,11 @@ extension Controllers {
     }
     if backups.lastGoodBackup.map(isFresh) == true || plan.followsRecovery(run, of: backups) { return nil }
     let failure = backups.lastBackup.flatMap { isFresh($0) || backups.isSuspended ? $0.outcome.message : nil }
-    if backups.run == nil, !backups.isSuspended,
+    if !backups.isSuspended,
       failure == nil || backups.mayRetry(at: input.wallClockMilliseconds),
-      isReady, !pass.intents.contains(begin)
+      isReady
     {
-      pass.propose(begin)
+      pass.schedule(begin, input)
     }
     return "it waits for a fresh backup of \(kind) \(name)" + (failure.map { ", which failed: \($0)" } ?? "")
   }

@@ -110,6 +110,6 @@ extension Controllers {
       let isDue = schedule.next(after: last.startedAt).map { $0 <= now } ?? false
       guard isDue || last.startedAt > now + 86_400 else { return }
     }
-    pass.propose(.databaseChange(name, .maintenance(.vacuum(next))))
+    pass.schedule(.databaseChange(name, .maintenance(.vacuum(next))), input)
   }
 }

@@ -119,7 +119,10 @@ extension Controllers {
       input.silence(of: secondary) < settings.nodeLostAfter,
       input.state.nodes[secondary]?.availability == .active, copies[secondary]?.allowsSwitchover != false,
       copies[secondary]?.delaysSwitchover != true,
-      isFollowed == true
+      isFollowed == true,
+      // A machine that shuts down ends the other operation anyway.
+      input.state.nodes[primary]?.isDrainedForShutdown == true
+        || input.state.obstacle(to: .promote(database: name)) == nil
     {
       return .switching(from: primary, to: secondary)
     }

@@ -40,6 +40,8 @@ struct Scheduler {
   private var assumed: State?
   /// A zone that a forecast takes for lost.
   var excludedZone: String?
+  /// The drained nodes that `placeReturning` may use.
+  private var returnNodes: [String] = []
 
   /// `input.index` must have been built.
   init(_ input: ControllerInput, settings: ControlSettings, setbacks: Setbacks) {
@@ -119,6 +121,15 @@ struct Scheduler {
     return .success(best.name)
   }
 
+  /// Places a task that no active node takes on the drained one where an operation stopped it; nil if there is none.
+  mutating func placeReturning(_ name: ServiceName, _ service: ServiceState, slot: Int, revision: UInt64)
+    -> String?
+  {
+    returnNodes = input.state.returnNodes(of: name)
+    defer { returnNodes = [] }
+    return returnNodes.isEmpty ? nil : try? place(name, service, slot: slot, revision: revision).get()
+  }
+
   /// Asserts the invariants of the counts, at the end of a pass that has placed tasks.
   func checkCounts(_ pass: inout ControllerPass) {
     guard pass.checksAssertions, !added.isEmpty else { return }
@@ -162,7 +173,7 @@ struct Scheduler {
     }
     if node.zone == excludedZone { return "is lost" }
     if node.health == .lost || input.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
-    if node.availability == .drained { return "is drained" }
+    if node.availability == .drained, !returnNodes.contains(node.name) { return "is drained" }
     if input.reports[node.name]?.lacksEngine == true { return "has no container engine that answers" }
     // Not lost yet, but too quiet for a new task.
     if input.silence(of: node.name) >= settings.nodeLostAfter.half { return "does not answer" }

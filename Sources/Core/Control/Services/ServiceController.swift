@@ -105,6 +105,12 @@ struct ServicePlan: ~Copyable {
       add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
       return true
     case .failure(let unplaceable):
+      if !places.contains(where: { $0.slot == slot }),
+        let node = scheduler.placeReturning(name, service, slot: slot, revision: revision)
+      {
+        add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
+        return true
+      }
       pass.note(.taskUnplaceable, unplaceable.description, subject: "\(name)")
       return false
     }
@@ -118,7 +124,7 @@ struct ServicePlan: ~Copyable {
     }
     for task in add {
       pass.check(
-        input.state.nodes[task.node]?.takesTasks == true,
+        input.state.takesTask(of: name, on: task.node),
         "a task goes to an active, ready node with an engine")
       pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
       pass.check(

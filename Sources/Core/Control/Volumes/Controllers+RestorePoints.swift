@@ -23,15 +23,11 @@ extension Controllers {
         volume.backups.lastGoodBackup?.outcome.restorePoint?.record?.stanza != backups.generation?.stanza
       return needsBackup || other.request.isInPlace || other.request.kind == .backup && isFirst
     }
-    guard needsBackup, !backups.isSuspended, !input.state.heldStacks.contains(database.stack),
-      backups.lastBackup?.id ?? 0 < run.id
+    guard needsBackup, !backups.isSuspended, backups.lastBackup?.id ?? 0 < run.id
     else { return false }
-    guard readyPrimary(of: database, input) != nil else {
-      return !timers.hasHeld(.databaseAwaited(step: run.stepID), for: Self.databaseAnswersWithin, &pass)
-    }
     let begin = Intent.backup(database.specification.name, .begin(BackupRequest(.backup)))
-    if !pass.intents.contains(begin) { pass.propose(begin) }
-    return true
+    return readyPrimary(of: database, input) != nil && pass.schedule(begin, input)
+      || !timers.hasHeld(.databaseAwaited(step: run.stepID), for: Self.databaseAnswersWithin, &pass)
   }
 
   /// How a marking phase has ended; nil while it goes on.

@@ -2,9 +2,6 @@ import Cluster
 import Raft
 
 extension Controllers {
-  /// A move that has kept its services stopped for this long is given up.
-  static let moveStopsAtMost = Duration.seconds(1_800)
-
   /// Begins the volumes' backups and drills that are due, and moves runs and moves on when a node has done its part.
   mutating func decideVolumes(_ input: ControllerInput, _ pass: inout ControllerPass) {
     guard input.state.hasVolumeData else { return }
@@ -14,7 +11,7 @@ extension Controllers {
           pass.propose(.volume(.endStep(run.stepID, outcome)))
         }
       } else if let kind = due(for: volume, input, &pass) {
-        pass.propose(.volume(.backup(volume.name, .begin(BackupRequest(kind)))))
+        pass.schedule(.volume(.backup(volume.name, .begin(BackupRequest(kind)))), input)
       }
     }
     for move in input.state.volumeMoves.values where move.phase != .ended {
@@ -56,8 +53,12 @@ extension Controllers {
     let (state, source) = (input.state, [volume.specification.source])
     let done = BackupOutcome(.succeeded, "")
     let isBackup = run.request.kind == .backup
+    let isLate = hasExpired(state.deadline(of: run, volume), input, &pass)
     // The node may have replaced the data, so only it can end this phase.
-    if run.phase == .opening { return outcome(of: run.stepID, on: run.node, input) }
+    if run.phase == .opening {
+      if isLate { noteOverdue(run, of: volume.name, &pass) }
+      return outcome(of: run.stepID, on: run.node, input)
+    }
     if let loss = loss(of: run.node, input) { return loss }
     if isBackup, run.phase != .finishing, !state.dataNodes(ofVolume: source[0]).contains(run.node),
       run.phase == .working || state.holder(of: volume) == nil
@@ -65,9 +66,7 @@ extension Controllers {
       return BackupOutcome(.failed, "its services left node \(run.node) meanwhile")
     }
     let limit = volume.specification.procedure.timeLimit
-    if run.phase.keepsServicesStopped,
-      timers.hasHeld(.volumeStopped(run: run.id), for: limit, &pass)
-    {
+    if isLate {
       return BackupOutcome(
         .failed, "its services were stopped for \(limit.milliseconds / 1_000) s, the `time_limit`")
     }
@@ -116,8 +115,7 @@ extension Controllers {
 
   /// The node on which a backup could begin now.
   func readyHolder(of volume: VolumeState, _ input: ControllerInput) -> String? {
-    guard !volume.awaitsRestore, !input.state.heldStacks.contains(volume.stack),
-      input.state.movedService(using: volume) == nil,
+    guard !volume.awaitsRestore,
       let node = input.state.holder(of: volume), input.state.nodes[node]?.health == .ready,
       input.report(of: node, within: settings.nodeHeardWithin)?.lacksEngine == false,
       input.state.obstacle(toStoppingWritersOf: volume, on: node) == nil
@@ -135,11 +133,9 @@ extension Controllers {
     -> BackupOutcome?
   {
     if let loss = loss(of: move.to, input) ?? loss(of: move.activeNode, input) { return loss }
-    if move.phase == .stopping || move.phase == .installing,
-      timers.hasHeld(.volumeStopped(run: move.id), for: Self.moveStopsAtMost, &pass)
-    {
-      return BackupOutcome(.failed, "its services were stopped for 30 minutes")
-    }
+    let isLate = hasExpired(input.state.deadline(of: move), input, &pass)
+    if move.phase == .starting { return start(after: move, isLate: isLate, input) }
+    if isLate { return BackupOutcome(.failed, "its services were stopped for 30 minutes") }
     if let failure = outcome(of: move.receiverStepID, on: move.to, input), failure.verdict != .succeeded {
       return BackupOutcome(.failed, "on node \(move.to): \(failure.message)")
     }
@@ -154,6 +150,35 @@ extension Controllers {
     let isBusy = input.state.runningCommand(on: move.storage.map(\.source)) != nil
     return move.phase == .copying && (isBusy || input.state.nodes[move.to]?.health != .ready)
       ? nil : outcome
+  }
+
+  /// How the start of a move's services has ended; nil while one may still come to serve.
+  private func start(after move: VolumeMove, isLate: Bool, _ input: ControllerInput) -> BackupOutcome? {
+    let state = input.state
+    var isServing = true
+    for name in move.services where !state.awaitsOperator(name) {
+      guard let service = state.services[name]?.admitted, state.desiredTasks(of: service) > 0 else {
+        continue
+      }
+      let tasks = input.index.tasks(of: name)
+      let serves = tasks.contains {
+        input.phase(of: $0) == .serving || input.standing(of: $0, in: service) == .finished
+      }
+      if serves, input.silence(of: move.to) < settings.nodeHeardWithin { continue }
+      isServing = false
+      var cause = isLate ? "it was not ready in time" : nil
+      if !state.fits(name, on: move.to) { cause = "its constraints exclude that node" }
+      // One failure may be an accident.
+      let lastAttempt = service.specification.restart.maximumAttempts == 1 ? 1 : 2
+      switch tasks.last.map({ (input.standing(of: $0, in: service), $0.attempt) }) {
+      case (.abandoned(let message), _)?, (.failed(let message), lastAttempt...)?: cause = message
+      default: break
+      }
+      guard let cause else { continue }
+      return BackupOutcome(
+        .failed, "\(name) does not serve there (`tercet move \(name) \(move.from)` takes it back): \(cause)")
+    }
+    return isServing ? BackupOutcome(.succeeded, "") : nil
   }
 
   /// Why the services could not start on their new node; nil if they could.

@@ -25,7 +25,7 @@ extension ClusterSimulation {
     for move in state.volumeMoves.values
     where volumes.counted.insert("\(move.token)/\(move.phase.rawValue)").inserted {
       switch move.phase {
-      case .preparing: break
+      case .preparing, .starting: break
       case .copying: counters[.movesCopying] += 1
       case .stopping: counters[.movesStopping] += 1
       case .installing: counters[.movesInstalling] += 1

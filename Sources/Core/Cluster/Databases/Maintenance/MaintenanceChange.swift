@@ -84,15 +84,9 @@ extension Database {
     return nil
   }
 
-  /// Why the database cannot be paused now; nil if it can.
-  var refusalWhileUpgrading: String? {
-    upgrade?.isUnderWay == true
-      ? "it is being upgraded; wait, or run `tercet db upgrade \(specification.name) --cancel`" : nil
-  }
-
   private static let outdated = "its upgrade has moved on"
 
-  private var hasAllCopies: Bool {
+  var hasAllCopies: Bool {
     switch mode {
     case .sync: lineage.completeness == .complete
     case .solo: specification.zones.count < 2
@@ -104,15 +98,13 @@ extension Database {
     guard DatabaseUpgrade.versions.contains(version) else {
       return "\(version) is not a major version of Postgres"
     }
-    if let refusal = refusalWhilePaused ?? refusalWhileUpgrading { return refusal }
-    if backups.run?.request.isInPlace == true { return "it is being restored; try again afterwards" }
+    if let refusalWhilePaused { return refusalWhilePaused }
     if upgrade?.keepsData == true {
       return "its last upgrade still keeps data; run `tercet db upgrade \(specification.name) --finish` first"
     }
     guard hasAllCopies, let primary, let systemIdentifier else {
       return "it is \(mode.summary); try again when it is replicated"
     }
-    guard request == nil else { return "a restart or a copy is in progress; try again afterwards" }
     upgrade = DatabaseUpgrade(
       id: index, to: version, node: primary, epoch: epoch, oldIdentifier: systemIdentifier)
     upgrade?.onlyChecks = onlyChecks

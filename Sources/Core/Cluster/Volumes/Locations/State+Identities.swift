@@ -101,10 +101,8 @@ extension State {
       return "there is no node \(node.prefix(63)) that runs containers"
     }
     if hasStaleCopy(on: node, of: [name]) { return "node \(node) is setting its old copy of \(name) aside" }
-    if isMoving(volume: name) { return "volume \(name) is moving; wait for that" }
-    guard let declared = backedUpVolume(source: name) else { return nil }
-    if declared.awaitsRestore { return "it awaits a restore. " + Backups.choices(for: declared.name) }
-    return declared.backups.run.map { "a \($0.request.kind) of \(declared.name) is running; wait for that" }
+    guard let declared = backedUpVolume(source: name), declared.awaitsRestore else { return nil }
+    return "it awaits a restore. " + Backups.choices(for: declared.name)
   }
 
   /// Gives the data that a move or a restore will install its epoch.

@@ -1,0 +1,131 @@
+// Decides whether an operation may begin beside those under way. Whether the request makes sense by itself is for the
+// resource to say. The leader's steps are not asked, so a failover never waits.
+
+/// The demands of an intent that begins an operation, or changes a resource in one step.
+private struct Applicant {
+  /// Nil for a change in one step.
+  var kind: ClusterOperation.Kind?
+  /// The resources that it would claim, or needs in a steady state.
+  var resources: [ClusterOperation.Resource]
+  /// These must not be drained: an operator may switch such a node off at any time.
+  var nodes: [String] = []
+  /// A restore in place that names its node is the way out of one whose data does not start.
+  var replacesStuckRestore = false
+
+  /// Whether it begins although `other` claims one of its resources. It then ends the other, or runs beside it.
+  func takesPrecedence(over other: ClusterOperation) -> Bool {
+    // These never end while a server does not come up, so they must not keep a remedy or a backup away.
+    let isRepair = other.kind == .databaseRestart || other.kind == .databaseReinit
+    let changesPrimary = other.kind == .switchover || other.kind == .failover
+    let onlyAwaitsServices = other.kind == .volumeMove && other.isIrreversible
+    switch kind {
+    case .switchover, .databaseUpgrade, .volumeBackup, .volumeDrill: return false
+    case .databaseRestart: return other.kind == .databaseRestart
+    case nil, .databaseReinit, .databaseBackup, .databaseDrill, .vacuum: return isRepair || onlyAwaitsServices
+    case .upgradeRollback: return isRepair || changesPrimary || other.kind == .upgradeRollback
+    case .volumeMove: return other.kind.isRoutine || onlyAwaitsServices
+    case .databaseRestore, .databaseCopy, .volumeRestore, .jointRestore:
+      return other.kind.isRoutine || isRepair || changesPrimary || onlyAwaitsServices
+        || other.isIrreversible && replacesStuckRestore
+    case .failover, .rollout, .jobRun, .parameterCheck, .stackHold, .ingressMove, .certificateOrder,
+      .managerChange, .drain:
+      return true
+    }
+  }
+}
+
+extension State {
+  /// Why the intent has to wait for an operation or for the end of a drain, with the remedy; nil if it need not.
+  ///
+  /// - Parameter isScheduled: nobody has asked for this backup or drill. It leaves a stopped stack alone, whose data
+  ///   may be about to be replaced, and a drill also a drained node.
+  public func obstacle(to intent: Intent, isScheduled: Bool = false) -> String? {
+    guard let applicant = applicant(for: intent, isScheduled: isScheduled) else { return nil }
+    for other in operations
+    where other.claims.contains(where: applicant.resources.contains)
+      && !applicant.takesPrecedence(over: other)
+    {
+      return "\(other.id.summary) is under way; run `tercet operation wait \(other.id)`"
+        + (other.isCancellable ? ", or `cancel` in place of `wait`" : "")
+    }
+    return applicant.nodes.first { nodes[$0]?.availability == .drained }.map {
+      "node \($0) is drained; run `tercet node activate \($0)` first"
+    }
+  }
+
+  private func applicant(for intent: Intent, isScheduled: Bool) -> Applicant? {
+    switch intent {
+    case .promote(let name):
+      let secondary = Array(databases[name]?.members.dropFirst() ?? [])
+      return Applicant(kind: .switchover, resources: [.database(name)], nodes: secondary)
+    case .databaseChange(let name, let change): return applicant(for: change, ofDatabase: name)
+    case .backup(let name, .begin(let request)):
+      return databases[name].map { applicant(for: request, of: $0, isScheduled: isScheduled) }
+    case .volume(.backup(let name, .begin(let request))):
+      return volumes[name].map { applicant(for: request, of: $0, isScheduled: isScheduled) }
+    case .volume(.move(let name, let node)):
+      let group = pinGroup(of: name, on: departure(of: name, to: node))
+      return Applicant(kind: .volumeMove, resources: storageNames(of: group, on: nil).map { .volume($0) })
+    case .volume(.accept(let source, _)): return Applicant(resources: [.volume(source)])
+    // The remedies of last resort, and the steps and cancellations of operations.
+    case .takeOver, .release, .forget, .recovery, .database, .backup, .volume, .rollout, .assign, .done,
+      .failed,
+      .managerStep, .elapsed:
+      return nil
+    // Declarations and facts. An operation that one of them makes pointless ends by itself.
+    case .deploy, .remove, .scale, .rollBack, .restart, .oneOff, .label, .edit, .purge, .drain, .activate,
+      .managers, .network, .secret, .certificate, .access, .job, .ingress, .register, .health, .shutdown,
+      .cachePositions, .raise:
+      return nil
+    }
+  }
+
+  private func applicant(for change: DatabaseChange, ofDatabase name: String) -> Applicant? {
+    var applicant = Applicant(resources: [.database(name)])
+    switch change {
+    case .restart: applicant.kind = .databaseRestart
+    case .reinit: applicant.kind = .databaseReinit
+    case .maintenance(.upgrade(_, let onlyChecks)):
+      (applicant.kind, applicant.nodes) = (.databaseUpgrade, onlyChecks ? [] : databases[name]?.members ?? [])
+    case .maintenance(.rollBackUpgrade): applicant.kind = .upgradeRollback
+    case .maintenance(.vacuum(let run)) where run.finishedAt == nil: applicant.kind = .vacuum
+    case .pause: break
+    case .maintenance, .cancelReinit, .resume, .remove, .validated, .completed, .failed, .conflict,
+      .recovered,
+      .acknowledged:
+      return nil
+    }
+    return applicant
+  }
+
+  private func applicant(for request: BackupRequest, of database: Database, isScheduled: Bool) -> Applicant {
+    let name = database.specification.name
+    var applicant = Applicant(
+      kind: request.databaseKind, resources: [.backups(database: name), .database(name)])
+    applicant.add(
+      request, on: node(for: request, of: database), scheduledIn: isScheduled ? database.stack : nil)
+    if let source = source(of: request) { applicant.resources.append(.stack(source.stack)) }
+    return applicant
+  }
+
+  private func applicant(for request: BackupRequest, of volume: VolumeState, isScheduled: Bool) -> Applicant {
+    var applicant = Applicant(kind: request.volumeKind, resources: [.volume(volume.specification.source)])
+    applicant.add(
+      request, on: request.node ?? holder(of: volume), scheduledIn: isScheduled ? volume.stack : nil)
+    if request.isJoint, let database = database(of: volume) {
+      let name = database.specification.name
+      applicant.resources += [.backups(database: name), .database(name)]
+      if let primary = database.primary, nodes[primary]?.health == .ready { applicant.nodes.append(primary) }
+    }
+    return applicant
+  }
+}
+
+extension Applicant {
+  fileprivate mutating func add(_ request: BackupRequest, on node: String?, scheduledIn stack: String?) {
+    replacesStuckRestore = request.isInPlace && request.node != nil
+    if let stack { resources.append(.stack(stack)) }
+    // Data on a drained node still needs its backups, and a failed one is repeated.
+    if let node, request.kind == .restore || request.kind == .drill && stack != nil { nodes.append(node) }
+  }
+}
