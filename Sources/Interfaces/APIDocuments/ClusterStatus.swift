@@ -47,6 +47,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var volumes: [VolumeStatus]?
   /// The moves that are running; missing if there are none.
   public var moves: [MoveStatus]?
+  /// Older managers omit it.
+  public var operations: [OperationStatus]?
   /// The stacks that run no tasks until their data is restored, sorted; missing if there are none.
   public var heldStacks: [String]?
   /// Sentences for people, the worst first; empty if the cluster is healthy.

@@ -29,6 +29,7 @@ internal import Raft
 ///     {"move": {"service": "shop/search", "node": "b"}}               (see `MoveOrder`)
 ///     {"hold": {"stack": "shop", "held": true}}
 ///     {"acceptVolume": {"source": "shop_uploads", "node": "b"}}       (see `AcceptOrder`)
+///     {"cancelOperation": "volume-move:shop/search:812"}
 ///     {"moveIngress": {"stack": "shop", "node": "b"}}
 ///     {"addManager": {"id": 4, "name": "d", "zone": "c", "address": "10.0.3.11",
 ///                     "peersPort": 7444, "operatorsPort": 7443}}
@@ -78,6 +79,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case move(MoveOrder)
   case hold(HoldOrder)
   case acceptVolume(AcceptOrder)
+  case cancelOperation(OperationCancellation)
   case moveIngress(stack: String, node: String)
   case addManager(ManagerMember)
   case replaceManager(id: UInt64, by: ManagerMember)
@@ -132,8 +134,10 @@ public enum OperatorIntent: Hashable, Sendable {
     case .backup(let order) where order.database.namesVolume: .volume(.backup(order.database, order.change))
     case .backup(let order): .backup(order.database, order.change)
     case .move(let order): .volume(order.change)
-    case .hold(let order): .volume(.hold(stack: order.stack, order.held))
+    case .hold(let order):
+      .volume(.hold(stack: order.stack, order.held, owner: order.forRecovery == true ? .recovery : .unnamed))
     case .acceptVolume(let order): .volume(.accept(source: order.source, node: order.node))
+    case .cancelOperation(let order): order.intent
     case .purge(let purges): .purge(purges)
     case .drain(let node): .drain(node: node)
     case .activate(let node): .activate(node: node)
@@ -170,7 +174,7 @@ extension OperatorIntent: Codable {
     case backup, move, hold, acceptVolume
     case addManager, replaceManager, removeManager
     case runJob, stopJob
-    case moveIngress
+    case moveIngress, cancelOperation
     case rollBack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, withholdSecret, removeSecret
@@ -258,6 +262,14 @@ extension OperatorIntent: Codable {
     case .move: self = .move(try container.decode(MoveOrder.self, forKey: kind))
     case .hold: self = .hold(try container.decode(HoldOrder.self, forKey: kind))
     case .acceptVolume: self = .acceptVolume(try container.decode(AcceptOrder.self, forKey: kind))
+    case .cancelOperation:
+      let id = ClusterOperation.ID(try container.decode(String.self, forKey: kind))
+      guard let order = id.flatMap(OperationCancellation.init) else {
+        throw DecodingError.dataCorruptedError(
+          forKey: kind, in: container,
+          debugDescription: "it must be the ID of an operation that can be cancelled")
+      }
+      self = .cancelOperation(order)
     case .purge: self = .purge(try container.decode(Purging.self, forKey: kind).purges)
     case .drain: self = .drain(node: try container.decode(NodeChange.self, forKey: kind).node)
     case .activate: self = .activate(node: try container.decode(NodeChange.self, forKey: kind).node)
@@ -346,6 +358,7 @@ extension OperatorIntent: Codable {
     case .move(let order): try container.encode(order, forKey: .move)
     case .hold(let order): try container.encode(order, forKey: .hold)
     case .acceptVolume(let order): try container.encode(order, forKey: .acceptVolume)
+    case .cancelOperation(let order): try container.encode(order.id, forKey: .cancelOperation)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)
     case .drain(let node): try container.encode(NodeChange(node: node), forKey: .drain)
     case .activate(let node): try container.encode(NodeChange(node: node), forKey: .activate)

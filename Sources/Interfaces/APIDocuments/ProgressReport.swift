@@ -33,6 +33,10 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var volumes: [VolumeStatus]?
   /// The running or the last move of each service; missing if there are none.
   public var moves: [MoveStatus]?
+  /// Missing in the report on one stack. Older managers omit it.
+  public var operations: [OperationStatus]?
+  /// By drained node, the stopped services that may return to it; missing if there are none.
+  public var returningServices: [String: [String]]?
 
   package init(
     appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, leader: String? = nil,

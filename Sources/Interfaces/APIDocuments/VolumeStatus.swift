@@ -67,6 +67,8 @@ public struct MoveStatus: Hashable, Codable, Sendable {
   public var message: String
   /// Missing while it runs.
   public var succeeded: Bool?
+  /// True once the data is on `to`, even if the services then fail there; otherwise missing.
+  public var installed: Bool?
 
   package init(id: UInt64, services: [String], from: String, to: String, message: String, succeeded: Bool?) {
     self.id = id
@@ -104,8 +106,11 @@ public struct MoveOrder: Hashable, Codable, Sendable {
 public struct HoldOrder: Hashable, Codable, Sendable {
   public var stack: String
   public var held: Bool
+  /// See `HoldOwner.recovery`, which needs feature level 10.
+  public var forRecovery: Bool?
 
-  public init(stack: String, held: Bool) {
+  public init(stack: String, held: Bool, forRecovery: Bool? = nil) {
+    self.forRecovery = forRecovery
     self.stack = stack
     self.held = held
   }

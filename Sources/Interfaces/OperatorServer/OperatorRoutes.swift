@@ -39,6 +39,7 @@ struct OperatorRoutes {
     route(router, .get, "/v1/databases/{name}/backups", for: .viewer, getBackups)
     route(router, .get, "/v1/databases/{name}/history", for: .observer, getDatabaseHistory)
     route(router, .get, "/v1/jobs/{stack}/{service}/history", for: .observer, getJobHistory)
+    route(router, .get, "/v1/operations", for: .observer, needsQuorum: true, getOperations)
     route(router, .get, "/v1/watch", for: .observer, watch)
     addConnectionRoutes(to: router)
     addAccessRoutes(to: router)

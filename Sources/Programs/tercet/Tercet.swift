@@ -44,7 +44,8 @@ struct Tercet: AsyncParsableCommand {
       CommandGroup(
         name: "Cluster",
         subcommands: [
-          ManagerCommand.self, NetworkCommand.self, IngressCommand.self, ClusterStateCommand.self,
+          OperationCommand.self, ManagerCommand.self, NetworkCommand.self, IngressCommand.self,
+          ClusterStateCommand.self,
         ]),
       CommandGroup(
         name: "Access",

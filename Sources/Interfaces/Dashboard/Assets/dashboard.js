@@ -103,6 +103,15 @@ function drawRollouts(moving) {
   }));
 }
 
+// Rollouts and jobs have tables of their own.
+function drawOperations() {
+  const operations = (cluster.status.operations ?? []).filter(({ kind }) => !["rollout", "job-run"].includes(kind));
+  section("operations", "Operations", ["Operation", "Phase", "Nodes", "Owner", "Time left"], operations.map((operation) => [
+    operation.id, [operation.phase, operation.stopsServices && span("warn", " · services down")], operation.nodes.join(", ") || "–",
+    operation.owner ?? "–", operation.remainingSeconds == null ? "–" : `${operation.remainingSeconds} s`,
+  ]));
+}
+
 // --- Zones
 
 function taskChip(task) {
@@ -257,6 +266,7 @@ function draw() {
   byId("about").textContent = `cluster ${status.cluster} · answered by ${status.answeredBy}`;
   if (!document.body.classList.contains("stale")) drawProblems(moving);
   drawRollouts(moving);
+  drawOperations();
   drawZones();
   drawPlots();
   drawServices();

@@ -156,7 +156,7 @@ struct ProblemCauses {
     let template = ServiceName(service).flatMap { reader.state.services[$0]?.specification.template }
     let volumes = (status.volumes ?? []).filter { template?.mounts(anyOf: [$0.source]) == true }.map(\.name)
     let subjects = [String(service.prefix { $0 != "/" })] + volumes
-    return subjects.lazy.compactMap { first([.restoreAwaited], about: $0) }.first
+    return subjects.lazy.compactMap { first([.restoreAwaited, .restoreOverdue], about: $0) }.first
   }
 
   /// The first problem with one of the codes, which are in the order of preference.

@@ -120,6 +120,7 @@ extension Problem {
     case .backupRepositoryNotShared:
       "Remove that cause: both nodes must read and write one repository. The proof is repeated by itself."
     case .restoreAwaited: "Run the command that it names."
+    case .restoreOverdue: "Repair that node, or repeat the restore with `--node`."
     case .volumeMismatch:
       "Mount its disk, restore it with `tercet backup restore --in-place`, or choose a copy with `tercet volume accept`."
     case .volumesSplit: "Bring its volumes to one node with `tercet move`."

@@ -27,6 +27,7 @@ extension ViewReader {
     status.ingresses = ingresses
     status.certificates = certificates
     status.volumes = volumes()
+    status.operations = operations
     if case let running = moves.filter({ $0.succeeded == nil }), !running.isEmpty { status.moves = running }
     if !state.heldStacks.isEmpty { status.heldStacks = state.heldStacks }
     status.redundancy = redundancy
@@ -64,6 +65,11 @@ extension ViewReader {
     if !state.volumes.isEmpty { report.volumes = volumes(ofStack: stack).filter { $0.backup != nil } }
     if view.managers.contains(where: \.isSpare) { report.possibleLeaders = view.possibleLeaders }
     if !state.volumeMoves.isEmpty { report.moves = moves }
+    guard stack == nil else { return report }
+    report.operations = operations
+    let returning = report.drainedNodes.map { ($0, state.servicesReturning(to: $0).map(\.description)) }
+      .filter { !$0.1.isEmpty }
+    if !returning.isEmpty { report.returningServices = Dictionary(uniqueKeysWithValues: returning) }
     return report
   }
 

@@ -32,7 +32,7 @@ extension ViewReader {
         code: .volumeMismatch, message: "on node \(node), \(problem.message)",
         failedTaskIndex: failed.map(\.id.placedAt).max())
     }
-    let isMoving = state.volumeMoves.values.contains { $0.phase != .ended && $0.services.contains(name) }
+    let isMoving = state.volumeMoves.values.contains { $0.isTransferring && $0.services.contains(name) }
     return isMoving
       ? nil : state.volumeSplit(of: name).map { VolumeObstacle(code: .volumesSplit, message: $0) }
   }
@@ -123,11 +123,14 @@ extension ViewReader {
         case .copying: step
         case .stopping: "stopping, and copying the rest"
         case .installing: "putting the data in place on node \(move.to)"
+        case .starting: "starting on node \(move.to)"
         case .ended: move.outcome?.message ?? ""
         }
-      return MoveStatus(
+      var status = MoveStatus(
         id: move.id, services: move.services.filter(state.services.has).map(\.description), from: move.from,
         to: move.to, message: message, succeeded: move.outcome.map { $0.verdict == .succeeded })
+      if move.isInstalled { status.installed = true }
+      return status
     }
   }
 }

@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 
 /// The text of `tercet status`: within 80 columns, problems first.
 struct StatusText {
@@ -10,7 +11,7 @@ struct StatusText {
       + [
         managers, workers, (status.ingresses ?? []).table, services, JobText.overview(status.jobs ?? []),
         databases,
-        status.databases.backupTable(with: status.volumes ?? []), moves,
+        status.databases.backupTable(with: status.volumes ?? []), moves, operations,
         caches,
       ].filter { !$0.isEmpty })
       .joined(separator: "\n")
@@ -82,6 +83,12 @@ struct StatusText {
       ])
     }
     return table.text + "\n"
+  }
+
+  /// Without those that another table shows.
+  private var operations: String {
+    (status.operations ?? []).filter { ![.rollout, .jobRun, .volumeMove, .drain].contains($0.knownKind) }
+      .table()
   }
 
   private var moves: String {

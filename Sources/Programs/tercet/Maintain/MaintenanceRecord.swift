@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 import Foundation
 import Support
 
@@ -91,6 +92,11 @@ extension ClusterStatus {
     for database in databases
     where !database.writable || database.expectsSecondary && !database.replicated || database.paused == true {
       result.append("database \(database.name): \(database.paused == true ? "paused" : database.summary)")
+    }
+    // A drain awaits the backups on its own node. Those on others are repeated if they fail.
+    for operation in operations ?? [] where operation.occupiesNodes && operation.knownKind?.isRoutine != true
+    {
+      result.append("\(operation.summary) is under way")
     }
     return result.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
   }

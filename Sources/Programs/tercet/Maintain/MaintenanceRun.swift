@@ -88,7 +88,10 @@ struct MaintenanceRun {
   private func unfinishedDrain(of node: String, _ status: ClusterStatus) async throws -> [String] {
     let report = try await Waiting(client: client, options: .until(timeout), isSilent: true)
       .wait(for: CurrentReport(index: status.appliedIndex))
-    let drain = DrainStatus(report.drainInput(of: node, managers: status.managers.map(\.name)))
+    var input = report.drainInput(of: node, managers: status.managers.map(\.name))
+    // A backup may begin on a drained node, and is repeated if it fails.
+    input.operations.removeAll { !$0.stopsServices && ClusterOperation.ID($0.id)?.kind.isRoutine == true }
+    let drain = DrainStatus(input)
     guard drain.phase != .notDrained else { return ["\(node) was activated meanwhile"] }
     return drain.obstacles.filter { $0.phase != .blocked || !record.allowsDowntime }.map(\.description)
   }

@@ -71,6 +71,8 @@ struct DrainGoal: Goal {
       }
     case .noIngressSuccessor(let stack):
       report.ingress(of: stack).map { .init(name: "ingress \(stack)", text: $0.obstacles) }
+    case .operation(let operation):
+      .init(name: operation.id, text: "waiting for its end; see `tercet operation --help`")
     case .movingTask, .stoppingContainer, .taskInRollout, .unplacedTask, .pinnedService: nil
     }
   }

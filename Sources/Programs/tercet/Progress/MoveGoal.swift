@@ -17,6 +17,7 @@ struct MoveGoal: Goal {
     }
     switch move.succeeded {
     case nil: return .moving
+    case false? where move.installed == true: return .stuck(move.message)
     case false?: return .failed("\(service) stays on node \(move.from): \(move.message)")
     case true?:
       return awaitsServices ? ServicesGoal(index: index, names: move.services).progress(in: report) : .done
@@ -27,7 +28,8 @@ struct MoveGoal: Goal {
     guard let move = move(in: report), move.succeeded != false else { return [] }
     let head = ProgressDisplay.Item(name: "\(move.from) to \(move.to)", text: move.message)
     return [head]
-      + (move.succeeded == nil ? [] : ServicesGoal(index: index, names: move.services).items(in: report))
+      + (move.succeeded == nil && move.installed == nil
+        ? [] : ServicesGoal(index: index, names: move.services).items(in: report))
   }
 
   private func move(in report: ProgressReport) -> MoveStatus? { report.moves?.first { $0.id == index } }

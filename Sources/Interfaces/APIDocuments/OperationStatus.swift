@@ -1,0 +1,74 @@
+public import Cluster
+internal import Raft
+
+/// An operation that is under way: see `ClusterOperation`. Property names are the JSON keys.
+public struct OperationStatus: Hashable, Codable, Sendable {
+  /// Such as `volume-move:shop/zeo:812`.
+  public var id: String
+  /// Later versions may add kinds.
+  public var kind: String
+  public var subject: String
+  /// For people, as are `phase` and `claims`.
+  public var summary: String
+  public var phase: String
+  public var claims: [String]
+  public var nodes: [String]
+  /// Who began it; missing if the history does not say.
+  public var owner: String?
+  /// Until the time limit of its phase; missing if that has none.
+  public var remainingSeconds: Int?
+  public var stopsServices: Bool
+  /// A drain of one of its nodes waits for it.
+  public var occupiesNodes: Bool
+  public var cancellable: Bool
+
+  package init(_ operation: ClusterOperation) {
+    (id, kind, subject) = ("\(operation.id)", operation.kind.rawValue, operation.subject)
+    (summary, phase, claims) = (operation.id.summary, operation.phase, operation.claims.map(\.description))
+    (nodes, owner) = (operation.nodes, operation.owner)
+    remainingSeconds = operation.deadline.map { $0.remaining.milliseconds / 1_000 }
+    (stopsServices, occupiesNodes) = (operation.stopsServices, operation.kind.occupiesNodes)
+    cancellable = operation.isCancellable
+  }
+
+  /// Nil for a kind of a later version.
+  package var knownKind: ClusterOperation.Kind? { ClusterOperation.Kind(rawValue: kind) }
+}
+
+/// `GET /v1/operations`. Property names are the JSON keys.
+public struct OperationList: Hashable, Codable, Sendable {
+  /// How an operation has ended.
+  public struct Ended: Hashable, Codable, Sendable {
+    public var id: String
+    /// Missing if the cluster has no record of it.
+    public var succeeded: Bool?
+    /// For people.
+    public var message: String
+
+    package init(id: String, succeeded: Bool?, message: String) {
+      (self.id, self.succeeded, self.message) = (id, succeeded, message)
+    }
+  }
+
+  /// Entries up to here are what this document shows.
+  public var appliedIndex: UInt64
+  public var operations: [OperationStatus]
+  /// The operation that the parameter `id` names, unless it is under way.
+  public var ended: Ended?
+
+  package init(appliedIndex: UInt64, operations: [OperationStatus]) {
+    (self.appliedIndex, self.operations) = (appliedIndex, operations)
+  }
+}
+
+/// The intent `{"cancelOperation": "ID"}`. It stands for the cancellation of the operation's kind and subject.
+public struct OperationCancellation: Hashable, Sendable {
+  let id: String
+  let intent: Intent
+
+  /// Nil if that kind cannot be cancelled.
+  public init?(_ id: ClusterOperation.ID) {
+    guard let intent = id.cancellation else { return nil }
+    (self.id, self.intent) = ("\(id)", intent)
+  }
+}
