@@ -193,6 +193,8 @@ extension FeatureLevel {
   public static let locatesVolumes = FeatureLevel(rawValue: 10)
   /// A volume's backup has a `RestorePoint`, and is restored with its database in one entry: `BackupRequest.isJoint`.
   public static let restoresJointly = FeatureLevel(rawValue: 10)
+  /// The leader begins the restores and moves of a command that needs several: `DataBatch`.
+  public static let carriesBatches = FeatureLevel(rawValue: 10)
   /// The state has a run's warnings and the time since which data lacks a backup; a restore can salvage.
   public static let auditsBackups = FeatureLevel(rawValue: 10)
   /// One rule admits operations, their deadlines and holds are stored, a move awaits its services, and stopped tasks

@@ -159,7 +159,7 @@ extension Intent {
     case .drain(let node):
       IntentRule("drain \(node)", needs: .first) { state, _ in state.setAvailability(node, .drained) }
     case .activate(let node):
-      IntentRule("activate \(node)", needs: .first) { state, _ in state.setAvailability(node, .active) }
+      IntentRule("activate \(node)", needs: .first) { $0.activate(node, time: $1.time, at: $1.index) }
     case .forget(let node):
       IntentRule("forget node \(node)", needs: .forgetsNodes) { $0.forget(node: node, at: $1.index) }
     case .label(let change):

@@ -41,6 +41,7 @@ extension State {
     recordVolumes(after: proposal.intent, at: index)
     if case .accepted = outcome { recordBackups(after: proposal) }
     if case .accepted = outcome { recordVolumeData(after: proposal) }
+    if case .accepted = outcome { recordBatches(after: proposal, at: index) }
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }
     if case .accepted = outcome, !proposal.intent.isPurge {
       forgetFilledVacancies()

@@ -41,6 +41,7 @@ extension State: WireRecord {
     coder.field(84, entries: &stackRecords)
     coder.field(135, &volumes, by: \.name)
     coder.field(136, entries: &volumeMoves)
+    coder.field(170, &batches)
     coder.field(137, &staleCopies, by: \.stepID)
     coder.field(138, &heldStacks)
     coder.field(175, entries: &holdOwners)

@@ -46,6 +46,8 @@ public struct State: Hashable, Sendable {
   /// The running or the last move of each service.
   /// Invariant: a running move's services are pinned to its `from`.
   public internal(set) var volumeMoves = SortedMap<ServiceName, VolumeMove>()
+  /// Those that run, and the last that have ended.
+  public internal(set) var batches: [DataBatch] = []
   /// By `stepID`.
   public internal(set) var staleCopies = SortedMap<String, StaleCopy>()
   /// See `VolumeChange.hold`. Sorted.

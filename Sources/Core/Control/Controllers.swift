@@ -56,6 +56,7 @@ public struct Controllers: Hashable, Sendable {
       decideDatabases(input, &pass)
       decideBackups(input, &pass)
       decideVolumes(input, &pass)
+      decideBatches(input, &pass)
       decideIngresses(input, &pass)
       decideNetwork(input, &pass)
       decideServices(input, &pass)

@@ -13,13 +13,19 @@ extension RandomValues {
   }
 
   mutating func volumeChange() -> VolumeChange {
-    switch below(7) {
+    switch below(13) {
     case 0: .backup(text(), backupChange())
     case 1: .move(serviceName(), to: optional { $0.text() })
     case 2: .cancelMove(serviceName())
     case 3: .hold(stack: text(), bool(), owner: bool() ? .recovery : .unnamed)
     case 4: .accept(source: text(), node: optional { $0.text() })
     case 5: .confirm(volumeConfirmation(), node: text())
+    case 6: .beginBatch(.recover(stacks: texts()))
+    case 7: .beginBatch(.restore(volumes: texts(), BackupRequest(.restore)))
+    case 8: .beginBatch(.gather(serviceName(), on: text()))
+    case 9: .beginBatch(.evacuate(node: text()))
+    case 10: .cancelBatch(uint())
+    case 11: .advanceBatch(uint(), summary: text())
     default: .endStep(text(), backupOutcome())
     }
   }

@@ -7,7 +7,7 @@ extension ClusterOperation.Kind {
     switch self {
     case .databaseRestart, .databaseReinit, .databaseUpgrade, .upgradeRollback, .databaseBackup,
       .databaseDrill, .databaseRestore, .databaseCopy, .volumeBackup, .volumeDrill, .volumeRestore,
-      .jointRestore, .volumeMove:
+      .jointRestore, .volumeMove, .recovery, .evacuation, .restoreBatch, .moveBatch:
       true
     case .rollout, .jobRun, .switchover, .failover, .parameterCheck, .vacuum, .stackHold, .ingressMove,
       .certificateOrder, .managerChange, .drain:
@@ -44,6 +44,10 @@ extension ClusterOperation.ID {
     case .volumeRestore: "the restore of volume \(subject)"
     case .jointRestore: "the restore of volume \(subject) with its database"
     case .volumeMove: "the move of \(subject)"
+    case .recovery: "the recovery of \(subject)"
+    case .evacuation: "the move of the data off \(subject)"
+    case .restoreBatch: "the restore of the volumes \(subject)"
+    case .moveBatch: "the move of all volumes of \(subject)"
     case .stackHold: "the hold of stack \(subject)"
     case .ingressMove: "the move of the ingress of \(subject)"
     case .certificateOrder: "the order of certificate \(subject)"
@@ -61,6 +65,7 @@ extension ClusterOperation.ID {
     case .databaseBackup, .databaseDrill, .databaseRestore, .databaseCopy: .backup(subject, .cancel)
     case .volumeBackup, .volumeDrill, .volumeRestore, .jointRestore: .volume(.backup(subject, .cancel))
     case .volumeMove: service.map { .volume(.cancelMove($0)) }
+    case .recovery, .evacuation, .restoreBatch, .moveBatch: .volume(.cancelBatch(number))
     case .drain: .activate(node: subject)
     // The end of a hold may start a stack without its data, so it has a command of its own.
     case .stackHold: nil

@@ -25,6 +25,10 @@ public struct ClusterOperation: Hashable, Sendable {
     /// Of a volume, which is the subject, and its database.
     case jointRestore = "joint-restore"
     case volumeMove = "volume-move"
+    /// The goals of a `DataBatch`. Commas separate several subjects.
+    case recovery, evacuation
+    case restoreBatch = "restore-batch"
+    case moveBatch = "move-batch"
     /// A hold that no other operation owns.
     case stackHold = "stack-hold"
     case ingressMove = "ingress-move"

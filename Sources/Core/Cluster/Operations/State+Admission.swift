@@ -27,6 +27,8 @@ private struct Applicant {
     case .databaseRestore, .databaseCopy, .volumeRestore, .jointRestore:
       return other.kind.isRoutine || isRepair || changesPrimary || onlyAwaitsServices
         || other.isIrreversible && replacesStuckRestore
+    // Each of their steps applies by itself.
+    case .recovery, .evacuation, .restoreBatch, .moveBatch: return true
     case .failover, .rollout, .jobRun, .parameterCheck, .stackHold, .ingressMove, .certificateOrder,
       .managerChange, .drain:
       return true

@@ -7,7 +7,7 @@ extension State {
   /// Everything that is under way. It is derived at each call, so a controller asks only when it has something to begin.
   public var operations: [ClusterOperation] {
     var list = serviceOperations + databases.values.flatMap(operations(of:)) + runOperations
-    list += volumeMoves.compactMap(operation) + nodeOperations
+    list += volumeMoves.compactMap(operation) + batchOperations + nodeOperations
     for stack in heldStacks where !list.contains(where: { $0.heldStacks.contains(stack) }) {
       var hold = ClusterOperation(.init(.stackHold, stack), phase: "held", claims: [.stack(stack)])
       (hold.owner, hold.stopsServices) = (holdOwners[stack].map { "\($0)" }, true)

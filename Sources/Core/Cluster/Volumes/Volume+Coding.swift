@@ -65,6 +65,11 @@ extension VolumeChange: WireRecord {
       $0.add(7, at: 1, 2, Self.confirm) {
         if case .confirm(let confirmation, let node) = $0 { (confirmation, node) } else { nil }
       }
+      $0.add(20, Self.beginBatch) { if case .beginBatch(let goal) = $0 { goal } else { nil } }
+      $0.add(21, Self.cancelBatch) { if case .cancelBatch(let id) = $0 { id } else { nil } }
+      $0.add(22, at: 1, 2, Self.advanceBatch) {
+        if case .advanceBatch(let id, let summary) = $0 { (id, summary) } else { nil }
+      }
     }
   }
 }

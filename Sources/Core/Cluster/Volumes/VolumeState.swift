@@ -106,14 +106,19 @@ public enum VolumeChange: Hashable, Sendable {
   case hold(stack: String, Bool, owner: HoldOwner = .unnamed)
   /// Whatever the node has under the volume's name is its data from now on. Nil is the volume's own node.
   case accept(source: String, node: String?)
+  case beginBatch(DataBatch.Goal)
+  case cancelBatch(Index)
   // MARK: Decisions of the leader
   case confirm(VolumeConfirmation, node: String)
   /// By `VolumeStep.id`.
   case endStep(String, BackupOutcome)
+  /// The state decides how it goes on; the summary is only for the history.
+  case advanceBatch(Index, summary: String)
 
   var requiredLevel: FeatureLevel {
     switch self {
     case .accept, .confirm: .locatesVolumes
+    case .beginBatch, .cancelBatch, .advanceBatch: .carriesBatches
     case .backup(_, let change): max(change.requiredLevel, .managesVolumeData)
     case .endStep(_, let outcome): max(outcome.requiredLevel, .managesVolumeData)
     case .hold(_, _, let owner): owner == .unnamed ? .managesVolumeData : .listsOperations
@@ -126,6 +131,9 @@ public enum VolumeChange: Hashable, Sendable {
     case .accept(let source, let node):
       "accept the data of volume \(source.prefix(255)) on \(node?.prefix(63) ?? "its node")"
     case .confirm(let confirmation, let node): "node \(node) has marked volume \(confirmation.source)"
+    case .beginBatch(let goal): goal.summary
+    case .cancelBatch(let id): "cancel batch \(id)"
+    case .advanceBatch(let id, let summary): "batch \(id): \(summary)"
     case .backup(let volume, let change): "volume \(volume): \(change.summary)"
     case .move(let service, let node): "move \(service) with its data to \(node ?? "another node")"
     case .cancelMove(let service): "cancel the move of \(service)"
