@@ -19,6 +19,7 @@ internal import Raft
 ///     {"upgradeDatabase": {"database": "plone", "action": "start", "version": 18}}
 ///     {"removeDatabase": {"database": "plone"}}
 ///     {"backup": {"database": "plone", "action": "create"}}           (see `BackupOrder`)
+///     {"batch": {"evacuate": {"node": "a"}}}                          (see `BatchOrder`)
 ///     {"purge": {"purges": [{"address": {"host": "www.example.org", "path": "/news"}},
 ///                           {"ban": {"expression": "obj.http.x-url ~ ^/news/"}},
 ///                           {"key": {"name": "front-page", "soft": true}}]}}
@@ -71,6 +72,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case upgradeDatabase(DatabaseUpgradeOrder)
   case removeDatabase(String)
   case backup(BackupOrder)
+  case batch(BatchOrder)
   case purge([Purge])
   case drain(node: String)
   case activate(node: String)
@@ -133,6 +135,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .removeDatabase(let database): .databaseChange(database, .remove)
     case .backup(let order) where order.database.namesVolume: .volume(.backup(order.database, order.change))
     case .backup(let order): .backup(order.database, order.change)
+    case .batch(let order): .volume(.beginBatch(order.goal))
     case .move(let order): .volume(order.change)
     case .hold(let order):
       .volume(.hold(stack: order.stack, order.held, owner: order.forRecovery == true ? .recovery : .unnamed))
@@ -171,7 +174,7 @@ public enum OperatorIntent: Hashable, Sendable {
 extension OperatorIntent: Codable {
   private enum Kind: String, CodingKey, CaseIterable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
-    case backup, move, hold, acceptVolume
+    case backup, batch, move, hold, acceptVolume
     case addManager, replaceManager, removeManager
     case runJob, stopJob
     case moveIngress, cancelOperation
@@ -259,6 +262,7 @@ extension OperatorIntent: Codable {
     case .removeDatabase:
       self = .removeDatabase(try container.decode(NamedDatabase.self, forKey: kind).database)
     case .backup: self = .backup(try container.decode(BackupOrder.self, forKey: kind))
+    case .batch: self = .batch(try container.decode(BatchOrder.self, forKey: kind))
     case .move: self = .move(try container.decode(MoveOrder.self, forKey: kind))
     case .hold: self = .hold(try container.decode(HoldOrder.self, forKey: kind))
     case .acceptVolume: self = .acceptVolume(try container.decode(AcceptOrder.self, forKey: kind))
@@ -355,6 +359,7 @@ extension OperatorIntent: Codable {
     case .removeDatabase(let database):
       try container.encode(NamedDatabase(database: database), forKey: .removeDatabase)
     case .backup(let order): try container.encode(order, forKey: .backup)
+    case .batch(let order): try container.encode(order, forKey: .batch)
     case .move(let order): try container.encode(order, forKey: .move)
     case .hold(let order): try container.encode(order, forKey: .hold)
     case .acceptVolume(let order): try container.encode(order, forKey: .acceptVolume)

@@ -31,6 +31,8 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var certificates: [CertificateStatus]?
   /// Those with `x-backup`, sorted by name; missing if there are none.
   public var volumes: [VolumeStatus]?
+  /// Those that run, and the last that have ended; missing if there are none, and in the report of one stack.
+  public var batches: [BatchStatus]?
   /// The running or the last move of each service; missing if there are none.
   public var moves: [MoveStatus]?
   /// Missing in the report on one stack. Older managers omit it.

@@ -96,10 +96,10 @@ public struct MoveOrder: Hashable, Codable, Sendable {
   }
 
   /// The state refuses a service that does not exist.
-  var change: VolumeChange {
-    let name = ServiceName(service) ?? ServiceName(stack: "", service: String(service.prefix(127)))
-    return cancel == true ? .cancelMove(name) : .move(name, to: node)
+  var name: ServiceName {
+    ServiceName(service) ?? ServiceName(stack: "", service: String(service.prefix(127)))
   }
+  var change: VolumeChange { cancel == true ? .cancelMove(name) : .move(name, to: node) }
 }
 
 /// The intent `{"hold": {…}}`: see `VolumeChange.hold`. Property names are the JSON keys.

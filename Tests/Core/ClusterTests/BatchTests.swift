@@ -55,7 +55,8 @@ struct BatchTests {
   private mutating func startDatabase() {
     for mode in [Database.Mode.initializing(primary: "a"), .solo(primary: "a")] {
       let epoch = state.databases["db"]?.epoch ?? 0
-      replica.accept(.database(DatabaseStep(database: "db", expectedEpoch: epoch, mode: mode, systemIdentifier: 7)))
+      replica.accept(
+        .database(DatabaseStep(database: "db", expectedEpoch: epoch, mode: mode, systemIdentifier: 7)))
     }
   }
 
@@ -190,7 +191,8 @@ struct BatchTests {
     "a batch that cannot begin is refused",
     arguments: [
       DataBatch.Goal.recover(stacks: ["none"]), .evacuate(node: "none"), .gather(shopWeb, on: "a"),
-      .restore(volumes: ["shop/none"], BackupRequest(.restore)), .restore(volumes: [], BackupRequest(.backup)),
+      .restore(volumes: ["shop/none"], BackupRequest(.restore)),
+      .restore(volumes: [], BackupRequest(.backup)),
     ])
   mutating func refused(goal: DataBatch.Goal) {
     #expect(replica.apply(.volume(.beginBatch(goal))).isRefused && state.batches.isEmpty)

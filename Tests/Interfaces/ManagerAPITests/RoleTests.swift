@@ -58,6 +58,7 @@ struct RoleTests {
   func volumes(grant: Grant) async throws {
     let changes = [
       ("/v1/intents", Self.request(.acceptVolume(AcceptOrder(source: "shop_files")))),
+      ("/v1/intents", Self.request(.batch(.recover(stacks: ["shop"])))),
       ("/v1/volume-copies/delete", JSON.text(CopyDeletion(source: "shop_files", path: "/none"))),
     ]
     try await OperatorServerTests.withOperator(Self.manager(grant)) { client async throws in

@@ -175,7 +175,7 @@ def test_zeo_plone_recovered(site):
 
 @own_lab
 def test_recovery_is_repeated(site):
-    """An interrupted recovery starts nothing, and its repetitions restore each thing once."""
+    """A repeated command follows the running recovery, and restores nothing twice."""
     site.rest = {"x-databases": {"shop": {"zones": ["a", "b"], "password": "secret", "backup": dict(site.backup)}}}
     site.deploy()
     site.wait_until_served()
@@ -189,8 +189,7 @@ def test_recovery_is_repeated(site):
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as first:
         check(any("restoring database" in line for line in first.stderr), "the recovery has come to the database")
         first.kill()
-    throughout(5, "nothing runs", lambda: not running_containers())
-    check("restore_awaited" in problems(), "the status says why")
+    check(not running_containers() and "restore_awaited" in problems(), "nothing runs yet, and the status says why")
     tercet("cluster", "recover", *source)
     site.wait_until_served()
     tercet("cluster", "recover", *source)

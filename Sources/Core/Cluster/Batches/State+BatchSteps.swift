@@ -90,7 +90,9 @@ extension State {
         "stack \(stack) was running before, so its database may have new data; "
           + "`tercet backup restore \(name) --in-place` replaces that")
     }
-    if database.mode == .waiting { return .blocked("database \(name) has no node; see `tercet db status \(name)`") }
+    if database.mode == .waiting {
+      return .blocked("database \(name) has no node; see `tercet db status \(name)`")
+    }
     guard database.primary != nil else { return .wait("database \(name) is \(database.mode.summary)") }
     if let volume = lastVolume(of: database) {
       request.isJoint = true
@@ -100,7 +102,9 @@ extension State {
     return .begin(.backup(name, .begin(request)), subject: name, summary: "restoring database \(name)")
   }
 
-  private func nextRestore(of names: [String], _ request: BackupRequest, in batch: DataBatch) -> DataBatch.Next {
+  private func nextRestore(of names: [String], _ request: BackupRequest, in batch: DataBatch)
+    -> DataBatch.Next
+  {
     guard let name = names.first else { return .finish }
     guard batch.hasFinished(name), let first = volumes[name] else { return restoreStep(of: name, request) }
     // An abandoned volume awaits nothing if only its repository knows of its backups.
@@ -126,7 +130,8 @@ extension State {
 
   private func nextMove(off node: String) -> DataBatch.Next {
     guard nodes.has(node) else { return .fail("there is no node \(node.prefix(63))") }
-    if let (name, move) = volumeMoves.first(where: { $1.phase != .ended && [$1.from, $1.to].contains(node) }) {
+    if let (name, move) = volumeMoves.first(where: { $1.phase != .ended && [$1.from, $1.to].contains(node) })
+    {
       return .wait("\(name) is moving to node \(move.to)")
     }
     let pinned = services.keys.filter { updatedService(of: $0) == nil && pinningNodes(of: $0).contains(node) }
@@ -141,6 +146,7 @@ extension State {
   }
 
   private func moveStep(of service: ServiceName, to node: String) -> DataBatch.Next {
-    .begin(.volume(.move(service, to: node)), subject: "\(service)", summary: "moving \(service) to node \(node)")
+    .begin(
+      .volume(.move(service, to: node)), subject: "\(service)", summary: "moving \(service) to node \(node)")
   }
 }

@@ -31,7 +31,9 @@ extension State {
   private func refusal(ofNew batch: DataBatch) -> String? {
     switch (batch.goal, next(in: batch)) {
     case (.recover(let names), _):
-      if let name = names.first(where: { !stacks.contains($0) }) { return "there is no stack \(name.prefix(63))" }
+      if let name = names.first(where: { !stacks.contains($0) }) {
+        return "there is no stack \(name.prefix(63))"
+      }
       return names.first { recovery(of: $0) != nil }.map {
         "stack \($0) is being recovered; see `tercet operation ls`"
       }
@@ -58,7 +60,8 @@ extension State {
       {
         batch.outcome = BackupOutcome(.failed, reason)
       }
-    case .wait(let reason), .blocked(let reason), .fail(let reason): batch.outcome = BackupOutcome(.failed, reason)
+    case .wait(let reason), .blocked(let reason), .fail(let reason):
+      batch.outcome = BackupOutcome(.failed, reason)
     }
     store(batch)
     return .accepted
@@ -71,7 +74,8 @@ extension State {
       let moved = volumeMoves.first { $1.id == step.id }?.0
       let cancel: Intent =
         moved.map { .volume(.cancelMove($0)) }
-        ?? (volumes.has(step.subject) ? .volume(.backup(step.subject, .cancel)) : .backup(step.subject, .cancel))
+        ?? (volumes.has(step.subject)
+          ? .volume(.backup(step.subject, .cancel)) : .backup(step.subject, .cancel))
       if moved != nil || restores(of: step).contains(where: { $0.name == step.subject && $0.runs(step) }) {
         _ = perform(cancel, for: batch, time: time, at: index)
         endBrokenJointRestores(time: time)
@@ -97,7 +101,8 @@ extension State {
     }
     if let drained { nodes.update(drained) { $0.availability = .active } }
     defer { if let drained { nodes.update(drained) { $0.availability = .drained } } }
-    return perform(Proposal(request: nil, origin: batch.origin, wallClockMilliseconds: time, intent: intent), at: index)
+    return perform(
+      Proposal(request: nil, origin: batch.origin, wallClockMilliseconds: time, intent: intent), at: index)
   }
 
   /// The batch that has changed last is the last, so the oldest result goes first.
@@ -119,7 +124,8 @@ extension State {
         batch.outcome = BackupOutcome(.failed, "the cluster was recovered meanwhile")
         store(batch)
       } else if let stack = batch.heldStacks.first(where: { !heldStacks.contains($0) }) {
-        _ = cancelBatch(batch.id, because: "stack \(stack) was resumed or removed meanwhile", time: time, at: index)
+        _ = cancelBatch(
+          batch.id, because: "stack \(stack) was resumed or removed meanwhile", time: time, at: index)
       } else if let step = batch.step, let outcome = outcome(of: step, in: batch) {
         if outcome.verdict == .succeeded {
           batch.finished.append(step)
@@ -149,7 +155,8 @@ extension State {
       guard let result = part.backups.lastRestore else { continue }
       let subject = "\(volumes.has(part.name) ? "volume" : "database") \(part.name)"
       guard result.outcome.verdict == .succeeded else {
-        return BackupOutcome(result.outcome.verdict, "\(subject) on \(result.node): \(result.outcome.message)")
+        return BackupOutcome(
+          result.outcome.verdict, "\(subject) on \(result.node): \(result.outcome.message)")
       }
       outcome.warnings += result.outcome.warnings.map { "\(subject): \($0)" }
     }
@@ -169,7 +176,8 @@ extension State {
         guard let result = part.backups.lastRestore, result.outcome.verdict == .failed else {
           return part.backups.run?.request.isInPlace == true
         }
-        return nodes[result.node]?.health != .ready || databases[part.name].map { $0.primary != result.node } == true
+        return nodes[result.node]?.health != .ready
+          || databases[part.name].map { $0.primary != result.node } == true
       }
   }
 

@@ -62,7 +62,8 @@ extension State {
       let own = volumes[id.subject]?.backups.result(of: id.number)
       return own == .succeeded ? databases.values.compactMap { $0.backups.result(of: id.number) }.first : own
     case .volumeMove: return volumeMoves.values.first { $0.id == id.number }?.outcome?.result
-    case .recovery, .evacuation, .restoreBatch, .moveBatch: return batches.first { $0.id == id.number }?.outcome?.result
+    case .recovery, .evacuation, .restoreBatch, .moveBatch:
+      return batches.first { $0.id == id.number }?.outcome?.result
     case .stackHold: return stacks.contains(id.subject) ? .succeeded : nil
     case .certificateOrder:
       guard let certificate = certificates[id.subject], certificate.resultIndex > id.number else {

@@ -18,7 +18,8 @@ extension State {
     case .accept(let name, let node): return accept(volume: name, on: node)
     case .confirm(let confirmation, let node): return confirm(confirmation, from: node)
     case .beginBatch(let goal): return beginBatch(goal, proposal, at: index)
-    case .cancelBatch(let id): return cancelBatch(id, because: "an operator cancelled it", time: time, at: index)
+    case .cancelBatch(let id):
+      return cancelBatch(id, because: "an operator cancelled it", time: time, at: index)
     case .advanceBatch(let id, _): return advanceBatch(id, time: time, at: index)
     case .endStep(let id, let outcome):
       if let volume = volumes.values.first(where: { $0.backups.run?.stepID == id }),

@@ -60,7 +60,9 @@ extension State {
 
   /// The best node for the data of these services, besides the one that has it now; nil if none fits them all.
   public func newNode(for group: [ServiceName], besides old: String?) -> String? {
-    let fitting = nodes.values.filter { $0.name != old && evacuation(of: $0.name) == nil && misfit(of: $0.name, for: group) == nil }
+    let fitting = nodes.values.filter {
+      $0.name != old && evacuation(of: $0.name) == nil && misfit(of: $0.name, for: group) == nil
+    }
     // During a recovery no service has a task yet.
     let waiting = services.keys.filter { tasks(of: $0).isEmpty }.compactMap { pinnedNode(of: $0) }
     func load(_ node: String) -> Int { tasks(on: node).count + waiting.count { $0 == node } }

@@ -93,10 +93,12 @@ struct Diagnosis {
 
   private var volumes: [Problem] {
     let held = (status.heldStacks ?? []).map { stack in
-      Problem(
-        .restoreAwaited,
-        "stack \(stack) is stopped until its data is restored; repeat the interrupted command, or start it as it is "
-          + "with `tercet cluster resume \(stack)`", subject: stack)
+      let remedy =
+        reader.state.recovery(of: stack) == nil
+        ? "repeat the interrupted command, or start it as it is with `tercet cluster resume \(stack)`"
+        : "`tercet operation ls` shows its recovery"
+      return Problem(
+        .restoreAwaited, "stack \(stack) is stopped until its data is restored; \(remedy)", subject: stack)
     }
     return held + (status.volumes ?? []).flatMap(\.problems)
   }

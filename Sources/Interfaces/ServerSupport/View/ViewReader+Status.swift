@@ -63,6 +63,9 @@ extension ViewReader {
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
     if !state.ingresses.isEmpty { report.ingresses = ingresses }
     if !state.volumes.isEmpty { report.volumes = volumes(ofStack: stack).filter { $0.backup != nil } }
+    if stack == nil, !state.batches.isEmpty {
+      report.batches = state.batches.map { BatchStatus($0, in: state) }
+    }
     if view.managers.contains(where: \.isSpare) { report.possibleLeaders = view.possibleLeaders }
     if !state.volumeMoves.isEmpty { report.moves = moves }
     guard stack == nil else { return report }

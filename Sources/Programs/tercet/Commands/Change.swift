@@ -42,7 +42,7 @@ struct Change {
         warnings: warnings)
       return report
     } catch {
-      let failure = Self.failure(error, after: reply)
+      let failure = Self.failure(error, after: reply.index)
       if failure.code == .error, try await repeats() {
         return try await make(intent, interrupted: interrupted, goal: goal, repeats: repeats)
       }
@@ -64,12 +64,30 @@ struct Change {
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : "done")
   }
 
+  /// The same, once they have reached the goal.
+  func finish(with goal: some Goal) async throws {
+    do {
+      _ = try await Waiting(client: client, options: waiting, isSilent: cluster.json, followUp: followUp)
+        .wait(for: goal)
+    } catch {
+      throw fail(Self.failure(error, after: goal.index), at: goal.index)
+    }
+    finish(at: goal.index)
+  }
+
+  /// Prints the result of a command whose changes have failed.
+  func fail(_ failure: CommandFailure, at index: UInt64) -> CommandFailure {
+    let report = ChangeReport(index: index, outcome: .accepted, result: failure.code.word)
+    if cluster.json { Terminal.standardOutput.line(JSON.text(report)) }
+    return failure
+  }
+
   /// A committed intent proceeds even if no manager can report its progress.
-  private static func failure(_ error: any Error, after reply: IntentReply) -> CommandFailure {
+  static func failure(_ error: any Error, after index: UInt64) -> CommandFailure {
     if let failure = error as? CommandFailure { return failure }
     return CommandFailure(
       .unfinished,
-      "accepted at index \(reply.index); the cluster continues, but its progress is unknown: \(error)")
+      "accepted at index \(index); the cluster continues, but its progress is unknown: \(error)")
   }
 
   private func printResult(_ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [])

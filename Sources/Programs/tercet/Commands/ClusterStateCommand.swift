@@ -105,7 +105,9 @@ struct ClusterStateCommand: AsyncParsableCommand {
       let importer = try await source.importer(client, cluster)
       if !dryRun {
         try await importer.check()
-        try await importer.run { if !cluster.json { StandardError.line($0) } }
+        func progress(_ line: String) { if !cluster.json { StandardError.line(line) } }
+        try await importer.prepare(progress: progress)
+        try await importer.deploy(progress: progress)
       }
       let summary = ExportSummary(importer.export)
       let text = dryRun ? "the file holds \(summary.text)" : "imported \(summary.text); see `tercet status`"
@@ -118,8 +120,8 @@ struct ClusterStateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Imports an export, restores every database and volume, and then starts the stacks.",
       discussion: """
-        For a new cluster, after the loss of all zones. No service or job starts before all data is back. The command \
-        can be repeated after an interruption or a failure, and never restores anything twice.
+        For a new cluster, after the loss of all zones. No service or job starts before all data is back. Once the \
+        stacks are deployed, the cluster continues without the command. It can be repeated, and never restores anything twice.
 
         Example:
           tercet cluster recover shop.export --authority old/authority
@@ -135,15 +137,11 @@ struct ClusterStateCommand: AsyncParsableCommand {
       func progress(_ line: String) { if !cluster.json { StandardError.line(line) } }
       let importer = try await source.importer(client, cluster)
       let recovery = ClusterRecovery(
-        stacks: importer.export.stacks,
-        restoration: Restoration(client: client, cluster: cluster, timeout: timeout),
-        progress: progress)
-      try await importer.check()
-      try await recovery.holdNewStacks()
-      try await importer.run(progress: progress)
-      let suspended = try await recovery.restoreAndStart()
+        importer: importer, watch: BatchWatch(client: client, isSilent: cluster.json, timeout: timeout))
+      let warnings = try await recovery.run(progress: progress)
+      let suspended = try await recovery.suspendedBackups()
       var summary = ExportSummary(importer.export)
-      if !recovery.restoration.warnings.isEmpty { summary.warnings = recovery.restoration.warnings }
+      if !warnings.isEmpty { summary.warnings = warnings }
       Terminal.standardOutput.line(
         cluster.json ? JSON.text(summary) : "recovered \(summary.text)" + summary.omissionLines)
       for name in suspended {
@@ -156,7 +154,8 @@ struct ClusterStateCommand: AsyncParsableCommand {
   struct Resume: ClusterCommand {
     static let configuration = CommandConfiguration(
       abstract:
-        "Starts a stack that an interrupted recovery or restore has left stopped, with the data that it has.")
+        "Starts a stack that an interrupted recovery or restore has left stopped, with the data that it has.",
+      discussion: "It cancels a recovery that still restores the stack.")
 
     @Argument(help: "The stack's name.")
     var stack: String
@@ -165,7 +164,8 @@ struct ClusterStateCommand: AsyncParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       _ = try await client.status(isCurrent: true).supportedVolumes()
-      let reply = try await client.submit(.hold(HoldOrder(stack: stack, held: false)))
+      let hasOwners = try await client.supports(.listsOperations)
+      let reply = try await client.submit(.hold(HoldOrder(stack: stack, held: false, forRecovery: hasOwners)))
       let text =
         reply.outcome == .unchanged
         ? "stack \(stack) was not stopped" : "stack \(stack) starts; see `tercet ps`"

@@ -30,35 +30,27 @@ struct Drain: ClusterCommand {
     }
   }
 
-  /// Before the drain, because a service whose move fails has to start here again.
-  private func movePinnedServices(_ client: OperatorClient) async throws {
-    while true {
-      let status = try await client.status(isCurrent: true)
-      _ = try status.supportedVolumes()
-      let pinned = status.services.filter { $0.pin?.nodes.contains(node) == true }
-      // The volumes of a split service join its others.
-      let split = pinned.first { $0.pin?.elsewhere != nil }
-      guard let service = split ?? pinned.first else { return }
-      let order = MoveOrder(service: service.name, node: service.pin?.nodes.first { $0 != node })
-      var index = status.moves?.first { $0.services.contains(service.name) }?.id
-      if index == nil { index = try await client.submit(.move(order)).index }
-      Interrupt.announce(
-        "\(node) is not drained, and the move of \(service.name) continues; repeat the command")
-      _ = try await Waiting(
-        client: client, options: waiting, isSilent: cluster.json, followUp: "tercet status"
-      )
-      .wait(
-        for: MoveGoal(
-          index: index ?? 0, service: service.name, isUnchanged: false, awaitsServices: split == nil))
+  func run(with client: OperatorClient) async throws {
+    let change = Change(client: client, cluster: cluster, waiting: waiting)
+    let interrupted = "\(node) is still draining; `tercet node activate \(node)` takes it back"
+    func goal(at index: UInt64) -> DrainGoal {
+      DrainGoal(index: index, node: node, managers: client.managers.map(\.name))
     }
+    guard moveVolumes, try await hasData(client) else {
+      try await change.make(.drain(node: node), interrupted: interrupted) { goal(at: $0.index) }
+      return
+    }
+    let watch = BatchWatch(client: client, isSilent: cluster.json, timeout: waiting.timeout)
+    try await watch.checkSupport(otherwise: "run `tercet move` for each service that is pinned to \(node)")
+    let end = try await watch.run(.evacuate(node: node), interrupted: interrupted)
+    if let failure = end.failure { throw change.fail(failure, at: end.index) }
+    try await change.finish(with: goal(at: end.index))
   }
 
-  func run(with client: OperatorClient) async throws {
-    if moveVolumes { try await movePinnedServices(client) }
-    try await Change(client: client, cluster: cluster, waiting: waiting).make(
-      .drain(node: node),
-      interrupted: "\(node) is still draining; `tercet node activate \(node)` takes it back"
-    ) { DrainGoal(index: $0.index, node: node, managers: client.managers.map(\.name)) }
+  private func hasData(_ client: OperatorClient) async throws -> Bool {
+    let status = try await client.status(isCurrent: true)
+    return status.services.contains { $0.pin?.nodes.contains(node) == true }
+      || status.moves?.contains { [$0.from, $0.to].contains(node) } == true
   }
 }
 

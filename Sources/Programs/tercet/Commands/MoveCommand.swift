@@ -45,29 +45,26 @@ struct MoveCommand: ClusterCommand {
     }
     let homes = status.services.first { $0.name == name }?.pin?.nodes ?? []
     let order = MoveOrder(service: name, node: node ?? (homes.count > 1 ? homes[0] : nil))
-    for _ in homes.filter({ $0 != order.node }).dropFirst() { try await movePart(order, client) }
+    // One move takes the volumes of one node.
+    if let target = order.node, homes.count(where: { $0 != target }) > 1 {
+      return try await gather(name, on: target, change)
+    }
     try await change.make(
       .move(order),
       interrupted: "the move continues; see `tercet status`, or run `tercet move \(name) --cancel`"
     ) { MoveGoal(index: $0.index, service: name, isUnchanged: $0.outcome == .unchanged) }
   }
 
-  /// One move takes the volumes of one node.
-  private func movePart(_ order: MoveOrder, _ client: OperatorClient) async throws {
+  private func gather(_ name: String, on node: String, _ change: Change) async throws {
+    let (order, interrupted) = (BatchOrder.gather(service: name, node: node), "the moves continue")
     guard !waiting.detach else {
-      throw CommandFailure(
-        .error, "nothing was changed: the volumes of \(order.service) need several moves; leave out --detach")
+      try await change.make(.batch(order), interrupted: interrupted) { AppliedGoal(index: $0.index) }
+      return
     }
-    Interrupt.announce(
-      "only some volumes of \(order.service) are moving; see `tercet status`, and repeat the command")
-    let reply = try await client.submit(.move(order))
-    let goal = MoveGoal(
-      index: reply.index, service: order.service, isUnchanged: reply.outcome == .unchanged,
-      awaitsServices: false)
-    _ = try await Waiting(
-      client: client, options: waiting.options, isSilent: cluster.json, followUp: "tercet status"
-    )
-    .wait(for: goal)
+    let end = try await BatchWatch(client: change.client, isSilent: cluster.json, timeout: waiting.timeout)
+      .run(order, interrupted: interrupted)
+    if let failure = end.failure { throw change.fail(failure, at: end.index) }
+    try await change.finish(with: ServicesGoal(index: end.index, names: [name]))
   }
 }
 

@@ -68,7 +68,7 @@ struct ReleaseCommand: ClusterCommand {
     ) { ServicesGoal(index: $0.index, names: names) }
   }
 
-  /// The first restore moves the pin, and the other volumes then await theirs. So a repeated command goes on with those.
+  /// The first restore moves the pin, and the other volumes then await theirs. After a failure, the command goes on with those.
   private func restore(
     _ service: String, _ pin: PinStatus, in status: ClusterStatus, _ client: OperatorClient
   ) async throws {
@@ -85,7 +85,7 @@ struct ReleaseCommand: ClusterCommand {
     let isResumed = awaiting != nil
     let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
     // A repeated command asks nothing, so it gives nothing up.
-    let abandonsData = try await restoration.supports(.locatesVolumes) && !isResumed
+    let abandonsData = try await client.supports(.locatesVolumes) && !isResumed
     var restored = volumes.filter { $0.backup != nil && (!isResumed || $0.awaitsRestore) }
     let backedUp = restored.filter { $0.backup?.lastGoodBackup != nil || $0.backup?.restoredFrom != nil }
     if abandonsData, !backedUp.isEmpty { restored = backedUp }
@@ -122,15 +122,13 @@ struct ReleaseCommand: ClusterCommand {
         "Start \(names.joined(separator: ", ")) on node \(target) and give up the data on node \(node)? "
           + (facts + losses).joined(separator: "; ") + ".")
     }
-    Interrupt.announce(
-      "the restore continues; see `tercet status`, and repeat the command if a volume still waits")
     for loss in losses { restoration.warn(loss) }
+    var order = BackupOrder(database: first.name, action: .restoreInPlace)
+    (order.node, order.abandonData, order.salvage) = (target, abandonsData ? true : nil, salvage ? true : nil)
+    if let failure = try await restoration.restore(first, order, andThen: restored.dropFirst().map(\.name)) {
+      throw CommandFailure(.error, failure)
+    }
     for volume in restored {
-      var order = BackupOrder(database: volume.name, action: .restoreInPlace)
-      (order.node, order.abandonData, order.salvage) = (
-        target, abandonsData ? true : nil, salvage ? true : nil
-      )
-      try await restoration.restore(order, database: volume.database)
       guard let backup = try? await restoration.restoredBackup(of: volume.name) else {
         StandardError.line(
           "tercet: volume \(volume.name) is restored; `tercet backup ls \(volume.name)` has the backup's age")

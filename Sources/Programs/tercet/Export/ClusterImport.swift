@@ -45,8 +45,8 @@ struct ClusterImport {
     try await checkLocalImages()
   }
 
-  /// Call it after `check`.
-  func run(progress: (String) -> Void) async throws {
+  /// Sets up everything but the stacks. Call it after `check`.
+  func prepare(progress: (String) -> Void) async throws {
     // Before they exist, so that no deployer can mount one meanwhile.
     for secret in export.secrets where export.withheldSecrets?.contains(secret.id) == true {
       _ = try await client.submit(.withholdSecret(secret))
@@ -59,6 +59,10 @@ struct ClusterImport {
     }
     for secret in export.secrets { _ = try await client.submit(.createSecret(secret, replaces: replaces)) }
     for secret in export.earlierSecrets { _ = try await client.submit(.stageSecret(secret)) }
+  }
+
+  /// Call it after `prepare`.
+  func deploy(progress: (String) -> Void) async throws {
     for stack in inDependencyOrder() {
       progress("deploying \(stack.name)")
       _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))

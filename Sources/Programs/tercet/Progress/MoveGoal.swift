@@ -7,8 +7,6 @@ struct MoveGoal: Goal {
   let service: String
   /// The service was on that node already.
   let isUnchanged: Bool
-  /// False if they cannot start before another move.
-  var awaitsServices = true
 
   func progress(in report: ProgressReport) -> Progress {
     guard !isUnchanged else { return .done }
@@ -19,8 +17,7 @@ struct MoveGoal: Goal {
     case nil: return .moving
     case false? where move.installed == true: return .stuck(move.message)
     case false?: return .failed("\(service) stays on node \(move.from): \(move.message)")
-    case true?:
-      return awaitsServices ? ServicesGoal(index: index, names: move.services).progress(in: report) : .done
+    case true?: return ServicesGoal(index: index, names: move.services).progress(in: report)
     }
   }
 

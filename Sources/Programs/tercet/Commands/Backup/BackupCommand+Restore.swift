@@ -131,34 +131,18 @@ extension BackupCommand {
 
     /// The first restore moves the services, and their other volumes then await theirs.
     private func restore(
-      _ order: BackupOrder, joining joined: String?, andThen others: [VolumeStatus],
-      _ restoration: Restoration
+      _ volume: VolumeStatus, _ order: BackupOrder, andThen others: [VolumeStatus], _ restoration: Restoration
     ) async throws {
       let client = restoration.client
-      Interrupt.announce("it continues; `tercet status` then names any volume that still awaits its restore")
-      try await restoration.restore(order, database: joined)
-      var failures: [String] = []
-      for other in others {
-        guard try await BackupCommand.status(of: other.name, client).volume?.awaitsRestore == true else {
-          continue
-        }
-        var next = order
-        (next.database, next.label, next.history) = (other.name, nil, nil)
-        if other.database != joined { next.joint = nil }
-        do {
-          try await restoration.restore(next, database: other.database)
-        } catch {
-          failures.append((error as? CommandFailure)?.message ?? "\(error)")
-        }
-      }
+      let failure = try await restoration.restore(volume, order, andThen: others.map(\.name))
       let remedies = try await connectedVolumes(client).filter(\.awaitsRestore).map {
         "run `tercet backup restore \($0.name) --in-place`"
       }
-      guard failures.isEmpty, remedies.isEmpty else {
+      guard failure == nil, remedies.isEmpty else {
         throw CommandFailure(
           .unfinished,
           "volume \(database) is restored, but its services still wait: "
-            + (failures + remedies).joined(separator: "; "))
+            + ([failure].compactMap(\.self) + remedies).joined(separator: "; "))
       }
       restoration.finish(at: try await client.status(isCurrent: true).appliedIndex)
     }
@@ -175,7 +159,7 @@ extension BackupCommand {
       }
       if let other = others.first, waiting.detach {
         throw CommandFailure(
-          .error, "nothing was changed: --detach would not restore volume \(other.name) too")
+          .error, "nothing was changed: volume \(other.name) is restored too; leave out --detach")
       }
       if inPlace {
         let also = others.map { "volume \($0.name)" } + (joined.map { ["database \($0)"] } ?? [])
@@ -184,7 +168,7 @@ extension BackupCommand {
             + "and restarts stack \(volume.stack).", byTyping: database, given: confirm)
       }
       if inPlace, node != nil, !waiting.detach {
-        try await restore(order, joining: joined, andThen: others, restoration)
+        try await restore(volume, order, andThen: others, restoration)
       } else if try await BackupCommand.run(order, client, cluster, waiting) == nil {
         return
       }

@@ -2,12 +2,12 @@ import APIClient
 import APIDocuments
 import Cluster
 
-/// Restores in place, for the commands that combine several of them. It collects their warnings.
+/// Restores volumes in place on another node, and collects the warnings.
 final class Restoration {
   let client: OperatorClient
   private let cluster: ClusterOptions
   private let timeout: TimeLimit
-  private(set) var warnings: [String] = []
+  private var warnings: [String] = []
 
   init(client: OperatorClient, cluster: ClusterOptions, timeout: TimeLimit) {
     (self.client, self.cluster, self.timeout) = (client, cluster, timeout)
@@ -15,34 +15,47 @@ final class Restoration {
 
   /// Prints nothing but progress and warnings.
   ///
-  /// - Parameter database: the volume's `database`, if it has one.
-  func restore(_ order: BackupOrder, database: String? = nil) async throws {
+  /// - Parameter others: the volumes that follow the first one to its node.
+  /// - Returns: why one of `others` was not restored; nil if all were.
+  func restore(_ volume: VolumeStatus, _ order: BackupOrder, andThen others: [String]) async throws -> String?
+  {
     try await check(order)
+    guard !others.isEmpty else {
+      try await restore(order, database: volume.database)
+      return nil
+    }
+    let watch = BatchWatch(client: client, isSilent: cluster.json, timeout: timeout)
+    try await watch.checkSupport(otherwise: "use the `tercet` of their version")
+    let end = try await watch.run(
+      .restore(first: order, others: others), interrupted: "the restores continue")
+    warnings += end.batch.warnings
+    if let failure = end.failure, end.batch.finished.isEmpty { throw failure }
+    return end.failure?.message
+  }
+
+  private func restore(_ order: BackupOrder, database: String?) async throws {
+    Interrupt.announce("the restore continues; see `tercet status`")
     let reply = try await client.submit(.backup(order))
     let goal = BackupGoal(
       index: reply.index, database: order.database, joined: order.joint == true ? database : nil)
     for warning in goal.warnings(in: try await wait(for: goal)) { warn(warning) }
     if let database, order.joint != true {
-      warn("database \(database) may refer to files that the backup of volume \(order.database) lacks")
+      warn(Backups.warning(ofUnmatched: database, volume: order.database))
     }
   }
 
   /// An older manager would ignore these keys.
   func check(_ order: BackupOrder) async throws {
-    if order.salvage == true, try await !supports(.auditsBackups) {
+    if order.salvage == true, try await !client.supports(.auditsBackups) {
       throw CommandFailure(.error, "nothing was changed: --salvage needs all managers upgraded")
     }
-    if order.joint == true, try await !supports(.restoresJointly) {
+    if order.joint == true, try await !client.supports(.restoresJointly) {
       throw CommandFailure(
         .error,
         "\(order.database) was not restored: matching a volume and its database needs all managers upgraded. Until "
           + "then, restore the volume with --volume-only, and the database with --to the time when that backup began"
       )
     }
-  }
-
-  func supports(_ feature: FeatureLevel) async throws -> Bool {
-    try await client.nodes()?.featureLevel ?? 0 >= feature.rawValue
   }
 
   func warn(_ warning: String) {
@@ -61,10 +74,6 @@ final class Restoration {
   /// Prints the command's result.
   func finish(at index: UInt64) {
     Change(client: client, cluster: cluster, waiting: .until(timeout)).finish(at: index, warnings: warnings)
-  }
-
-  func hold(_ stack: String, _ isHeld: Bool) async throws -> IntentReply {
-    try await client.submit(.hold(HoldOrder(stack: stack, held: isHeld)))
   }
 
   /// The backup that a volume's present data was restored from.
