@@ -15,27 +15,15 @@ pytestmark = pytest.mark.full
 
 def kill_at(words, *arguments):
     """Runs the command until it prints these words."""
-    command = [
-        lab.program("tercet"),
-        *arguments,
-        "--timeout",
-        "2m",
-        "--home",
-        lab.DIRECTORY / "cluster/operator",
-    ]
-    with subprocess.Popen(
-        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
-    ) as process:
+    command = [lab.program("tercet"), *arguments, "--timeout", "2m", "--home", lab.DIRECTORY / "cluster/operator"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         seen = []
         for line in process.stdout:
             seen.append(line)
             if words in line:
                 process.kill()
                 break
-    check(
-        process.returncode == -9,
-        f"the command is killed at '{words}' ({''.join(seen[-1:]).strip()})",
-    )
+    check(process.returncode == -9, f"the command is killed at '{words}' ({''.join(seen[-1:]).strip()})")
 
 
 def restart_leader():
@@ -53,12 +41,7 @@ def test_killed_drain(stack):
     stack.write("two", "right")
     kill_at("a to b", "drain", "a", "--move-volumes")
     restart_leader()
-    within(
-        60,
-        "a is drained",
-        lambda: lab.status()["nodes"][0]["availability"] == "drained",
-        interval=0.5,
-    )
+    within(60, "a is drained", lambda: lab.status()["nodes"][0]["availability"] == "drained", interval=0.5)
     stack.wait_until_ready()
     check(stack.node("one") == stack.node("two") == "b", "both run on b")
     stack.check_sees("one", "left")
@@ -73,22 +56,11 @@ def test_killed_joint_restore(site):
     shop.add("a")
     tercet("backup", "create", site.volume)
     shop.add("b")
-    kill_at(
-        "restore on",
-        "backup",
-        "restore",
-        site.volume,
-        "--in-place",
-        "--confirm",
-        site.volume,
-    )
+    kill_at("restore on", "backup", "restore", site.volume, "--in-place", "--confirm", site.volume)
     restart_leader()
 
     def are_restored():
-        return all(
-            "lastRestore" in each["backup"]
-            for each in (site.status(), lab.status()["databases"][0])
-        )
+        return all("lastRestore" in each["backup"] for each in (site.status(), lab.status()["databases"][0]))
 
     within(120, "both are restored", are_restored, interval=1)
     shop.check("a")
@@ -111,10 +83,7 @@ def test_killed_release(site):
     kill_at("restore on", "release", site.service, "--restore", "--yes")
     site.wait_until_served()
     site.check_writes()
-    check(
-        (directory(lab.other(old)) / "file").read_text() == "kept",
-        "the second volume is restored",
-    )
+    check((directory(lab.other(old)) / "file").read_text() == "kept", "the second volume is restored")
 
 
 @own_lab
@@ -131,11 +100,6 @@ def test_killed_recovery(site):
     kill_at("restoring volume", "cluster", "recover", *source)
     check("recovery" in tercet("operation", "ls"), "the recovery is listed")
     restart_leader()
-    within(
-        120,
-        "the store starts",
-        lambda: any(site.containers(zone) for zone in lab.DATA_ZONES),
-        interval=1,
-    )
+    within(120, "the store starts", lambda: any(site.containers(zone) for zone in lab.DATA_ZONES), interval=1)
     shop.check("a")
     site.wait_until_served()
