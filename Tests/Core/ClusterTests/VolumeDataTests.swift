@@ -152,7 +152,7 @@ struct VolumeDataTests {
   }
 
   @Test(
-    "a move pins the service to its new node in its last entry, and not back before the old data is set aside"
+    "a move pins the service to its new node once the data is there, and not back before the old data is set aside"
   )
   mutating func move() throws {
     replica.accept(.volume(.move(zeo, to: nil)))
@@ -220,14 +220,41 @@ struct VolumeDataTests {
     replica.accept(.volume(.move(zeo, to: "b")))
   }
 
-  @Test("on a drained node a restore stops nothing, and a move that is undone says why its service waits")
+  @Test("on a drained node a restore stops nothing, and the service of a move that is undone returns once")
   mutating func drainedHolder() {
     replica.accept(.drain(node: "a"))
     #expect(begin(.restore).isRefused)
     replica.accept(.volume(.move(zeo, to: "b")))
     end("", "")
     replica.accept(.volume(.cancelMove(zeo)))
-    #expect(state.volumeMoves[zeo]?.outcome?.message.contains("cannot start there again") == true)
+    #expect(start(shopWeb, on: "a").isRefused && start(zeo, on: "a") == .accepted)
+    #expect(start(zeo, on: "a").isRefused)
+  }
+
+  @Test(
+    "the drain of its target cancels a move until the data is there, and the service starts", arguments: 0...4
+  )
+  mutating func drainedTarget(phases: Int) throws {
+    replica.accept(.volume(.move(zeo, to: "b")))
+    for _ in 0..<phases { end("") }
+    replica.accept(.drain(node: "b"))
+    #expect(try State(decoding: state.encoded()) == state)
+    #expect(state.volumeMoves[zeo]?.outcome?.verdict == (phases < 4 ? .cancelled : nil))
+    #expect(start(zeo, on: phases < 4 ? "a" : "b") == .accepted)
+  }
+
+  @Test("a new node checks the bound paths that do not come with the data", arguments: [true, false])
+  mutating func boundPaths(moves: Bool) {
+    stack.services[2].template.mounts += ["/etc/zeo.conf", "/var/run/docker.sock", "/etc/{{.Node.ID}}"].map {
+      Mount(kind: .bind, source: $0, target: "/\($0.count)", isReadOnly: true)
+    }
+    replica.accept(.deploy(stack))
+    begin(.backup, of: "shop/blobs")
+    end("backup 1")
+    if moves { replica.accept(.volume(.move(zeo, to: "b"))) } else { begin(.restore, on: "b") }
+    for seen in [state, WorkerProjection(state).state(for: "b")] {
+      #expect(seen.volumePlan(on: "b").steps.map(\.boundPaths) == [["/etc/zeo.conf"]])
+    }
   }
 
   @Test("a recovery spreads the volumes, and its import can be repeated during a restore")

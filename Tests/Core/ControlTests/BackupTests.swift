@@ -100,6 +100,32 @@ struct BackupTests {
     #expect(plan(of: "a")?.archives.map(\.drill) == [nil])
   }
 
+  @Test(
+    "a restore in place is given up if its stack does not stop, and reported if its data does not start",
+    arguments: [true, false])
+  mutating func restoreTimeLimit(stops: Bool) {
+    scene.accept(.deploy(.replicated(0)))
+    if !stops { scene.orphans = [TaskReport(task: TaskID(1), name: "shop_web.1.1", phase: .starting)] }
+    begin(BackupRequest(.restore))
+    finish()
+    for seconds in [0, 0, 599, 0] { scene.act(after: .seconds(seconds)) }
+    #expect(
+      scene.database.backups.run != nil && !scene.controllers.problems.contains { $0.code == .restoreOverdue }
+    )
+    scene.act(after: .seconds(1))
+    #expect(scene.state.isStoppedForRestore(stack: "shop") == stops)
+    #expect(scene.controllers.problems.contains { $0.code == .restoreOverdue } == stops)
+  }
+
+  @Test("a drained primary switches over only after its restore")
+  mutating func drainedPrimary() {
+    begin(BackupRequest(.restore))
+    scene.accept(.drain(node: "a"))
+    #expect(scene.reconcile().modes == [])
+    finish(.failed)
+    #expect(scene.reconcile().modes == [.switching(from: "a", to: "b")])
+  }
+
   @Test("a restored copy has no background workers")
   mutating func copyWithoutWorkers() {
     restoreCopy()

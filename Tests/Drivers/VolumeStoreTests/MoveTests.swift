@@ -48,6 +48,15 @@ struct MoveTests {
     }
   }
 
+  @Test("a receiver names a bound path that it lacks")
+  func boundPath() async throws {
+    try await Node.with { node in
+      let outcome = try await node.perform(
+        .receive(from: "a", images: []), token: "move", binding: ["/etc", "/etc/tercet-none.conf"])
+      #expect(outcome.verdict == .failed && outcome.message.hasPrefix("/etc/tercet-none.conf, "))
+    }
+  }
+
   @Test("the last pass brings every change, also one that keeps a file's size and time")
   func move() async throws {
     try await withNodes { from, to in

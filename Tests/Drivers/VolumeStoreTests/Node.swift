@@ -99,12 +99,16 @@ final class Node: Sendable {
     )
   }
 
-  func perform(_ work: VolumeStep.Work, on storage: Mount = Node.storage, token: String, id: String? = nil)
+  func perform(
+    _ work: VolumeStep.Work, on storage: Mount = Node.storage, token: String, id: String? = nil,
+    binding paths: [String] = []
+  )
     async throws -> BackupOutcome
   {
     let id = id ?? "\(token)/\(runs.add(1, ordering: .relaxed).newValue)"
     var plan = VolumePlan()
     plan.steps = [VolumeStep(id: id, token: token, subject: "test", storage: [storage], work: work)]
+    plan.steps[0].boundPaths = paths
     plan.tokens = [token]
     await driver.apply(plan)
     func outcome() -> BackupOutcome? { reports.withLock { $0.first { $0.id == id }?.outcome } }

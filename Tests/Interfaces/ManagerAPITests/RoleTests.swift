@@ -71,6 +71,20 @@ struct RoleTests {
     }
   }
 
+  @Test(
+    "every role lists operations, and a cancellation needs the role of its kind",
+    arguments: [Grant.admin, deployer, Grant(.viewer)])
+  func operations(grant: Grant) async throws {
+    let cancellation = try #require(OperationCancellation(ClusterOperation.ID(.drain, "a")))
+    try await OperatorServerTests.withOperator(Self.manager(grant)) { client async throws in
+      #expect(try await client.ask("/v1/operations").status == 200)
+      #expect(try await client.ask("/v1/operations?id=walk").status == 400)
+      let status = try await client.ask("/v1/intents", post: Self.request(.cancelOperation(cancellation)))
+        .status
+      #expect((status == 403) == (grant != .admin))
+    }
+  }
+
   @Test("a plan is refused as its deploy is, and confirms no guess of a secret")
   func plan() async throws {
     let manager = Self.manager(Self.deployer)

@@ -59,7 +59,8 @@ struct VolumeCommandTests {
       #expect(try await ana.tercet("move", "shop/web", "b", "--cancel").code == 64)
       #expect(try await ana.tercet("move", "shop/web", "--detach").code == 0)
       #expect(try await ana.tercet("status", "--json").output.contains("preparing node b"))
-      #expect(try await ana.tercet("move", "shop/web", "b").errors.contains("is moving to node b"))
+      #expect(
+        try await ana.tercet("move", "shop/web", "b").errors.contains("the move of shop/web is under way"))
       #expect(try await ana.tercet("move", "shop/web", "--cancel").code == 0)
       #expect(try await !ana.tercet("status", "--json").output.contains("preparing node b"))
       #expect(await manager.view().state.pinnedNode(of: Self.web) == "a")

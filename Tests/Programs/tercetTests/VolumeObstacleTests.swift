@@ -64,7 +64,7 @@ struct VolumeObstacleTests {
         for running in state.volumeMoves.values where running.phase != .ended {
           manager.decide(.volume(.endStep(running.stepID, BackupOutcome(.succeeded, ""))))
         }
-        return state.localVolumes.values.allSatisfy { $0.home(on: "d") != nil }
+        return state.localVolumes.values.allSatisfy { $0.home(on: "d") != nil } && state.operations.isEmpty
       }
       let result = try await move
       #expect(result.code == 0 && result.output.split(separator: "\n").count == 1, "\(result.errors)")

@@ -76,8 +76,5 @@ extension ClusterOperation.ID {
   }
 
   /// The subject as a service's name.
-  var service: ServiceName? {
-    let parts = subject.split(separator: "/").map(String.init)
-    return parts.count == 2 ? ServiceName(stack: parts[0], service: parts[1]) : nil
-  }
+  var service: ServiceName? { ServiceName(subject) }
 }

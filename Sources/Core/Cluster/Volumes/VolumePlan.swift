@@ -192,7 +192,9 @@ extension State {
     } else if run.request.kind == .backup, run.phase != .finishing {
       step.proofs = [proof(ofVolume: source, on: run.node)].compactMap(\.self)
     }
-    if run.phase == .working, run.request.isInPlace {
+    if run.phase == .working, run.request.isInPlace, run.request.node != nil,
+      localVolumes[source]?.home(on: run.node) == nil
+    {
       step.boundPaths = boundPaths(of: users(of: [source], writing: true))
     }
     if run.phase == .lastPass || run.phase == .opening {

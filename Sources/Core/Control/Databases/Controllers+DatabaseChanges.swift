@@ -37,6 +37,10 @@ extension Controllers {
       if !database.members.contains(node) || input.state.nodes[node]?.health == .lost { isOver = true }
     } else if !input.state.nodes.has(node) || database.primary == node {
       isOver = true
+    } else if !database.members.contains(node) {
+      // It is not going to return.
+      isOver =
+        isOver || database.members.count > 1 || input.state.nodes[node].map(database.belongs(on:)) == false
     }
     if isOver { pass.propose(.databaseChange(name, .completed(request: request.id, node: node))) }
   }
