@@ -73,6 +73,12 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   /// Restored data is the database's own, overwrites nothing, starts after the stack's tasks have stopped, and archives
   /// into a new stanza.
   case restoreIsClean = "restore-is-clean"
+  /// Once the faults have ended, so does every operation.
+  case operationsEnd = "operations-end"
+  /// The machines have done what an operation reports as done.
+  case successHasEffect = "success-has-effect"
+  /// A service that an operation has stopped runs again afterwards, also on a node that was drained meanwhile.
+  case stoppedServicesReturn = "stopped-services-return"
   /// A job with `tercet.backup-first` starts only after a backup that was made since its run was due.
   case backupBeforeJob = "backup-before-job"
   /// No task starts before its version's `tercet.before-update` has succeeded, and no `tercet.after-update` before the

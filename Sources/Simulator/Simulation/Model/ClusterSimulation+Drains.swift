@@ -59,6 +59,12 @@ extension ClusterSimulation {
     for (name, database) in state.databases where database.mayServe(on: node) {
       return "the log lets it serve database \(name)"
     }
+    if state.volumeMoves.values.contains(where: { $0.phase != .ended && [$0.from, $0.to].contains(node) }) {
+      return "it sends or receives a volume"
+    }
+    let runs =
+      state.volumes.values.compactMap(\.backups.run) + state.databases.values.compactMap(\.backups.run)
+    if let run = runs.first(where: { $0.node == node }) { return "it works on a \(run.request.kind)" }
     if state.ingresses.values.contains(where: { $0.holder == node }) { return "it holds the ingress" }
     return provider?.routes(to: node) == true ? "the provider routes visitors to it" : nil
   }
@@ -142,7 +148,8 @@ extension DrainStatus.Obstacle {
   fileprivate var isOfVolumeUser: Bool {
     switch self {
     case .pinnedService(ExampleStack.store.description): true
-    case .pinnedService(let name), .unplacedTask(let name): name.hasPrefix("\(VolumeLayout.stackName)/")
+    case .pinnedService(let name), .unplacedTask(let name):
+      VolumeLayout.stackNames.contains { name.hasPrefix("\($0)/") }
     default: false
     }
   }

@@ -84,7 +84,9 @@ extension ClusterSimulation {
       }
     case .clockDrift(let target, let drift):
       return each(target) { $0.setDrift(drift, of: $1) }
-    case .wallClock(let target, let offset): return each(target) { $0.machines[$1].clock.wallOffset = offset }
+    case .wallClock(let target, let offset):
+      backups.clockLeadMilliseconds = max(backups.clockLeadMilliseconds, Int64(offset.milliseconds))
+      return each(target) { $0.machines[$1].clock.wallOffset = offset }
     case .docker(let target, let fault):
       return each(eligible(target) { $0.node.runsContainers }) { $0.injectEngineFault($1, fault) }
     case .container(let target, let fault):
@@ -105,7 +107,11 @@ extension ClusterSimulation {
       return each(eligible(target) { $0.node.runsBalancer }) { $0.injectBalancerFault($1, fault) }
     case .firewall(let target, let fault):
       return each(eligible(target) { $0.node.runsContainers }) { $0.machines[$1].network.inject(fault) }
-    case .file, .repository: return false
+    case .file(let target, let fault):
+      return volumes.isActive && each(target) { $0.volumes.hosts[$1].lacksFile = fault == .missing }
+    case .repository(let fault):
+      backups.isDown = fault == .down
+      return true
     case .clients(let target, let fault):
       return each(target) { simulation, index in
         simulation.machines[index].isUnheard = fault == .unheard
@@ -113,6 +119,7 @@ extension ClusterSimulation {
       }
     case .restore(let target):
       if target == .all { for image in images.keys.sorted() { images[image] = .healthy } }
+      if target == .all { backups.isDown = false }
       return each(target) { $0.restore($1) }
     case .operate(let operation, let target): return !operate(operation, via: target).isEmpty
     }
@@ -131,6 +138,7 @@ extension ClusterSimulation {
     for fault in [BalancerFault.up, .healthy] { injectBalancerFault(index, fault) }
     machines[index].network.inject(.healthy)
     setInternet(.up, on: index)
+    if volumes.isActive { volumes.hosts[index].lacksFile = false }
     machines[index].isUnheard = false
     machines[index].isUnanswered = false
     switchOn(index)
@@ -384,7 +392,7 @@ extension ClusterSimulation {
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
       return [
         submit(
-          .deploy(addingSecret(to: addingExtras(to: stack), image: image, via: index)),
+          .deploy(addingSecret(to: addingExtras(to: keepingChoices(in: stack)), image: image, via: index)),
           to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
@@ -401,8 +409,15 @@ extension ClusterSimulation {
     case .activate(let node):
       return machines(node).map { submit(.activate(node: machines[$0].name), to: index) }
     case .forget(let node): return machines(node).map { submit(.forget(node: machines[$0].name), to: index) }
-    case .cluster, .cancel, .evacuate: return []
-    case .database(let operation, _): return operate(operation, via: index)
+    case .evacuate(let node):
+      return machines(node).map {
+        submit(.volume(.beginBatch(.evacuate(node: machines[$0].name))), to: index)
+      }
+    case .cancel(let kind): return cancelOperation(ofKind: kind, via: index)
+    case .cluster(let request, let stack):
+      return operate(request, onStack: stack ?? ExampleStack.web.stack, via: index)
+    case .database(let operation, let name):
+      return operate(operation, onDatabase: name ?? ExampleStack.database, via: index)
     case .release: return operate(.release, of: nil, on: nil, via: index)
     case .volume(let operation, let subject, let node):
       return operate(operation, of: subject, on: node, via: index)

@@ -97,7 +97,7 @@ extension ClusterSimulation {
       checkAddresses(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasIngress { noteIngress(in: state) }
-      if hasUpgrades { noteUpgrade(in: state) }
+      noteOperations(in: state)
       if losses.isActive { noteTakeovers(in: state) }
       checksDrains = state.nodes.values.contains { $0.availability == .drained }
     }

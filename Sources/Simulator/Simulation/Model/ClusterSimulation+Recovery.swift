@@ -21,6 +21,7 @@ extension ClusterSimulation {
     // Addresses in lost entries are allocated again.
     if losesCommits { addresses = AddressRule() }
     noteRecoveryOfVolumes(losingCommits: losesCommits)
+    forgetLostOperations()
     if losesCommits { cron.forgetRecords() }
     if losesCommits, isDrawn { excuseLosses() }
     for other in machines.indices where lost.others.contains(machines[other].id) {

@@ -30,8 +30,9 @@ extension ClusterSimulation {
       }
     }
     guard !taken.isEmpty, let state = newestState else { return }
-    // A volume's restore in place stops the whole stack too.
-    let stoppedAt = volumes.restores.isEmpty ? nil : state.services[ExampleStack.web]?.stoppedAt
+    // A volume's restore in place and a hold stop the whole stack too.
+    let stoppedAt =
+      volumes.restores.isEmpty && !desk.hasHeld ? nil : state.services[ExampleStack.web]?.stoppedAt
     taken.removeAll {
       state.predatesRestore($0.task, ofStack: ExampleStack.web.stack) || $0.task.placedAt < stoppedAt ?? 0
     }

@@ -85,13 +85,10 @@ public struct ClusterSimulation: Sendable {
   var losses = LossLedgers()
   var promotions: [String: UInt64] = [:]
   var lastPromotions: [String: Instant] = [:]
-  /// The system identifiers that upgrades have committed, and those of them that were rolled back.
-  var upgradedIdentifiers: [UInt64] = []
-  var abandonedIdentifiers: [UInt64] = []
-  var rowsBeforeUpgrade: Acknowledged?
-  var promotionsBeforeUpgrade: UInt64?
   var fences: [String: [Int: UInt64]] = [:]
   var backups = BackupModel()
+  var operations = OperationLedger()
+  var desk = OperatorDesk()
   var outage = DatabaseOutage()
   /// The highest epoch of the steps that were begun, by database and machine.
   var begunEpochs: [String: [Int: UInt64]] = [:]
@@ -269,6 +266,7 @@ public struct ClusterSimulation: Sendable {
       checkWayOut()
       checkSite()
     }
+    if now >= operations.nextSample { sampleOperations() }
     switch event {
     case .wake(let index, let number):
       guard machines[index].wakeNumber == number else { return }

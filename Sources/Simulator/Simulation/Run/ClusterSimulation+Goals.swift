@@ -12,7 +12,7 @@ extension ClusterSimulation {
     case .oneLeader: hasOneLeader
     case .onePrimary: hasOnePrimary
     case .primaryReachable: hasReachablePrimary
-    case .desiredIsActual: runsDesiredState
+    case .desiredIsActual: operationShortfall == nil && runsDesiredState
     case .allPurged: hasPurgedAll
     case .levelRaised: newestState?.featureLevel == understoodByAll
     case .networkReady: networkShortfall == nil
@@ -102,7 +102,7 @@ extension ClusterSimulation {
     // `volumeShortfall` judges the services that may have to wait for an operator.
     let skipsStore = isStoreRefused(in: state)
     let servers = state.services.filter { name, _ in
-      name != ExampleStack.work && name.stack != VolumeLayout.stackName
+      name != ExampleStack.work && !name.isOfLayout
         && !(skipsStore && name == ExampleStack.store)
     }
     let desired = servers.reduce(0) { $0 + state.desiredTasks(of: $1.1) }
@@ -200,6 +200,7 @@ extension ClusterSimulation {
         + "; voters: \(leader.flatMap { machines[$0].manager?.raft.membership.voters } ?? [])"
     case .onePrimary:
       (newestDatabases?.values ?? []).map(describe).joined(separator: "; ") + ", problems \(problems)"
+    case .desiredIsActual where operationShortfall != nil: "\(operationShortfall ?? ""), problems \(problems)"
     case .desiredIsActual where eventShortfall != nil: eventShortfall ?? ""
     case .desiredIsActual where updateCommandShortfall != nil: updateCommandShortfall ?? ""
     case .desiredIsActual where newestState.flatMap(ingressShortfall) != nil:

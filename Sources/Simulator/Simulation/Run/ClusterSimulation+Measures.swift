@@ -14,7 +14,8 @@ extension ClusterSimulation {
     case .leader(nil): leader == nil
     case .leader(let target?): leader.map { machines(target).contains($0) } ?? false
     case .problem(let code): reportedProblems.contains { $0.code == code }
-    case .operation: false
+    case .operation(nil): operations.running.isEmpty
+    case .operation(let kind?): operations.running.contains { $0.kind.rawValue == kind }
     case .goal(let goal): meets(goal)
     }
   }

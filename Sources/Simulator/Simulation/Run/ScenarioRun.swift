@@ -30,7 +30,10 @@ public struct ScenarioRun: Sendable {
     for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
     simulation.hasStore = scenario.settings.contains(.volume) || scenario.settings.contains(.events)
     let hasLayout = scenario.steps.flatMap(\.incidents).contains {
-      if case .operate(.stack, _) = $0 { true } else { false }
+      switch $0 {
+      case .operate(.stack, _), .operate(.cluster(.recover, _), _), .operate(.database(.copy, _), _): true
+      default: false
+      }
     }
     if simulation.hasStore || hasLayout {
       simulation.volumes.hosts = scenario.nodes.map { _ in VolumeHost() }
@@ -43,7 +46,11 @@ public struct ScenarioRun: Sendable {
     if scenario.settings.contains(.commands) { simulation.updateCommands = UpdateCommandModel() }
     simulation.probesOutside = scenario.settings.contains(.probe)
     simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
-      if case .operate(.database(.upgrade, _), _) = $0 { true } else { false }
+      if case .operate(.database(let operation, _), _) = $0 {
+        [.upgrade, .checkUpgrade].contains(operation)
+      } else {
+        false
+      }
     }
     simulation.losses.isActive = scenario.steps.flatMap(\.incidents).contains {
       switch $0 {
@@ -102,6 +109,9 @@ public struct ScenarioRun: Sendable {
     if let eventually = scenario.eventually { converge(eventually) }
     if simulation.isGoingOn { checkHistory() }
     if simulation.isGoingOn { checkReach() }
+    if simulation.isGoingOn, scenario.eventually?.goals.contains(.desiredIsActual) == true {
+      simulation.checkOperationsEnd()
+    }
     if simulation.isGoingOn, simulation.isDrawn { simulation.checkDrainFinishes(seed: seed) }
     return simulation.violation
   }

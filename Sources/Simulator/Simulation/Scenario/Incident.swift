@@ -328,7 +328,7 @@ public enum Operation: Hashable, Sendable {
   case database(DatabaseOperation, of: String? = nil)
   /// `cluster hold files`; without a name, of the example stack.
   case cluster(ClusterRequest, of: String? = nil)
-  /// `operation cancel move`: the oldest running operation of this `ClusterOperation.Kind`, or any.
+  /// `operation cancel volume-move`: a running operation of this `ClusterOperation.Kind`, or of any.
   case cancel(String?)
   /// With `pages`, a batch of that many addresses beneath the path, of a kibibyte each.
   case purge(path: String, pages: Int? = nil)

@@ -197,7 +197,7 @@ extension Scenario {
     case leader(Target?)
     /// `problem=database_copy_behind`: the status has a problem with this code.
     case problem(ProblemCode)
-    /// `operation=move`: one of this `ClusterOperation.Kind` runs. `operation=none`
+    /// `operation=volume-move`: one of this `ClusterOperation.Kind` runs. `operation=none`
     case operation(String?)
     case goal(Goal)
   }

@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Raft
 
-// MARK: Database probes and operations
+// MARK: Database probes
 
 extension ClusterSimulation {
   private static let hungAfter = Duration.seconds(10)
@@ -51,45 +51,5 @@ extension ClusterSimulation {
     }
     return specification.parameters.contains(Self.invalidParameter)
       ? .refused("Postgres rejects \(Self.invalidParameter.name)") : .done
-  }
-
-  mutating func operate(_ operation: DatabaseOperation, via index: Int) -> [UInt64] {
-    let name = ExampleStack.database
-    guard let state = newestState, state.featureLevel >= .databaseCommands,
-      let database = state.databases[name]
-    else { return [] }
-    let intent: Intent
-    switch operation {
-    case .restart: intent = .databaseChange(name, .restart(nodes: []))
-    case .reinit: intent = .databaseChange(name, .reinit(node: database.members.last ?? ""))
-    case .cancelReinit: intent = .databaseChange(name, .cancelReinit)
-    case .pause: intent = .databaseChange(name, .pause)
-    case .resume: intent = .databaseChange(name, .resume)
-    case .upgrade:
-      intent = .databaseChange(name, .maintenance(.upgrade(to: UpgradeModel.newVersion, onlyChecks: false)))
-    case .cancelUpgrade: intent = .databaseChange(name, .maintenance(.cancelUpgrade))
-    case .rollBackUpgrade: intent = .databaseChange(name, .maintenance(.rollBackUpgrade))
-    case .finishUpgrade: intent = .databaseChange(name, .maintenance(.finishUpgrade))
-    case .protect: intent = .deploy(stackWithBackups(database, in: state))
-    case .backup: intent = .backup(name, .begin(BackupRequest(.backup)))
-    case .restore: intent = .backup(name, .begin(BackupRequest(.restore)))
-    case .backupFirst:
-      var stack = ExampleStack.cronStack(skipsRunning: cronSkipsRunning == true)
-      stack.services[0].labels = [Setting(Service.backupFirstLabel, name)]
-      intent = .deploy(stack)
-    case .misconfigure, .firstZone, .secondZone, .bothZones:
-      var specification = database.specification
-      switch operation {
-      case .firstZone: specification.zones = Array(dataZones.prefix(1))
-      case .secondZone: specification.zones = Array(dataZones.suffix(1))
-      case .bothZones: specification.zones = dataZones
-      default: specification.parameters.append(Self.invalidParameter)
-      }
-      let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
-      intent = .deploy(
-        addingIngress(to: Stack(name: database.stack, services: services, databases: [specification])))
-    default: return []
-    }
-    return [submit(intent, to: index)]
   }
 }

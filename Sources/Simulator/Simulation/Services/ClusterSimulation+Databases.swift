@@ -36,7 +36,7 @@ extension ClusterSimulation {
     seen.contents?.copiedIn = model.copiedIn
     addProbes(to: &seen, of: model, on: index, source: source)
     addMaintenance(to: &seen, of: model)
-    seen.backup = backupObservation(on: index)
+    seen.backup = backupObservation(of: database, on: index)
     return seen
   }
 
@@ -130,8 +130,11 @@ extension ClusterSimulation {
     case .initialize where action.seed != nil:
       if let failure = startRestored(action.seed ?? "", &model, of: name, on: index) { return failure }
     case .initialize:
-      model.identifier = chance.draw(.action, UInt64(index), UInt64(now.nanoseconds)) | 1
+      model.identifier = model.identifier ?? chance.draw(.action, UInt64(index), UInt64(now.nanoseconds)) | 1
       model.startPrimary()
+    case .startPrimary where model.identifier == nil, .follow where model.identifier == nil,
+      .promote where model.identifier == nil:
+      return .failed("it has no data")
     case .startPrimary(let standby):
       guard model.server != .stopped || !model.isMarkedStandby else {
         return .failed("its data is a standby's; it can be promoted, not started as the primary")
@@ -215,7 +218,7 @@ extension ClusterSimulation {
       if standby == nil { acknowledge(through: model.flushed, of: name, at: index) }
       model = machines[index].databases[name] ?? model
     case .retire:
-      model = DatabaseModel()
+      model.revert(to: DatabaseModel())
       fences[name]?[index] = nil
       return .done
     case .stop where model.unresponsiveSince != nil:
@@ -231,6 +234,10 @@ extension ClusterSimulation {
       if model.isReplayPaused { stop(&model, name, on: index) }
       promote(&model, name, on: index)
     }
+    if action.request == model.completedRequest {
+      operations.effects.insert(.request(model.completedRequest, on: machines[index].name))
+    }
+    if action.step == .promote { operations.effects.insert(.promotion(of: name, on: machines[index].name)) }
     checkStanza(of: action.specification, model, on: index)
     // A tool may outlive its manager. But the manager writes the files itself: before its successor does, or never.
     if action.step != .stop, life >= model.configuredInLife {
@@ -268,10 +275,12 @@ extension ClusterSimulation {
         .noLostRow, "\(machines[index].name) was promoted without rows of \(name) that were acknowledged")
     }
     model.timeline += 1
-    if promotions[name, default: 0] >= model.timeline {
-      violate(.promoteOnce, "two servers of \(name) were promoted to timeline \(model.timeline)")
+    if !isRolledBack(model) {
+      if promotions[name, default: 0] >= model.timeline {
+        violate(.promoteOnce, "two servers of \(name) were promoted to timeline \(model.timeline)")
+      }
+      promotions[name] = model.timeline
     }
-    promotions[name] = model.timeline
     lastPromotions[name] = now
     model.fence = PrimaryFence(at: now)
     model.isMarkedStandby = false

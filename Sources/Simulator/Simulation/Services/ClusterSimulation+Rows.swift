@@ -148,7 +148,7 @@ extension ClusterSimulation {
     let done = model.waiting.prefix { $0.count <= count }
     guard let last = done.last else { return }
     machines[index].databases[database]?.waiting.removeFirst(done.count)
-    guard !abandonedIdentifiers.contains(model.identifier ?? 0) else { return }
+    guard !isRolledBack(model) else { return }
     for commit in done { losses[database].acknowledged.insert(model.wal.mark(at: commit.count)) }
     // The operator has accepted the loss of these rows too.
     guard !losses[database].givenUp.contains(index) else { return }

@@ -131,6 +131,7 @@ extension ClusterSimulation {
 
   private mutating func run(_ launch: TaskLaunch, on index: Int) {
     counters[.starts] += 1
+    noteLaunch(launch, on: index)
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
     if launch.task.service == ExampleStack.route { callProvider(launch, on: index) }
@@ -289,6 +290,7 @@ extension ClusterSimulation {
     observeCaches(on: index)
     observeHold(on: index)
     observeVolumes(on: index)
+    advanceBackups(on: index)
     if machines[index].configuration.node.runsBalancer { observeBalancer(on: index) }
     for name in databases where runsDatabases {
       let seen = observation(of: name, on: index)

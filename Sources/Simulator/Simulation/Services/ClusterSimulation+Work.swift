@@ -10,7 +10,7 @@ extension ClusterSimulation {
   mutating func checkWork(_ task: Task, on index: Int) {
     // Each run of the cron job uses the same slot again; `CronRule` checks those.
     guard ![ExampleStack.cron, ExampleStack.repair, ExampleStack.route].contains(task.service) else { return }
-    guard task.service.updateStage == nil, task.service.stack != VolumeLayout.stackName else { return }
+    guard task.service.updateStage == nil, !task.service.isOfLayout else { return }
     let hasRun = task.service == ExampleStack.work && machines[index].containers.pruned.contains(task.id)
     if hasRun || machines[index].process?.manager.hasDone(task) == true {
       violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")

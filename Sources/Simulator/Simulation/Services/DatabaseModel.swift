@@ -180,6 +180,7 @@ public struct DatabaseModel: Sendable {
     (identifier, timeline, wal, shutdown) = (other.identifier, other.timeline, other.wal, other.shutdown)
     (isMarkedStandby, upgrade.version, configuration) = (other.isMarkedStandby, other.upgrade.version, nil)
     (received, replayed, isFreshCopy) = (0, 0, false)
+    (history, isDamaged) = (other.history, other.isDamaged)
     flushAll()
   }
 

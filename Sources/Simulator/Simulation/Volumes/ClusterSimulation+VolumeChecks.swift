@@ -17,7 +17,8 @@ extension ClusterSimulation {
     // Only the model starts a container unseen after its manager's death: a real engine shows it before it starts.
     if orphanedStarts.contains(task.id), newestState?.tasks.has(task.id) != true { return }
     let user = VolumeUser(
-      task: task, machine: index, mounts: launch.template.mounts, placedAt: volumes.placements[task.id] ?? now
+      task: task, machine: index, mounts: launch.template.mounts.filter { $0.kind != .bind },
+      placedAt: volumes.placements[task.id] ?? now
     )
     volumes.hosts[index].users[task.id] = user
     for mount in user.mounts {

@@ -26,7 +26,13 @@ extension ClusterSimulation {
 
   /// The failure of a launch whose container must not mount its volumes; nil if it may.
   mutating func verifyVolumes(of launch: TaskLaunch, on index: Int) -> ActionResult? {
-    guard volumes.isActive, !launch.volumes.isEmpty else { return nil }
+    guard volumes.isActive else { return nil }
+    if volumes.hosts[index].lacksFile, launch.template.mounts(anyOf: [VolumeLayout.boundFile]),
+      !machines[index].containers.has(launch.task.id)
+    {
+      return .failed("bind source path does not exist")
+    }
+    guard !launch.volumes.isEmpty else { return nil }
     volumes.hosts[index].driver?.nextSurvey = .origin
     guard !machines[index].containers.isDown, !machines[index].containers.has(launch.task.id) else {
       return nil
@@ -66,7 +72,9 @@ extension ClusterSimulation {
     schedule(.notice(machine: index), after: time)
     checkStopped(for: step, on: index)
     var work = VolumeHost.Work(step: step, endsAt: now + time)
-    if step.work != .install, !step.proofs.isEmpty {
+    if volumes.hosts[index].lacksFile, step.boundPaths.contains(VolumeLayout.boundFile) {
+      work.outcome = BackupOutcome(.failed, "\(VolumeLayout.boundFile) does not exist")
+    } else if step.work != .install, !step.proofs.isEmpty {
       work.outcome =
         machines[index].containers.isDown
         ? Self.engineDown : verify(step.proofs, on: index).map { BackupOutcome(.failed, $0) }
@@ -129,14 +137,9 @@ extension ClusterSimulation {
     switch step.work {
     case .findRepository: break
     case .receive: for name in names { volumes.hosts[index].create(name) }
-    case .backUp(_, let pass): return backUp(names[0], pass, step, on: index)
-    case .restore(let job):
-      volumes.hosts[index].create(names[0])
-      guard volumes[names[0]].hasBackup else { return BackupOutcome(.failed, "there is no backup") }
-      let content = volumes.newContent()
-      volumes.hosts[index].staged[step.token] = [names[0]: content]
-      if job.run.request.isInPlace { volumes.restores.insert(step.token) }
-      return BackupOutcome(.succeeded, "restored")
+    case .backUp(let job, let pass):
+      return backups.isDown ? Self.repositoryDown : backUp(job, pass, step, on: index)
+    case .restore(let job): return backups.isDown ? Self.repositoryDown : restore(job, on: index)
     case .send(let node, let isLast):
       for name in names { volumes.hosts[index].create(name) }
       guard let receiver = machine(named: node), network.connects(index, receiver),
@@ -156,18 +159,39 @@ extension ClusterSimulation {
   }
 
   private mutating func backUp(
-    _ volume: String, _ pass: VolumeStep.BackupPass, _ step: VolumeStep, on index: Int
+    _ job: VolumeJob, _ pass: VolumeStep.BackupPass, _ step: VolumeStep, on index: Int
   )
     -> BackupOutcome
   {
+    let volume = job.run.specification.source
     guard pass == .finish || volumes.hosts[index].directories.has(volume) else {
       return BackupOutcome(.failed, "there is no such volume")
     }
     if pass == .last || pass == .whole { checkBackup(of: volume, by: step, on: index) }
     guard pass == .finish || pass == .whole else { return Self.stepDone }
-    volumes[volume].hasBackup = true
+    let point = job.restorePoint ?? RestorePoint(milliseconds: wallMilliseconds(of: index))
+    volumes[volume].backup = (job.run.owners.first?.cluster ?? "", point)
+    operations.effects.insert(.run(step.token, of: volume))
     counters[.volumeBackups] += 1
     return BackupOutcome(.succeeded, "backup \(step.token)")
+  }
+
+  private mutating func restore(_ job: VolumeJob, on index: Int) -> BackupOutcome {
+    let (volume, token) = (job.run.specification.source, job.run.token)
+    volumes.hosts[index].create(volume)
+    guard let backup = volumes[volume].backup else { return BackupOutcome(.failed, "there is no backup") }
+    var outcome = BackupOutcome(.succeeded, "backup \(token) is restored")
+    guard job.run.request.isInPlace else {
+      operations.effects.insert(.run(token, of: volume))
+      return outcome
+    }
+    let content = volumes.newContent()
+    volumes.hosts[index].staged[token] = [volume: content]
+    volumes.restores.insert(token)
+    operations.volumePoints[token] = backup.point
+    outcome.origin = RestoreOrigin(cluster: backup.cluster, stanza: volume, label: token)
+    outcome.restorePoint = backup.point
+    return outcome
   }
 
   private mutating func install(_ step: VolumeStep, on index: Int) -> BackupOutcome {
@@ -179,6 +203,7 @@ extension ClusterSimulation {
       volumes.hosts[index].directories[volume] = .init(
         content: content, mark: step.proofs.first { $0.source == volume }?.epoch,
         installedAt: invariants.appliedAnywhere)
+      operations.effects.insert(.run(step.token, of: volume))
       guard volumes.restores.contains(step.token) else { continue }
       volumes[volume].newest?.append(content)
       counters[.volumeRestores] += 1

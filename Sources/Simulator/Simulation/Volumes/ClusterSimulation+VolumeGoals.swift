@@ -6,12 +6,6 @@ extension ClusterSimulation {
   /// Describes unfinished work on volumes, or a service that waits without a reason; nil if there is neither.
   func volumeShortfall(_ state: State) -> String? {
     guard volumes.isActive else { return nil }
-    if let (name, move) = state.volumeMoves.first(where: { $1.phase != .ended }) {
-      return "the move of \(name) is \(move.phase)"
-    }
-    if let volume = state.volumes.values.first(where: { $0.backups.run?.request.kind == .restore }) {
-      return "the restore of \(volume.name) has not ended"
-    }
     if let copy = state.staleCopies.values.first { return "\(copy.node) has not set its old data aside" }
     let waiting = waitingServices(in: state)
     if let (name, lack) = waiting.first(where: { !hasReasonToWait($0.name, in: state) }) {
@@ -26,13 +20,13 @@ extension ClusterSimulation {
     return nil
   }
 
-  /// The services of the stack `files` that do not run as deployed, and the store if its volume has a mismatch.
+  /// The services of layouts that do not run as deployed, and the store if its volume has a mismatch.
   func waitingServices(in state: State) -> [(name: ServiceName, lack: String)] {
     state.services.keys.compactMap { name in
       if name == ExampleStack.store {
         return isStoreRefused(in: state) ? (name, "is refused its volume") : nil
       }
-      return name.stack == VolumeLayout.stackName ? lack(of: name, in: state).map { (name, $0) } : nil
+      return name.isOfLayout ? lack(of: name, in: state).map { (name, $0) } : nil
     }
   }
 
@@ -72,7 +66,7 @@ extension ClusterSimulation {
   }
 
   /// The status derives an awaited restore and a waiting job from the state.
-  private func hasReasonToWait(_ name: ServiceName, in state: State) -> Bool {
+  func hasReasonToWait(_ name: ServiceName, in state: State) -> Bool {
     let awaited = state.volumes.values.filter(\.awaitsRestore).map(\.specification.source)
     if state.users(of: awaited).contains(name) || hasMismatch(name, in: state) { return true }
     let codes = reportedProblems.filter { $0.subject == name.description }.map(\.code)
@@ -85,7 +79,7 @@ extension ClusterSimulation {
 }
 
 extension ContainerObservation {
-  fileprivate func isOf(_ service: ServiceName) -> Bool {
+  func isOf(_ service: ServiceName) -> Bool {
     name.hasPrefix("\(service.stack)_\(service.service).")
   }
 }

@@ -7,9 +7,7 @@ extension ClusterSimulation {
     switch operation {
     case .deploy(let layout):
       let stack = layout.stack
-      for volume in stack.volumes ?? [] where volume.awaitsRestore == true {
-        volumes[volume.source].hasBackup = true
-      }
+      addLostBackups(of: stack)
       return submit(.deploy(stack), to: index)
     case .rollBack(let service):
       return submit(.rollBack(ServiceName(stack: VolumeLayout.stackName, service: service)), to: index)
@@ -30,34 +28,37 @@ extension ClusterSimulation {
     let node = target.flatMap { machines($0).first }.map { machines[$0].name }
     // The operator reads this in `tercet volume ls`.
     let home = state.localVolumes[volume.source]?.homes.first?.node
+    let name = "\(service.stack)/\(volume.name)"
     var intent: Intent?
     switch operation {
+    case .move where state.volumeSplit(of: service) != nil:
+      intent = (node ?? state.pinnedNode(of: service)).map { .volume(.beginBatch(.gather(service, on: $0))) }
     case .move: intent = .volume(.move(service, to: node))
     case .cancelMove: intent = .volume(.cancelMove(service))
     case .release: intent = state.pinnedNode(of: service).map { .release(service, from: $0) }
-    case .protect: intent = .deploy(stack(service.stack, in: state, adding: volume))
+    case .protect, .protectJointly:
+      var volume = volume
+      if operation == .protectJointly { volume.procedure.database = ExampleStack.database }
+      return redeploy(service.stack, via: index) { $0.protect(volume) }
     case .accept: intent = (node ?? home).map { .volume(.accept(source: volume.source, node: $0)) }
     case .delete: delete(volume.source)
-    case .backup, .restore, .restoreElsewhere:
-      var request = BackupRequest(operation == .backup ? .backup : .restore)
-      request.node = node
-      if operation == .restoreElsewhere {
-        request.node = node ?? state.newNode(for: state.users(of: [volume.source]), besides: home)
-        request.abandonsData = true
-      }
-      intent = .volume(.backup("\(service.stack)/\(volume.name)", .begin(request)))
-    default: break
+    case .backup: intent = .volume(.backup(name, .begin(BackupRequest(.backup))))
+    case .drill: intent = .volume(.backup(name, .begin(BackupRequest(.drill))))
+    case .cancelBackup: intent = .volume(.backup(name, .cancel))
+    case .restore, .restoreBeside, .restoreJointly:
+      var request = BackupRequest(.restore)
+      (request.node, request.isJoint) = (node, operation == .restoreJointly)
+      if operation == .restoreBeside { request.copy = "" }
+      intent = .volume(.backup(name, .begin(request)))
+    case .restoreElsewhere:
+      var request = BackupRequest(.restore)
+      request.node = node ?? state.newNode(for: state.users(of: [volume.source]), besides: home)
+      request.abandonsData = true
+      let group = state.volumes[name].map(state.group(of:))
+      let others = state.volumes.values.filter { $0.name != name && state.group(of: $0) == group }
+      intent = .volume(.beginBatch(.restore(volumes: [name] + others.map(\.name), request)))
     }
     return intent.map { [submit($0, to: index)] } ?? []
-  }
-
-  private func stack(_ name: String, in state: State, adding volume: VolumeSpecification) -> Stack {
-    var stack = Stack(
-      name: name, services: state.services.filter { $0.0.stack == name }.map(\.1.specification),
-      databases: state.databases.values.filter { $0.stack == name }.map(\.specification))
-    stack.volumes =
-      (state.volumeSpecifications(ofStack: name) ?? []).filter { $0.name != volume.name } + [volume]
-    return name == ExampleStack.store.stack ? addingIngress(to: stack) : stack
   }
 
   /// Deletes the newest data, unless a step is reading it: the model's copies take no time, and could not fail halfway.

@@ -1,13 +1,18 @@
-import Cluster
+package import Cluster
 import Raft
 
 extension VolumeLayout {
-  static let stackName = "files"
+  package static let stackName = "files"
 
-  var stack: Stack {
-    var stack = Stack(name: Self.stackName, services: members.map(\.service).sorted { $0.name < $1.name })
+  /// The stacks that are made from layouts. They are not part of the site.
+  static let stackNames = [stackName, ExampleStack.staging, ExampleStack.lost]
+
+  package var stack: Stack { stack(named: Self.stackName) }
+
+  func stack(named stackName: String) -> Stack {
+    var stack = Stack(name: stackName, services: members.map { $0.service(ofStack: stackName) })
     let declared = (backedUp + imported).sorted().map { name in
-      var volume = VolumeSpecification(backingUp: name, ofStack: Self.stackName)
+      var volume = VolumeSpecification(backingUp: name, ofStack: stackName)
       if imported.contains(name) { volume.awaitsRestore = true }
       return volume
     }
@@ -18,13 +23,17 @@ extension VolumeLayout {
 
 extension VolumeLayout.Member {
   /// A job is due every ten seconds.
-  fileprivate var service: Service {
+  fileprivate func service(ofStack stack: String) -> Service {
     var template = TaskTemplate(image: "files:1")
     template.mounts = uses.map {
       Mount(
-        kind: .volume(driverOptions: []), source: "\(VolumeLayout.stackName)_\($0.volume)",
+        kind: .volume(driverOptions: []), source: "\(stack)_\($0.volume)",
         target: "/\($0.volume)",
         isReadOnly: $0.isReadOnly)
+    }
+    if bindsFile {
+      template.mounts.append(
+        Mount(kind: .bind, source: VolumeLayout.boundFile, target: "/app.conf", isReadOnly: true))
     }
     let update = UpdatePolicy(
       monitor: .seconds(2), failureAction: .rollBack, order: startsFirst ? .startFirst : .stopFirst)
@@ -41,12 +50,15 @@ extension VolumeLayout.Member {
 }
 
 extension VolumeSpecification {
-  /// The backups stop the volume's writers. Only a year's first minute is scheduled.
-  init(backingUp name: String, ofStack stack: String) {
-    let settings = (try? Schedule("@yearly")).map { BackupSettings(repository: "/backups", schedule: $0) }
-    self.init(name: name, source: "\(stack)_\(name)", backup: settings)
+  /// The backups stop the volume's writers.
+  package init(backingUp name: String, ofStack stack: String) {
+    self.init(name: name, source: "\(stack)_\(name)", backup: BackupSettings.yearly)
     procedure.stops = true
   }
+}
+
+extension ServiceName {
+  var isOfLayout: Bool { VolumeLayout.stackNames.contains(stack) }
 }
 
 extension TaskLaunch {
@@ -55,5 +67,5 @@ extension TaskLaunch {
 
 extension ContainerObservation {
   var isOfStore: Bool { name.hasPrefix("example_store.") }
-  var isOfLayout: Bool { name.hasPrefix("files_") }
+  var isOfLayout: Bool { VolumeLayout.stackNames.contains { name.hasPrefix($0 + "_") } }
 }

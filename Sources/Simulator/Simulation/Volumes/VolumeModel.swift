@@ -38,6 +38,8 @@ struct VolumeHost: Sendable {
   /// The containers that were started with volumes. Looked up only.
   var users: [TaskID: VolumeUser] = [:]
   var driver: Driver?
+  /// The machine has no `VolumeLayout.boundFile`.
+  var lacksFile = false
 
   mutating func create(_ volume: String) { directories[volume] = directories[volume] ?? Directory() }
 
@@ -84,7 +86,8 @@ struct VolumeHistory: Sendable {
   var wasDeleted = false
   /// It has awaited a restore.
   var wasAwaited = false
-  var hasBackup = false
+  /// Its newest backup, and the cluster that made it.
+  var backup: (cluster: String, point: RestorePoint)?
 
   func allows(_ content: Int) -> Bool { newest?.contains(content) ?? true }
 

@@ -15,7 +15,7 @@ extension ScenarioLine {
     case "leader": return .leader(try leader(comparison))
     case "database": return try mode(comparison)
     case "problem": return .problem(try problem(comparison))
-    case "operation": return .operation(comparison.value == "none" ? nil : comparison.value)
+    case "operation": return .operation(try operationKind(comparison)?.rawValue)
     default:
       return .bound(try bound(comparison, known: ["served", "leader", "database", "problem", "operation"]))
     }
@@ -132,6 +132,14 @@ extension ScenarioLine {
       throw unknown(word, expected: "a problem's code such as database_copy_behind", among: codes)
     }
     return ProblemCode(rawValue: comparison.value)
+  }
+
+  private func operationKind(_ comparison: Comparison) throws(ScenarioError) -> ClusterOperation.Kind? {
+    try requireEqual(comparison)
+    if comparison.value == "none" { return nil }
+    let word = Word(text: comparison.value, column: comparison.valueColumn)
+    let kind: ClusterOperation.Kind = try Self.choice("a kind of operation, or `none`", of: word, in: self)
+    return kind
   }
 
   private func requireEqual(_ comparison: Comparison) throws(ScenarioError) {

@@ -233,7 +233,8 @@ extension ScenarioLine {
       return .cluster(request, of: request != .recover && isAtArgument ? try partName(of: "stack") : nil)
     case .operation:
       try keyword("cancel")
-      return .cancel(isAtArgument ? try word("a kind of operation").text : nil)
+      return .cancel(
+        isAtArgument ? try choice("a kind of operation", ClusterOperation.Kind.self).rawValue : nil)
     case .network: return .network(try choice("a change of the cluster network"))
     default: return .promote
     }

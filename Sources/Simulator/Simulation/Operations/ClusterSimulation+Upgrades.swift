@@ -14,6 +14,14 @@ struct UpgradeModel: Sendable {
   var converted: [(upgrade: Index, data: DatabaseModel)] = []
 }
 
+/// An upgrade that the log has committed, and the database as it was until then.
+struct CommittedUpgrade: Sendable {
+  let line: DataLine
+  let rows: ClusterSimulation.Acknowledged?
+  let timeline: UInt64?
+  var isRolledBack = false
+}
+
 // MARK: Upgrades and vacuums
 
 extension ClusterSimulation {
@@ -36,12 +44,15 @@ extension ClusterSimulation {
       return .failed("the server's tool failed")
     }
     if case .discard(let identifier) = step {
-      if newestState?.databases[name]?.upgrade?.keepsData == true {
+      if let database = newestDatabases?[name], database.upgrade?.keepsData == true,
+        database.replacedIdentifier == identifier
+      {
         violate(
           .upgradeKeepsData, "\(machines[index].name) deleted kept data of \(name) before it was told to")
       }
       machines[index].databases[name]?.upgrade.kept.removeAll { $0.identifier == identifier }
     }
+    operations.effects.insert(.maintenance(step, of: name))
     return .done
   }
 
@@ -55,11 +66,14 @@ extension ClusterSimulation {
       (model.upgrade.hasConversion, model.upgrade.converted) = (true, [])
       // Only a living manager records the result.
       guard isAlive(index, life) else { break }
-      if model.isHalfDone { return .refused("pg_upgrade has failed") }
+      if model.isHalfDone || model.isDamaged || model.identifier == nil {
+        return .refused("pg_upgrade has failed")
+      }
       var data = model
       data.upgrade = UpgradeModel(version: version)
       data.identifier = chance.draw(.action, upgrade, UInt64(now.nanoseconds)) | 1
       model.upgrade.converted = [(upgrade, data)]
+      operations.conversions.append(data.line)
     case .cleanUp: (model.upgrade.hasConversion, model.upgrade.converted) = (false, [])
     case .exchange(let replaced): exchange(replaced, &model, action, on: index)
     case .check, .discard, .tuneTables, .vacuum, .checkpoint, .endBlockingReaders:
@@ -87,7 +101,7 @@ extension ClusterSimulation {
     model.upgrade = UpgradeModel(
       version: model.upgrade.version, kept: kept.filter { $0.identifier != action.systemIdentifier })
     guard successor != nil, action.members.first?.node == machines[index].name,
-      let acknowledged = rowsBeforeUpgrade, model.upgrade.version == UpgradeModel.newVersion,
+      let acknowledged = operations.upgrades.first(where: { $0.line == model.line })?.rows,
       !model.wal.begins(with: acknowledged.mark)
     else { return }
     violate(
@@ -95,18 +109,31 @@ extension ClusterSimulation {
   }
 
   /// Follows the log's upgrade. A rollback gives up the rows that the new version has acknowledged, and no others.
-  mutating func noteUpgrade(in state: State) {
-    let name = ExampleStack.database
-    guard let upgrade = state.databases[name]?.upgrade, upgrade.newIdentifier != 0 else { return }
-    if !upgradedIdentifiers.contains(upgrade.newIdentifier) {
-      upgradedIdentifiers.append(upgrade.newIdentifier)
-      (rowsBeforeUpgrade, promotionsBeforeUpgrade) = (acknowledgedRows[name], promotions[name])
+  mutating func noteUpgrade(of database: Database) {
+    guard let upgrade = database.upgrade, upgrade.newIdentifier != 0 else { return }
+    let (name, primary) = (database.specification.name, machine(named: database.primary))
+    guard let line = operations.conversions.first(where: { $0.identifier == upgrade.newIdentifier }) else {
+      return violate(.successHasEffect, "\(name) is upgraded to data that no machine has converted")
+    }
+    let place = operations.upgrades.firstIndex { $0.line == line } ?? operations.upgrades.count
+    if place == operations.upgrades.count {
+      operations.upgrades.append(.init(line: line, rows: acknowledgedRows[name], timeline: promotions[name]))
+      beginHistory(of: name, with: acknowledgedRows[name], on: primary)
       counters[.upgrades] += 1
     }
-    if upgrade.phase == .rolledBack, !abandonedIdentifiers.contains(upgrade.newIdentifier) {
-      abandonedIdentifiers.append(upgrade.newIdentifier)
-      (acknowledgedRows[name], promotions[name]) = (rowsBeforeUpgrade, promotionsBeforeUpgrade)
-      counters[.rollbacks] += 1
-    }
+    let (known, isRolledBack) = (
+      operations.upgrades[place], database.systemIdentifier == upgrade.oldIdentifier
+    )
+    // A recovery may lose a rollback.
+    operations.upgrades[place].isRolledBack = isRolledBack
+    guard isRolledBack, !known.isRolledBack else { return }
+    beginHistory(of: name, with: known.rows, on: primary)
+    promotions[name] = known.timeline
+    counters[.rollbacks] += 1
+  }
+
+  /// Whether a server that has not heard of a rollback yet runs on data that was given up.
+  func isRolledBack(_ model: DatabaseModel) -> Bool {
+    operations.upgrades.contains { $0.isRolledBack && $0.line == model.line }
   }
 }

@@ -1,0 +1,113 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: `Invariant.stoppedServicesReturn`
+
+extension ClusterSimulation {
+  private static let returnsWithin = Duration.seconds(10)
+
+  /// Whether a hold, a backup, a restore or a move keeps the service from running.
+  func isStoppedOnPurpose(_ service: ServiceName, in state: State) -> Bool {
+    state.isStoppedForRestore(stack: service.stack) || state.volumeStop(of: service) != nil
+  }
+
+  /// A drain is no excuse: it would have left the service running. The goals check that the new task serves.
+  mutating func checkStoppedServices() {
+    guard let state = newestState else { return }
+    let canSchedule = canSchedule(in: state)
+    for (name, since) in operations.stopped {
+      guard canSchedule, !isStoppedOnPurpose(name, in: state), let service = state.services[name],
+        state.desiredTasks(of: service) > 0, !hasReasonToWait(name, in: state)
+      else {
+        operations.stopped[name] = now
+        continue
+      }
+      guard now - since > Self.returnsWithin else { continue }
+      violate(
+        .stoppedServicesReturn,
+        "an operation has stopped \(name), which gets no new task; problems \(problems)")
+    }
+  }
+
+  /// Whether the leader can commit, and hears every machine and its engine.
+  private func canSchedule(in state: State) -> Bool {
+    guard let leader, hasQuorum(leader) else { return false }
+    return machines.indices.allSatisfy { index in
+      let engine = machines[index].containers
+      return isAwake(index) && state.nodes[machines[index].name]?.health == .ready
+        && !machines[index].disk.isStalled && !machines[index].disk.isLost
+        && network.isSound(from: index, to: leader, at: now)
+        && network.isSound(from: leader, to: index, at: now)
+        && !engine.isDown && !engine.isFailing && !engine.isFull
+    }
+  }
+}
+
+// MARK: `Invariant.operationsEnd`
+
+extension ClusterSimulation {
+  private static let operationEndsWithin = Duration.seconds(60)
+
+  /// Describes work on data that is still under way. Backups and drills begin by themselves at any time.
+  var operationShortfall: String? {
+    operations.running.first { $0.kind.occupiesNodes && !$0.kind.isRoutine || $0.stopsServices }
+      .map { "\($0.id.summary) is \($0.phase)" }
+  }
+
+  /// Call it when all faults have ended. As with `checkDrainFinishes`, only a failure changes the simulation.
+  mutating func checkOperationsEnd() {
+    guard let state = newestState else { return }
+    let waiting = waitingServices(in: state).map(\.name).filter { hasReasonToWait($0, in: state) }.map(
+      \.description)
+    // Only an operator ends these.
+    let awaited = operations.running.filter {
+      $0.kind != .stackHold && $0.kind != .drain
+        && !([.rollout, .jobRun].contains($0.kind) && waiting.contains($0.subject))
+    }.map(\.id)
+    guard !awaited.isEmpty else { return }
+    var trial = self
+    trial.run(within: Self.operationEndsWithin) {
+      !$0.operations.running.contains { awaited.contains($0.id) }
+    }
+    if trial.isGoingOn, let stuck = trial.operations.running.first(where: { awaited.contains($0.id) }) {
+      trial.violate(.operationsEnd, "\(stuck.id.summary) stays \(stuck.phase); problems \(trial.problems)")
+    }
+    if !trial.isGoingOn { self = trial }
+  }
+
+  /// Acts as an operator once all faults have ended, and ends whatever waits for a decision.
+  mutating func finishOperations() {
+    desk.commands = []
+    for _ in 0..<30 where isGoingOn {
+      guard let state = newestState else { return }
+      let intents = decisions(in: state)
+      guard !intents.isEmpty || operationShortfall != nil || !state.runningBatches.isEmpty else { return }
+      if let leader { for intent in intents { submit(intent, to: leader) } }
+      run(for: .seconds(2))
+    }
+  }
+
+  private func decisions(in state: State) -> [Intent] {
+    var intents: [Intent] = state.heldStacks.filter { state.recovery(of: $0) == nil }.map {
+      .volume(.hold(stack: $0, false, owner: .recovery))
+    }
+    for (name, database) in state.databases {
+      if database.isPaused { intents.append(.databaseChange(name, .resume)) }
+      // The cron job waits for this backup.
+      if name == operations.backupFirst?.database, database.backups.run == nil,
+        database.backups.isSuspended || database.backups.failures > 0
+      {
+        var request = BackupRequest(.backup)
+        request.startsOver = database.backups.isSuspended
+        intents.append(.backup(name, .begin(request)))
+      }
+    }
+    if let store = state.backedUpVolume(source: ExampleStack.storeVolume), store.awaitsRestore,
+      store.backups.run == nil
+    {
+      intents.append(.volume(.backup(store.name, .begin(BackupRequest(.restore)))))
+    }
+    return intents
+  }
+}

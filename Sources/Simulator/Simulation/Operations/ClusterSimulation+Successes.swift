@@ -1,0 +1,114 @@
+import Cluster
+import Raft
+
+// MARK: `Invariant.successHasEffect`
+
+extension State {
+  /// The effects that are known when an operation begins.
+  func promises(of operation: ClusterOperation) -> [OperationLedger.Effect] {
+    let (subject, number) = (operation.subject, operation.id.number)
+    switch operation.kind {
+    case .databaseBackup, .databaseDrill, .databaseRestore, .databaseCopy, .volumeBackup, .volumeDrill,
+      .volumeRestore, .jointRestore:
+      let runs: [(run: BackupRun?, data: String)] =
+        databases.map { ($1.backups.run, $1.backups.run?.request.copy ?? $0) }
+        + volumes.values.map { ($0.backups.run, $0.specification.source) }
+      return runs.compactMap { run, data in run.flatMap { $0.id == number ? .run($0.token, of: data) : nil } }
+    case .volumeMove:
+      guard let move = volumeMoves.values.first(where: { $0.id == number }) else { return [] }
+      return move.storage.map { .run(move.token, of: $0.source) }
+    case .databaseRestart, .databaseReinit: return operation.nodes.map { .request(number, on: $0) }
+    // `noteUpgrade` checks the conversion.
+    case .databaseUpgrade:
+      return [.maintenance(.check(number, version: UpgradeModel.newVersion), of: subject)]
+    case .vacuum: return [.maintenance(.vacuum(startedAt: Int64(number)), of: subject)]
+    // `lack(after:in:)` judges these by the state at their end.
+    case .rollout, .jobRun, .switchover, .failover, .upgradeRollback, .recovery, .evacuation: return []
+    // Their steps are operations too.
+    case .restoreBatch, .moveBatch: return []
+    // These have invariants of their own.
+    case .parameterCheck, .stackHold, .ingressMove, .certificateOrder, .managerChange, .drain: return []
+    }
+  }
+}
+
+extension ClusterSimulation {
+  mutating func checkSuccess(of operation: ClusterOperation, in state: State) {
+    if let lack = lack(of: operations.promises[operation.id] ?? []) ?? lack(after: operation, in: state) {
+      return violate(.successHasEffect, "\(operation.id.summary) has succeeded, but \(lack)")
+    }
+    operations.completed[operation.kind, default: 0] += 1
+    switch operation.kind {
+    case .databaseDrill, .volumeDrill: counters[.drills] += 1
+    case .databaseCopy: counters[.copies] += 1
+    case .jointRestore: counters[.jointRestores] += 1
+    case .recovery, .evacuation, .restoreBatch, .moveBatch: counters[.batches] += 1
+    default: break
+    }
+    if operation.kind == .recovery { counters[.recoveries] += 1 }
+  }
+
+  private func lack(of effects: [OperationLedger.Effect]) -> String? {
+    effects.first { !operations.effects.contains($0) }.map { "no machine has done its \($0)" }
+  }
+
+  private func lack(after operation: ClusterOperation, in state: State) -> String? {
+    let (subject, number) = (operation.subject, operation.id.number)
+    let service = state.services.keys.first { $0.description == subject }
+    switch operation.kind {
+    case .rollout:
+      guard let service, !state.tasks(of: service).isEmpty,
+        let template = state.services[service]?.specification.template
+      else { return nil }
+      return lack(of: [.launch(service, image: template.image)])
+    case .jobRun:
+      let run = service.flatMap { state.jobs[$0] }?.runs.last { $0.number == number }
+      return run?.tasks.contains { finishedWork.contains($0.id) } == true
+        ? nil : "none of its containers has"
+    case .switchover, .failover:
+      return state.databases[subject]?.primary.flatMap { lack(of: [.promotion(of: subject, on: $0)]) }
+    case .upgradeRollback: return lackOfOldData(of: subject, in: state)
+    case .jointRestore:
+      guard case .run(let token, _)? = operations.promises[operation.id]?.first else { return nil }
+      return operations.databasePoints[token] == operations.volumePoints[token]
+        ? nil : "the rows and the files are from different moments"
+    case .volumeMove:
+      return state.volumeMoves.values.first { $0.id == number }.flatMap { lack(after: $0, in: state) }
+    case .recovery: return lackOfRecovery(in: state)
+    case .evacuation:
+      let writer = state.tasks(on: subject).first { task in
+        guard volumes.isActive, !state.isJob(task.service), let index = machine(named: subject) else {
+          return false
+        }
+        return volumes.hosts[index].users[task.id]?.mounts.contains { !$0.isReadOnly } == true
+      }
+      return writer.map { "\($0.containerName) still writes there" }
+    default: return nil
+    }
+  }
+
+  private func lackOfOldData(of name: String, in state: State) -> String? {
+    guard let database = state.databases[name], let index = machine(named: database.primary),
+      machines[index].revertedInLife == 0, let server = machines[index].databases[name]
+    else { return nil }
+    return ([server] + server.upgrade.kept).contains { $0.identifier == database.systemIdentifier }
+      ? nil : "\(machines[index].name) does not have the old data"
+  }
+
+  private func lack(after move: VolumeMove, in state: State) -> String? {
+    guard let index = machine(named: move.to) else { return nil }
+    let absent = move.services.first {
+      state.services.has($0) && !state.isJob($0) && !isStoppedOnPurpose($0, in: state)
+        && state.volumeSplit(of: $0) == nil && operations.launches[$0]?[index]?.placedAt ?? 0 < move.id
+    }
+    return absent.map { "\($0) has not started on \(move.to)" }
+  }
+
+  private func lackOfRecovery(in state: State) -> String? {
+    let stack = ExampleStack.lostStack(zones: [])
+    let empty = (stack.databases.map(\.name) + (stack.volumes ?? []).map(\.source)).first { name in
+      !operations.effects.contains { if case .run(_, name) = $0 { true } else { false } }
+    }
+    return empty.map { "\($0) was not restored" }
+  }
+}
