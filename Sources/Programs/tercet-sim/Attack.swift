@@ -92,11 +92,10 @@ struct Attack {
     }
   }
 
-  /// Without volumes, the cluster network and reverts, which no planted bug needs.
   private static var clusterSimulations: [Attack] {
-    (UInt64(1)...200).map { seed in
+    (UInt64(1)...300).map { seed in
       Attack(kind: .simulation, name: "random cluster simulation \(seed)") {
-        var run = ScenarioRun(.drawn(seed: seed, hasExtras: false), seed: seed)
+        var run = ScenarioRun(.drawn(seed: seed), seed: seed)
         return run.run().failure.map { "\($0)" }
       }
     }

@@ -1,19 +1,20 @@
 import ArgumentParser
 import Raft
 import Simulation
+import StandardStreams
 
 struct Explore: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Simulates a random cluster scenario for each seed.",
     discussion: """
-      The seed determines the cluster, its settings, the load and the faults: partitions of every kind, \
-      kills, reboots, stalls, full disks, clocks that drift and jump, and failing services. After the \
-      faults the cluster must converge, and stay healthy until two minutes have passed. The last line is a \
-      summary.
+      The seed determines the machines, the stacks, the load, the operations and the faults. After the \
+      faults the cluster must converge and stay healthy. Each failed seed is printed with its violation; \
+      `tercet-sim replay --seed N` prints its events, and with --print its scenario. The last line is a summary.
 
       Ctrl-C stops it and prints the summary so far; a second Ctrl-C stops it at once.
 
-      Exit codes: 0 all invariants held, 1 one was violated, 64 usage, 130 interrupted and nothing found.
+      Exit codes: 0 all invariants held, 1 one was violated or --coverage found a gap, 64 usage, \
+      130 interrupted and nothing found.
       """)
 
   @OptionGroup var range: SeedRange
@@ -21,23 +22,41 @@ struct Explore: AsyncParsableCommand {
   @Flag(help: "Print the speed beside the targets, measured on one processor.")
   var benchmark = false
 
+  @Flag(help: "Print how often each operation was completed and hit by a fault, and fail if one never was.")
+  var coverage = false
+
   mutating func validate() throws {
     if benchmark { range.jobs = 1 }
   }
 
   mutating func run() async throws {
     var tally = Tally()
+    var covered = Coverage()
     let command = "tercet-sim explore --seeds 1 --from-seed "
     try await range.each(again: command) { seed in
       var run = ScenarioRun(.drawn(seed: seed), seed: seed)
       return run.run()
     } then: { outcome in
       tally.add(outcome) { command + "\(outcome.seed)" }
+      covered.add(outcome.coverage)
       tally.printProgress()
     }
+    if coverage { report(covered) }
     tally.printSummary()
     if benchmark { tally.printSpeed() }
     if tally.failed > 0 { throw ExitCode(1) }
     try Interruption.check()
+    if coverage, !covered.gaps.isEmpty { throw ExitCode(1) }
+  }
+
+  private func report(_ covered: Coverage) {
+    for (name, count) in covered.rows { console.line("\(name): \(count.completed) completed, \(count.hit) hit") }
+    guard !covered.gaps.isEmpty else { return }
+    console.line(
+      """
+      FAILED coverage
+        \(covered.gaps.joined(separator: "; "))
+        run at least 200 seeds; if a gap stays, correct that episode's prerequisites or weight in Scenario/Drawing
+      """)
   }
 }

@@ -30,12 +30,16 @@ struct Replay: AsyncParsableCommand {
   @Flag(help: "Print each index that a machine applies and each link that is cut, too.")
   var all = false
 
+  @Flag(name: .customLong("print"), help: "Print the scenario as a file, and do not run it.")
+  var printsScenario = false
+
   mutating func validate() throws {
     if let at, !(at >= 0 && at < 1e9) { throw ValidationError("--at must be a time in seconds, from 0 on") }
   }
 
   mutating func run() async throws {
     let scenario = try file.map { try Scenario.read($0) } ?? .drawn(seed: seed)
+    if printsScenario { return console.write(scenario.text) }
     var run = ScenarioRun(scenario, seed: seed, trace: Trace(keepsMessages: false))
     let end = at.map { Instant(nanoseconds: Int64($0 * 1e9)) }
     let outcome = run.run(until: end ?? .never)

@@ -9,7 +9,10 @@ struct ShrinkingTests {
     arguments: UInt64(1)...12)
   func twoIncidents(_ seed: UInt64) {
     let scenario = Scenario.drawn(seed: seed)
-    let incidents = scenario.steps.flatMap(\.incidents).filter { $0 != .restore(.all) }
+    let incidents = scenario.steps.flatMap(\.incidents).filter {
+      // The parser refuses these two without a kill before them.
+      !["wipe", "recover"].contains($0.kind)
+    }
     let needed = [incidents[0], incidents[incidents.count / 2]]
     var shrinking = Shrinking(scenario) { candidate in
       let present = candidate.steps.flatMap(\.incidents)
@@ -19,7 +22,7 @@ struct ShrinkingTests {
     #expect(Set(smallest.steps.flatMap(\.incidents)) == Set(needed))
     #expect(smallest.steps.allSatisfy { $0.trigger == .at(.zero) || $0.isConditional })
     #expect(smallest.load == Scenario.Load())
-    #expect(smallest.settings.isEmpty)
+    #expect(smallest.settings.allSatisfy { $0 == .noWitness })
     #expect(smallest.links.isEmpty)
     #expect(smallest.eventually == nil)
     #expect(shrinking.attempts < 300)
@@ -27,9 +30,8 @@ struct ShrinkingTests {
 
   @Test("a scenario that fails only at the end keeps its final checks and its healing steps")
   func keepsHealing() throws {
-    let scenario = Scenario.drawn(seed: 3)
-    var faulty = scenario
-    faulty.steps.insert(.init(.at(.seconds(1)), [.pause(.named("m2"))]), at: 0)
+    var faulty = Scenario.drawn(seed: 3, within: .init(nodes: Scenario(name: "").nodes))
+    faulty.steps.insert(.init(.at(.zero), [.pause(.named("m2"))]), at: 0)
     var shrinking = Shrinking(faulty) { candidate in
       candidate.eventually?.goals.contains(.onePrimary) == true
         && candidate.steps.flatMap(\.incidents).contains(.pause(.named("m2")))
@@ -43,7 +45,9 @@ struct ShrinkingTests {
 
   @Test("the load becomes as small as it can be")
   func load() {
-    var shrinking = Shrinking(Scenario.drawn(seed: 5)) { candidate in
+    var scenario = Scenario.drawn(seed: 5)
+    scenario.load.requestsPerSecond = 60
+    var shrinking = Shrinking(scenario) { candidate in
       candidate.load.mix.contains { $0.kind == .purge } && candidate.load.requestsPerSecond >= 5
         && candidate.load.until >= .seconds(7)
     }

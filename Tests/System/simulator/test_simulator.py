@@ -64,7 +64,8 @@ def test_readme_replay(monkeypatch):
 
 
 def test_fixed_seeds():
-    simulate("explore", "--from-seed", 1, "--seeds", 200)
+    """They pass, complete every operation and request, and hit each with a fault."""
+    simulate("explore", "--from-seed", 1, "--seeds", 200, "--coverage")
 
 
 @pytest.mark.parametrize("options", [[], pytest.param(["--full"], marks=pytest.mark.full)], ids=["small", "large"])

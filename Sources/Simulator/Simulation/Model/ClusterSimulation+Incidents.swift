@@ -291,7 +291,9 @@ extension ClusterSimulation {
     case .halfDone: machines[index].containers.isHalfDone = true
     case .answersTwice: machines[index].containers.answersTwice = true
     case .full: machines[index].containers.isFull = true
-    case .prune: machines[index].containers.prune()
+    case .prune:
+      let observed = machines[index].process == nil ? nil : machines[index].lastObservations.containers ?? nil
+ machines[index].containers.prune(among: observed ?? [])
     case .healthy:
       machines[index].containers.extraTime = .zero
       machines[index].containers.isFailing = false
@@ -316,6 +318,8 @@ extension ClusterSimulation {
         crashServer(name, on: index)
       case .override: machines[index].databases[name]?.hasOverride = true
       case .raiseLimit: machines[index].databases[name]?.limits.configured += 1
+      // Only a backup would survive the loss of the one complete copy.
+      case .damage where isDrawn && newestDatabases?[name]?.completeCopies.count != 2: break
       case .damage: machines[index].databases[name]?.isDamaged = true
       case .corruptPage: machines[index].databases[name]?.hasCorruptPage = true
       case .unpromotable: machines[index].databases[name]?.isUnpromotable = true

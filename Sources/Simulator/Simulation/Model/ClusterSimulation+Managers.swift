@@ -28,6 +28,7 @@ extension ClusterSimulation {
     machines[index].status = manager.status
     machines[index].lastObservations = LastObservations()
     machines[index].refused = []
+    machines[index].containers.recallPruned()
     machines[index].process = Process(manager: manager)
     machines[index].isPaused = false
     trace?.note(now, index, .started)

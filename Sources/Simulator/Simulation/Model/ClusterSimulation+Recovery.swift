@@ -35,13 +35,14 @@ extension ClusterSimulation {
     return true
   }
 
-  /// Only the lost managers knew of some acknowledged requests, purges, rollouts and database moves, and the
+  /// Only the lost managers knew of some acknowledged requests, purges, rollouts, runs and moves, and the
   /// log may not know some running containers. The cluster must still converge, but these invariants cannot
   /// hold.
   private mutating func excuseLosses() {
     let excused: [Invariant] = [
       .linearizable, .noStalePage, .noLostRow, .oneWriter, .promoteOnce, .rolloutKeepsMinimum,
-      .addressHeldWhileUsed, .dueTimeStartsOnce,
+      .addressHeldWhileUsed, .dueTimeStartsOnce, .updateCommandsRunOnce, .certificateOrderedOnce,
+      .certificatesMoveForward, .providerRateLimit, .routedNodeServes,
     ]
     watched = (watched.isEmpty ? Invariant.allCases : watched).filter { !excused.contains($0) }
   }

@@ -126,11 +126,14 @@ struct LoadGenerator: Sendable {
     of simulation: ClusterSimulation, initial: Int
   ) -> [(register: ClusterSimulation.Register, history: RegisterHistory)] {
     let calls = tokens.compactMap { token in simulation.calls[token].map { (token: token, call: $0) } }
-    // A forgotten node registers as a new one whenever it next reports.
-    let forgotten = calls.compactMap { entry -> String? in
-      if case .forget(let node)? = entry.call.intent { node } else { nil }
+    // A forgotten node registers as a new one whenever it next reports, and an evacuated one is drained by the leader.
+    let unchecked = calls.compactMap { entry -> String? in
+      switch entry.call.intent {
+      case .forget(let node), .volume(.beginBatch(.evacuate(let node))): node
+      default: nil
+      }
     }
-    let nodes = simulation.machines.map(\.name).filter { !forgotten.contains($0) }
+    let nodes = simulation.machines.map(\.name).filter { !unchecked.contains($0) }
     let ledger = simulation.newestState?.requests
     return ([.replicas] + nodes.map { .drained(node: $0) }).map { (register: ClusterSimulation.Register) in
       let operations = calls.compactMap { token, call in

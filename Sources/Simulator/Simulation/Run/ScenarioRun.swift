@@ -14,6 +14,7 @@ public struct ScenarioRun: Sendable {
   private var atOrigin = Counters()
   private var lastStep = Instant.origin
   private var isMeasured = false
+  private var recorder = CoverageRecorder()
 
   /// - Parameter trace: records the run's events, unless nil.
   public init(_ scenario: Scenario, seed: UInt64, trace: Trace? = nil) {
@@ -54,7 +55,7 @@ public struct ScenarioRun: Sendable {
     }
     simulation.losses.isActive = scenario.steps.flatMap(\.incidents).contains {
       switch $0 {
-      case .revert, .operate(.takeOver, _): true
+      case .revert, .postgres(_, .damage), .operate(.takeOver, _): true
       default: false
       }
     }
@@ -75,6 +76,7 @@ public struct ScenarioRun: Sendable {
     public var events: UInt64
     /// Equal for equal runs.
     public var traceHash: UInt64
+    public var coverage: Coverage
   }
 
   /// Runs the whole scenario, or until a simulated time.
@@ -84,13 +86,13 @@ public struct ScenarioRun: Sendable {
     return Outcome(
       scenario: scenario.name, seed: seed, failure: failure, counters: simulation.counters - atOrigin,
       faults: simulation.faults, time: simulation.now - .origin, events: simulation.events,
-      traceHash: simulation.traceHash)
+      traceHash: simulation.traceHash, coverage: recorder.coverage(of: simulation))
   }
 
   /// Runs it with a probe that writes to the database. The probe's rows count as `rows`, so there is no verdict.
   package mutating func measure() -> Availability {
     isMeasured = true
-    // A lab run does not wait out a drawn scenario's two minutes, and ordinary runs compare the managers' states.
+    // A lab run does not wait out a drawn scenario's quiet period, and ordinary runs compare the managers' states.
     simulation.isDrawn = false
     simulation.invariants.comparisonInterval = .max
     let counters = run().counters
@@ -150,6 +152,10 @@ public struct ScenarioRun: Sendable {
         if scenario.settings.contains(.ingress) { deployIngress(within: limit) }
         // Do not wait for the jobs: the faults are meant to hit them while they run.
         if simulation.jobs > 0 { deploy(jobs: simulation.jobs) }
+        for case .certificate(let lifetime) in scenario.settings {
+          simulation.issuer = IssuerModel(lifetime: lifetime)
+          simulation.submit(.deploy(ExampleStack.certificateStack), to: 0)
+        }
         if let skips = simulation.cronSkipsRunning {
           load.note([simulation.submit(.deploy(ExampleStack.cronStack(skipsRunning: skips)), to: 0)])
         }
@@ -229,10 +235,12 @@ public struct ScenarioRun: Sendable {
     for incident in step.incidents {
       if case .operate(let operation, let target) = incident {
         simulation.trace?.note(simulation.now, nil, .befell(incident))
-        load.note(simulation.operate(operation, via: target))
+        let tokens = simulation.operate(operation, via: target)
+        load.note(tokens)
+        recorder.note(incident, tokens: tokens)
         continue
       }
-      if !simulation.inject(incident), !scenario.allowsMisses {
+      if !recorder.inject(incident, into: &simulation), !scenario.allowsMisses {
         fail(.convergence, "line \(step.line): `\(incident.text)` has nothing to act on")
       }
     }
@@ -257,13 +265,12 @@ public struct ScenarioRun: Sendable {
   // MARK: The end
 
   private mutating func converge(_ eventually: Scenario.Eventually) {
-    if scenario.allowsMisses { simulation.replaceUnrecognizedManagers() }
-    if scenario.load.mix.contains(where: { $0.kind == .drain })
-      || (scenario.allowsMisses && simulation.hasDrained)
-    {
+    if scenario.allowsMisses {
+      actAsOperator()
+    } else if scenario.load.mix.contains(where: { $0.kind == .drain }) {
+      simulation.run(for: Self.requestLifetime)
       activateAll()
     }
-    if scenario.allowsMisses { simulation.followAdvice() }
     let end = simulation.now + eventually.within
     let goals = eventually.goals
     while !goals.allSatisfy({ simulation.meets($0) }), simulation.isGoingOn {
@@ -290,8 +297,9 @@ public struct ScenarioRun: Sendable {
   /// election is allowed, for a leadership transfer to a better zone.
   private mutating func stayHealthy() {
     let first = simulation.counters
-    let rest = simulation.isDrawn ? origin + Scenario.drawnLength - simulation.now : .zero
-    simulation.run(for: max(rest, .seconds(3)))
+    // The long one outlasts the timers of switchovers and of flap damping.
+    let quiet = simulation.chance.below(10, .setting, 2) == 0 ? 45 : 6
+    simulation.run(for: .seconds(simulation.isDrawn ? quiet : 3))
     let since = simulation.counters - first
     let moves = since[.failovers] + since[.switchovers] + since[.clones]
     if since[.elections] > 1 || moves > 0 {
@@ -303,10 +311,24 @@ public struct ScenarioRun: Sendable {
     }
   }
 
+  /// A request made during the faults may still enter the log until it times out.
+  private static let requestLifetime = Duration.seconds(6)
+
+  /// Does what the design leaves to an operator, once the last requests and faults have had their effects.
+  private mutating func actAsOperator() {
+    let unanswered = simulation.calls.values.filter { $0.intent != nil && $0.answer == nil }.map(\.called).max()
+    let calm = max(lastStep + .seconds(2), (unanswered ?? .origin) + Self.requestLifetime)
+    if calm > simulation.now { simulation.run(for: calm - simulation.now) }
+    simulation.replaceUnrecognizedManagers()
+    if simulation.hasDrained { activateAll() }
+    simulation.followAdvice()
+    simulation.finishOperations()
+    // A drain that moves volumes takes effect at its end.
+    if simulation.hasDrained { activateAll() }
+  }
+
   /// Ends all drains, retrying as an operator would.
   private mutating func activateAll() {
-    // A request made during the faults may still enter the log until it times out.
-    simulation.run(for: .seconds(6))
     for machine in simulation.machines {
       for attempt in 0..<10 {
         let token = simulation.submit(.activate(node: machine.name), to: attempt % simulation.machines.count)
@@ -438,6 +460,10 @@ extension Manager.Configuration {
       case .chunkBytes(let bytes): chunk = bytes
       case .uncommittedBytes(let bytes): uncommitted = bytes
       case .inFlight(let count): inFlight = count
+      case .noWitness:
+        (node.runsContainers, node.runsDatabases, node.runsBalancer) = (true, true, true)
+        node.cache = "varnish-\(node.name)"
+      case .certificate: break
       case .program(let program): featureLevel = program.featureLevel
       case .events, .commands: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,

@@ -13,6 +13,20 @@ extension Incident {
     }
   }
 
+  var isRequest: Bool { if case .operate = self { true } else { false } }
+
+  /// The machines on which it breaks off work: that of a manager, a link, an engine or a server.
+  var disrupted: [Target] {
+    switch self {
+    case .cut(let from, let to, _): [from, to]
+    case .isolate(let target), .kill(let target), .stop(let target), .pause(let target), .reboot(let target, _),
+      .powerOff(let target), .revert(let target, _), .disk(let target, .stall), .disk(let target, .tearTail),
+      .disk(let target, .loseUnsynced), .docker(let target, .down), .postgres(let target, .crash):
+      [target]
+    default: []
+    }
+  }
+
   /// The incident without its target, such as `cut` or `disk stall`.
   public var kind: String {
     switch self {
@@ -31,6 +45,10 @@ extension Incident {
     case .internet(_, let fault): "internet \(fault.rawValue)"
     case .file(_, let fault): "file \(fault.rawValue)"
     case .repository: text
+    case .operate(.evacuate, _): "drain move-volumes"
+    case .operate(.database, _), .operate(.volume, _), .operate(.stack, _), .operate(.network, _),
+      .operate(.cluster, _), .operate(.cancel, _):
+      text.split(separator: " ").prefix(2).joined(separator: " ")
     case .clockJump: "clock jump"
     case .clockDrift: "clock drift"
     case .wallClock: "clock wall"

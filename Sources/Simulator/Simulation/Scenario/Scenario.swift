@@ -94,6 +94,10 @@ extension Scenario {
     case uncommittedBytes(Int)
     /// Unanswered appends on their way to one follower.
     case inFlight(Int)
+    /// The last zone carries data too, as in a cluster of one or two machines.
+    case noWitness
+    /// A proxy in the stack `tls` has a certificate, which is valid for this long.
+    case certificate(Duration)
     case relaxAfter(Duration?)
     case replicas(Int)
     /// A global service runs beside the replicated one.

@@ -39,6 +39,23 @@ struct IssuerModel: Sendable {
   init(lifetime: Duration) { self.lifetime = lifetime }
 }
 
+extension ExampleStack {
+  /// A proxy on every node, which each new certificate restarts.
+  static var certificateStack: Stack {
+    var stack = Stack(name: "tls", services: [])
+    stack.certificates = [
+      CertificateSpecification(
+        name: "site", domains: ["www.shop.test"], email: "a@shop.test", directory: "https://issuer.test/dir")
+    ]
+    var template = TaskTemplate(image: "proxy:1")
+    template.ports = [Port(target: 443, published: 443)]
+    template.secrets = stack.certificateFiles.map { SecretMount($0, target: "/\($0.name)") }
+    let update = UpdatePolicy(monitor: .seconds(1), order: .startFirst)
+    stack.services = [Service(name: "proxy", template: template, mode: .global, update: update)]
+    return stack
+  }
+}
+
 extension ClusterSimulation {
   /// Does what `CertificateOrdering` does in the daemon.
   mutating func runOrders(on index: Int) {

@@ -76,21 +76,28 @@ extension ClusterSimulation {
       members += 1
       if isReachable(index, from: leader) { reached += 1 }
     }
-    return reached * 2 > members && isReachable(leader, from: leader)
+    return (reached * 2 > members || votesAlone(leader)) && isReachable(leader, from: leader)
   }
 
-  /// Acts as an operator after a revert, once all faults have ended: if the database keeps waiting, runs one of the
-  /// commands that the status names.
+  /// Acts as an operator after a loss of data, once all faults have ended: for each database that keeps waiting, runs
+  /// one of the commands that the status names.
   mutating func followAdvice() {
-    let name = ExampleStack.database
-    guard losses.hasReverted, !run(within: .seconds(30), until: { $0.meets(.onePrimary) }), let leader,
-      let state = machines[leader].manager?.state, let database = state.databases[name]
+    guard losses.isActive, !run(within: .seconds(30), until: { $0.meets(.onePrimary) }), let leader,
+      let state = machines[leader].manager?.state
     else { return }
-    let named = remedies(for: database, in: state)
-    guard !named.isEmpty else { return }
-    let intent = named[Int(chance.below(UInt64(named.count), .setting, 1))]
-    trace?.note(now, leader, .said("an operator follows the status: \(intent.summary)"))
-    _ = submit(intent, to: leader)
+    for (name, database) in state.databases {
+      var named = remedies(for: database, in: state)
+      // The status adds this one to a secondary's finding.
+      if let secondary = database.members.dropFirst().first,
+        machine(named: secondary).flatMap({ machines[$0].databases[name] })?.isDamaged == true
+      {
+        named.append(.databaseChange(name, .reinit(node: secondary)))
+      }
+      guard !named.isEmpty else { continue }
+      let intent = named[Int(chance.below(UInt64(named.count), .setting, 1))]
+      trace?.note(now, leader, .said("an operator follows the status: \(intent.summary)"))
+      submit(intent, to: leader)
+    }
   }
 
   /// The commands that `tercet status` names for the database.
@@ -101,12 +108,10 @@ extension ClusterSimulation {
     // The status derives this one from the state, not from the leader's notes.
     if database.isPaused { intents.append(.databaseChange(name, .resume)) }
     if problems.contains(where: \.advisesRelaxing) {
-      var specification = database.specification
-      specification.relaxAfter = .seconds(5)
-      let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
       intents.append(
-        .deploy(
-          addingIngress(to: Stack(name: database.stack, services: services, databases: [specification]))))
+        state.deployment(ofStack: database.stack) {
+          for place in $0.databases.indices { $0.databases[place].relaxAfter = .seconds(5) }
+        })
     }
     return intents
   }

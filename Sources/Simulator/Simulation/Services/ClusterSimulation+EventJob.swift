@@ -37,7 +37,11 @@ struct EventJobModel: Sendable {
 }
 
 extension ClusterSimulation {
-  var eventShortfall: String? { eventJob.flatMap { job in newestState.flatMap { job.shortfall(in: $0) } } }
+  /// No run is owed while the store's outage waits for an operator.
+  var eventShortfall: String? {
+    guard let eventJob, let state = newestState, !isStoreRefused(in: state) else { return nil }
+    return eventJob.shortfall(in: state)
+  }
 
   /// The example stack, with the job on events if the scenario has one.
   func addingEventJob(to stack: Stack) -> Stack {

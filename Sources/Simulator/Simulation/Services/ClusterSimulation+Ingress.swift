@@ -196,8 +196,13 @@ extension ClusterSimulation {
   /// Whether the leader has good links to a majority, and to a machine that serves.
   private func couldNameHolder(_ leader: Int) -> Bool {
     let sound = taken.filter { isSound($0, withLeader: leader) }
-    return sound.contains(leader) && sound.count * 2 > machines.count
+    return sound.contains(leader) && (sound.count * 2 > machines.count || votesAlone(leader))
       && sound.contains { machines[$0].configuration.node.runsBalancer && !machines[$0].balancer.isDown }
+  }
+
+  /// As the voter of two managers does.
+  func votesAlone(_ index: Int) -> Bool {
+    machines[index].process?.read { $0.raft.membership.voters == [$0.raft.id] } == true
   }
 
   func isSound(_ index: Int, withLeader leader: Int) -> Bool {

@@ -35,7 +35,7 @@ struct LossLedger: Sendable {
 
 /// The ledger of each database.
 struct LossLedgers: Sendable {
-  /// Whether the scenario has reverts or takeovers. Without them no loss is ever excused.
+  /// Whether the scenario has reverts, damage or takeovers. Without them no loss is ever excused.
   var isActive = false
   var hasReverted = false
   private var ledgers = [String: LossLedger]()

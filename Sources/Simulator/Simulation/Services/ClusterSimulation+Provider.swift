@@ -35,6 +35,9 @@ struct ProviderModel: Sendable {
   fileprivate var calls: [TaskID: String] = [:]
   fileprivate var callTimes: [Instant] = []
 
+  /// When each machine last had a fault, in a random run. Looked up only.
+  fileprivate var troubledAt: [Int: Instant] = [:]
+
   init(duration: Duration) { self.duration = duration }
 
   mutating func succeed(_ task: TaskID, at now: Instant) {
@@ -66,9 +69,11 @@ extension ClusterSimulation {
     let task = launch.task.id
     guard var model = provider, model.calls[task] == nil else { return }
     model.calls[task] = launch.template.environment["TERCET_INGRESS_NODE"]
-    // A task starts a moment after the leader has counted it.
-    let period = Self.rateLimit.period
-    model.callTimes = model.callTimes.filter { now - $0 + .seconds(1) < period } + [now]
+    // A task starts a moment after the leader has counted it, or when the faults in its way have ended. The leader
+    // counts by its wall clock.
+    let (period, delay) = (Self.rateLimit.period, Duration.seconds(isDrawn ? 45 : 1))
+    let isClockWrong = machines.contains { $0.clock.wallOffset != .zero }
+    model.callTimes = model.callTimes.filter { !isClockWrong && now - $0 + delay < period } + [now]
     provider = model
     if model.callTimes.count > Self.rateLimit.count {
       violate(.providerRateLimit, "the provider got \(model.callTimes.count) calls within its period")
@@ -78,6 +83,15 @@ extension ClusterSimulation {
 
   // MARK: Invariants
 
+  /// Whether a fault may cost the machine its proxy, or the ingress without a handover.
+  private func isTroubled(_ index: Int) -> Bool {
+    let engine = machines[index].containers
+    return leader.map { isSound(index, withLeader: $0) } != true || now - disturbedAt < .seconds(1)
+      || machines[index].balancer.isDown || !machines[index].uplink.isUp
+      || engine.isDown || engine.isFailing || engine.isFull
+      || machines.indices.contains { $0 != index && !network.connects($0, index) }
+  }
+
   /// The machine at which visitors arrive keeps the address and a proxy, unless a fault has taken them.
   mutating func checkProviderTarget() {
     guard var model = provider else { return }
@@ -86,7 +100,12 @@ extension ClusterSimulation {
       (model.target, model.isExcused) = (change.target, false)
       model.changes.removeFirst()
     }
+    for index in machines.indices where isDrawn && isTroubled(index) { model.troubledAt[index] = now }
     guard let index = machine(named: model.target) else { return }
+    // A fault may have moved the ingress on while the call was under way.
+    if let time = model.troubledAt[index], now - time < model.duration + ProviderModel.lag * 3 {
+      model.isExcused = true
+    }
     let name = machines[index].name
     if machines[index].process == nil || newestNodes?[name]?.health != .ready {
       model.isExcused = true

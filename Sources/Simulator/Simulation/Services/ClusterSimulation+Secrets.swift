@@ -17,7 +17,8 @@ extension ClusterSimulation {
   }
 
   mutating func checkSecrets(of launch: TaskLaunch) {
-    if issuer != nil, launch.template.secrets != nil { return checkCertificate(of: launch) }
+    // A certificate has two files.
+    if issuer != nil, launch.template.secrets?.count == 2 { return checkCertificate(of: launch) }
     let expected: [String?] = (launch.template.secrets ?? []).map { _ in launch.template.image }
     guard launch.secrets.map(\.content.text) != expected else { return }
     violate(.secretsMatchRevision, "\(launch.task.containerName) starts without the secret of its revision")

@@ -63,8 +63,13 @@ extension ClusterSimulation {
         .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
     }
     guard let stage = task.service.updateStage else { return }
-    let containers = machines.flatMap(\.containers.running)
-    if let other = containers.first(where: { $0.isOfUpdateCommand && $0.condition == .running }) {
+    // An operator who forgets a node says that nothing runs there.
+    let known = machines.indices.filter { !forgottenNodes.contains(machines[$0].name) }
+    if known.contains(index), !orphanedStarts.contains(task.id),
+      let other = known.flatMap({ machines[$0].containers.running }).first(where: {
+        $0.isOfUpdateCommand && $0.isRunning && !orphanedStarts.contains($0.task)
+      })
+    {
       violate(.updateCommandsRunOnce, "\(task.containerName) starts beside \(other.name)")
     }
     if let state = newestState, let run = state.run(of: task) {

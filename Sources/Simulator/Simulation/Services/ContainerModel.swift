@@ -15,6 +15,7 @@ public struct ContainerModel: Sendable {
   var isFull = false
   /// The tasks whose exited containers were pruned.
   private(set) var pruned: [TaskID] = []
+  private var marked: [ContainerObservation] = []
   /// Tasks that were started on the cluster network alone.
   private var joined: Set<TaskID> = []
 
@@ -67,9 +68,19 @@ public struct ContainerModel: Sendable {
 
   mutating func remove(_ task: TaskID) { running.removeAll { $0.task == task } }
 
-  mutating func prune() {
-    pruned += running.filter(\.hasExited).map(\.task)
-    running.removeAll(where: \.hasExited)
+  /// The real driver keeps a mark on disk, and reports a pruned container as ended. The model does so only for a manager
+  /// that has not seen the end, so that the reconciler's own memory is tested.
+  mutating func prune(among observed: [ContainerObservation]) {
+    let ended = running.filter { $0.hasExited && observed.contains($0) }
+    pruned += ended.map(\.task)
+    marked += ended
+    running.removeAll(where: ended.contains)
+  }
+
+  /// A new manager's driver reads the marks.
+  mutating func recallPruned() {
+    running = (running + marked.filter { !has($0.task) }).sorted { $0.task < $1.task }
+    marked = []
   }
 
   mutating func setHealth(_ health: ContainerObservation.Health, of task: TaskID) {

@@ -2,7 +2,7 @@ import Cluster
 import Raft
 
 /// The first word of an incident.
-private enum Verb: String, CaseIterable {
+enum Verb: String, CaseIterable {
   case cut, isolate, heal, link, clog, flap, internet
   case kill, stop, start, pause, resume, reboot, poweroff, wipe, snapshot, revert, recover, install
   case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients, file, repository
@@ -12,6 +12,34 @@ private enum Verb: String, CaseIterable {
   case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
     database, volume, stack, cluster, operation
+}
+
+enum ClockFault: String, CaseIterable {
+  case jump, drift, wall
+}
+
+extension EngineFault {
+  enum Word: String, CaseIterable {
+    case down, up, slow, failing, full, prune
+    case healthy = "well"
+    case halfDone = "half-done"
+    case answersTwice = "answers-twice"
+
+    /// Nil for `slow`, which takes a time.
+    var fault: EngineFault? {
+      switch self {
+      case .down: .down
+      case .up: .up
+      case .slow: nil
+      case .failing: .failing
+      case .halfDone: .halfDone
+      case .answersTwice: .answersTwice
+      case .full: .full
+      case .prune: .prune
+      case .healthy: .healthy
+      }
+    }
+  }
 }
 
 extension ScenarioLine {
@@ -127,9 +155,7 @@ extension ScenarioLine {
     return .reboot(target, down: try duration())
   }
 
-  private enum ClockFault: String, CaseIterable {
-    case jump, drift, wall
-  }
+  
 
   private mutating func clockIncident() throws(ScenarioError) -> Incident {
     let target = try target()
@@ -155,26 +181,9 @@ extension ScenarioLine {
 
   // MARK: Services
 
-  private enum EngineWord: String, CaseIterable {
-    case down, up, slow, failing, full, prune
-    case healthy = "well"
-    case halfDone = "half-done"
-    case answersTwice = "answers-twice"
-  }
-
   private mutating func engineFault() throws(ScenarioError) -> EngineFault {
-    let word: EngineWord = try choice("a fault of the engine")
-    switch word {
-    case .down: return .down
-    case .up: return .up
-    case .slow: return .slow(try duration())
-    case .failing: return .failing
-    case .halfDone: return .halfDone
-    case .answersTwice: return .answersTwice
-    case .full: return .full
-    case .prune: return .prune
-    case .healthy: return .healthy
-    }
+    if let fault = try choice("a fault of the engine", EngineFault.Word.self).fault { return fault }
+    return .slow(try duration())
   }
 
   /// `shop:2`

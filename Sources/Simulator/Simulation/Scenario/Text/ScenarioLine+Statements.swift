@@ -71,6 +71,8 @@ extension ScenarioLine {
       case .uncommittedBytes: .uncommittedBytes(try count("a number of bytes", in: 1...100_000_000))
       case .inFlight: .inFlight(try count("a number of messages", in: 1...1_000))
       case .replicas: .replicas(try count("a number of tasks", in: 0...1_000))
+      case .noWitness: try flag(.noWitness, "none")
+      case .certificate: .certificate(try duration())
       case .agents: try flag(.agents, "everywhere")
       case .cron: .cron(try choice("a policy for overlapping runs"))
       case .events: try flag(.events, "job")
@@ -192,6 +194,8 @@ extension Scenario.ScenarioSetting {
     case chunkBytes = "chunk-bytes"
     case uncommittedBytes = "uncommitted-bytes"
     case inFlight = "in-flight"
+    case noWitness = "witness"
+    case certificate
     case replicas
     case agents
     case jobs
@@ -220,6 +224,8 @@ extension Scenario.ScenarioSetting {
     case .chunkBytes: .chunkBytes
     case .uncommittedBytes: .uncommittedBytes
     case .inFlight: .inFlight
+    case .noWitness: .noWitness
+    case .certificate: .certificate
     case .replicas: .replicas
     case .agents: .agents
     case .jobs: .jobs
@@ -244,12 +250,13 @@ extension Scenario.ScenarioSetting {
     let value =
       switch self {
       case .rebalanceAfter(let duration), .transferAfter(let duration), .provider(let duration),
-        .addressInUse(let duration):
+        .addressInUse(let duration), .certificate(let duration):
         Quantity.text(duration)
       case .relaxAfter(let duration): duration.map { Quantity.text($0) } ?? "never"
       case .snapshotEntries(let count), .entriesKept(let count), .replicas(let count), .jobs(let count),
         .chunkBytes(let count), .uncommittedBytes(let count), .inFlight(let count):
         "\(count)"
+      case .noWitness: "none"
       case .agents: "everywhere"
       case .cron(let overlap): overlap.rawValue
       case .events: "job"

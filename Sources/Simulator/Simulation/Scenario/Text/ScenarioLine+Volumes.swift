@@ -1,8 +1,6 @@
 // MARK: Reading
 
 extension ScenarioLine {
-  private enum StackVerb: String, CaseIterable { case deploy, rollback, remove }
-
   var isAtArgument: Bool { isAtWord && !startsWith("via") && !startsWith("on") }
 
   /// `move app on m2`
@@ -15,7 +13,7 @@ extension ScenarioLine {
   }
 
   mutating func stackOperation() throws(ScenarioError) -> StackOperation {
-    switch try choice("an operation on the stack `files`", StackVerb.self) {
+    switch try choice("an operation on the stack `files`", StackOperation.Word.self) {
     case .deploy: return .deploy(try layout())
     case .rollback: return .rollBack(service: try partName(of: "service"))
     case .remove: return .remove
@@ -81,6 +79,8 @@ extension ScenarioLine {
 // MARK: Writing
 
 extension StackOperation {
+  enum Word: String, CaseIterable { case deploy, rollback, remove }
+
   var text: String {
     switch self {
     case .deploy(let layout): "deploy \(layout.text)"

@@ -1,0 +1,84 @@
+import Cluster
+import Manager
+import Raft
+
+/// How often runs have completed each operation and each request, and how often a fault has hit it.
+public struct Coverage: Sendable {
+  public struct Count: Sendable {
+    public var completed = 0
+    public var hit = 0
+  }
+
+  fileprivate var counts: [String: Count] = [:]
+
+  public init() {}
+
+  public mutating func add(_ other: Coverage) {
+    counts.merge(other.counts) { Count(completed: $0.completed + $1.completed, hit: $0.hit + $1.hit) }
+  }
+
+  /// Every kind of `ClusterOperation`, and every request of the scenario format that reaches a manager.
+  public var rows: [(name: String, count: Count)] {
+    let requests = EpisodeDrawing.everyKind.filter {
+      if case .operate(.volume(.delete, _, _), _) = $0 { false } else { $0.isRequest }
+    }
+    return (ClusterOperation.Kind.allCases.map(Self.name) + requests.map(Self.name)).map { ($0, counts[$0] ?? Count()) }
+  }
+
+  public var gaps: [String] {
+    rows.filter { $0.count.completed == 0 }.map { "\($0.name) never completed" }
+      + rows.filter { $0.count.hit == 0 }.map { "\($0.name) was never hit by a fault" }
+  }
+
+  fileprivate static func name(_ kind: ClusterOperation.Kind) -> String { "operation \(kind.rawValue)" }
+  fileprivate static func name(_ request: Incident) -> String { "request \(request.kind)" }
+}
+
+/// Takes the steps' incidents to the simulation, and records the run's coverage.
+///
+/// A fault hits an operation if it disrupts the leader or one of the operation's nodes. A request is completed when
+/// the log has accepted it, and hit by a disruption before the nodes have had time to act on that.
+struct CoverageRecorder: Sendable {
+  private static let actedWithin = Duration.seconds(2)
+
+  private var hits = Coverage()
+  private var requests: [(incident: Incident, token: UInt64)] = []
+  private var disruptions: [Instant] = []
+
+  /// - Parameter tokens: those before the last are its preparations.
+  mutating func note(_ request: Incident, tokens: [UInt64]) {
+    if let token = tokens.last { requests.append((request, token)) }
+  }
+
+  /// Returns false if the incident had nothing to act on.
+  mutating func inject(_ incident: Incident, into simulation: inout ClusterSimulation) -> Bool {
+    let victims = incident.disrupted.flatMap { simulation.machines($0) }
+    guard !victims.isEmpty else { return simulation.inject(incident) }
+    let hit = (simulation.newestState?.operations ?? []).filter { operation in
+      victims.contains { $0 == simulation.leader || operation.nodes.contains(simulation.machines[$0].name) }
+    }
+    guard simulation.inject(incident) else { return false }
+    disruptions.append(simulation.now)
+    for operation in hit { hits.counts[Coverage.name(operation.kind), default: .init()].hit += 1 }
+    return true
+  }
+
+  func coverage(of simulation: ClusterSimulation) -> Coverage {
+    var coverage = hits
+    for (kind, count) in simulation.completedOperations {
+      coverage.counts[Coverage.name(kind), default: .init()].completed += count
+    }
+    for (request, token) in requests {
+      guard let call = simulation.calls[token], let returned = call.returned else { continue }
+      switch call.answer {
+      case .applied(let applied) where applied.outcome == .accepted: break
+      case .purged: break
+      default: continue
+      }
+      let isHit = disruptions.contains { $0 >= call.called && $0 <= returned + Self.actedWithin }
+      coverage.counts[Coverage.name(request), default: .init()].completed += 1
+      coverage.counts[Coverage.name(request), default: .init()].hit += isHit ? 1 : 0
+    }
+    return coverage
+  }
+}

@@ -1,0 +1,51 @@
+/// An incident with its prerequisites and its end. Times are milliseconds from that incident.
+struct Episode: Sendable {
+  enum Role: Sendable {
+    case fault, request
+    /// It costs a manager or a copy of the data. A run has at most one, because the design tolerates no more.
+    case loss
+  }
+
+  struct Step: Sendable {
+    var time: Int
+    var incidents: [Incident]
+    /// From its time on, it waits for this for so long.
+    var wait: (condition: Scenario.Condition, limit: Int)?
+  }
+
+  var role: Role
+  /// Relative to the others of its role.
+  var weight: UInt64
+  var steps: [Step]
+  /// The states in which a fault is best aimed at it, and how long each may take to come.
+  var moments: [(condition: Scenario.Condition, limit: Int)] = []
+
+  init(_ role: Role, weight: UInt64, _ incidents: Incident...) {
+    self.role = role
+    self.weight = weight
+    steps = [Step(time: 0, incidents: incidents)]
+  }
+
+  /// How long its prerequisites take.
+  var lead: Int { -(steps.map(\.time).min() ?? 0) }
+
+  func at(_ time: Int, _ incidents: Incident...) -> Episode { adding([Step(time: time, incidents: incidents)]) }
+
+  func at(_ time: Int, ask operation: Operation) -> Episode { at(time, .operate(operation, via: nil)) }
+
+  func adding(_ more: [Step]) -> Episode {
+    var episode = self
+    episode.steps += more
+    return episode
+  }
+
+  func passing(_ conditions: [Scenario.Condition], within limit: Int = 3_000) -> Episode {
+    var episode = self
+    episode.moments += conditions.map { ($0, limit) }
+    return episode
+  }
+
+  func steps(from start: Int) -> [Step] {
+    steps.map { Step(time: start + $0.time, incidents: $0.incidents, wait: $0.wait) }
+  }
+}

@@ -1,0 +1,57 @@
+import Raft
+
+// MARK: Lost managers and lost data
+
+extension EpisodeDrawing {
+  /// Of two managers only one votes, and its loss is a `recovery`.
+  private var outlivesAManager: Bool { site.nodes.count >= 3 }
+
+  /// A disk is replaced or its log is damaged, and some time later a new manager is set up there.
+  func diskLoss(_ loss: Incident, on machine: Target) -> Episode? {
+    guard outlivesAManager else { return nil }
+    let start = dice.below(3_000, "time without a disk")
+    return Episode(.loss, weight: 2, .kill(machine), loss).at(start, .start(machine))
+      .at(start + 100 + dice.below(anyOf: [1_000, 10_000], "replacement"), ask: .replace(machine))
+  }
+
+  /// An older program could not come back once all that are left have the newer one.
+  func removal(of machine: Target) -> Episode? {
+    guard outlivesAManager, site.isCurrent else { return nil }
+    return Episode(.loss, weight: 4, .operate(.remove(machine), via: nil))
+      .at(100 + dice.below(anyOf: [3_000, 15_000], "addition"), ask: .add(machine))
+  }
+
+  /// All managers but one are lost for good. For some seeds the survivor was cut off first, so entries that only the
+  /// others had are lost too. A database that never relaxes could wait for a secondary whose WAL has diverged.
+  func recovery(from survivor: Target) -> Episode? {
+    guard site.nodes.count > 1, site.isCurrent, !site.settings.contains(.relaxAfter(nil)) else { return nil }
+    let lag = dice.pick([1, 1, 300, 3_000, 9_000], "lag")
+    var episode = Episode(.loss, weight: 3, .kill(.all), .recover(survivor), .heal(survivor), .start(.all))
+      .at(-lag, .isolate(survivor))
+    if hasVolumes { episode = episode.at(-lag - dice.below(3_000, "lost move"), ask: request(.move)) }
+    return site.nodes.dropFirst().reduce(episode) {
+      $0.at(1_000 + dice.own($1.name).below(8_000, "replacement"), ask: .replace(.lost))
+    }
+  }
+
+  /// A machine returns from a snapshot, often while the other copy is off too, and they return in either order. The
+  /// older program records no positions.
+  func revert(of machine: Target, _ scope: RevertScope) -> Episode? {
+    guard site.isCurrent, scope == .database || outlivesAManager else { return nil }
+    let absences = [500, 3_000, 12_000]
+    let episode = Episode(.loss, weight: 4, .revert(machine, scope))
+      .at(-100 - dice.below(anyOf: [100, 1_000, 4_000, 15_000], "age"), .snapshot(machine))
+      .at(100 + dice.below(anyOf: absences, "absence"), .start(machine))
+    guard let other = firstMachines.first(where: { $0 != machine }), !dice.isOne(in: 3, "the other stays")
+    else { return episode }
+    return episode.at(0, .powerOff(other)).at(100 + dice.below(anyOf: absences, "other absence"), .start(other))
+  }
+
+  /// The primary is lost after it went on alone, and an operator chooses the older copy.
+  func takeover(by successor: Target) -> Episode? {
+    guard outlivesAManager, site.isCurrent, !site.settings.contains(.relaxAfter(nil)) else { return nil }
+    return Episode(.loss, weight: 4, .operate(.takeOver(successor), via: nil))
+      .at(-9_000, .isolate(successor)).at(-4_500, .powerOff(firstMachines[0]), .heal(successor))
+      .at(length, .start(firstMachines[0]))
+  }
+}

@@ -1,0 +1,105 @@
+import Cluster
+import Raft
+
+// A prerequisite comes early enough for a healthy cluster. Under faults the request may be refused, which is tested too.
+
+extension EpisodeDrawing {
+  var hasVolumes: Bool { site.hasStore || site.layout != nil }
+  private var hasTwoZones: Bool { site.nodes.count > 1 }
+
+  private func asking(_ operation: Operation, _ weight: UInt64) -> Episode {
+    Episode(.request, weight: weight, .operate(operation, via: nil))
+  }
+
+  /// The time of the request that a cancellation takes back.
+  private var justBefore: Int { -50 - dice.below(1_500, "cancellation") }
+
+  private func running(_ kind: ClusterOperation.Kind) -> [Scenario.Condition] { [.operation(kind.rawValue)] }
+
+  func episode(around operation: Operation) -> Episode? {
+    func ask(_ weight: UInt64) -> Episode { asking(operation, weight) }
+    // A drain often outlasts the operations that it meets.
+    let drained = dice.isOne(in: 3, "short drain") ? length : 16_000 + dice.below(4_000, "drain")
+    switch operation {
+    case .activate, .replace, .add, .network(.join), .cluster(.resume, _): return nil
+    case .deploy: return ask(4)
+    case .scale, .restart, .purge: return ask(2)
+    case .rollBack: return ask(2).at(-50 - dice.below(8_000, "rollout"), ask: deployment)
+    case .promote:
+      return hasTwoZones ? ask(5).passing(modes(.switching, .stopped, .promoting, .solo, .syncing)) : nil
+    case .drain(let node):
+      return ask(4).at(drained, ask: .activate(node)).passing(modes(.switching, .stopped, .promoting))
+    case .evacuate(let node): return hasVolumes && hasTwoZones ? ask(6).at(drained, ask: .activate(node)) : nil
+    case .forget(let node): return hasTwoZones ? ask(4).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
+    case .remove(let node): return removal(of: node)
+    case .takeOver(let node): return takeover(by: node)
+    case .release: return site.hasStore && hasTwoZones ? ask(6) : nil
+    case .network(.enable):
+      guard !site.has(.network) else { return nil }
+      // The tasks join it in two rounds, and the next deployment gives the database its name.
+      let pause = 1_500 + dice.below(4_000, "round")
+      return ask(3).at(pause, ask: .network(.join)).at(2 * pause, ask: .network(.join)).at(3 * pause, ask: deployment)
+    case .database(let operation, _): return episode(around: operation)
+    case .volume(let operation, _, _): return episode(around: operation)
+    case .stack where site.layout == nil: return nil
+    case .stack(.deploy): return ask(12)
+    case .stack(.rollBack): return ask(12).at(-50 - dice.below(5_000, "rollout"), ask: request(.deploy))
+    case .stack(.remove): return ask(8).at(dice.below(4_000, "absence"), ask: request(.deploy))
+    case .cluster(.recover, _): return ask(2)
+    case .cluster(.hold, let stack): return ask(2).at(length, ask: .cluster(.resume, of: stack))
+    case .cancel: return ask(2).at(justBefore, ask: hasVolumes ? request(.move) : .database(.upgrade, of: database))
+    }
+  }
+
+  private func episode(around operation: DatabaseOperation) -> Episode? {
+    func other(_ operation: DatabaseOperation) -> Operation { .database(operation, of: database) }
+    func ask(_ weight: UInt64) -> Episode { asking(other(operation), weight) }
+    func backedUp(_ episode: Episode, by time: Int = 0) -> Episode {
+      episode.at(time - 5_000, ask: other(.protect)).at(time - 4_000, ask: other(.backup))
+    }
+    switch operation {
+    case .resume, .protect, .bothZones: return nil
+    case .restart, .checkUpgrade, .upgrade, .copy: return ask(2)
+    case .misconfigure: return ask(2).passing(running(.parameterCheck))
+    case .vacuum: return ask(2).passing(running(.vacuum), within: 20_000)
+    case .pause: return ask(2).at(length, ask: other(.resume))
+    case .promote: return hasTwoZones ? ask(site.has(.stacks) ? 6 : 1).passing(modes(.stopped, .promoting)) : nil
+    case .reinit: return hasTwoZones ? ask(2) : nil
+    case .cancelReinit: return hasTwoZones ? ask(2).at(justBefore, ask: other(.reinit)) : nil
+    case .firstZone, .secondZone: return hasTwoZones ? ask(2).at(length, ask: other(.bothZones)) : nil
+    case .cancelUpgrade: return ask(2).at(5 * justBefore, ask: other(.upgrade))
+    case .rollBackUpgrade, .finishUpgrade: return ask(3).at(-18_000, ask: other(.upgrade))
+    case .backup: return ask(2).at(-4_000, ask: other(.protect))
+    case .backupFirst: return site.has(.cron) ? ask(12).at(-1_000, ask: other(.protect)) : nil
+    case .drill, .restore, .restoreBeside: return backedUp(ask(3))
+    case .restoreToTime: return backedUp(ask(3), by: -3_000)
+    case .cancelBackup:
+      return backedUp(ask(2), by: justBefore)
+        .at(justBefore, ask: other(dice.pick([.backup, .drill, .restore], "cancelled")))
+    case .removeRestored: return backedUp(ask(3), by: -6_000).at(-6_000, ask: other(.restoreBeside))
+    }
+  }
+
+  private func episode(around operation: VolumeOperation) -> Episode? {
+    guard operation.isOnlyForStore ? site.hasStore : hasVolumes else { return nil }
+    func ask(_ weight: UInt64) -> Episode { asking(request(operation), weight) }
+    func backedUp(_ episode: Episode) -> Episode {
+      episode.at(-8_000, ask: request(.protect)).at(-7_000, ask: request(.backup))
+    }
+    switch operation {
+    case .protect, .protectJointly: return nil
+    case .move: return hasTwoZones ? ask(30) : nil
+    case .cancelMove: return hasTwoZones ? ask(5).at(2 * justBefore, ask: request(.move)) : nil
+    case .release: return hasTwoZones ? ask(5) : nil
+    case .backup: return ask(6).at(-1_000, ask: request(.protect))
+    case .cancelBackup: return ask(5).at(-3_500, ask: request(.protect)).at(2 * justBefore, ask: request(.backup))
+    case .drill, .restore, .restoreBeside: return backedUp(ask(6))
+    case .restoreElsewhere: return hasTwoZones ? backedUp(ask(7)) : nil
+    case .restoreJointly: return ask(10).at(-11_000, ask: .volume(.protectJointly)).at(-10_000, ask: .volume(.backup))
+    case .delete: return ask(3)
+    case .accept: return dice.isOne(in: 3, "intact") ? ask(5) : ask(5).at(-3_000, ask: request(.delete))
+    }
+  }
+
+  
+}

@@ -1,0 +1,165 @@
+import Raft
+
+/// Draws the episodes of a scenario, and when they happen. Times are in milliseconds.
+///
+/// Each seed enables a random subset of the kinds of incidents, so that those few meet each other often, and none is
+/// always masked by another (Groce et al., "Swarm Testing", 2012).
+struct ScheduleDrawing: Sendable {
+  /// A kind of incident that the site and the limits allow.
+  private struct Kind {
+    var verb: Verb
+    /// Among the verb's incidents.
+    var place: Int
+    var role: Episode.Role
+    var weight: UInt64
+    var disrupts: Bool
+    var isEnabled: Bool
+  }
+
+  private let site: SiteDrawing
+  private let limits: Scenario.Limits
+  private let dice: Dice
+  private let kinds: [Kind]
+  /// The length of the `opening`; zero without one.
+  private let start: Int
+  /// The other episodes begin within this time after it.
+  private let span: Int
+
+  init(site: SiteDrawing, limits: Scenario.Limits) {
+    let dice = site.dice.own("schedule")
+    (self.site, self.limits, self.dice) = (site, limits, dice)
+    // A site of several parts has more ways to fall apart.
+    let hasOpening = site.nodes.count > 2 && dice.below(12, "opening") < (site.has(.stacks) ? 7 : 1)
+    start = hasOpening ? 28_000 / limits.pace : 0
+    span = dice.isOne(in: 20, "long") ? 80_000 : hasOpening ? 8_000 : 20_000
+    let sample = EpisodeDrawing(site: site, dice: dice)
+    let share = dice.pick([2, 3, 6], "share")
+    kinds = Verb.allCases.flatMap { verb in
+      sample.incidents(of: verb).enumerated().compactMap { place, incident -> Kind? in
+        guard limits.allowsIncident(incident), let episode = sample.episode(around: incident) else { return nil }
+        return Kind(
+          verb: verb, place: place, role: episode.role, weight: episode.weight,
+          disrupts: episode.role == .fault && !incident.disrupted.isEmpty,
+          isEnabled: dice.below(8, verb.rawValue, UInt64(place)) < share)
+      }
+    }
+  }
+
+  var length: Duration { duration(start + span + 3_000) }
+
+  private func duration(_ time: Int) -> Duration { .milliseconds(time * limits.pace) }
+
+  func steps() -> [Scenario.Step] {
+    // Few faults let long operations finish; few requests leave the time to the faults.
+    let (faults, requests) = dice.pick([(0, 6), (1, 5), (1, 5), (3, 3), (7, 1)], "mix")
+    let scale = max(1, span / 25_000)
+    let roles: [Episode.Role] =
+      Array(repeating: .fault, count: faults * scale) + Array(repeating: .request, count: requests * scale)
+      + (dice.isOne(in: 2, "loss") ? [.loss] : [])
+    var timed = opening + deployment + upgrades
+    for (number, role) in roles.enumerated() {
+      let drawing = EpisodeDrawing(site: site, dice: dice.own("episode", number))
+      guard var episode = draw("first", drawing, { $0.role == role }) else { continue }
+      episode.steps += overlap(with: episode, drawing) + interruption(of: episode, drawing)
+      // In some runs the episodes come in pairs.
+      let own = dice.own("beginning", dice.isOne(in: 3, "pairs") ? number / 2 : number)
+      let earliest = 1_000 + episode.lead
+      let time = earliest + own.below(max(1, span - earliest), "time") + drawing.dice.below(500, "offset")
+      timed += episode.steps(from: start + time)
+    }
+    return ended(timed)
+  }
+
+  /// An episode of an enabled kind, or of any if none of those fits.
+  private func draw(_ name: String, _ drawing: EpisodeDrawing, _ fits: (Kind) -> Bool) -> Episode? {
+    var fitting = kinds.filter(fits)
+    if fitting.contains(where: \.isEnabled) { fitting.removeAll { !$0.isEnabled } }
+    for attempt in 0..<4 where !fitting.isEmpty {
+      var own = drawing
+      own.dice = drawing.dice.own(name, attempt)
+      let kind = fitting[own.dice.weighted(fitting.map(\.weight), "kind")]
+      let episode = own.episode(around: own.incidents(of: kind.verb)[kind.place])
+      if episode?.steps.flatMap(\.incidents).allSatisfy(limits.allowsIncident) == true { return episode }
+    }
+    return nil
+  }
+
+  // MARK: Episodes that meet
+
+  /// Another request while the episode is under way. Half are drains, which concern every operation on their node.
+  private func overlap(with episode: Episode, _ drawing: EpisodeDrawing) -> [Episode.Step] {
+    guard drawing.dice.isOne(in: episode.role == .request ? 2 : 5, "overlap") else { return [] }
+    let drains = drawing.dice.isOne(in: 2, "drains")
+    let other = draw("overlap", drawing) { $0.role == .request && (!drains || $0.verb == .drain) }
+    return other?.steps(from: drawing.dice.below(anyOf: [500, 3_000], "time of the overlap")) ?? []
+  }
+
+  /// A fault in one of the episode's moments, or soon after one of its requests.
+  private func interruption(of episode: Episode, _ drawing: EpisodeDrawing) -> [Episode.Step] {
+    let dice = drawing.dice
+    guard episode.role != .fault || !episode.moments.isEmpty, dice.isOne(in: 2, "interruption"),
+      let fault = draw("interruption", drawing, \.disrupts)
+    else { return [] }
+    guard !episode.moments.isEmpty, fault.lead == 0 else {
+      let later = episode.steps.filter { $0.time > 0 && $0.time < 10_000 && $0.incidents.contains(where: \.isRequest) }
+      let time = dice.pick([0] + later.map(\.time), "interrupted step")
+      return fault.steps(from: time + fault.lead + dice.below(anyOf: [30, 500, 2_000, 5_000], "delay"))
+    }
+    var steps = fault.steps(from: 1_000)
+    (steps[0].time, steps[0].wait) = (0, dice.pick(episode.moments, "moment"))
+    return steps
+  }
+
+  // MARK: The frame
+
+  /// One fault alone, for long enough that the site must be served in spite of it. Most are cuts, in which all machines
+  /// go on and have to agree on one side.
+  private var opening: [Episode.Step] {
+    guard start > 0 else { return [] }
+    let drawing = EpisodeDrawing(site: site, dice: dice.own("opening"))
+    let cuts = !dice.isOne(in: 4, "any opening")
+    guard let fault = draw("first", drawing, { cuts ? $0.verb == .cut : $0.disrupts }) else { return [] }
+    return [.init(time: start / 6, incidents: fault.steps[0].incidents), .init(time: start, incidents: [.restore(.all)])]
+  }
+
+  private var deployment: [Episode.Step] {
+    guard let layout = site.layout else { return [] }
+    let first = Episode(.request, weight: 0, .operate(.stack(.deploy(layout)), via: nil))
+    return layout.imported.reduce(first) { $0.at(1_000, ask: .volume(.restore, of: $1)) }.steps(from: start)
+  }
+
+  /// The managers get the newer program one after another. Before that, one may get it and be taken back.
+  private var upgrades: [Episode.Step] {
+    guard !site.isCurrent else { return [] }
+    var steps: [Episode.Step] = site.nodes.map {
+      .init(time: start + 5_000 + dice.own($0.name).below(span - 5_000, "upgrade"), incidents: [.install(.named($0.name), .newer)])
+    }
+    guard site.nodes.count > 1, dice.isOne(in: 3, "canary") else { return steps }
+    let canary = Target.named(dice.pick(site.nodes, "canary's machine").name)
+    steps.append(.init(time: start + 500, incidents: [.install(canary, .newer)]))
+    steps.append(.init(time: start + 500 + dice.below(4_000, "canary's end"), incidents: [.install(canary, .older)]))
+    return steps
+  }
+
+  /// Sorts the steps, and ends all faults soon after the last has begun. Only requests come later.
+  private func ended(_ timed: [Episode.Step]) -> [Scenario.Step] {
+    let last = timed.filter { $0.incidents.contains(where: \.isFault) }.map(\.time).max() ?? 0
+    let end = max(last + 500 + dice.below(4_000, "end"), start + span)
+    let kept =
+      timed.filter { $0.time <= end || $0.incidents.contains(where: \.isRequest) }
+      + [.init(time: end, incidents: [.restore(.all)])]
+    let steps = kept.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map { _, step in
+      Scenario.Step(step.wait.map { .when($0.condition, within: duration($0.limit)) } ?? .at(duration(step.time)), step.incidents)
+    }
+    // A fault may have swallowed the request that ends a drain, a pause or a hold.
+    var again = site.nodes.map { Incident.operate(.activate(.named($0.name)), via: nil) }
+    for incident in steps.flatMap(\.incidents) where !again.contains(incident) {
+      switch incident {
+      case .operate(.database(.resume, _), _), .operate(.cluster(.resume, _), _): again.append(incident)
+      default: break
+      }
+    }
+    again = again.filter(limits.allowsIncident)
+    return steps + (again.isEmpty ? [] : [.init(.when(.goal(.oneLeader), within: .seconds(20)), again)])
+  }
+}
