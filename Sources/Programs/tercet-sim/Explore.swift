@@ -50,7 +50,9 @@ struct Explore: AsyncParsableCommand {
   }
 
   private func report(_ covered: Coverage) {
-    for (name, count) in covered.rows { console.line("\(name): \(count.completed) completed, \(count.hit) hit") }
+    for (name, count) in covered.rows {
+      console.line("\(name): \(count.completed) completed, \(count.hit) hit")
+    }
     guard !covered.gaps.isEmpty else { return }
     console.line(
       """

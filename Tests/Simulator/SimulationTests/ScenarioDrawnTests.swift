@@ -7,15 +7,11 @@ import Testing
 struct ScenarioDrawnTests {
   private static let scenarios = (UInt64(1)...300).map { Scenario.drawn(seed: $0) }
 
-  
-
   @Test("one seed draws one scenario, another seed another one")
   func isDrawnBySeed() {
     #expect(Scenario.drawn(seed: 7) == Scenario.drawn(seed: 7))
     #expect(Set(Self.scenarios.map { $0.steps }).count == Self.scenarios.count)
   }
-
-  
 
   @Test("each can be written as a file and read again, and ends all its faults")
   func isAFile() throws {
@@ -30,9 +26,11 @@ struct ScenarioDrawnTests {
   func variety() {
     let kinds = EpisodeDrawing.everyKind.map(\.kind)
     #expect(Set(kinds).count == kinds.count)
-    #expect(Set(kinds).symmetricDifference(Self.scenarios.flatMap(\.steps).flatMap(\.incidents).map(\.kind)) == [])
+    #expect(
+      Set(kinds).symmetricDifference(Self.scenarios.flatMap(\.steps).flatMap(\.incidents).map(\.kind)) == [])
     #expect(Set(SiteDrawing.Key.allCases).subtracting(Self.scenarios.flatMap(\.settings).map(\.key)) == [])
-    #expect(Set(Scenario.Load.Kind.allCases).subtracting(Self.scenarios.flatMap(\.load.mix).map(\.kind)) == [])
+    #expect(
+      Set(Scenario.Load.Kind.allCases).subtracting(Self.scenarios.flatMap(\.load.mix).map(\.kind)) == [])
     #expect(Set(Self.scenarios.map(\.nodes.count)) == [1, 2, 3, 5])
   }
 

@@ -293,7 +293,7 @@ extension ClusterSimulation {
     case .full: machines[index].containers.isFull = true
     case .prune:
       let observed = machines[index].process == nil ? nil : machines[index].lastObservations.containers ?? nil
- machines[index].containers.prune(among: observed ?? [])
+      machines[index].containers.prune(among: observed ?? [])
     case .healthy:
       machines[index].containers.extraTime = .zero
       machines[index].containers.isFailing = false

@@ -22,7 +22,9 @@ public struct Coverage: Sendable {
     let requests = EpisodeDrawing.everyKind.filter {
       if case .operate(.volume(.delete, _, _), _) = $0 { false } else { $0.isRequest }
     }
-    return (ClusterOperation.Kind.allCases.map(Self.name) + requests.map(Self.name)).map { ($0, counts[$0] ?? Count()) }
+    return (ClusterOperation.Kind.allCases.map(Self.name) + requests.map(Self.name)).map {
+      ($0, counts[$0] ?? Count())
+    }
   }
 
   public var gaps: [String] {

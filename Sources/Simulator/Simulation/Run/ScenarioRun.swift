@@ -316,7 +316,8 @@ public struct ScenarioRun: Sendable {
 
   /// Does what the design leaves to an operator, once the last requests and faults have had their effects.
   private mutating func actAsOperator() {
-    let unanswered = simulation.calls.values.filter { $0.intent != nil && $0.answer == nil }.map(\.called).max()
+    let unanswered = simulation.calls.values.filter { $0.intent != nil && $0.answer == nil }.map(\.called)
+      .max()
     let calm = max(lastStep + .seconds(2), (unanswered ?? .origin) + Self.requestLifetime)
     if calm > simulation.now { simulation.run(for: calm - simulation.now) }
     simulation.replaceUnrecognizedManagers()

@@ -19,7 +19,8 @@ extension Incident {
   var disrupted: [Target] {
     switch self {
     case .cut(let from, let to, _): [from, to]
-    case .isolate(let target), .kill(let target), .stop(let target), .pause(let target), .reboot(let target, _),
+    case .isolate(let target), .kill(let target), .stop(let target), .pause(let target),
+      .reboot(let target, _),
       .powerOff(let target), .revert(let target, _), .disk(let target, .stall), .disk(let target, .tearTail),
       .disk(let target, .loseUnsynced), .docker(let target, .down), .postgres(let target, .crash):
       [target]

@@ -89,7 +89,9 @@ public struct Shrinking {
   }
 
   private mutating func simplifySetup() {
-    for place in smallest.settings.indices.reversed() where smallest.settings[place] != .noWitness { attempt { $0.settings.remove(at: place) } }
+    for place in smallest.settings.indices.reversed() where smallest.settings[place] != .noWitness {
+      attempt { $0.settings.remove(at: place) }
+    }
     for place in smallest.links.indices.reversed() { attempt { $0.links.remove(at: place) } }
     if smallest.nodes.count > 3 { attempt { $0.nodes = Scenario(name: "").nodes } }
     attempt { $0.allowsMisses = false }

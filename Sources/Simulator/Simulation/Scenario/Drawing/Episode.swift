@@ -29,7 +29,9 @@ struct Episode: Sendable {
   /// How long its prerequisites take.
   var lead: Int { -(steps.map(\.time).min() ?? 0) }
 
-  func at(_ time: Int, _ incidents: Incident...) -> Episode { adding([Step(time: time, incidents: incidents)]) }
+  func at(_ time: Int, _ incidents: Incident...) -> Episode {
+    adding([Step(time: time, incidents: incidents)])
+  }
 
   func at(_ time: Int, ask operation: Operation) -> Episode { at(time, .operate(operation, via: nil)) }
 

@@ -26,7 +26,8 @@ extension EpisodeDrawing {
     case .kill(.leader) where dice.isOne(in: 3, "transfer"):
       // Leadership returns to the zone without data.
       let transfer = Scenario.Bound(.transferring(.all), .atLeast, 1)
-      return Episode(.fault, weight: 26, .start(.all)).at(-1_000, incident).passing([.bound(transfer)], within: 7_000)
+      return Episode(.fault, weight: 26, .start(.all)).at(-1_000, incident).passing(
+        [.bound(transfer)], within: 7_000)
     case .kill: return lasting(26, until: .start(.all))
     case .stop: return lasting(5, until: .start(.all))
     case .pause: return lasting(12, until: .resume(.all))
@@ -49,7 +50,8 @@ extension EpisodeDrawing {
       return lasting(3, until: .docker(.all, .healthy))
     case .docker(_, .prune), .container: return once(3)
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): return nil
-    case .image(let image, _): return once(3).at(0, ask: deployment).at(5_000 + length, .image(image, .healthy))
+    case .image(let image, _):
+      return once(3).at(0, ask: deployment).at(5_000 + length, .image(image, .healthy))
     case .postgres(let server, let fault): return episode(around: fault, on: server)
 
     case .varnish(_, .restart): return once(3)
@@ -60,7 +62,8 @@ extension EpisodeDrawing {
     case .haproxy(_, .up), .haproxy(_, .healthy): return nil
     case .haproxy(let host, _): return lasting(3, until: .haproxy(host, .healthy))
     case .firewall(_, .healthy), .clients(_, .healthy), .file(_, .present), .repository(.up): return nil
-    case .firewall(let host, _): return site.has(.network) ? lasting(10, until: .firewall(host, .healthy)) : nil
+    case .firewall(let host, _):
+      return site.has(.network) ? lasting(10, until: .firewall(host, .healthy)) : nil
     case .clients: return lasting(4, until: .clients(.all, .healthy))
     case .file(let host, .missing):
       guard let member = site.layout?.members.first(where: \.bindsFile) else { return nil }
@@ -82,10 +85,13 @@ extension EpisodeDrawing {
     case .slow:
       let unflushed = Scenario.Bound(.unflushed(server), .atLeast, UInt64(1 + dice.below(3, "records")))
       return once(10).at(2_000 + length, healing).passing([.bound(unflushed)], within: 2_000)
-    case .corruptPage: return once(3).at(soon, ask: .database(.reinit, of: database)).at(3_000 + length, healing)
+    case .corruptPage:
+      return once(3).at(soon, ask: .database(.reinit, of: database)).at(3_000 + length, healing)
     case .unpromotable, .stallReplay:
       return once(3).at(soon, ask: .database(.promote, of: database)).at(2_000 + 2 * length, healing)
-    case .damage: return site.isCurrent && site.nodes.count > 1 ? Episode(.loss, weight: 2, .postgres(server, fault)) : nil
+    case .damage:
+      return site.isCurrent && site.nodes.count > 1
+        ? Episode(.loss, weight: 2, .postgres(server, fault)) : nil
     case .thaw, .healthy: return nil
     }
   }

@@ -44,7 +44,8 @@ extension EpisodeDrawing {
       .at(100 + dice.below(anyOf: absences, "absence"), .start(machine))
     guard let other = firstMachines.first(where: { $0 != machine }), !dice.isOne(in: 3, "the other stays")
     else { return episode }
-    return episode.at(0, .powerOff(other)).at(100 + dice.below(anyOf: absences, "other absence"), .start(other))
+    return episode.at(0, .powerOff(other)).at(
+      100 + dice.below(anyOf: absences, "other absence"), .start(other))
   }
 
   /// The primary is lost after it went on alone, and an operator chooses the older copy.

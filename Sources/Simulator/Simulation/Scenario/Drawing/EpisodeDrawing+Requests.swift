@@ -29,8 +29,10 @@ extension EpisodeDrawing {
       return hasTwoZones ? ask(5).passing(modes(.switching, .stopped, .promoting, .solo, .syncing)) : nil
     case .drain(let node):
       return ask(4).at(drained, ask: .activate(node)).passing(modes(.switching, .stopped, .promoting))
-    case .evacuate(let node): return hasVolumes && hasTwoZones ? ask(6).at(drained, ask: .activate(node)) : nil
-    case .forget(let node): return hasTwoZones ? ask(4).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
+    case .evacuate(let node):
+      return hasVolumes && hasTwoZones ? ask(6).at(drained, ask: .activate(node)) : nil
+    case .forget(let node):
+      return hasTwoZones ? ask(4).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
     case .remove(let node): return removal(of: node)
     case .takeOver(let node): return takeover(by: node)
     case .release: return site.hasStore && hasTwoZones ? ask(6) : nil
@@ -38,7 +40,8 @@ extension EpisodeDrawing {
       guard !site.has(.network) else { return nil }
       // The tasks join it in two rounds, and the next deployment gives the database its name.
       let pause = 1_500 + dice.below(4_000, "round")
-      return ask(3).at(pause, ask: .network(.join)).at(2 * pause, ask: .network(.join)).at(3 * pause, ask: deployment)
+      return ask(3).at(pause, ask: .network(.join)).at(2 * pause, ask: .network(.join)).at(
+        3 * pause, ask: deployment)
     case .database(let operation, _): return episode(around: operation)
     case .volume(let operation, _, _): return episode(around: operation)
     case .stack where site.layout == nil: return nil
@@ -47,7 +50,8 @@ extension EpisodeDrawing {
     case .stack(.remove): return ask(8).at(dice.below(4_000, "absence"), ask: request(.deploy))
     case .cluster(.recover, _): return ask(2)
     case .cluster(.hold, let stack): return ask(2).at(length, ask: .cluster(.resume, of: stack))
-    case .cancel: return ask(2).at(justBefore, ask: hasVolumes ? request(.move) : .database(.upgrade, of: database))
+    case .cancel:
+      return ask(2).at(justBefore, ask: hasVolumes ? request(.move) : .database(.upgrade, of: database))
     }
   }
 
@@ -63,7 +67,8 @@ extension EpisodeDrawing {
     case .misconfigure: return ask(2).passing(running(.parameterCheck))
     case .vacuum: return ask(2).passing(running(.vacuum), within: 20_000)
     case .pause: return ask(2).at(length, ask: other(.resume))
-    case .promote: return hasTwoZones ? ask(site.has(.stacks) ? 6 : 1).passing(modes(.stopped, .promoting)) : nil
+    case .promote:
+      return hasTwoZones ? ask(site.has(.stacks) ? 6 : 1).passing(modes(.stopped, .promoting)) : nil
     case .reinit: return hasTwoZones ? ask(2) : nil
     case .cancelReinit: return hasTwoZones ? ask(2).at(justBefore, ask: other(.reinit)) : nil
     case .firstZone, .secondZone: return hasTwoZones ? ask(2).at(length, ask: other(.bothZones)) : nil
@@ -92,14 +97,15 @@ extension EpisodeDrawing {
     case .cancelMove: return hasTwoZones ? ask(5).at(2 * justBefore, ask: request(.move)) : nil
     case .release: return hasTwoZones ? ask(5) : nil
     case .backup: return ask(6).at(-1_000, ask: request(.protect))
-    case .cancelBackup: return ask(5).at(-3_500, ask: request(.protect)).at(2 * justBefore, ask: request(.backup))
+    case .cancelBackup:
+      return ask(5).at(-3_500, ask: request(.protect)).at(2 * justBefore, ask: request(.backup))
     case .drill, .restore, .restoreBeside: return backedUp(ask(6))
     case .restoreElsewhere: return hasTwoZones ? backedUp(ask(7)) : nil
-    case .restoreJointly: return ask(10).at(-11_000, ask: .volume(.protectJointly)).at(-10_000, ask: .volume(.backup))
+    case .restoreJointly:
+      return ask(10).at(-11_000, ask: .volume(.protectJointly)).at(-10_000, ask: .volume(.backup))
     case .delete: return ask(3)
     case .accept: return dice.isOne(in: 3, "intact") ? ask(5) : ask(5).at(-3_000, ask: request(.delete))
     }
   }
 
-  
 }

@@ -37,7 +37,8 @@ struct EpisodeDrawing: Sendable {
     case .flap:
       let period = Duration.milliseconds(100 + dice.below(1_000, "period"))
       return [.flap(link.from, link.to, every: period, for: .milliseconds(length))]
-    case .internet: return InternetFault.allCases.map { .internet(.named(dice.pick(site.dataZones, "zone")), $0) }
+    case .internet:
+      return InternetFault.allCases.map { .internet(.named(dice.pick(site.dataZones, "zone")), $0) }
     case .kill: return [.kill(victims)]
     case .stop: return [.stop(victim)]
     case .start: return [.start(.all)]
@@ -72,7 +73,8 @@ struct EpisodeDrawing: Sendable {
     case .promote: return requests([.promote])
     case .takeOver: return requests([.takeOver(firstMachines[firstMachines.count - 1])])
     case .purge: return requests([.purge(path: "/news", pages: dice.pick([nil, 20], "pages"))])
-    case .drain: return requests([.drain(dice.isOne(in: 4, "any") ? anyMachine : machine), .evacuate(machine)])
+    case .drain:
+      return requests([.drain(dice.isOne(in: 4, "any") ? anyMachine : machine), .evacuate(machine)])
     case .activate: return requests([.activate(machine)])
     case .forget: return requests([.forget(machine)])
     case .replace: return requests([.replace(anyMachine)])
@@ -107,7 +109,9 @@ struct EpisodeDrawing: Sendable {
   }
 
   private var primary: Target { database.map { .primaryOf($0) } ?? .primary }
-  private var secondary: Target { site.nodes.count == 1 ? machine : database.map { .secondaryOf($0) } ?? .secondary }
+  private var secondary: Target {
+    site.nodes.count == 1 ? machine : database.map { .secondaryOf($0) } ?? .secondary
+  }
   private var server: Target { dice.pick([primary, secondary, .all], "server") }
   private var host: Target { dice.isOne(in: 3, "all hosts") ? .all : machine }
   private var victims: Target { dice.isOne(in: 6, "all machines") ? .all : victim }
@@ -115,7 +119,8 @@ struct EpisodeDrawing: Sendable {
   private var victim: Target {
     let zone = Target.named(dice.pick(site.zones, "zone"))
     let follower = site.nodes.count == 1 ? machine : .follower
-    return [machine, zone, .leader, primary, secondary, follower][dice.weighted([4, 3, 5, 4, 2, 1], "victim")]
+    return [machine, zone, .leader, primary, secondary, follower][
+      dice.weighted([4, 3, 5, 4, 2, 1], "victim")]
   }
 
   /// Half are between the data zones, which carry the site's own traffic too.
@@ -151,9 +156,11 @@ struct EpisodeDrawing: Sendable {
     switch fault {
     case .jump: .clockJump(victim, .milliseconds(length * dice.pick([1, 10, 1_000], "jump")))
     case .drift:
-      .clockDrift(anyMachine, partsPerMillion: dice.pick([-50_000, -1_000, -200, 200, 1_000, 50_000], "drift"))
+      .clockDrift(
+        anyMachine, partsPerMillion: dice.pick([-50_000, -1_000, -200, 200, 1_000, 50_000], "drift"))
     case .wall:
-      .wallClock(anyMachine, Duration(nanoseconds: Int64(length) * dice.pick([-1, 1], "sign") * 3_600_000_000))
+      .wallClock(
+        anyMachine, Duration(nanoseconds: Int64(length) * dice.pick([-1, 1], "sign") * 3_600_000_000))
     }
   }
 
@@ -166,13 +173,15 @@ struct EpisodeDrawing: Sendable {
       let member = dice.pick(layout.members, "service")
       subject = operation.namesService ? member.name : dice.pick(member.uses, "volume").volume
     }
-    return .volume(operation, of: subject, on: operation.takesNode && dice.isOne(in: 3, "node") ? machine : nil)
+    return .volume(
+      operation, of: subject, on: operation.takesNode && dice.isOne(in: 3, "node") ? machine : nil)
   }
 
   func request(_ word: StackOperation.Word) -> Operation {
     switch word {
     case .deploy: .stack(.deploy(site.layout(after: site.layout, dice)))
-    case .rollback: .stack(.rollBack(service: dice.pick((site.layout ?? site.firstLayout).members, "service").name))
+    case .rollback:
+      .stack(.rollBack(service: dice.pick((site.layout ?? site.firstLayout).members, "service").name))
     case .remove: .stack(.remove)
     }
   }

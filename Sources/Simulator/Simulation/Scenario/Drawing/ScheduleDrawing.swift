@@ -36,7 +36,9 @@ struct ScheduleDrawing: Sendable {
     let share = dice.pick([2, 3, 6], "share")
     kinds = Verb.allCases.flatMap { verb in
       sample.incidents(of: verb).enumerated().compactMap { place, incident -> Kind? in
-        guard limits.allowsIncident(incident), let episode = sample.episode(around: incident) else { return nil }
+        guard limits.allowsIncident(incident), let episode = sample.episode(around: incident) else {
+          return nil
+        }
         return Kind(
           verb: verb, place: place, role: episode.role, weight: episode.weight,
           disrupts: episode.role == .fault && !incident.disrupted.isEmpty,
@@ -101,7 +103,9 @@ struct ScheduleDrawing: Sendable {
       let fault = draw("interruption", drawing, \.disrupts)
     else { return [] }
     guard !episode.moments.isEmpty, fault.lead == 0 else {
-      let later = episode.steps.filter { $0.time > 0 && $0.time < 10_000 && $0.incidents.contains(where: \.isRequest) }
+      let later = episode.steps.filter {
+        $0.time > 0 && $0.time < 10_000 && $0.incidents.contains(where: \.isRequest)
+      }
       let time = dice.pick([0] + later.map(\.time), "interrupted step")
       return fault.steps(from: time + fault.lead + dice.below(anyOf: [30, 500, 2_000, 5_000], "delay"))
     }
@@ -119,7 +123,10 @@ struct ScheduleDrawing: Sendable {
     let drawing = EpisodeDrawing(site: site, dice: dice.own("opening"))
     let cuts = !dice.isOne(in: 4, "any opening")
     guard let fault = draw("first", drawing, { cuts ? $0.verb == .cut : $0.disrupts }) else { return [] }
-    return [.init(time: start / 6, incidents: fault.steps[0].incidents), .init(time: start, incidents: [.restore(.all)])]
+    return [
+      .init(time: start / 6, incidents: fault.steps[0].incidents),
+      .init(time: start, incidents: [.restore(.all)]),
+    ]
   }
 
   private var deployment: [Episode.Step] {
@@ -132,12 +139,15 @@ struct ScheduleDrawing: Sendable {
   private var upgrades: [Episode.Step] {
     guard !site.isCurrent else { return [] }
     var steps: [Episode.Step] = site.nodes.map {
-      .init(time: start + 5_000 + dice.own($0.name).below(span - 5_000, "upgrade"), incidents: [.install(.named($0.name), .newer)])
+      .init(
+        time: start + 5_000 + dice.own($0.name).below(span - 5_000, "upgrade"),
+        incidents: [.install(.named($0.name), .newer)])
     }
     guard site.nodes.count > 1, dice.isOne(in: 3, "canary") else { return steps }
     let canary = Target.named(dice.pick(site.nodes, "canary's machine").name)
     steps.append(.init(time: start + 500, incidents: [.install(canary, .newer)]))
-    steps.append(.init(time: start + 500 + dice.below(4_000, "canary's end"), incidents: [.install(canary, .older)]))
+    steps.append(
+      .init(time: start + 500 + dice.below(4_000, "canary's end"), incidents: [.install(canary, .older)]))
     return steps
   }
 
@@ -148,8 +158,11 @@ struct ScheduleDrawing: Sendable {
     let kept =
       timed.filter { $0.time <= end || $0.incidents.contains(where: \.isRequest) }
       + [.init(time: end, incidents: [.restore(.all)])]
-    let steps = kept.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map { _, step in
-      Scenario.Step(step.wait.map { .when($0.condition, within: duration($0.limit)) } ?? .at(duration(step.time)), step.incidents)
+    let steps = kept.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map {
+      _, step in
+      Scenario.Step(
+        step.wait.map { .when($0.condition, within: duration($0.limit)) } ?? .at(duration(step.time)),
+        step.incidents)
     }
     // A fault may have swallowed the request that ends a drain, a pause or a hold.
     var again = site.nodes.map { Incident.operate(.activate(.named($0.name)), via: nil) }

@@ -90,7 +90,8 @@ struct SiteDrawing: Sendable {
       let quality = LinkQuality(
         delay: .milliseconds(own.pick([1, 2, 10, 30], "delay")),
         jitter: .milliseconds(own.pick([0, 1, 10], "jitter")), lost: own.pick([0, 0, 1_000, 10_000], "loss"),
-        duplicated: own.pick([0, 0, 10_000], "duplication"), reordered: own.pick([0, 0, 10_000], "reordering"))
+        duplicated: own.pick([0, 0, 10_000], "duplication"),
+        reordered: own.pick([0, 0, 10_000], "reordering"))
       return Scenario.LinkRule(from: .named(from), to: .named(to), direction: .bothWays, quality: quality)
     }
   }

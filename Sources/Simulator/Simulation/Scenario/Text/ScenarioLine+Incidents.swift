@@ -155,8 +155,6 @@ extension ScenarioLine {
     return .reboot(target, down: try duration())
   }
 
-  
-
   private mutating func clockIncident() throws(ScenarioError) -> Incident {
     let target = try target()
     let fault: ClockFault = try choice("a fault of the clock")
