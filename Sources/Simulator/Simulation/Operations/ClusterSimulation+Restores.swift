@@ -109,7 +109,7 @@ extension ClusterSimulation {
     where operations.unobservedAt[index, default: 0] < database.backups.stoppedAt {
       for old in machines[index].containers.running
       where old.isRunning && old.name.hasPrefix("\(database.stack)_") && !orphanedStarts.contains(old.task)
-        && old.task.placedAt < database.backups.stoppedAt && !state.tasks.has(old.task)
+        && old.task.placedAt < database.backups.stoppedAt
       {
         violate(.restoreIsClean, "\(old.name) still runs with what it read from the replaced data")
       }

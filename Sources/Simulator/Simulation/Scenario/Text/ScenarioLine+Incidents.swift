@@ -234,7 +234,7 @@ extension ScenarioLine {
     case .stack: return .stack(try stackOperation())
     case .database:
       return .database(
-        try choice("an operation on the database"), of: isAtArgument ? try partName(of: "database") : nil)
+        try choice("an operation on the database"), of: isAtArgument ? try knownDatabase() : nil)
     case .cluster:
       let request: ClusterRequest = try choice("an operation on the cluster")
       return .cluster(request, of: request != .recover && isAtArgument ? try partName(of: "stack") : nil)
@@ -245,6 +245,12 @@ extension ScenarioLine {
     case .network: return .network(try choice("a change of the cluster network"))
     default: return .promote
     }
+  }
+
+  private mutating func knownDatabase() throws(ScenarioError) -> String {
+    let (name, known) = (try word("a database"), Scenario.databases + [ExampleStack.staging])
+    guard known.contains(name.text) else { throw unknown(name, expected: "a database", among: known) }
+    return name.text
   }
 
   private enum OrderWord: String, CaseIterable {

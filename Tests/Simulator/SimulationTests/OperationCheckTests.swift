@@ -1,0 +1,72 @@
+import Cluster
+import Raft
+import Testing
+
+@testable import Simulation
+
+@Suite("The simulator's operations and their checks")
+struct OperationCheckTests {
+  private func scenario(_ steps: String) throws -> Scenario {
+    try Scenario(parsing: "scenario x v1\nnodes m1@a m2@b m3@c\nset volume local\n\(steps)\n", file: "x.scn")
+  }
+
+  private func simulation(after steps: String) throws -> ClusterSimulation {
+    var run = ScenarioRun(try scenario(steps), seed: 1)
+    let failure = run.run().failure
+    try #require(failure == nil)
+    return run.simulation
+  }
+
+  @Test(
+    "a step is written as it was read",
+    arguments: [
+      "database copy shop via m2", "cluster hold files", "cluster recover via m1", "drain a move-volumes",
+      "operation cancel", "operation cancel volume-move via m3", "file b missing", "repository down",
+      "stack deploy app(data bind)",
+    ])
+  func text(step: String) throws {
+    #expect(try scenario("at 1s \(step)").steps[0].incidents.map(\.text) == [step])
+  }
+
+  @Test(
+    "a mistake is reported at its word",
+    arguments: [
+      ("at 1s operation cancel move", 24), ("when operation=move within 1s heal all", 16),
+      ("at 1s volume restore-jointly data", 30), ("at 1s cluster recover files", 23),
+      ("at 1s database backup shoe", 23),
+    ])
+  func mistakes(step: String, column: Int) {
+    let error = #expect(throws: ScenarioError.self) { try scenario(step) }
+    #expect(error?.column == column)
+  }
+
+  @Test("a backup that its driver only claims is found")
+  func claimedBackup() throws {
+    var simulation = try simulation(after: "at 0s database protect\nat 1s database backup\nat 2s heal all")
+    simulation.backups.drivers[0]?.runs[0].outcome = BackupOutcome(.succeeded, "backed up")
+    simulation.run(for: .seconds(2))
+    #expect(simulation.violation?.invariant == .successHasEffect)
+  }
+
+  @Test("a backup that never ends is found")
+  func endlessBackup() throws {
+    var simulation = try simulation(after: "at 0s database protect\nat 1s database backup\nat 2s heal all")
+    simulation.backups.drivers[0]?.runs = []
+    simulation.checkOperationsEnd()
+    #expect(simulation.violation?.invariant == .operationsEnd)
+  }
+
+  @Test("a restore to a time has the rows until then, and no later ones")
+  func restoredRows() throws {
+    var simulation = try simulation(after: "at 0s database protect\nat 1s database backup\nat 5s heal all")
+    var marks: [WriteAheadLog.Mark] = []
+    for (row, seconds): (UInt64, Int) in [(1, 4), (2, 2)] {
+      simulation.insert(row, into: "shop", at: 0)
+      simulation.run(for: .seconds(seconds))
+      marks.append(try #require(simulation.acknowledgedRows["shop"]).mark)
+    }
+    simulation.inject(.operate(.database(.restoreToTime), via: nil))
+    simulation.run(within: .seconds(20)) { $0.completedOperations[.databaseRestore] == 1 }
+    #expect(marks.map { simulation.machines[0].databases["shop"]?.wal.begins(with: $0) } == [true, false])
+  }
+}
