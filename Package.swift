@@ -177,9 +177,10 @@ add(
   module("YAMLReader", [yams]),
   module("MonitoringLabels", ["Cluster"]),
   module("StackFile", ["YAMLReader", "MonitoringLabels", "Spelling", crypto]),
-  module("APIDocuments", ["Cluster", nio, nioFoundation]),
+  module("APIDocuments", ["Cluster"]),
   module("APITransport", [nio, nioPosix, nioSSL, asyncAlgorithms]),
   module("APIClient", ["APIDocuments", "APITransport", "Support", httpClient, nioHTTP1]),
+  // Without NIO, because the simulator checks its status.
   module("ServerSupport", ["APIDocuments", "MonitoringLabels", "Manager", "Support"]),
   module(
     "OperatorServer",
@@ -201,7 +202,7 @@ add(
     swiftSettings: strict))
 add(
   in: "Sources/Simulator",
-  module("Simulation", ["Spelling", "Manager"]),
+  module("Simulation", ["Spelling", "ServerSupport"]),
   // libcurl and libpq instead of NIO, so that the simulator builds quickly.
   module("LabRunner", ["Simulation", "CLab", "CPostgres"]),
   module("StoreSimulation", ["LogStore", "Simulation"]))

@@ -1,5 +1,5 @@
 public import APIDocuments
-import APITransport
+public import APITransport
 import AsyncAlgorithms
 import AsyncHTTPClient
 public import NIOCore
@@ -175,7 +175,7 @@ extension OperatorClient {
   ) async throws -> Document {
     let answer = try await send(path, body, at: manager, within: limit)
     do {
-      return try JSON.decode(Document.self, from: try await answer.collect(upTo: 16 << 20))
+      return try JSON.decode(Document.self, from: try await answer.collect(upTo: 16 << 20).readableBytesView)
     } catch let error as DecodingError {
       throw NodeFailure(ClientError.unreadable(error).description)
     } catch {

@@ -139,7 +139,7 @@ extension OperatorClient {
   ) async throws(ClientError) -> Document {
     let bytes = try await ask(question)
     do {
-      return try JSON.decode(type, from: bytes)
+      return try JSON.decode(type, from: bytes.readableBytesView)
     } catch {
       throw .unreadable(error)
     }

@@ -55,7 +55,7 @@ extension OperatorClient {
           try await self.read(body) { text in
             failures = 0
             guard !text.isEmpty else { return }
-            let line = try JSON.decode(LogLine.self, from: ByteBuffer(string: text))
+            let line = try JSON.decode(LogLine.self, from: text.utf8)
             if place.take(line) { try await yield(line) }
           }
           guard follows else { return }
@@ -83,7 +83,7 @@ extension OperatorClient {
         do {
           try await self.read(body) { line in
             guard line.hasPrefix("data: ") else { return }
-            let document = try JSON.decode(Document.self, from: ByteBuffer(string: String(line.dropFirst(6))))
+            let document = try JSON.decode(Document.self, from: line.utf8.dropFirst(6))
             last = place(document)
             try await yield(document)
           }

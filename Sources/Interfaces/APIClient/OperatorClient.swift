@@ -3,7 +3,6 @@ import APITransport
 import AsyncHTTPClient
 import Glibc
 public import NIOCore
-import NIOFoundationCompat
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
@@ -282,7 +281,7 @@ extension OperatorClient {
   private func staleIndex(of bytes: ByteBuffer, to question: Question, from manager: Manager) -> UInt64? {
     // The caller reports an unreadable answer when it decodes the whole document.
     guard question.mayBeStale, manager.name != chosen,
-      let freshness = try? JSON.decode(Freshness.self, from: bytes), freshness.warning != nil
+      let freshness = try? JSON.decode(Freshness.self, from: bytes.readableBytesView), freshness.warning != nil
     else { return nil }
     return freshness.appliedIndex
   }
@@ -361,7 +360,7 @@ extension OperatorClient {
   }
 
   static func failure(in body: ByteBuffer) -> FailureDocument.Failure? {
-    (try? JSON.decode(FailureDocument.self, from: body))?.error
+    (try? JSON.decode(FailureDocument.self, from: body.readableBytesView))?.error
   }
 
   func request(_ question: Question, to manager: Manager) -> HTTPClientRequest {

@@ -1,8 +1,6 @@
 // APIDocuments: the JSON documents that the servers and the client exchange.
 
 import Foundation
-package import NIOCore
-import NIOFoundationCompat
 
 /// How documents are written and read, alike in all servers and in the client.
 public enum JSON {
@@ -20,14 +18,10 @@ public enum JSON {
 
   static func data(_ document: some Encodable) -> Data { encoded(document, by: encoder()) }
 
-  static func decode<Document: Decodable>(_ type: Document.Type, from data: Data) throws -> Document {
-    try JSONDecoder().decode(type, from: data)
-  }
-
-  package static func decode<Document: Decodable>(_ type: Document.Type, from bytes: ByteBuffer) throws
+  package static func decode<Document: Decodable>(_ type: Document.Type, from bytes: some Sequence<UInt8>) throws
     -> Document
   {
-    try JSONDecoder().decode(type, from: bytes)
+    try JSONDecoder().decode(type, from: Data(bytes))
   }
 
   private static func encoder() -> JSONEncoder {

@@ -1,5 +1,4 @@
 import Cluster
-import NIOCore
 
 /// Where a node's operator API is reached. Each answer to an operator lists the current ones in two headers.
 public struct NodeEndpoint: Hashable, Codable, Sendable {
@@ -20,7 +19,7 @@ public struct NodeEndpoint: Hashable, Codable, Sendable {
   init?(line: some StringProtocol) {
     let words = line.split(separator: " ").map { String($0) }
     guard words.count == 4, let port = Int(words[3]), (1...65_535).contains(port),
-      (try? SocketAddress(ipAddress: words[2], port: port)) != nil,
+      IPAddress(words[2]) != nil,
       words[0] == words[2] || isValidName(words[0])
     else { return nil }
     self.init(name: words[0], zone: words[1], address: words[2], port: port)

@@ -90,7 +90,7 @@ struct OperatorRoutes {
   ) async throws -> Document {
     let bytes = try await bytes(of: request, atMost: limit ?? configuration.maximumBodyBytes)
     do {
-      return try JSON.decode(type, from: bytes)
+      return try JSON.decode(type, from: bytes.readableBytesView)
     } catch let error as DecodingError {
       throw APIFailure(error)
     }

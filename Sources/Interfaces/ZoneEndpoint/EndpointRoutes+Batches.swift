@@ -10,7 +10,7 @@ extension EndpointRoutes {
   func take(_ request: EndpointRequest) async -> EndpointResponse {
     let batch: PurgeBatch
     do {
-      batch = try JSON.decode(PurgeBatch.self, from: request.body)
+      batch = try JSON.decode(PurgeBatch.self, from: request.body.readableBytesView)
     } catch let error as DecodingError {
       return .text(.badRequest, error.place)
     } catch {

@@ -24,7 +24,7 @@ struct PurityTests {
     ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "DequeModule"]),
     (
       "Simulation",
-      ["Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule"]
+      ["Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule", "APIDocuments", "ServerSupport"]
     ),
   ]
 

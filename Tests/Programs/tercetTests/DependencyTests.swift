@@ -66,6 +66,13 @@ struct DependencyTests {
     }
   }
 
+  @Test("the simulator gets the status without NIO, which would slow its build", arguments: [true, false])
+  func simulator(inManifest: Bool) throws {
+    let used = Self.reachable(from: "tercet-sim", in: try inManifest ? Self.declared() : Self.imports())
+    #expect(used.contains("ServerSupport"))
+    #expect(used.filter { $0.lowercased().hasPrefix("nio") } == [])
+  }
+
   @Test(
     "tercet neither depends on nor imports a server or the manager, also indirectly",
     arguments: [true, false])

@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import APITransport
 import Dispatch
 import Foundation
 import NIOCore

@@ -1,10 +1,11 @@
 import APIDocuments
+import APITransport
 import Cluster
 import DockerEngine
 import NIOCore
 import NodeNetwork
+import OperatorServer
 import Raft
-import ServerSupport
 import Synchronization
 import VolumeStore
 

@@ -1,4 +1,5 @@
 public import APIDocuments
+public import APITransport
 public import Cluster
 public import NIOCore
 
