@@ -28,7 +28,7 @@ extension OperatorClient {
     return try await document(RunReply.self, Question("/v1/run", body: ByteBuffer(string: JSON.text(order))))
   }
 
-  /// The status from a manager with a quorum if there is one, otherwise from the most up-to-date one.
+  /// The status from a manager that has a quorum and hears all running ones; failing that, the best one.
   ///
   /// - Parameter isCurrent: whether it must show all that was done before; then it needs a quorum.
   public func status(isCurrent: Bool = false) async throws(ClientError) -> ClusterStatus {

@@ -18,6 +18,8 @@ extension OperatorClient {
       Question("/v1/watch" + Self.query([("stack", stack), ("after", index > 0 ? "\(index)" : nil)]))
     } place: { (_: ProgressReport) in
       0
+    } isIncomplete: {
+      $0.unheard != nil
     }
   }
 
@@ -71,19 +73,28 @@ extension OperatorClient {
     }
   }
 
-  /// Decodes server-sent events, and reconnects when the stream breaks.
+  /// Decodes server-sent events, and reconnects when the stream breaks or another manager has a complete view.
   private func following<Document: Decodable & Sendable>(
     from start: UInt64 = 0, question: @escaping @Sendable (UInt64) -> Question,
-    place: @escaping @Sendable (Document) -> UInt64
+    place: @escaping @Sendable (Document) -> UInt64,
+    isIncomplete: @escaping @Sendable (Document) -> Bool = { _ in false }
   ) -> AsyncThrowingStream<Document, any Error> {
     Self.producing { yield in
       var last = start
       while true {
         let body = try await self.openWithRetries(question(last))
+        var hasSearched = false
         do {
           try await self.read(body) { line in
             guard line.hasPrefix("data: ") else { return }
             let document = try JSON.decode(Document.self, from: line.utf8.dropFirst(6))
+            // The manager that gives a complete status is asked first from then on.
+            if isIncomplete(document), !hasSearched, let status = try? await self.status(),
+              status.freshness.warning == nil
+            {
+              throw NodeFailure("its view is incomplete")
+            }
+            hasSearched = isIncomplete(document)
             last = place(document)
             try await yield(document)
           }

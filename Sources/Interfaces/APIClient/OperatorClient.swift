@@ -12,7 +12,7 @@ import Synchronization
 ///
 /// Any manager can answer. The client tries them in turn, first with a short timeout, so that an unreachable
 /// zone costs a fraction of a second. An intent carries the same request ID to each, so it is applied once. A
-/// stale answer to a read is returned only if no manager has a current one.
+/// stale or incomplete answer to a read is returned only if no manager has a better one.
 public final class OperatorClient: Sendable {
   public struct Configuration: Sendable {
     /// The cluster's identity; managers prove that they belong to it.
@@ -247,7 +247,7 @@ extension OperatorClient {
   func ask(_ question: Question) async throws(ClientError) -> ByteBuffer {
     var attempts: [ClientError.Attempt] = []
     var left = inOrder
-    var fallback: (bytes: ByteBuffer, appliedIndex: UInt64)?
+    var fallback: (bytes: ByteBuffer, freshness: Freshness)?
     for round in rounds {
       attempts.removeAll { attempt in left.contains { $0.name == attempt.manager } }
       var unreached: [Manager] = []
@@ -255,8 +255,8 @@ extension OperatorClient {
         let patience = fallback == nil ? Self.patience : Self.timeoutWithFallback
         switch await answer(of: manager, to: question, round: round, within: patience) {
         case .settled(let bytes):
-          if let index = staleIndex(of: bytes, to: question, from: manager) {
-            if fallback.map({ $0.appliedIndex < index }) ?? true { fallback = (bytes, index) }
+          if let freshness = shortcoming(of: bytes, to: question, from: manager) {
+            if fallback.map({ freshness.isBetter(than: $0.freshness) }) ?? true { fallback = (bytes, freshness) }
             continue
           }
           lastResponder.withLock { $0 = manager.name }
@@ -277,13 +277,13 @@ extension OperatorClient {
     throw .allFailed(attempts)
   }
 
-  /// The applied index of an answer that another manager may better; nil if the answer is final.
-  private func staleIndex(of bytes: ByteBuffer, to question: Question, from manager: Manager) -> UInt64? {
+  /// The freshness of an answer that another manager may better; nil if the answer is final.
+  private func shortcoming(of bytes: ByteBuffer, to question: Question, from manager: Manager) -> Freshness? {
     // The caller reports an unreadable answer when it decodes the whole document.
     guard question.mayBeStale, manager.name != chosen,
       let freshness = try? JSON.decode(Freshness.self, from: bytes.readableBytesView), freshness.warning != nil
     else { return nil }
-    return freshness.appliedIndex
+    return freshness
   }
 
   private enum Answer {

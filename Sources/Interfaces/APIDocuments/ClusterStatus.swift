@@ -13,6 +13,9 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var takesPart: Bool?
   /// The time since this state was last confirmed; near zero while a leader is heard.
   public var unconfirmedMilliseconds: Int
+  /// The nodes that only other managers hear, sorted; missing if there are none. Their tasks, servers and caches are
+  /// unknown to this document.
+  public var unheard: [String]?
   /// Missing while no leader is known: nothing can be changed until there is one.
   public var leader: Leader?
   /// Raft's term.
@@ -213,6 +216,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var desired: Int
     /// Ready tasks, of any revision.
     public var serving: Int
+    /// Tasks on `unheard` nodes; missing if there are none.
+    public var unknown: Int?
     /// Nothing is left to do: see `ServiceStatus.converged`.
     public var converged: Bool
     /// Missing when the service never changed.
@@ -221,7 +226,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var pin: PinStatus?
 
     private enum CodingKeys: String, CodingKey {
-      case name, serving, converged, rollout, pin
+      case name, serving, unknown, converged, rollout, pin
       case desired = "wanted"
     }
 

@@ -28,7 +28,7 @@ package struct DatabaseDiagnosis {
   }
 
   private var availability: [Problem] {
-    guard database.writable else {
+    guard database.writable || database.primaryUnheard == true else {
       let verdict = isCurrent ? "is not writable" : "is not known to be writable"
       return [
         problem(.databaseNotWritable, "\(subject) \(verdict): \(database.summary)", on: database.primary)

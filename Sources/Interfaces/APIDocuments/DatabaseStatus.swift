@@ -28,6 +28,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var epoch: UInt64
   /// Whether the primary takes writes. False also when a stale answer cannot rule out that it was replaced.
   public var writable: Bool
+  /// True if `writable` is false only because the answering manager does not hear the primary; otherwise missing.
+  public var primaryUnheard: Bool?
   /// Whether every acknowledged commit is on two nodes, and the secondary can be promoted.
   public var replicated: Bool
   /// True while it names two zones and the cluster has one manager; otherwise missing.

@@ -1,13 +1,32 @@
-/// The keys by which every document of a manager's view says how recent it is.
+/// The keys by which every document of a manager's view says how recent and complete it is.
 package struct Freshness: Decodable, Sendable {
   var answeredBy: String
-  package var appliedIndex: UInt64
+  var appliedIndex: UInt64
   /// Older managers omit it from the history.
   var isCurrent: Bool?
   var unconfirmedMilliseconds: Int
+  /// Only in documents that rest on the nodes' reports.
+  var unheard: [String]?
 
-  /// A sentence for people if the answer may be stale. Older managers call an answer current at any age.
+  /// A sentence for people if another manager may have a better answer.
   package var warning: String? {
+    staleness
+      ?? unheard.map {
+        "\(answeredBy) does not hear \($0.joined(separator: " and ")): tasks, databases and caches there are unknown"
+      }
+  }
+
+  /// Of two confirmed answers the more complete one is better, and of two stale ones the later.
+  package func isBetter(than other: Freshness) -> Bool {
+    switch (staleness, other.staleness) {
+    case (nil, nil): (unheard ?? []).count < (other.unheard ?? []).count
+    case (_?, _?): appliedIndex > other.appliedIndex
+    case (let own, _): own == nil
+    }
+  }
+
+  /// Older managers call an answer current at any age.
+  private var staleness: String? {
     if let warning = ViewAge.warning(answeredBy, unconfirmedMilliseconds) { return warning }
     return isCurrent == false
       ? "\(answeredBy) could not confirm its state with a quorum: this may be old" : nil
@@ -18,7 +37,7 @@ extension ClusterStatus {
   package var freshness: Freshness {
     Freshness(
       answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
-      unconfirmedMilliseconds: unconfirmedMilliseconds)
+      unconfirmedMilliseconds: unconfirmedMilliseconds, unheard: unheard)
   }
 }
 
@@ -26,7 +45,7 @@ extension ServiceList {
   package var freshness: Freshness {
     Freshness(
       answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
-      unconfirmedMilliseconds: unconfirmedMilliseconds)
+      unconfirmedMilliseconds: unconfirmedMilliseconds, unheard: unheard)
   }
 }
 

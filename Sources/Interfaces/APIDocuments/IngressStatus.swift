@@ -9,6 +9,8 @@ public struct IngressStatus: Hashable, Codable, Sendable {
   public var generation: UInt64
   /// The holder was seen to have all addresses.
   public var held = false
+  /// True if `held` is false only because the answering manager does not hear the holder; otherwise missing.
+  public var holderUnheard: Bool?
   /// The former holder, while it finishes its connections.
   public var handoverFrom: String?
   /// For people: the job or the delay that has to pass before visitors no longer reach the former holder.
@@ -70,6 +72,7 @@ public struct IngressStatus: Hashable, Codable, Sendable {
 
   public var summary: String {
     guard let holder else { return "no holder" }
+    if holderUnheard == true { return "assigned to \(holder), which is not heard" }
     guard held else { return "not yet on \(holder)" }
     guard let former = handoverFrom else { return "on \(holder)" }
     return "on \(holder), \(former) "

@@ -6,6 +6,8 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   /// The manager that answered.
   public var answeredBy: String
   public var isCurrent: Bool
+  /// As in `ClusterStatus`.
+  public var unheard: [String]?
   /// The manager that leads; missing while none is known.
   public var leader: String?
   /// The managers that could lead; missing unless one of them waits for a third.

@@ -9,6 +9,8 @@ public struct ServiceList: Hashable, Codable, Sendable {
   public var isCurrent: Bool
   /// The time since this state was last confirmed; near zero while a leader is heard.
   public var unconfirmedMilliseconds: Int
+  /// As in `ClusterStatus`.
+  public var unheard: [String]?
   /// Sorted by name.
   public var services: [ServiceStatus]
   /// Only in `tercet ps --all --json`, which asks each node.

@@ -80,6 +80,6 @@ struct DiagnosisTests {
       Problem(.nodeLost, "node b in zone zone-b is lost", subject: "b", node: "b"),
     ]
     let status = await Self.status(manager, notes: notes)
-    #expect(status.problems.filter { $0.hasPrefix("node c: ") } == notes.map { "node c: \($0.message)" })
+    #expect(status.problems.suffix(2) == notes.map(\.message)[...])
   }
 }

@@ -191,6 +191,13 @@ struct ProblemCauseTests {
     #expect(await status().visitors?.state == .impaired)
   }
 
+  @Test("a doubt about visitors is a problem if no part has one")
+  func onlyVisitors() async throws {
+    #expect(try await groups() == [])
+    for node in ["a", "b"] { manager.updateReport(of: node) { $0.isShuttingDown = true } }
+    #expect(try await groups() == ["visitors_impaired:"])
+  }
+
   @Test("visitors are not served without a ready task")
   func noTasks() async {
     await manager.reportTasks(.unhealthy)

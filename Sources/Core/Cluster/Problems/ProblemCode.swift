@@ -7,6 +7,7 @@ public enum ProblemCode: OpenEnum {
   case noQuorum
   case noLeader
   case statusStale
+  case linkCut
   case managerUnreachable
   case managerQuarantined
   case managerReverted
@@ -36,6 +37,7 @@ public enum ProblemCode: OpenEnum {
   case serviceDegraded
   case servicePinned
   case siteSplit
+  case visitorsImpaired
   case portClosed
   case taskUnplaceable
   case taskRestartLimit
@@ -87,6 +89,7 @@ public enum ProblemCode: OpenEnum {
   case backupGap
   case backupBadPages
   case backupFailed
+  case backupMissing
   case backupOverdue
   case backupWarning
   case backupDrillFailed
@@ -133,6 +136,7 @@ public enum ProblemCode: OpenEnum {
     .noQuorum: "no_quorum",
     .noLeader: "no_leader",
     .statusStale: "status_stale",
+    .linkCut: "link_cut",
     .managerUnreachable: "manager_unreachable",
     .managerQuarantined: "manager_quarantined",
     .managerReverted: "manager_reverted",
@@ -158,6 +162,7 @@ public enum ProblemCode: OpenEnum {
     .serviceDegraded: "service_degraded",
     .servicePinned: "service_pinned",
     .siteSplit: "site_split",
+    .visitorsImpaired: "visitors_impaired",
     .portClosed: "port_closed",
     .taskUnplaceable: "task_unplaceable",
     .taskRestartLimit: "task_restart_limit",
@@ -205,6 +210,7 @@ public enum ProblemCode: OpenEnum {
     .backupGap: "backup_gap",
     .backupBadPages: "backup_bad_pages",
     .backupFailed: "backup_failed",
+    .backupMissing: "backup_missing",
     .backupOverdue: "backup_overdue",
     .backupWarning: "backup_warning",
     .backupDrillFailed: "backup_drill_failed",

@@ -126,6 +126,7 @@ function taskChip(task) {
 function databaseChips(node) {
   return cluster.status.databases.flatMap((database) => {
     if (database.primary === node.name) {
+      if (database.primaryUnheard) return span("chip warn", `${database.name} · primary · not heard`);
       return span(`chip ${database.writable ? "primary" : "bad"}`, `${database.name} · primary`, !database.writable && " · no writes");
     }
     if (database.secondary !== node.name) return [];
@@ -133,14 +134,16 @@ function databaseChips(node) {
   });
 }
 
-// Nodes on the cluster network test their links themselves. For others only the answering manager's view is known.
+// Nodes on the cluster network test their links themselves. For others only the managers' view is known.
 function links(node) {
   const { status } = cluster;
   const onNetwork = (name) => status.network?.nodes.find((each) => each.name === name);
-  const isHeard = (name) => status.managers.find((each) => each.name === name)?.reachable !== false;
+  const cuts = (status.problemDetails ?? []).filter((problem) => problem.code === "link_cut");
+  const isHeard = (name) => status.unheard?.includes(name) || status.managers.find((each) => each.name === name)?.reachable !== false;
   return status.nodes.filter((other) => other !== node).map((other) => {
     const isTested = onNetwork(node.name) && onNetwork(other.name) && node.reportAgeMilliseconds < 2000;
-    const isUp = isTested ? onNetwork(node.name).reaches.includes(other.name) : isHeard(node.name) && isHeard(other.name);
+    const isCut = cuts.some((cut) => [node.name, other.name].every((name) => name === cut.node || name === cut.subject));
+    const isUp = !isCut && (isTested ? onNetwork(node.name).reaches.includes(other.name) : isHeard(node.name) && isHeard(other.name));
     return span(`chip ${isUp ? "good" : "bad"}`, `${isUp ? "↔" : "✕"} ${other.name}${isUp ? "" : " · down"}`);
   });
 }
@@ -215,7 +218,8 @@ function drawServices() {
   const header = ["Service", "Tasks", "Image", "Requests/s", "5xx/s", "CPU", "Memory", "Restarts"];
   section("services", "Services", header, cluster.services.filter((service) => !service.job).map((service) => {
     const load = measured.load.find((each) => each.name === service.name);
-    const tasks = span(service.serving < service.wanted ? "bad" : "", `${service.serving} of ${service.wanted}`);
+    const unknown = cluster.status.services.find((each) => each.name === service.name)?.unknown ?? 0;
+    const tasks = span(service.serving + unknown < service.wanted ? "bad" : "", `${service.serving} of ${service.wanted}`, unknown > 0 && `, ${unknown} unknown`);
     if (!load) return [service.name, tasks, service.image, "–", "–", "–", "–", "–"];
     const { cpuCores, cpuLimitCores, memoryBytes, memoryLimitBytes } = load.total;
     return [
@@ -229,7 +233,7 @@ function drawServices() {
 
 function drawChecks() {
   section("ingresses", "Ingress", ["Stack", "Addresses", "Holder", "Standby"], (cluster.status.ingresses ?? []).map((ingress) => [
-    ingress.stack, ingress.addresses.join(", ") || "–", span(ingress.held ? "good" : "bad", ingress.holder ?? "none"),
+    ingress.stack, ingress.addresses.join(", ") || "–", span(ingress.held ? "good" : ingress.holderUnheard ? "warn" : "bad", ingress.holder ?? "none"),
     ingress.nodes.filter((node) => !node.obstacle && node.name !== ingress.holder).map((node) => node.name).join(", ") || "–",
   ]));
   section("uptime", "Uptime", ["URL", "State", "From", "Certificate"], measured.uptime.map((site) => [

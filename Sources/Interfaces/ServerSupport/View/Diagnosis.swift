@@ -13,7 +13,7 @@ struct Diagnosis {
   /// The worst first.
   var problems: [Problem] {
     let derived = [
-      leadership, managers, outside, databases, volumes, services, reader.portProblems, reader.jobProblems,
+      reader.linkProblems, leadership, managers, outside, databases, volumes, services, reader.portProblems, reader.jobProblems,
       caches,
     ].flatMap(\.self)
     let known = derived + status.nodes.flatMap(condition(of:))
@@ -21,8 +21,32 @@ struct Diagnosis {
     for node in status.nodes {
       nodes += condition(of: node) + reported(by: node.name, beyond: known + nodes.filter(\.isAboutRejection))
     }
-    return [derived, reader.ingressProblems, reader.certificateProblems, nodes, dataPaths, network].flatMap(
-      \.self)
+    let all = [derived, reader.ingressProblems, reader.certificateProblems, nodes, dataPaths, network]
+      .flatMap(\.self)
+    return (all.isEmpty ? visitors : all) + missingBackups
+  }
+
+  /// A doubt about visitors is a problem, also if no part has one. Uptime checks are left out: a failure may lie
+  /// outside the cluster.
+  private var visitors: [Problem] {
+    guard let verdict = VisitorOutlook(status: status, problems: [], probes: [], reader: reader).verdict,
+      verdict.state != .ready
+    else { return [] }
+    return [Problem(.visitorsImpaired, verdict.summary)]
+  }
+
+  /// Data that waits for its first backup, or the first after a restore, and has no problem that says why.
+  private var missingBackups: [Problem] {
+    func problem(_ kind: String, _ name: String, _ backups: Backups?) -> Problem? {
+      guard let backups, backups.lacksBackup || backups.lastGoodBackup == nil else { return nil }
+      return Problem(.backupMissing, "\(kind) \(name) has no backup of its present data yet", subject: name)
+    }
+    let state = reader.state
+    let databases = status.databases.filter { $0.backup?.problems.isEmpty == true }
+    let volumes = (status.volumes ?? []).filter { $0.backup != nil && $0.problems.isEmpty }
+      .compactMap { state.volumes[$0.name] }.filter { !state.isNew($0) }
+    return databases.compactMap { problem("database", $0.name, state.databases[$0.name]?.backups) }
+      + volumes.compactMap { problem("volume", $0.name, $0.backups) }
   }
 
   private var dataPaths: [Problem] {
@@ -109,8 +133,9 @@ struct Diagnosis {
       func add(_ code: ProblemCode, _ rest: String, on node: String? = nil) {
         problems.append(Problem(code, "service \(service.name)\(rest)", subject: service.name, node: node))
       }
-      if service.serving < service.desired {
-        add(.serviceDegraded, ": \(service.serving) of \(service.desired) tasks ready")
+      if service.serving + (service.unknown ?? 0) < service.desired {
+        let unknown = service.unknown.map { ", \($0) unknown" } ?? ""
+        add(.serviceDegraded, ": \(service.serving) of \(service.desired) tasks ready\(unknown)")
       }
       if let pin = service.pin, pin.waiting != nil {
         let hasBackup =
@@ -132,7 +157,7 @@ struct Diagnosis {
   }
 
   private var caches: [Problem] {
-    status.caches.compactMap { cache in
+    status.caches.filter { !reader.isUnheard($0.node) }.compactMap { cache in
       func problem(_ code: ProblemCode, _ rest: String) -> Problem {
         Problem(code, "cache \(cache.name)\(rest)", subject: cache.name, node: cache.node)
       }
@@ -153,15 +178,14 @@ struct Diagnosis {
 
   /// The problems in a node's last report. The leader's controllers also note some that are `known` already.
   private func reported(by node: String, beyond known: [Problem]) -> [Problem] {
+    guard !reader.isUnheard(node) else { return [] }
     let report = reader.view.reports.first { $0.report.description.name == node }?.report
     // A silent node's view of its links is outdated.
     let problems = (report?.problems ?? []).map { $0.code == .other ? Problem(releasedNote: $0.message) : $0 }
       .filter { !$0.isAboutRejection || reader.freshReport(of: node) != nil }
     return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0
-      // The leader reports that of other nodes too.
-      let subject = problem.code == .nodeFailing ? problem.node ?? node : node
-      problem.message = "node \(subject): \(problem.message)"
+      if let name = problem.prefixedNode(reportedBy: node) { problem.message = "node \(name): \(problem.message)" }
       // A silent node's report is outdated, so all of it belongs under that node's own loss.
       if reader.freshReport(of: node) == nil || problem.node == nil && !problem.code.isClusterWide {
         problem.node = node
@@ -177,6 +201,13 @@ struct Diagnosis {
 extension Problem {
   /// Every node that dials the rejected one reports it.
   fileprivate var isAboutRejection: Bool { code == .nodeCertificateInvalid || code == .nodeRejected }
+
+  /// The node that the message speaks of. Nil for the leader's notes on the cluster and on other nodes, which name
+  /// their own subject: a prefix would blame the leader.
+  fileprivate func prefixedNode(reportedBy reporter: String) -> String? {
+    if code == .nodeFailing || code == .cacheNameConflict { return node ?? reporter }
+    return isAboutRejection || !code.isClusterWide && (node ?? reporter) == reporter ? reporter : nil
+  }
 
   /// Whether a reported problem adds nothing to this one.
   fileprivate func covers(_ note: Problem) -> Bool {
@@ -196,7 +227,7 @@ extension ProblemCode {
     switch self {
     case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .jobWaiting,
       .databaseUnplaceable, .databaseNotReplicated, .databaseCopyBehind, .databaseHistoriesConflict,
-      .networkNotActive, .networkNotEncrypted, .volumesSplit:
+      .ingressMoveDelayed, .networkNotActive, .networkNotEncrypted, .volumesSplit:
       true
     default: false
     }

@@ -64,20 +64,26 @@ struct ProblemCauses {
       problem.node.flatMap { first(codes, about: problem.subject, on: $0) }
     }
     let outage = problem.node.flatMap(outage(of:))
+    let cut = cut(at: problem.node)
     let candidates: [Int?]
     switch problem.code {
     case .noQuorum, .nodeDrained, .nodeCertificateInvalid, .nodeRejected: candidates = []
     // It needs its own remedy, whatever else is wrong.
     case .managerQuarantined, .managerReverted, .databaseCopyBehind, .databaseHistoriesConflict:
       candidates = []
-    case .zoneLost, .noLeader, .statusStale: candidates = [quorum]
+    case .zoneLost: candidates = [quorum]
+    case .noLeader, .statusStale: candidates = [quorum, self.cut(at: status.answeredBy)]
+    case .linkCut:
+      candidates = [problem.node, problem.subject].compactMap(\.self).map {
+        first([.nodeCertificateInvalid, .nodeRejected, .nodeAddressMissing, .packetsDropped], on: $0)
+      }
     case .nodeLost where problem.subject == problem.node:
       let zone = problem.node.flatMap(reader.zone(of:)).flatMap { first([.zoneLost], about: $0) }
       candidates = [
         local(
           .managerQuarantined, .managerReverted, .nodeCertificateInvalid, .nodeRejected, .nodeAddressMissing),
         zone,
-        local(.managerUnreachable) == nil ? nil : quorum,
+        local(.managerUnreachable) == nil ? nil : quorum, cut,
       ]
     case .managerUnreachable:
       candidates = [
@@ -93,7 +99,12 @@ struct ProblemCauses {
     case .networkFailed, .dataPathBroken, .ingressUnguarded:
       candidates = [
         outage, first([.nodeAddressMissing]), local(.hostKeepsChanging, .hostUnfit, .dockerNetworkMissing),
+        cut,
       ]
+    case .databaseWritesBlocked, .databaseManagerAway: candidates = [outage, cut]
+    case .databaseStepFailed:
+      // A secondary's steps need its primary.
+      candidates = [outage, primary(of: problem) == problem.node ? nil : cut]
     case .databaseNotWritable:
       candidates = [
         status.isCurrent ? nil : quorum ?? first([.statusStale]),
@@ -181,8 +192,13 @@ struct ProblemCauses {
   /// The problem that says that connections to a node stall or fail although it is heard.
   private func linkFault(of node: String?) -> Int? {
     node.flatMap {
-      first([.nodeAddressMissing, .packetsDropped], on: $0) ?? first([.packetsDropped], about: $0)
+      first([.nodeAddressMissing, .packetsDropped], on: $0) ?? first([.packetsDropped], about: $0) ?? cut(at: $0)
     }
+  }
+
+  /// A cut link that ends at the node.
+  private func cut(at node: String?) -> Int? {
+    node.flatMap { first([.linkCut], on: $0) ?? first([.linkCut], about: $0) }
   }
 
   /// The problem that says that a node takes no new work.

@@ -9,6 +9,7 @@ extension Problem {
       "Start the unreachable managers, or repair the links to them. Until then nothing can be changed, and there is no failover."
     case .noLeader: "An election takes about a second. If this lasts, run `tercet doctor`."
     case .statusStale: "Ask another manager with --manager."
+    case .linkCut: "Both machines run. Check the route and firewalls between them with `tercet doctor`."
     case .managerUnreachable: "Check that its tercetd runs, and test the links with `tercet doctor`."
     case .managerQuarantined:
       "Bring back its original disk, or run `tercet machine remove \(subject)` and add the machine again."
@@ -45,6 +46,7 @@ extension Problem {
     case .restartDue: "Run `tercet maintain --pending`, which drains each such node and restarts them."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
+    case .visitorsImpaired: "If this lasts, run `tercet doctor`."
     case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."
     case .siteSplit: "Repair the link. Then `tercet move` the volumes into one zone that has every database."
     case .servicePinned: "Bring the node back. Release the service only if it can do without its latest data."
@@ -113,6 +115,7 @@ extension Problem {
     case .backupBadPages: "Check the node's disk, then switch to the secondary or restore."
     case .backupFailed:
       "Run the command that it names, or remove that cause; a failed backup is retried by itself."
+    case .backupMissing: "Wait for the backup that follows by itself."
     case .backupOverdue:
       "Remove the cause that it names; otherwise `tercet backup create \(subject)` shows it."
     case .backupWarning: "Remove that cause, then run `tercet backup create \(subject)`."

@@ -31,6 +31,7 @@ extension ViewReader {
     {
       status.summary = "on \(primary), \(secondary) stalled"
     }
+    if !status.writable, servingPrimary(of: database).map(isUnheard) == true { status.primaryUnheard = true }
     if let text = heldRequests(of: name) { status.summary += "; \(text)" }
     if status.promotionObstacle != nil { status.replicated = false }
     if case .conflict = database.condition { status.replicated = false }

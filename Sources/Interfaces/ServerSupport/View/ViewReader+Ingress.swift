@@ -19,7 +19,9 @@ extension ViewReader {
         let isOwnWord = ingress.holder.flatMap { ingressReport(stack, of: $0) } != nil
         return isOwnWord ? node == ingress.holder && seen.isHeld : seen.hearsHolder
       }
+      if !status.held, ingress.holder.map(isUnheard) == true { status.holderUnheard = true }
       status.nodes = view.ingressFitness(ofStack: stack).map { node, fitness in
+        if isUnheard(node) { return IngressStatus.Node(name: node, obstacle: "is not heard by \(view.node)") }
         let detail = ingressReport(stack, of: node)?.obstacle.map { ": \($0)" } ?? ""
         return IngressStatus.Node(
           name: node, obstacle: fitness.grade == .fit ? nil : fitness.summary + detail)
@@ -53,7 +55,7 @@ extension ViewReader {
     ingresses.flatMap { ingress -> [Problem] in
       let stack = ingress.stack
       var problems = ingress.conflictProblems
-      if !ingress.held {
+      if !ingress.held, ingress.holderUnheard != true {
         let details = [ingress.summary, ingress.obstacles].filter { !$0.isEmpty }.joined(separator: "; ")
         problems.append(
           Problem(

@@ -22,6 +22,7 @@ extension ViewReader {
       services: serviceSummaries, databases: databases(), caches: caches, problems: [])
     let used = view.managers.map(\.id) + state.managers.removed
     status.nextManagerID = used.max().flatMap { $0.rawValue < .max ? $0.rawValue + 1 : nil }
+    status.unheard = unheard
     status.network = network
     status.jobs = jobs
     status.ingresses = ingresses
@@ -40,9 +41,11 @@ extension ViewReader {
 
   /// `GET /v1/services`.
   package func serviceList(ofStack stack: String?) -> ServiceList {
-    ServiceList(
+    var list = ServiceList(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds, services: services(ofStack: stack))
+    list.unheard = unheard
+    return list
   }
 
   /// `GET /v1/watch`.
@@ -54,6 +57,7 @@ extension ViewReader {
       caches: caches,
       lostNodes: nodes.filter { $0.health == .lost }.map(\.name),
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
+    report.unheard = unheard
     for var certificate in certificates {
       // It may be the present time, which would make every report a change.
       certificate.nextOrderMilliseconds = nil
@@ -127,9 +131,12 @@ extension ViewReader {
 
   private var serviceSummaries: [ClusterStatus.Service] {
     services().map {
-      .init(
+      var summary = ClusterStatus.Service(
         name: $0.name, desired: $0.desired, serving: $0.serving, converged: $0.converged, rollout: $0.rollout,
         pin: $0.pin)
+      let unknown = $0.tasks.count { $0.phase == .unknown && isUnheard($0.node) }
+      summary.unknown = unknown > 0 ? unknown : nil
+      return summary
     }
   }
 }

@@ -14,8 +14,8 @@ struct VisitorOutlook {
   var verdict: VisitorStatus? {
     let published = services.filter { !ports(of: $0).isEmpty }
     guard !published.isEmpty || !probes.isEmpty else { return nil }
-    guard status.isCurrent, status.leader != nil else {
-      let sentence = "Whether visitors are served is not known: no quorum confirms this status"
+    if let uncertainty {
+      let sentence = "Whether visitors are served is not known: \(uncertainty)"
       return VisitorStatus(.unknown, ([sentence] + failedProbes).joined(separator: "; ") + ".")
     }
     // The tasks of a node that is not heard may still serve, and so may those that are being replaced.
@@ -47,6 +47,12 @@ struct VisitorOutlook {
       + (status.databases.isEmpty ? "." : ", and every database takes writes.")
       + advice
     return VisitorStatus(.ready, summary, nodes: usable)
+  }
+
+  private var uncertainty: String? {
+    guard status.isCurrent, status.leader != nil else { return "no quorum confirms this status" }
+    return status.unheard?.first { reader.state.nodes[$0]?.description.isWitness == false }
+      .map { "\(status.answeredBy) does not hear \($0)" }
   }
 
   /// Those that should have a task running. A global service desires none once all its nodes are lost or drained.

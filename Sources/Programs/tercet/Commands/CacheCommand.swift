@@ -28,7 +28,7 @@ struct CacheCommand: ParsableCommand {
       let status = try await client.status()
       AgeWarning.show(status.freshness)
       let caches = status.caches
-      Terminal.standardOutput.line(cluster.json ? JSON.text(caches) : Self.table(caches).text)
+      Terminal.standardOutput.line(cluster.json ? JSON.text(caches) : Self.table(caches, unheard: status.unheard).text)
       guard !cluster.json else { return }
       for problem in Self.problems(status) { Terminal.standardOutput.line("! \(problem)") }
     }
@@ -40,13 +40,13 @@ struct CacheCommand: ParsableCommand {
       }
     }
 
-    static func table(_ caches: [CacheStatus]) -> TextTable {
+    static func table(_ caches: [CacheStatus], unheard: [String]? = nil) -> TextTable {
       var table = TextTable([
         "cache", "node", "state", "position", "pending", "oldest", "bans", "hits", "objects",
       ])
       for cache in caches {
         table.add([
-          cache.name, cache.node, cache.reachable ? "reachable" : "unreachable", String(cache.position),
+          cache.name, cache.node, cache.state(unheard: unheard), String(cache.position),
           cache.lag.map(String.init) ?? "everything", cache.age, cache.bans.map(String.init) ?? "-",
           cache.counts?.hitRatio ?? "-", cache.counts.map { String($0.objects) } ?? "-",
         ])
@@ -79,6 +79,10 @@ struct CacheCommand: ParsableCommand {
 }
 
 extension CacheStatus {
+  func state(unheard: [String]?) -> String {
+    reachable ? "reachable" : unheard?.contains(node) == true ? "unknown" : "unreachable"
+  }
+
   /// The age of the oldest pending purge.
   var age: String {
     guard lag != 0 else { return "-" }

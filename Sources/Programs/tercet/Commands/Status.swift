@@ -9,8 +9,8 @@ struct Status: ClusterCommand {
       Each cause is followed by its effects and the next step. The manual's troubleshooting.md explains the codes in \
       brackets.
 
-      A manager with a quorum answers if there is one. Otherwise, or if the one named with --manager has none, the \
-      answer is marked as stale. Without --check, the exit code is 0 even if there are problems.
+      A manager answers that has a quorum and hears all running managers. Failing that, or with --manager, the answer \
+      may be marked as stale or incomplete. Without --check, the exit code is 0 even if there are problems.
 
       Examples:
         tercet status

@@ -4,7 +4,7 @@ extension DatabaseStatus {
   /// The mode in words, and everything unusual about the database as a whole.
   var condition: String {
     var parts = [summary]
-    if !writable { parts.append("not writable") }
+    if !writable { parts.append(primaryUnheard == true ? "primary not heard" : "not writable") }
     if paused == true { parts.append("paused") }
     if let upgradeProgress { parts.append(upgradeProgress) }
     if let parameterChange { parts.append("parameters \(parameterChange.state)") }

@@ -27,7 +27,7 @@ struct ProblemText {
   }
 
   private var visitors: [String] {
-    guard let visitors = status.visitors else { return [] }
+    guard let visitors = status.visitors, !status.problems.contains(visitors.summary) else { return [] }
     let colour: Terminal.Colour =
       switch visitors.state {
       case .ready: .green

@@ -66,8 +66,9 @@ struct StatusText {
     guard !services.isEmpty else { return "" }
     var table = TextTable(["service", "ready", "rollout"])
     for service in services {
+      let unknown = service.unknown.map { ", \($0) unknown" } ?? ""
       table.add([
-        service.name, "\(service.serving)/\(service.desired)", service.rollout?.phase.words ?? "-",
+        service.name, "\(service.serving)/\(service.desired)\(unknown)", service.rollout?.phase.words ?? "-",
       ])
     }
     return table.text + "\n"
@@ -79,7 +80,7 @@ struct StatusText {
     for database in status.databases {
       table.add([
         database.name, "\(database.mode)", database.primary ?? "-", database.secondary ?? "-",
-        database.writable ? "yes" : "no",
+        database.writable ? "yes" : database.primaryUnheard == true ? "unknown" : "no",
       ])
     }
     return table.text + "\n"
@@ -105,7 +106,7 @@ struct StatusText {
     var table = TextTable(["cache", "node", "state", "pending"])
     for cache in status.caches {
       table.add([
-        cache.name, cache.node, cache.reachable ? "reachable" : "unreachable",
+        cache.name, cache.node, cache.state(unheard: status.unheard),
         (cache.lag.map { $0 == 1 ? "1 purge" : "\($0) purges" } ?? "everything")
           + (cache.lag == 0 ? "" : ", oldest \(cache.age)"),
       ])

@@ -172,8 +172,8 @@ extension ClusterStatus {
   func obstacles(afterUpgrading name: String, to release: String, since before: ClusterStatus) -> [String] {
     let version = nodes.first { $0.name == name }?.version ?? "none"
     let new = (problemDetails ?? []).filter { problem in
-      // Both are expected between the first node and the last, or until an operator restarts a guard.
-      ![.featureLevelHeld, .restartDue].contains(problem.code)
+      // Expected between the first node and the last; until an operator restarts a guard; and unknown to older managers.
+      ![.featureLevelHeld, .restartDue, .backupMissing].contains(problem.code)
         && before.problemDetails?.contains { $0.code == problem.code && $0.subject == problem.subject }
           == false
     }
