@@ -256,7 +256,9 @@ extension OperatorClient {
         switch await answer(of: manager, to: question, round: round, within: patience) {
         case .settled(let bytes):
           if let freshness = shortcoming(of: bytes, to: question, from: manager) {
-            if fallback.map({ freshness.isBetter(than: $0.freshness) }) ?? true { fallback = (bytes, freshness) }
+            if fallback.map({ freshness.isBetter(than: $0.freshness) }) ?? true {
+              fallback = (bytes, freshness)
+            }
             continue
           }
           lastResponder.withLock { $0 = manager.name }
@@ -281,7 +283,8 @@ extension OperatorClient {
   private func shortcoming(of bytes: ByteBuffer, to question: Question, from manager: Manager) -> Freshness? {
     // The caller reports an unreadable answer when it decodes the whole document.
     guard question.mayBeStale, manager.name != chosen,
-      let freshness = try? JSON.decode(Freshness.self, from: bytes.readableBytesView), freshness.warning != nil
+      let freshness = try? JSON.decode(Freshness.self, from: bytes.readableBytesView),
+      freshness.warning != nil
     else { return nil }
     return freshness
   }

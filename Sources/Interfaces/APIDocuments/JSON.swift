@@ -18,7 +18,8 @@ public enum JSON {
 
   static func data(_ document: some Encodable) -> Data { encoded(document, by: encoder()) }
 
-  package static func decode<Document: Decodable>(_ type: Document.Type, from bytes: some Sequence<UInt8>) throws
+  package static func decode<Document: Decodable>(_ type: Document.Type, from bytes: some Sequence<UInt8>)
+    throws
     -> Document
   {
     try JSONDecoder().decode(type, from: Data(bytes))

@@ -223,6 +223,7 @@ final class LabRun {
       goals.currentStatus()?.problemDetails?.contains { $0.code == code.rawValue } ?? false
     case .operation, .served: false
     case .goal(let goal): goals.shortfall(of: [goal]) == nil
+    case .status(let status): statusMeets(status)
     }
   }
 
@@ -288,6 +289,7 @@ extension Scenario.Condition {
   /// Seconds between two tests: some of them ask the managers or the engines.
   fileprivate var interval: Double {
     switch self {
+    case .status: 1
     case .mode, .leader: 0.02
     case .bound: 0.1
     case .goal, .served, .problem, .operation: 0.25

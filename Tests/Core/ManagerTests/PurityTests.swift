@@ -24,7 +24,10 @@ struct PurityTests {
     ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "DequeModule"]),
     (
       "Simulation",
-      ["Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule", "APIDocuments", "ServerSupport"]
+      [
+        "Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule",
+        "APIDocuments", "ServerSupport",
+      ]
     ),
   ]
 

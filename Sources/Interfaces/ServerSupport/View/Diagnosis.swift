@@ -13,7 +13,8 @@ struct Diagnosis {
   /// The worst first.
   var problems: [Problem] {
     let derived = [
-      reader.linkProblems, leadership, managers, outside, databases, volumes, services, reader.portProblems, reader.jobProblems,
+      reader.linkProblems, leadership, managers, outside, databases, volumes, services, reader.portProblems,
+      reader.jobProblems,
       caches,
     ].flatMap(\.self)
     let known = derived + status.nodes.flatMap(condition(of:))
@@ -185,7 +186,9 @@ struct Diagnosis {
       .filter { !$0.isAboutRejection || reader.freshReport(of: node) != nil }
     return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0
-      if let name = problem.prefixedNode(reportedBy: node) { problem.message = "node \(name): \(problem.message)" }
+      if let name = problem.prefixedNode(reportedBy: node) {
+        problem.message = "node \(name): \(problem.message)"
+      }
       // A silent node's report is outdated, so all of it belongs under that node's own loss.
       if reader.freshReport(of: node) == nil || problem.node == nil && !problem.code.isClusterWide {
         problem.node = node
@@ -227,7 +230,7 @@ extension ProblemCode {
     switch self {
     case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .jobWaiting,
       .databaseUnplaceable, .databaseNotReplicated, .databaseCopyBehind, .databaseHistoriesConflict,
-      .ingressMoveDelayed, .networkNotActive, .networkNotEncrypted, .volumesSplit:
+      .siteSplit, .ingressMoveDelayed, .networkNotActive, .networkNotEncrypted, .volumesSplit:
       true
     default: false
     }

@@ -192,7 +192,8 @@ struct ProblemCauses {
   /// The problem that says that connections to a node stall or fail although it is heard.
   private func linkFault(of node: String?) -> Int? {
     node.flatMap {
-      first([.nodeAddressMissing, .packetsDropped], on: $0) ?? first([.packetsDropped], about: $0) ?? cut(at: $0)
+      first([.nodeAddressMissing, .packetsDropped], on: $0) ?? first([.packetsDropped], about: $0)
+        ?? cut(at: $0)
     }
   }
 

@@ -141,6 +141,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case routedNodeServes = "routed-node-serves"
   /// A provider gets no more calls than the ingress's rate limit allows.
   case providerRateLimit = "provider-rate-limit"
+  /// `tercet status` does not say "No problems" for 15 s while the site is not served or not backed up.
+  case statusIsTruthful = "status-is-truthful"
   /// The clients' history is equivalent to a sequential one (Herlihy and Wing, 1990).
   case linearizable = "linearizable"
   /// Once faults have ended, the cluster converges in bounded time.

@@ -68,6 +68,7 @@ public struct ClusterSimulation: Sendable {
   var addresses = AddressRule()
   var volumes = VolumeModel()
   var cron = CronRule()
+  var statusRule = StatusRule()
   /// Nil unless a stack has a certificate.
   var issuer: IssuerModel?
   /// Nil without a job on events.
@@ -267,6 +268,7 @@ public struct ClusterSimulation: Sendable {
       checkSite()
     }
     if now >= operations.nextSample { sampleOperations() }
+    if now >= statusRule.nextCheck { checkStatus() }
     switch event {
     case .wake(let index, let number):
       guard machines[index].wakeNumber == number else { return }

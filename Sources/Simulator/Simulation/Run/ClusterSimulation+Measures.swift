@@ -17,6 +17,7 @@ extension ClusterSimulation {
     case .operation(nil): operations.running.isEmpty
     case .operation(let kind?): operations.running.contains { $0.kind.rawValue == kind }
     case .goal(let goal): meets(goal)
+    case .status(let status): statusMeets(status)
     }
   }
 

@@ -204,6 +204,7 @@ extension Scenario {
     /// `operation=volume-move`: one of this `ClusterOperation.Kind` runs. `operation=none`
     case operation(String?)
     case goal(Goal)
+    case status(StatusCondition)
   }
 
   /// A database's mode without its nodes.

@@ -12,12 +12,14 @@ extension ScenarioLine {
     }
     switch comparison.name {
     case "served": return .served(try machines(comparison))
+    case "status": return .status(try status(comparison))
     case "leader": return .leader(try leader(comparison))
     case "database": return try mode(comparison)
     case "problem": return .problem(try problem(comparison))
     case "operation": return .operation(try operationKind(comparison)?.rawValue)
     default:
-      return .bound(try bound(comparison, known: ["served", "leader", "database", "problem", "operation"]))
+      return .bound(
+        try bound(comparison, known: ["served", "status", "leader", "database", "problem", "operation"]))
     }
   }
 
@@ -126,12 +128,47 @@ extension ScenarioLine {
 
   private func problem(_ comparison: Comparison) throws(ScenarioError) -> ProblemCode {
     try requireEqual(comparison)
+    return try code(Word(text: comparison.value, column: comparison.valueColumn))
+  }
+
+  private func code(_ word: Word) throws(ScenarioError) -> ProblemCode {
     let codes = ProblemCode.names.map(\.value)
-    guard codes.contains(comparison.value) else {
-      let word = Word(text: comparison.value, column: comparison.valueColumn)
+    guard codes.contains(word.text) else {
       throw unknown(word, expected: "a problem's code such as database_copy_behind", among: codes)
     }
-    return ProblemCode(rawValue: comparison.value)
+    return ProblemCode(rawValue: word.text)
+  }
+
+  private func status(_ comparison: Comparison) throws(ScenarioError) -> StatusCondition {
+    try requireEqual(comparison)
+    var condition = StatusCondition(claims: [])
+    if var argument = comparison.argument {
+      condition.manager = try argument.target()
+      try argument.finish()
+    }
+    var column = comparison.valueColumn
+    for text in comparison.value.split(separator: ",", omittingEmptySubsequences: false) {
+      condition.claims.append(try claim(Word(text: String(text), column: column)))
+      column += text.count + 1
+    }
+    return condition
+  }
+
+  private func claim(_ word: Word) throws(ScenarioError) -> StatusCondition.Claim {
+    let key = String(word.text.prefix { $0 != ":" })
+    guard key != word.text else { return key == "ok" ? .hasNoProblems : .cause(try code(word)) }
+    let value = Word(text: String(word.text.dropFirst(key.count + 1)), column: word.column + key.count + 1)
+    var rest = inside(value.text[...], at: value.column)
+    switch key {
+    case "with": return .has(try code(value))
+    case "no": return .lacks(try code(value))
+    case "by": return .answeredBy(try rest.target())
+    case "spares": return .spares(try rest.target())
+    default:
+      throw unknown(
+        Word(text: key, column: word.column), expected: "a claim such as no:service_degraded",
+        among: ["with", "no", "by", "spares"])
+    }
   }
 
   private func operationKind(_ comparison: Comparison) throws(ScenarioError) -> ClusterOperation.Kind? {
@@ -162,6 +199,7 @@ extension Scenario.Condition {
     case .problem(let code): "problem=\(code.rawValue)"
     case .operation(let kind): "operation=\(kind ?? "none")"
     case .goal(let goal): goal.rawValue
+    case .status(let status): status.text
     }
   }
 }
