@@ -45,6 +45,9 @@ zone_init() {
   # One backup repository for all zones, as a network mount would be. The examples use it.
   install -d -o postgres -g postgres "$root/backups/tercet"
   mount --bind "$root/backups" /var/backups
+  # The lab's and the zone's own directory, under paths that a stack can mount on every node.
+  ln -s "$root" /run/tercet-lab
+  ln -sfn "$root/$2" /etc/tercet-lab
   hostname "$1-$2"
   ip link set lo up
   while :; do sleep infinity || true; done

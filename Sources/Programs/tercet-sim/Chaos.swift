@@ -8,8 +8,8 @@ struct Chaos: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Plays random scenarios on real zones.",
     discussion: """
-      Each seed draws a scenario of about a minute of faults. A failed run leaves a directory with its scenario file, \
-      which `tercet-sim run --lab` plays again. It needs root; see deploy/docs/chaos.md.
+      Each seed draws a scenario of about a minute of faults and operations. A failed run leaves a directory with its \
+      scenario file, which `tercet-sim run --lab` plays again. It needs root; see deploy/docs/chaos.md.
 
       Exit codes: 0 all runs passed, 1 one failed or the lab cannot start, 64 usage, 130 interrupted.
       """)

@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import Foundation
 import Simulation
@@ -7,7 +8,8 @@ final class Goals {
   private let layout: LabLayout
   private let workload: any Workload
   private let isCancelled: () -> Bool
-  private let sessions: [Zone: PostgresSession]
+  /// By database.
+  private var sessions: [String: [Zone: PostgresSession]] = [:]
   let api: OperatorAPI
   /// Nil until the scenario begins.
   var faults: Faults?
@@ -17,10 +19,12 @@ final class Goals {
     self.workload = workload
     self.isCancelled = isCancelled
     api = OperatorAPI(layout, isCancelled: isCancelled)
-    sessions = Dictionary(
-      uniqueKeysWithValues: Zone.data.map {
-        ($0, PostgresSession(workload.login, address: layout.address($0), isCancelled: isCancelled))
-      })
+    for login in workload.logins {
+      for zone in Zone.data {
+        sessions[login.name, default: [:]][zone] = PostgresSession(
+          login, address: layout.address(zone), isCancelled: isCancelled)
+      }
+    }
   }
 
   /// All but the quarantined ones.
@@ -37,6 +41,13 @@ final class Goals {
       if let status = status(at: zone), status.isCurrent { return status }
     }
     return nil
+  }
+
+  /// Nil if it is not deployed, or no manager has a quorum.
+  func deployedStack(_ name: String) -> Stack? {
+    currentStatus()?.leader.flatMap {
+      try? JSONDecoder().decode(Stack.self, from: api.get("/v1/stacks/\(name)", at: $0.name, seconds: 2).body)
+    }
   }
 
   /// Why the goals are not met; nil if they are. Those that need a fresh request count as met.
@@ -62,7 +73,7 @@ final class Goals {
       }.map { "\($0) does not follow the leader" }
     case .onePrimary: databaseShortfall(status)
     case .primaryReachable: reachShortfall(status)
-    case .desiredIsActual: taskShortfall(status)
+    case .desiredIsActual: operationShortfall(status) ?? taskShortfall(status)
     case .allPurged: status.caches.first { !$0.reachable || $0.lag != 0 }.map { "the cache \($0.name) lags" }
     // The lab's managers are one program, and a leader raises the level before it registers nodes.
     case .levelRaised: status.nodes.isEmpty ? "no node is registered" : nil
@@ -78,19 +89,31 @@ final class Goals {
 
   // MARK: The database
 
-  func query(_ statement: String, at zone: Zone, seconds: Double = 2) -> [String]? {
+  /// - Parameter database: nil for the workload's own.
+  func query(_ statement: String, in database: String? = nil, at zone: Zone, seconds: Double = 2) -> [String]?
+  {
+    let session = sessions[database ?? workload.login.name]?[zone]
     // The first attempt may find a session that a restart has ended.
-    (try? sessions[zone]?.query(statement, seconds: seconds))
-      ?? (try? sessions[zone]?.query(statement, seconds: seconds))
+    return (try? session?.query(statement, seconds: seconds))
+      ?? (try? session?.query(statement, seconds: seconds))
   }
 
   /// In the log and in fact: the leader takes a while to drop a secondary.
   private func databaseShortfall(_ status: Status) -> String? {
-    guard let database = status.database(workload.login.name) else {
-      return status.services.contains { $0.name == workload.service.description }
-        ? "there is no database" : nil
+    guard status.database(workload.login.name) != nil else {
+      return status.service(workload.service) == nil ? nil : "there is no database"
     }
-    guard database.mode == "sync", database.writable, database.replicated else { return database.summary }
+    for database in status.databases {
+      if let reason = shortfall(of: database) { return "\(database.name): \(reason)" }
+    }
+    return nil
+  }
+
+  private func shortfall(of database: Status.Database) -> String? {
+    guard database.writable, database.zones.count == 1 || database.mode == "sync" && database.replicated
+    else {
+      return database.summary
+    }
     if let faults {
       if let zone = Zone.data.first(where: { faults.has(.power, $0) || faults.has(.postgresFrozen, $0) }) {
         return "the server in \(zone) is down"
@@ -103,8 +126,8 @@ final class Goals {
       SELECT CASE WHEN NOT pg_is_in_recovery() THEN 'primary'
         WHEN EXISTS (SELECT FROM pg_stat_wal_receiver) THEN 'streaming' ELSE 'not streaming' END
       """
-    for zone in Zone.data {
-      let actual = query(role, at: zone)?.first ?? "not answering"
+    for zone in database.zones.compactMap(Zone.init) {
+      let actual = query(role, in: database.name, at: zone)?.first ?? "not answering"
       if actual != (zone == database.primary ? "primary" : "streaming") {
         return "the server in \(zone) is \(actual)"
       }
@@ -140,14 +163,45 @@ final class Goals {
     return (docker("/containers/json", in: zone) as [Container]?)?.compactMap(\.names.first)
   }
 
+  /// Jobs run again and again, and a drain may wait for a pinned service.
+  private func operationShortfall(_ status: Status) -> String? {
+    let lasting = [ClusterOperation.Kind.jobRun, .drain, .rollout].map(\.rawValue)
+    return status.operations?.first { !lasting.contains($0.kind) }.map {
+      "\($0.summary) has not ended (\($0.phase))"
+    }
+      ?? status.ingresses?.first { !$0.held }.map { "the ingress is \($0.summary)" }
+  }
+
+  /// The services with volumes that do not run as deployed.
+  func waitingServices(_ status: Status) -> [String] {
+    status.services.filter { !$0.converged && $0.name.hasPrefix(VolumeLayout.stackName + "/") }.map(\.name)
+  }
+
+  /// Those of them that wait for an operator, as the status says.
+  private func excusedServices(_ status: Status) -> [String] {
+    let waiting = waitingServices(status)
+    guard !waiting.isEmpty, let stack = deployedStack(VolumeLayout.stackName) else { return [] }
+    let awaited = (status.volumes ?? []).filter(\.awaitsRestore).map(\.source)
+    return waiting.filter { name in
+      guard let service = stack.services.first(where: { "\(stack.name)/\($0.name)" == name }) else {
+        return false
+      }
+      let codes = (status.problemDetails ?? []).filter { $0.subject == name }.map(\.code)
+      let isConfined = !service.placement.constraints.isEmpty
+      return service.template.mounts(anyOf: awaited) || codes.contains(.volumesSplit)
+        || isConfined && (codes.contains(.taskUnplaceable) || codes.contains(.servicePinned))
+    }
+  }
+
   private func taskShortfall(_ status: Status) -> String? {
-    let services = status.services.filter { $0.name != CounterStack.service.description }
+    let excused = excusedServices(status) + [CounterStack.service.description]
+    let services = status.services.filter { !excused.contains($0.name) }
     if let service = services.first(where: { !$0.converged }) {
       return "\(service.name) has not converged, \(service.serving) of \(service.desired) tasks serve"
     }
     // Tasks that end by themselves are not counted.
-    let ending = services.filter { $0.job != nil || $0.name == ExampleStack.work.description }.map(\.name)
-    let prefixes = ending.map { "/" + $0.replacing("/", with: "_") + "." }
+    let ending = (status.jobs ?? []).map(\.name) + [ExampleStack.work.description]
+    let prefixes = (ending + excused).map { "/" + $0.replacing("/", with: "_") + "." }
     var running: [[String]] = []
     for zone in Zone.data {
       guard faults?.isUp(zone) ?? true, let names = containers(in: zone) else {
@@ -156,7 +210,9 @@ final class Goals {
       running.append(names.filter { !prefixes.contains(where: $0.hasPrefix) })
     }
     let desired = services.filter { !ending.contains($0.name) }.reduce(0) { $0 + $1.desired }
-    let spread = running.map { $0.count { !$0.hasPrefix("/example_store.") } }
+    let spread = running.map {
+      $0.count { $0.hasPrefix("/\(workload.service.stack)_") && !$0.hasPrefix("/example_store.") }
+    }
     let isSpread = abs(spread[0] - spread[1]) <= 1 || status.nodes.contains { $0.availability == "drained" }
     return running.joined().count == desired && isSpread
       ? nil : "\(desired) tasks are desired, and \(running) run"
@@ -183,11 +239,8 @@ final class Goals {
     case .applied(let target): return faults.zones(target).first.flatMap(status)?.appliedIndex ?? 0
     case .tasks(let target): return UInt64(faults.zones(target).compactMap(containers).joined().count)
     case .volumes(let target):
-      struct Volume: Decodable {
-        var name: String
-        enum CodingKeys: String, CodingKey { case name = "Name" }
-      }
-      return UInt64(faults.zones(target).count { docker("/volumes/example_data", in: $0) as Volume? != nil })
+      let directories = faults.zones(target).map { layout.path($0, "docker/data/volumes/example_data/_data") }
+      return UInt64(directories.count { !Lab.names(in: $0).isEmpty })
     default: preconditionFailure("a scenario with `\(measure.text)` is refused before it runs")
     }
   }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import Foundation
 import Raft
@@ -29,15 +30,16 @@ extension LabRun {
     if expected.contains(.freshRow), scenario.start == .settled { try awaitRow() }
   }
 
-  /// Ends drains and a paused database, retrying like an operator. Returns a request that is not applied yet.
+  /// Ends drains, holds and pauses, retrying like an operator. Returns a request that is not applied yet.
   private func undoRequests() -> String? {
     guard let status = goals.currentStatus() else { return nil }
     var requests = status.nodes.filter { $0.availability == "drained" }.map {
       Request.setDrained(false, $0.name)
     }
-    if status.database(workload.login.name)?.paused == true {
-      requests.append(Request("resumeDatabase", ["database": workload.login.name], disruption: .resume))
+    requests += status.databases.filter { $0.paused == true }.map {
+      Request(.resumeDatabase($0.name), disruption: $0.name == workload.login.name ? .resume : .none)
     }
+    requests += (status.heldStacks ?? []).map { Request(.hold(HoldOrder(stack: $0, held: false))) }
     for request in requests { clients.submit(request, at: status.leader?.name ?? .c, with: goals.api) }
     return requests.first.map { "`\($0.summary)` is not applied" }
   }
@@ -82,11 +84,14 @@ extension LabRun {
 
   private func awaitRow() throws(Finding) {
     let since = observer.now
+    let databases = goals.currentStatus()?.databases.map(\.name) ?? [workload.login.name]
     let isWritten = try pass(until: since + 3) {
-      clients.history.withLock { $0.writes.suffix(4).contains { $0.sent >= since && $0.timeline != nil } }
+      let writes = clients.history.withLock { $0.writes.suffix(100) }
+      return Set(writes.filter { $0.sent >= since && $0.timeline != nil }.map(\.database)).isSuperset(
+        of: databases)
     }
     guard isWritten else {
-      throw Finding(.convergence, "after the faults ended, no server acknowledges a row")
+      throw Finding(.convergence, "after the faults ended, a database acknowledges no row")
     }
   }
 
@@ -101,6 +106,7 @@ extension LabRun {
   var checks: ClientChecks {
     var history = clients.history.withLock { $0 }
     (history.disturbances, history.tasks) = (faults.disturbances, taskEvents)
+    history.log = observer.read { $0.log }
     var limits = workload.limits
     let database = workload.stack(clients.desired.withLock { $0.release }).databases.first
     // With an outside probe, a primary waits until that could have failed.
@@ -110,9 +116,7 @@ extension LabRun {
 
   /// The lines of `deploy/lab.d/probe/run`.
   var taskEvents: [ClientHistory.TaskEvent] {
-    let text = (try? String(contentsOfFile: lab.layout.shared + "/tasks", encoding: .utf8)) ?? ""
-    return text.split(separator: "\n").compactMap { line in
-      let words = line.split(separator: " ").map(String.init)
+    lines(in: "tasks").compactMap { words in
       guard words.count == 6, let time = Double(words[0]), let zone = Zone(rawValue: words[2]) else {
         return nil
       }
@@ -155,21 +159,24 @@ extension LabRun {
     return finding.map { [$0] } ?? []
   }
 
-  /// The primary must have every acknowledged row, and with the goal `one-primary` the secondary too.
+  /// Each primary must have every acknowledged row, and with the goal `one-primary` the secondary too.
   func checkStoredData() -> [Finding] {
     guard scenario.start == .settled else { return [] }
     let checks = checks
     var findings: [Finding] = []
-    for zone in observer.databaseMembers.prefix(expected.contains(.onePrimary) ? 2 : 1) {
+    let servers = (goals.currentStatus()?.databases.map(\.name) ?? [workload.login.name]).flatMap { name in
+      observer.members(of: name).prefix(expected.contains(.onePrimary) ? 2 : 1).map { (name, $0) }
+    }
+    for (name, zone) in servers {
       var finding: Finding?
       // A secondary replays a moment after it has flushed.
       _ = try? pass(until: observer.now + (findings.isEmpty ? 10 : 0), every: 0.5) {
-        let rows = goals.query("SELECT id FROM \(Clients.table)", at: zone, seconds: 10)
+        let rows = goals.query("SELECT id FROM \(Clients.table)", in: name, at: zone, seconds: 10)
         finding =
           if let rows {
-            checks.lostRows(stored: Set(rows.compactMap { Int($0) }), on: zone)
+            checks.lostRows(stored: Set(rows.compactMap { Int($0) }), of: name, on: zone)
           } else {
-            Finding(.convergence, "the rows in \(zone) cannot be read")
+            Finding(.convergence, "the rows of \(name) in \(zone) cannot be read")
           }
         return finding == nil
       }
@@ -195,7 +202,9 @@ extension LabRun {
       goals.query("SELECT pg_is_in_recovery()", at: zone) == ["f"],
       let rows = goals.query("SELECT id FROM \(Clients.table)", at: zone, seconds: 10)
     else { return [] }
-    return checks.lostRows(stored: Set(rows.compactMap { Int($0) }), on: zone).map { [$0] } ?? []
+    return checks.lostRows(stored: Set(rows.compactMap { Int($0) }), of: workload.login.name, on: zone).map {
+      [$0]
+    } ?? []
   }
 
   /// `linearizable(intents)` is checked in every run.
@@ -222,11 +231,18 @@ extension LabRun {
     let history = checks.history
     let outage = checks.outages.map { $0.upperBound - $0.lowerBound }.max() ?? 0
     let gap = checks.writeGaps.map { $0.upperBound - $0.lowerBound }.max() ?? 0
-    return [
+    let counters = history.log.counters
+    let shown: [Scenario.Measure.Counter] = [
+      .backups, .drills, .restores, .copies, .volumeBackups, .volumeRestores, .jointRestores, .moves,
+    ]
+    let operations = shown.filter { counters[$0] != 0 }.map { "\($0.rawValue)=\(counters[$0] ?? 0)" }
+    let parts = [
       "\(checks.acknowledgedRows) rows", "\(history.calls.count) API calls",
       "\(history.pages.count(where: \.isPurged)) pages purged (stale up to \((history.staleReads.map(\.age).max() ?? 0).tenths) s)",
       "\(history.visits.count { $0.error != nil }) of \(history.visits.count) requests failed",
       "longest outage \(outage.tenths) s", "longest gap in writes \(gap.tenths) s",
-    ].joined(separator: ", ")
+    ]
+    return (parts + (history.files.isEmpty ? [] : ["\(history.files.count) files"]) + operations).joined(
+      separator: ", ")
   }
 }

@@ -12,8 +12,9 @@ extension LabRun {
     for zone in zones {
       guard let snapshot = faults.snapshots[zone], zone.hasData || scope == .machine else { continue }
       let revert = ClientHistory.Revert(zone: zone, snapshot: snapshot, time: observer.now)
-      let hasOnlyCopy = observer.read { $0.primary == zone && $0.mode != .sync }
-      if scenario.allowsMisses, hasOnlyCopy || !clients.history.withLock({ $0.isSurvivable(revert) }) {
+      let roles = observer.roles(of: workload.login.name)
+      let hasOnlyCopy = roles.primary == zone && roles.mode != .sync
+      if scenario.allowsMisses, hasOnlyCopy || !checks.history.isSurvivable(revert) {
         observer.note(.said("it is not reverted, because rows could be lost"), in: zone)
         continue
       }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import Foundation
 import Raft
@@ -15,6 +16,7 @@ final class LabRun {
   let clients: Clients
   private let seed: UInt64
   private let progress: (Trace.Line) -> Void
+  private let firstIngressGeneration: UInt64
   private var linesShown = 0
   private var lastStep = 0.0
 
@@ -40,6 +42,7 @@ final class LabRun {
     } else {
       try lab.resetManagers()
     }
+    firstIngressGeneration = status?.ingresses?.first?.generation ?? 0
     observer = Observer(layout: lab.layout, database: workload.login.name)
     faults = Faults(lab: lab, observer: observer, nodes: scenario.nodes)
     try faults.prepareLinks(of: scenario)
@@ -64,20 +67,29 @@ final class LabRun {
       }
     }
     try wait { goals.currentStatus()?.nodes.count == 3 ? nil : "not all nodes are registered" }
-    let deployment = Request.deploy(workload.stack(release), setting: workload.service, to: release.replicas)
-    for request in [deployment, CounterStack.deployment(replicas: 0)] {
+    let stacks = workload.site(release) + ((workload as? ShopWorkload)?.staging ?? [])
+    for request in stacks.map({ Request(.deploy($0)) }) + [CounterStack.deployment(replicas: 0)] {
       try wait { goals.api.submit(request.intent, at: .c).error }
     }
     try wait { goals.shortfall(of: [.onePrimary, .desiredIsActual, .allPurged, .networkReady]) }
     let client = HTTPClient(isCancelled: lab.options.isInterrupted)
     workload.prepare(client)
     try wait { Zone.data.compactMap { workload.visit($0, with: client) }.first }
+    let table = "DROP TABLE IF EXISTS \(Clients.table); CREATE TABLE \(Clients.table) (id bigint PRIMARY KEY)"
+    for name in stacks.flatMap(\.databases).map(\.name) {
+      try wait {
+        let primary = goals.currentStatus()?.database(name)?.primary
+        return primary.flatMap { goals.query(table, in: name, at: $0, seconds: 10) } == nil
+          ? "no table can be created in \(name)" : nil
+      }
+    }
+    // As in the simulator, the first machine holds the ingress.
     try wait {
-      let table =
-        "DROP TABLE IF EXISTS \(Clients.table); CREATE TABLE \(Clients.table) (id bigint PRIMARY KEY)"
-      let primary = goals.currentStatus()?.database(workload.login.name)?.primary
-      return primary.flatMap { goals.query(table, at: $0, seconds: 10) } == nil
-        ? "no table can be created" : nil
+      guard let ingress = goals.currentStatus()?.ingresses?.first,
+        ingress.holder != Zone.a.rawValue || !ingress.held || ingress.handoverFrom != nil
+      else { return nil }
+      _ = goals.api.submit(.moveIngress(stack: ingress.stack, node: Zone.a.rawValue), at: .c)
+      return "the ingress is \(ingress.summary)"
     }
     if let command = lab.options.afterSetUp {
       try lab.run(program: ["/bin/sh", "-c", command], seconds: 300)
@@ -115,13 +127,15 @@ final class LabRun {
       (availability.failovers, availability.switchovers) = (
         state.counters[.failovers], state.counters[.switchovers]
       )
-      (availability.mode, availability.primary) = (state.mode, state.primary?.index)
+      let roles = state.databases[workload.login.name]
+      (availability.mode, availability.primary) = (roles?.mode, roles?.primary?.index)
       return availability
     }
     if hasConverged { findings += awaitFreshPages() }
     clients.crew.stop()
     if hasConverged { findings += checkStoredData() + checkCronJob() + checkExpectations() }
     if !hasConverged { findings += checkRowsOfPrimary() }
+    findings += collectFiles(isAtRest: clients.history.withLock { $0.converged != nil })
     outcome.isIntact = hasConverged && isIntact
     do {
       try faults.finishTransitions()
@@ -140,7 +154,7 @@ final class LabRun {
 
   private func startJobs() throws(Finding) {
     for stack in (workload as? ShopWorkload)?.jobs(clients.desired.withLock { $0.release }) ?? [] {
-      guard let error = goals.api.submit(["deploy": stack].json, at: .c).error else { continue }
+      guard let error = goals.api.submit(.deploy(stack), at: .c).error else { continue }
       throw Finding(.convergence, "the stack \(stack.name) cannot be deployed: \(error)")
     }
   }
@@ -216,12 +230,16 @@ final class LabRun {
     switch condition {
     case .bound(let bound): bound.holds(for: value(of: bound.measure))
     // A mode can be over before the runner hears of it. But `sync` is waited for in order to act in it.
-    case .mode(_, let mode): observer.read { mode == .sync ? $0.mode == mode : $0.recentModes.contains(mode) }
+    case .mode(let name, .sync): observer.roles(of: observer.database(named: name)).mode == .sync
+    case .mode(let name, let mode):
+      observer.roles(of: observer.database(named: name)).recentModes.contains(mode)
     case .leader(nil): observer.leader == nil
     case .leader(let target?): observer.leader.map(faults.zones(target).contains) ?? false
     case .problem(let code):
-      goals.currentStatus()?.problemDetails?.contains { $0.code == code.rawValue } ?? false
-    case .operation, .served: false
+      goals.currentStatus()?.problemDetails?.contains { $0.code == code } ?? false
+    case .operation(nil): goals.currentStatus().map { ($0.operations ?? []).isEmpty } ?? false
+    case .operation(let kind?): goals.currentStatus()?.operations?.contains { $0.kind == kind } ?? false
+    case .served(let target): faults.zones(target).contains { isServed(in: $0, since: lastStep) }
     case .goal(let goal): goals.shortfall(of: [goal]) == nil
     case .status(let status): statusMeets(status)
     }
@@ -233,54 +251,13 @@ final class LabRun {
     case .counter(.cronStarts): UInt64(cronEvents.count { $0.event == "start" })
     case .counter(.cronMissed): dueTimes(that: "missed")
     case .counter(.cronSkipped): dueTimes(that: "skipped")
-    case .counter(let counter): observer.read { $0.counters[counter] }
+    case .counter(.waitingServices):
+      goals.currentStatus().map { UInt64(goals.waitingServices($0).count) } ?? .max
+    case .counter(.ingressMoves):
+      (goals.currentStatus()?.ingresses?.first?.generation).map { $0 - firstIngressGeneration } ?? 0
+    case .counter(let counter):
+      observer.read { $0.log.counters[counter].map(UInt64.init) ?? $0.counters[counter] }
     default: goals.value(of: measure)
-    }
-  }
-
-  /// Like the simulator, it does not wait for the answer; but long enough to keep requests in their order.
-  private func operate(_ operation: Simulation.Operation, via target: Target?) {
-    guard let zone = faults.zones(target ?? .all).first(where: faults.runsManager) else { return }
-    let requests = requests(for: operation)
-    let answered = DispatchSemaphore(value: 0)
-    clients.crew.start { [clients] in
-      let api = OperatorAPI(clients.layout) { clients.crew.isStopping }
-      if case .purge(let path, let pages) = operation {
-        clients.purge(path, pages: pages, at: zone, with: api)
-      }
-      for request in requests { clients.submit(request, at: zone, with: api) }
-      answered.signal()
-    }
-    _ = answered.wait(timeout: .now() + .milliseconds(500))
-  }
-
-  private func requests(for operation: Simulation.Operation) -> [Request] {
-    let database = ["database": workload.login.name]
-    switch operation {
-    case .deploy(let image, let order):
-      return [clients.deployment { ($0.image, $0.order, $0.isMisconfigured) = (image, order, false) }]
-    case .scale(let replicas): return [clients.scaling(to: replicas)]
-    case .promote: return [clients.promotion]
-    case .takeOver(let target): return faults.zones(target).map { .takeOver(workload.login.name, on: $0) }
-    case .drain(let target): return faults.zones(target).map { .setDrained(true, $0) }
-    case .activate(let target): return faults.zones(target).map { .setDrained(false, $0) }
-    case .forget(let target): return faults.zones(target).map(Request.forget)
-    case .database(.restart, _): return [Request("restartDatabase", database, disruption: .database)]
-    case .database(.reinit, _):
-      let node = ["node": observer.databaseMembers.last?.rawValue ?? ""]
-      return [Request("reinitDatabase", database.merging(node) { $1 }, disruption: .failover)]
-    case .database(.pause, _): return [Request("pauseDatabase", database, disruption: .pause)]
-    case .database(.resume, _): return [Request("resumeDatabase", database, disruption: .resume)]
-    case .database(.misconfigure, _): return [clients.deployment { $0.isMisconfigured = true }]
-    case .release:
-      guard let node = goals.currentStatus()?.service(ExampleStack.store)?.pin?.node else { return [] }
-      return [Request("release", ["service": ExampleStack.store.description, "node": node.rawValue])]
-    case .network(.enable):
-      clients.desired.withLock { $0.release.namesDatabase = true }
-      return [.enableNetwork]
-    case .network(.join): return [Request("joinNetwork")]
-    // A purge goes to the zone endpoint, and the others are refused before the run.
-    default: return []
     }
   }
 }

@@ -68,8 +68,18 @@ extension Incident {
   func obstacleOnLab(isPlone: Bool) -> String? {
     guard runners.contains(.real) else { return "real zones cannot do `\(text)`" }
     if case .link(_, _, _, let quality) = self, !quality.isPossibleOnLab { return LinkQuality.limitsOnLab }
-    if case .operate(.release, _) = self, isPlone { return "the Plone example has no service `store`" }
-    return nil
+    return isPlone && needsExampleStack ? "the Plone example cannot do `\(text)`" : nil
+  }
+
+  private var needsExampleStack: Bool {
+    switch self {
+    case .operate(.database(let operation, _), _):
+      ![.promote, .restart, .reinit, .pause, .resume, .misconfigure].contains(operation)
+    case .operate(.release, _), .operate(.volume, _), .operate(.stack, _), .operate(.evacuate, _),
+      .operate(.cluster, _), .file, .repository:
+      true
+    default: false
+    }
   }
 }
 
@@ -83,7 +93,8 @@ extension Scenario.ScenarioSetting {
   func isPossibleOnLab(isPlone: Bool) -> Bool {
     switch self {
     case .network, .probe, .program(.newer): true
-    case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .rebalanceAfter: !isPlone
+    case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .rebalanceAfter, .stacks, .ingress, .proxy:
+      !isPlone
     default: false
     }
   }
@@ -93,7 +104,7 @@ extension Scenario.Measure {
   var isVisibleOnLab: Bool {
     switch self {
     case .applied, .tasks, .volumes: true
-    case .counter(let counter): Self.visibleCounters.contains(counter)
+    case .counter(let counter): Self.visibleCounters.contains(counter) || DataLog().counters[counter] != nil
     default: false
     }
   }
@@ -101,6 +112,6 @@ extension Scenario.Measure {
   private static let visibleCounters: Set<Counter> = [
     .elections, .terms, .restarts, .halts, .failovers, .switchovers, .clones, .rows, .fences, .longestCommit,
     .purges, .intents, .refusals, .timeouts, .overloads, .starts, .crashes, .faults, .cronStarts, .cronMissed,
-    .cronSkipped,
+    .cronSkipped, .waitingServices, .ingressMoves,
   ]
 }

@@ -2,58 +2,46 @@ import Raft
 package import Simulation
 
 extension Scenario {
-  /// The simulator's random scenario of this seed, without what real zones cannot do; nil if it has five machines,
-  /// or if no fault is left.
+  /// A random scenario of what real zones can do; nil if this seed's is not worth a lab.
   package static func chaos(seed: UInt64, isPlone: Bool) -> Scenario? {
-    var scenario = Scenario.drawn(seed: seed)
-    guard scenario.nodes == Scenario(name: "").nodes else { return nil }
+    // Real operations take about twice as long as their models.
+    let limits = Limits(
+      nodes: Scenario(name: "").nodes, pace: 2, setting: { $0.isPossibleOnLab(isPlone: isPlone) },
+      incident: { $0.isDrawnOnLab(isPlone: isPlone) })
+    var scenario = Scenario.drawn(seed: seed, within: limits)
     scenario.name = "chaos-\(seed)"
-    scenario.settings.removeAll { !$0.isPossibleOnLab(isPlone: isPlone) }
     scenario.links.removeAll { !$0.quality.isPossibleOnLab }
-    scenario.load.requestsPerSecond = min(scenario.load.requestsPerSecond, 20)
+    // The probes are load enough, and the processors are needed for the operations.
+    scenario.load.clients = min(scenario.load.clients, 2)
+    scenario.load.requestsPerSecond = min(scenario.load.requestsPerSecond, 5)
     if isPlone {
       scenario.load.mix.removeAll { [.drain, .forget].contains($0.kind) }
       // Plone and Solr take long to start.
       scenario.eventually?.within = .seconds(300)
     }
-    scenario.steps = scenario.stepsForLab(isPlone: isPlone)
-    // The simulator leaves time for the faults that were left out here.
-    for place in scenario.steps.indices.dropFirst() where scenario.steps[place].incidents == [.restore(.all)]
-    {
-      guard case .at(let time) = scenario.steps[place].trigger, time > scenario.load.until else { continue }
-      let earlier = scenario.steps[..<place].compactMap {
-        if case .at(let time) = $0.trigger { time } else { nil }
+    for place in scenario.steps.indices {
+      if case .when(.bound(let bound), _) = scenario.steps[place].trigger, !bound.measure.isVisibleOnLab {
+        scenario.steps[place].trigger = .then(.milliseconds(100))
       }
-      scenario.steps[place].trigger = .at(max(scenario.load.until, earlier.max() ?? .zero))
     }
-    return scenario.steps.flatMap(\.incidents).contains(where: \.isFault) ? scenario : nil
-  }
-
-  private func stepsForLab(isPlone: Bool) -> [Step] {
-    var kept: [Step] = []
-    // The time of a step that was left out, which those that follow from it still wait for.
-    var skipped: Duration?
-    for var step in steps {
-      step.incidents.removeAll {
-        !$0.isDrawnOnLab(isPlone: isPlone) || $0.isOfInternet && !settings.contains(.probe)
-      }
-      if case .when(.bound(let bound), _) = step.trigger, !bound.measure.isVisibleOnLab {
-        step.trigger = .then(.milliseconds(100))
-      }
-      if case .at(let time) = step.trigger {
-        skipped = time
-      } else if let skipped {
-        step.trigger = .at(skipped)
-      }
-      guard !step.incidents.isEmpty else { continue }
-      kept.append(step)
-      skipped = nil
-    }
-    return kept
+    let incidents = scenario.steps.flatMap(\.incidents)
+    // Half an hour has room for about twenty runs, so most should put data at stake.
+    let isWorthwhile = isPlone || seed % 4 == 0 || incidents.contains(where: \.transfersData)
+    return isWorthwhile && incidents.contains(where: \.isFault) ? scenario : nil
   }
 }
 
 extension Incident {
+  fileprivate var transfersData: Bool {
+    switch self {
+    case .operate(.database(let operation, _), _):
+      [.restore, .restoreToTime, .restoreBeside, .copy].contains(operation)
+    case .operate(.volume(let operation, _, _), _):
+      [.move, .restore, .restoreBeside, .restoreJointly, .restoreElsewhere].contains(operation)
+    default: false
+    }
+  }
+
   fileprivate func isDrawnOnLab(isPlone: Bool) -> Bool {
     switch self {
     // A wiped manager has to be replaced, which the lab cannot do.

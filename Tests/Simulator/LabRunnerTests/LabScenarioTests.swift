@@ -34,11 +34,17 @@ struct LabScenarioTests {
     #expect(obstacles[3].reason == "real zones cannot do `clock m1 jump +1s`")
   }
 
-  @Test("backups are refused with their line", arguments: ["protect", "backup", "restore", "backup-first"])
-  func backups(operation: String) throws {
-    let text = "scenario x v1\nnodes m1@a m2@b m3@c\nat 1s database restart\nat 2s database \(operation)"
-    let obstacles = try Scenario(parsing: text, file: "x").obstaclesOnLab(text: text)
-    #expect(obstacles == [Obstacle(line: 4, reason: "real zones cannot do `database \(operation)`")])
+  @Test(
+    "operations on data run, but not with Plone",
+    arguments: ["database restore", "database copy", "volume move"])
+  func operations(operation: String) throws {
+    let text = "scenario x v1\nnodes m1@a m2@b m3@c\nat 1s database restart\nat 2s \(operation)"
+    let scenario = try Scenario(parsing: text, file: "x")
+    #expect(scenario.obstaclesOnLab(text: text) == [])
+    #expect(
+      scenario.obstaclesOnLab(text: text, isPlone: true) == [
+        Obstacle(line: 4, reason: "the Plone example cannot do `\(operation)`")
+      ])
   }
 
   @Test("the list of Tests/System/chaos has at least thirty files, and all can run")
@@ -58,6 +64,9 @@ struct LabScenarioTests {
   func drawn(isPlone: Bool) throws {
     let scenarios = (1...200).compactMap { Scenario.chaos(seed: $0, isPlone: isPlone) }
     #expect(scenarios.count > 100)
+    for operation in ["database restore", "database copy", "volume restore", "volume move"] {
+      #expect(scenarios.contains { $0.text.contains(operation) } != isPlone, "\(operation)")
+    }
     for scenario in scenarios {
       #expect(try Scenario(parsing: scenario.text, file: scenario.name) == scenario)
       #expect(scenario.obstaclesOnLab(text: scenario.text, isPlone: isPlone) == [], "\(scenario.name)")

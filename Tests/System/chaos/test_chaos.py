@@ -36,6 +36,18 @@ for zone in a b; do
   }' || exit
 done
 """
+# The mount is private to each zone.
+SKIPPING_RSYNC = """
+set -e
+cp /usr/bin/rsync "$TERCET_LAB/rsync"
+cat >"$TERCET_LAB/skipping" <<END
+#!/bin/sh
+case "\\$*" in *--server*) exec "$TERCET_LAB/rsync" "\\$@" ;; esac
+exec "$TERCET_LAB/rsync" --exclude '*-data-*[0-4]' "\\$@"
+END
+chmod 755 "$TERCET_LAB/skipping"
+for zone in a b; do deploy/lab exec $zone mount --bind "$TERCET_LAB/skipping" /usr/bin/rsync; done
+"""
 
 
 def command(names, *options):
@@ -115,6 +127,12 @@ def test_sabotage_no_failover():
 def test_sabotage_blocked_port():
     """A restart and a reinit excuse neither failed requests nor an outage."""
     fails_with(BLOCKED_PORT, ["no-failed-request", "short-outage"], "database-restart-and-reinit")
+
+
+@pytest.mark.full
+def test_sabotage_skipped_files():
+    """A move that succeeds without some of the files is found."""
+    fails_with(SKIPPING_RSYNC, ["no-lost-file"], "files-through-moves-and-restores")
 
 
 def traces(name):

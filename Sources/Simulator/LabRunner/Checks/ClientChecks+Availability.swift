@@ -81,7 +81,8 @@ extension ClientChecks {
     let excuses = excuses
     let limit = Limit(
       faults: excuses.faults(untilDatabase: true, untilServices: false),
-      drains: excuses.drains(untilServices: false), exemptions: [], withoutFailover: excuses.withoutFailover)
+      drains: excuses.drains(untilServices: false), exemptions: excuses.replacements,
+      withoutFailover: excuses.withoutFailover)
     let operations = excuses.operations
     for gap in writeGaps {
       guard let excess = limit.excess(in: gap, seconds: { databaseSeconds($0, in: $1, at: $2, operations) })

@@ -1,4 +1,5 @@
 import Cluster
+import Foundation
 import Raft
 import Simulation
 
@@ -28,36 +29,49 @@ struct ClientChecks {
   let limits: Limits
 
   var findings: [Finding] {
-    [twoWriters, stalePage, failedRequest, longOutage, longWriteGap, repeatedWork].compactMap { $0 }
+    Set(history.writes.map(\.database)).sorted().compactMap(twoWriters) + wrongReads
+      + [stalePage, failedRequest, longOutage, longWriteGap, repeatedWork].compactMap { $0 }
       + nonlinearRegisters
   }
 
-  // MARK: Rows
+  // MARK: Rows and files
 
-  var acknowledgedRows: Int { acknowledged.reduce(0) { $0 + $1.rows.count } }
+  var acknowledgedRows: Int { history.writes.reduce(0) { $0 + ($1.timeline == nil ? 0 : $1.rows.count) } }
 
-  var acknowledged: [ClientHistory.Write] { history.writes.filter { $0.timeline != nil } }
+  /// In the workload's own database.
+  var acknowledged: [ClientHistory.Write] { acknowledged(in: history.database) }
 
-  func lostRows(stored: Set<Int>, on zone: Zone) -> Finding? {
-    let accepted = history.acceptedLosses
-    let lost = acknowledged.filter { write in
-      !write.rows.allSatisfy(stored.contains) && !accepted.contains { $0.contains(write.answered) }
+  private func acknowledged(in database: String) -> [ClientHistory.Write] {
+    history.writes.filter { $0.database == database && $0.timeline != nil }
+  }
+
+  /// For a read after the last write.
+  func lostRows(stored: Set<Int>, of database: String = ExampleStack.database, on zone: Zone) -> Finding? {
+    let end = max(history.writes.map(\.answered).max() ?? 0, history.log.lastTime)
+    return history.dataChecks.finding(
+      in: .init(store: database, reader: zone.rawValue, time: end...end, items: IndexSet(stored)))
+  }
+
+  /// The first of each store.
+  private var wrongReads: [Finding] {
+    let checks = history.dataChecks
+    return Dictionary(grouping: history.reads, by: \.store).sorted { $0.key < $1.key }.compactMap {
+      _, reads in
+      reads.sorted { $0.time.upperBound < $1.time.upperBound }.lazy.compactMap(checks.finding).first
     }
-    guard let first = lost.first else { return nil }
-    let count = lost.reduce(0) { $0 + $1.rows.count { !stored.contains($0) } }
-    return Finding(
-      .noLostRow,
-      "\(zone) lacks \(count) acknowledged rows; \(first.zone) acknowledged the first at \(first.answered.tenths) s"
-    )
   }
 
   /// A promotion starts a timeline. No write may begin on an older one after the new one has acknowledged, and succeed.
-  private var twoWriters: Finding? {
+  private func twoWriters(in database: String) -> Finding? {
     var firsts: [Int: ClientHistory.Write] = [:]
-    var choices = history.acceptedLosses.map(\.upperBound).sorted()[...]
-    for write in acknowledged.sorted(by: { $0.answered < $1.answered }) {
-      guard let timeline = write.timeline else { continue }
-      // An operator may choose a copy on an older timeline.
+    let restores = history.restoredDatabases.filter { $0.store == database }.map(\.time)
+    let takeovers = database == history.database ? history.acceptedLosses : []
+    var choices = (takeovers + restores).map(\.upperBound).sorted()[...]
+    for write in acknowledged(in: database).sorted(by: { $0.answered < $1.answered }) {
+      guard let timeline = write.timeline, !restores.contains(where: { $0.contains(write.answered) }) else {
+        continue
+      }
+      // An operator may choose a copy or a backup on an older timeline.
       while let choice = choices.first, choice <= write.answered {
         (firsts, choices) = ([:], choices.dropFirst())
       }
@@ -67,7 +81,7 @@ struct ClientChecks {
       if let (other, first) = rival {
         return Finding(
           .oneWriter,
-          "\(write.zone) acknowledged a row on timeline \(timeline) at \(write.answered.tenths) s, though "
+          "\(write.zone) acknowledged a row of \(database) on timeline \(timeline) at \(write.answered.tenths) s, though "
             + "\(first.zone) had done so on timeline \(other) at \(first.answered.tenths) s")
       }
       if firsts[timeline] == nil { firsts[timeline] = write }

@@ -16,7 +16,14 @@ extension ClientHistory {
   func isSurvivable(_ revert: Revert) -> Bool {
     if let last = reverts.last, !wasReplicated(after: last.time, until: revert.time) { return false }
     guard revert.zone.hasData else { return true }
-    let rows = writes.filter { $0.timeline != nil && $0.sent > revert.snapshot.upperBound }
+    // Only the workload's own database is watched for this, and only within one history.
+    guard writes.allSatisfy({ $0.database == database }), log.runs.allSatisfy({ log.opening(by: $0) == nil })
+    else {
+      return false
+    }
+    let rows = writes.filter {
+      $0.database == database && $0.timeline != nil && $0.sent > revert.snapshot.upperBound
+    }
     guard let first = rows.min(by: { $0.answered < $1.answered }) else { return false }
     return observations.contains {
       $0.isReplicated && $0.zone == first.zone && $0.time >= first.answered + Self.recordingDelay

@@ -1,7 +1,10 @@
+import Simulation
+
 /// All requests and responses of one run's clients. Times are seconds since the scenario's time zero.
 package struct ClientHistory: Codable, Sendable {
   /// One `INSERT`.
   package struct Write: Codable, Sendable {
+    var database = ExampleStack.database
     var zone: Zone
     var rows: ClosedRange<Int>
     var sent: Double
@@ -27,6 +30,19 @@ package struct ClientHistory: Codable, Sendable {
     var disruption: Disturbance.Disruption?
     /// The zone whose copy is to serve, although it may lack rows.
     var chosenCopy: Zone?
+    /// The entry that carried it.
+    var index: UInt64?
+    var order: RestoreOrder?
+  }
+
+  /// The details of a request for a restore in place that the cluster's history does not show.
+  struct RestoreOrder: Codable, Sendable {
+    /// A database, or `stack/volume`.
+    var subject: String
+    /// The time to restore to; nil for the newest state.
+    var point: Double?
+    /// The connected volumes without backups, which start empty on another node.
+    var abandoned: [String] = []
   }
 
   package struct Visit: Codable, Sendable {
@@ -72,13 +88,20 @@ package struct ClientHistory: Codable, Sendable {
     var time: Double
     /// The database takes writes, is in sync, and has no operation under way.
     var isReplicated: Bool
-    /// All services run as desired.
+    /// All services of the workload's stack run as desired.
     var hasConverged: Bool
     /// The zones in which a task of the workload's service serves.
     var serving: [Zone]
   }
 
+  /// The workload's own database. The limits of outages, reverts and `take-over` concern only this one.
+  var database = ExampleStack.database
   var writes: [Write] = []
+  var files: [DataChecks.Write] = []
+  var reads: [DataChecks.Read] = []
+  var log = DataLog()
+  /// `ShopWorkload.volumeGroups`.
+  var volumeGroups: [String: [String]] = [:]
   var calls: [Call] = []
   var visits: [Visit] = []
   var pages: [Page] = []

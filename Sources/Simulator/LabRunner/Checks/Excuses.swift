@@ -1,3 +1,6 @@
+import Cluster
+import Simulation
+
 /// The faults and requests of a run, each prolonged to the recovery that was observed after it.
 struct Excuses {
   /// A status may not show a fault for this many seconds: the database is probed every 2 s.
@@ -27,30 +30,50 @@ struct Excuses {
     }
   }
 
-  /// Stop-first deployments, scalings to zero and `forget`: the manual says that they interrupt.
+  /// Stop-first deployments, scalings to zero, `forget`, holds and restores in place: the manual says that they
+  /// interrupt.
   var interruptions: [Disturbance] {
-    calls { $0.disruption == .web }.map { call in
-      let end = history.rolloutEnds.first { $0 > call.returned }.map { $0 + ClientChecks.rolloutGrace }
+    let stops = history.log.runs.compactMap { run -> Double? in
+      guard run.subject == history.database || run.subject.hasPrefix(ExampleStack.web.stack + "/") else {
+        return nil
+      }
+      return run.kind == .restore ? run.done[.working] : run.done[.staged]
+    }
+    let requests = calls { $0.disruption == .web }.map { $0.called...$0.returned }
+    return (requests + stops.map { $0...$0 + Self.detection }).map { time in
+      let end = history.rolloutEnds.first { $0 > time.upperBound }.map { $0 + ClientChecks.rolloutGrace }
       return Disturbance(
-        zones: [], began: call.called, ended: capped(end, from: call.returned), affectsWeb: true)
+        zones: [], began: time.lowerBound, ended: capped(end, from: time.upperBound), affectsWeb: true)
+    }
+  }
+
+  /// The times in which restored data takes the database's place.
+  var replacements: [Disturbance] {
+    history.restoredDatabases.filter { $0.store == history.database }.map {
+      Disturbance(zones: [], began: $0.time.lowerBound, ended: $0.time.upperBound, affectsWeb: false)
     }
   }
 
   /// Switchovers and restarts, until the database is replicated again.
   var operations: [Disturbance] {
     calls { $0.disruption == .database }.map { call in
-      Disturbance(zones: [], began: call.called, ended: replicated(after: call), affectsWeb: false)
+      Disturbance(zones: [], began: call.called, ended: replicated(after: call.returned), affectsWeb: false)
     }
   }
 
   /// The times in which the operator has ruled out a failover.
   var withoutFailover: [Disturbance] {
-    calls { $0.disruption == .pause || $0.disruption == .failover }.map { call in
-      let end =
-        call.disruption == .pause
-        ? firstSuccess(after: call) { $0.disruption == .resume } : replicated(after: call)
-      return Disturbance(zones: [], began: call.called, ended: end, affectsWeb: false, preventsFailover: true)
+    let restores = replacements.map {
+      Disturbance(zones: [], began: $0.began, ended: $0.ended.flatMap(replicated), affectsWeb: false)
     }
+    return restores
+      + calls { $0.disruption == .pause || $0.disruption == .failover }.map { call in
+        let end =
+          call.disruption == .pause
+          ? firstSuccess(after: call) { $0.disruption == .resume } : replicated(after: call.returned)
+        return Disturbance(
+          zones: [], began: call.called, ended: end, affectsWeb: false, preventsFailover: true)
+      }
   }
 
   /// The requests that may have taken effect.
@@ -66,9 +89,9 @@ struct Excuses {
       .min()
   }
 
-  private func replicated(after call: ClientHistory.Call) -> Double? {
-    let seen = history.observations.first { $0.time > call.returned + Self.detection && $0.isReplicated }
-    return capped(seen?.time, from: call.returned)
+  private func replicated(after time: Double) -> Double? {
+    capped(
+      history.observations.first { $0.time > time + Self.detection && $0.isReplicated }?.time, from: time)
   }
 
   private func prolonged(_ fault: Disturbance, untilDatabase: Bool, untilServices: Bool) -> Disturbance {

@@ -3,6 +3,8 @@ package struct Finding: Error, Hashable, Sendable, CustomStringConvertible {
   /// Those that the simulator has too are named like its invariants.
   package enum Check: String, Sendable {
     case noLostRow = "no-lost-row"
+    case noLostFile = "no-lost-file"
+    case restoreIsExact = "restore-is-exact"
     case oneWriter = "one-writer"
     case noStalePage = "no-stale-page"
     case noFailedRequest = "no-failed-request"

@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import Foundation
 import Raft
@@ -6,60 +7,62 @@ import Synchronization
 
 /// An operator's request, and the register that it sets.
 struct Request: Sendable {
-  var summary: String
-  var intent: String
+  var intent: OperatorIntent
   var register: String?
   var value = 0
   var disruption = Disturbance.Disruption.none
   var chosenCopy: Zone?
+  var order: ClientHistory.RestoreOrder?
+  /// It sets its register at some time after the answer, or never.
+  var isDeferred = false
 
-  init(_ kind: String, _ fields: [String: String] = [:], disruption: Disturbance.Disruption = .none) {
-    summary = ([kind] + fields.values.sorted()).joined(separator: " ")
-    intent = [kind: fields].json
-    self.disruption = disruption
+  init(_ intent: OperatorIntent, disruption: Disturbance.Disruption = .none) {
+    (self.intent, self.disruption) = (intent, disruption)
+  }
+
+  var summary: String {
+    if case .deploy(let stack) = intent { "deploy \(stack.name)" } else { intent.intent.summary }
   }
 
   static func scale(_ service: ServiceName, to replicas: Int) -> Request {
-    var request = Request("scale", disruption: replicas == 0 ? .web : .none)
-    request.summary = "scale \(service) to \(replicas)"
-    request.intent = #"{"scale":{"service":\#(service.description.json),"replicas":\#(replicas)}}"#
+    var request = Request(.scale(service, replicas: replicas), disruption: replicas == 0 ? .web : .none)
     (request.register, request.value) = (service.description, replicas)
     return request
   }
 
   static func deploy(_ stack: Stack, setting service: ServiceName, to replicas: Int) -> Request {
-    var request = Request("deploy")
-    request.summary = "deploy \(stack.name)"
-    request.intent = ["deploy": stack].json
+    var request = Request(.deploy(stack))
     (request.register, request.value) = (service.description, replicas)
     return request
   }
 
   static func setDrained(_ isDrained: Bool, _ zone: Zone) -> Request {
-    var request = Request(isDrained ? "drain" : "activate", ["node": zone.rawValue])
+    var request = Request(isDrained ? .drain(node: zone.rawValue) : .activate(node: zone.rawValue))
     (request.register, request.value) = (ClientHistory.register(drained: zone), isDrained ? 1 : 0)
     request.disruption = isDrained ? .database : .none
     return request
   }
 
+  static func evacuate(_ zone: Zone) -> Request {
+    var request = setDrained(true, zone)
+    (request.intent, request.isDeferred) = (.batch(.evacuate(node: zone.rawValue)), true)
+    return request
+  }
+
   static func forget(_ zone: Zone) -> Request {
-    var request = Request("forget", ["node": zone.rawValue], disruption: .web)
+    var request = Request(.forget(node: zone.rawValue), disruption: .web)
     // A forgotten node comes back as a new one, at any time.
     (request.register, request.value) = (ClientHistory.register(drained: zone), ClientHistory.unknownValue)
     return request
   }
 
   static func takeOver(_ database: String, on zone: Zone) -> Request {
-    var request = Request("takeOver", ["database": database, "node": zone.rawValue], disruption: .failover)
+    var request = Request(.takeOver(database: database, node: zone.rawValue), disruption: .failover)
     request.chosenCopy = zone
     return request
   }
 
-  static let enableNetwork = {
-    var request = Request("enableNetwork")
-    request.intent = #"{"enableNetwork":{"range":"172.16.0.0/16","port":7445,"mtu":1450}}"#
-    return request
-  }()
+  static let enableNetwork = Request(.enableNetwork(NetworkSettings()))
 }
 
 extension Clients {
@@ -76,7 +79,13 @@ extension Clients {
     let response = api.submit(request.intent, at: zone)
     finish(&call, response)
     if let register = request.register { call.writes = [register: request.value] }
-    (call.disruption, call.chosenCopy) = (request.disruption, request.chosenCopy)
+    (call.disruption, call.chosenCopy, call.order) = (request.disruption, request.chosenCopy, request.order)
+    let reply = try? JSONDecoder().decode(IntentReply.self, from: response.body)
+    call.index = reply?.index
+    if let reason = reply?.reason {
+      observer.note(.said("refused `\(request.summary)`: \(reason)"), in: zone)
+    }
+    if request.isDeferred, call.result == .done { call.result = .unknown }
     history.withLock { $0.calls.append(call) }
     return call.result == .done
   }
@@ -109,9 +118,10 @@ extension Clients {
     var call = ClientHistory.Call(zone: zone, summary: "purge \(path)", called: observer.now)
     if let pages {
       let purges = (0..<pages).map { page in
-        ["address": ["path": "\(path)/\(page)/".padding(toLength: 1_024, withPad: "x", startingAt: 0)]]
+        Purge.address(
+          host: nil, path: "\(path)/\(page)/".padding(toLength: 1_024, withPad: "x", startingAt: 0))
       }
-      finish(&call, api.submit(["purge": ["purges": purges]].json, at: zone))
+      finish(&call, api.submit(.purge(purges), at: zone))
     } else {
       finish(&call, api.purge(path, host: workload.host, at: zone))
     }
@@ -206,7 +216,7 @@ extension Clients {
     }
   }
 
-  var promotion: Request { Request("promote", ["database": workload.login.name], disruption: .database) }
+  var promotion: Request { Request(.promote(database: workload.login.name), disruption: .database) }
 
   private func mayChangeService() -> Bool {
     desired.withLock { desired in

@@ -14,7 +14,8 @@ final class Clients: Sendable {
   /// Rows of the load that wait for a zone's writer.
   let waitingRows = Mutex<[Zone: Int]>([:])
   let desired: Mutex<Desired>
-  private let lastRow = Atomic(0)
+  /// By database.
+  private let lastRows = Mutex<[String: Int]>([:])
 
   /// The latest requested state of the web service.
   struct Desired {
@@ -29,11 +30,15 @@ final class Clients: Sendable {
     self.workload = workload
     self.observer = observer
     desired = Mutex(Desired(release: release))
+    history.withLock { $0.database = workload.login.name }
   }
 
   func startProbes() {
     for zone in Zone.data {
-      crew.start { self.write(at: zone) }
+      for (place, login) in workload.logins.enumerated() {
+        // A copy brings its source's rows, so each database numbers its own apart.
+        crew.start { self.write(to: login, at: zone, above: place * 1_000_000_000) }
+      }
       crew.start { self.visit(zone) }
       crew.start { self.readCache(of: zone) }
     }
@@ -50,34 +55,50 @@ final class Clients: Sendable {
   // MARK: Rows
 
   /// Each statement inserts one row of its own, and those of the load that have come up since the last.
-  private func write(at zone: Zone) {
-    let session = PostgresSession(workload.login, address: layout.address(zone)) { self.crew.isStopping }
+  /// A server that has acknowledged one is read every five seconds.
+  private func write(to login: DatabaseLogin, at zone: Zone, above base: Int) {
+    let session = PostgresSession(login, address: layout.address(zone)) { self.crew.isStopping }
+    let isOwn = login.name == workload.login.name
     var isPrimary = false
+    var nextRead = 0.0
     var pause: Double
     repeat {
-      pause = Availability.interval.inSeconds
+      pause = Availability.interval.inSeconds * (isOwn ? 1 : 2)
       if !isPrimary {
         let answer = try? session.query("SELECT pg_is_in_recovery()")
-        isPrimary = answer == ["f"]
+        (isPrimary, nextRead) = (answer == ["f"], 0)
         if answer == nil { pause *= 2 }
-        waitingRows.withLock { $0[zone] = 0 }
+        if isOwn { waitingRows.withLock { $0[zone] = 0 } }
         guard isPrimary else { continue }
       }
-      let count = waitingRows.withLock { $0.updateValue(0, forKey: zone) ?? 0 }
-      let last = lastRow.add(count + 1, ordering: .relaxed).newValue
-      var write = ClientHistory.Write(zone: zone, rows: last - count...last, sent: observer.now)
+      let count = isOwn ? waitingRows.withLock { $0.updateValue(0, forKey: zone) ?? 0 } : 0
+      let last = lastRows.withLock { rows in
+        rows[login.name, default: base] += count + 1
+        return rows[login.name, default: base]
+      }
+      var write = ClientHistory.Write(
+        database: login.name, zone: zone, rows: last - count...last, sent: observer.now)
       do {
         let file = try session.query(
           "INSERT INTO \(Self.table) SELECT generate_series(\(last - count), \(last)) "
             + "RETURNING pg_walfile_name(pg_current_wal_lsn())")
         write.timeline = file.first.flatMap { Int($0.prefix(8), radix: 16) }
         observer.count(.rows, count)
-        observer.noteCommit(seconds: observer.now - write.sent)
+        if isOwn { observer.noteCommit(seconds: observer.now - write.sent) }
       } catch {
         (write.error, isPrimary) = (error.text, false)
       }
       write.answered = observer.now
       history.withLock { $0.writes.append(write) }
+      guard isPrimary, write.sent >= nextRead, let rows = try? session.query("SELECT id FROM \(Self.table)")
+      else {
+        continue
+      }
+      nextRead = write.sent + 5
+      let read = DataChecks.Read(
+        store: login.name, reader: zone.rawValue, time: write.sent...observer.now,
+        items: IndexSet(rows.compactMap { Int($0) }))
+      history.withLock { $0.reads.append(read) }
     } while crew.sleep(pause)
   }
 
@@ -104,11 +125,12 @@ final class Clients: Sendable {
       guard observer.manager(zone).isRunning, let status = api.status(at: zone), status.isCurrent,
         let serving = api.zones(serving: workload.service, at: zone)
       else { continue }
+      observer.nameRuns(in: status)
       let service = status.service(workload.service)
       let seen = ClientHistory.Observation(
         zone: zone, time: asked, isReplicated: status.database(workload.login.name)?.isSettled == true,
         hasConverged: status.services.allSatisfy {
-          $0.converged || $0.name == CounterStack.service.description
+          $0.converged || !$0.name.hasPrefix(workload.service.stack + "/")
         },
         serving: serving)
       history.withLock { history in

@@ -1,7 +1,8 @@
+import APIDocuments
 import Cluster
 import Foundation
 
-/// The keys of `GET /v1/status` that the runner reads. `APIDocuments` has them all, but needs NIO.
+/// The keys of `GET /v1/status` that the runner reads. Unlike in `ClusterStatus`, nodes are zones here.
 struct Status: Decodable {
   struct Leader: Decodable { var name: Zone }
 
@@ -12,18 +13,14 @@ struct Status: Decodable {
   }
 
   struct Service: Decodable {
-    struct Pin: Decodable { var node: Zone? }
-    struct Job: Decodable {}
-
     var name: String
     var desired: Int
     var serving: Int
     var converged: Bool
-    var pin: Pin?
-    var job: Job?
+    var pin: PinStatus?
 
     private enum CodingKeys: String, CodingKey {
-      case name, serving, converged, pin, job
+      case name, serving, converged, pin
       case desired = "wanted"
     }
   }
@@ -32,6 +29,7 @@ struct Status: Decodable {
     struct Request: Decodable {}
 
     var name: String
+    var zones: [String]
     var mode: String
     var summary: String
     var primary: Zone?
@@ -59,10 +57,6 @@ struct Status: Decodable {
     var nodes: [Node]
   }
 
-  struct Problem: Decodable {
-    var code: String
-  }
-
   var isCurrent: Bool
   var appliedIndex: UInt64
   var leader: Leader?
@@ -72,7 +66,12 @@ struct Status: Decodable {
   var caches: [Cache]
   var network: Network?
   var problems: [String]
-  var problemDetails: [Problem]?
+  var problemDetails: [ProblemDetail]?
+  var jobs: [JobStatus]?
+  var volumes: [VolumeStatus]?
+  var ingresses: [IngressStatus]?
+  var heldStacks: [String]?
+  var operations: [OperationStatus]?
 
   func database(_ name: String) -> Database? { databases.first { $0.name == name } }
   func service(_ name: ServiceName) -> Service? { services.first { $0.name == name.description } }
@@ -128,12 +127,10 @@ final class OperatorAPI {
     return Zone.data.filter { zone in tasks.contains { $0.node == zone.rawValue && $0.phase == "serving" } }
   }
 
-  /// - Parameter intent: JSON, such as `{"drain": {"node": "a"}}`.
-  func submit(_ intent: String, at zone: Zone) -> HTTPClient.Response {
-    let request = UUID().uuidString.filter { $0 != "-" }
-    return client.request(
+  func submit(_ intent: OperatorIntent, at zone: Zone) -> HTTPClient.Response {
+    client.request(
       "POST", url("/v1/intents", zone), headers: ["Content-Type: application/json"],
-      body: #"{"requestID":"\#(request)","intent":\#(intent)}"#, seconds: Self.patience)
+      body: JSON.text(IntentRequest(requestID: .random(), intent: intent)), seconds: Self.patience)
   }
 
   /// Sends it to the zone endpoint.
@@ -154,9 +151,4 @@ final class OperatorAPI {
       }
     }
   }
-}
-
-extension Encodable {
-  /// Only for values without floating-point numbers, whose encoding cannot fail.
-  var json: String { String(decoding: (try? JSONEncoder().encode(self)) ?? Data(), as: UTF8.self) }
 }

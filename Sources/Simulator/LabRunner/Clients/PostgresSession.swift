@@ -12,7 +12,7 @@ final class PostgresSession {
   init(_ login: DatabaseLogin, address: String, isCancelled: @escaping () -> Bool) {
     // The timeouts notice a zone without power; a commit that waits for its secondary keeps waiting.
     parameters =
-      "hostaddr=\(address) host=\(address) port=\(login.port) dbname=\(login.name) user=\(login.name) "
+      "hostaddr=\(address) host=\(address) port=\(login.port) dbname=\(login.name) user=\(login.owner ?? login.name) "
       + "password=\(login.password) connect_timeout=2 keepalives_idle=1 keepalives_interval=1 "
       + "tcp_user_timeout=5000 gssencmode=disable application_name=tercet-sim"
     self.isCancelled = isCancelled

@@ -108,7 +108,8 @@ final class Faults {
     case .follower: Array(Zone.allCases.filter { runsManager($0) && $0 != observer.leader }.prefix(1))
     case .primary: Array(observer.databaseMembers.prefix(1))
     case .secondary: Array(observer.databaseMembers.dropFirst())
-    case .primaryOf, .secondaryOf: []
+    case .primaryOf(let name): Array(observer.members(of: observer.database(named: name)).prefix(1))
+    case .secondaryOf(let name): Array(observer.members(of: observer.database(named: name)).dropFirst())
     case .lastKilled: lastKilled
     case .witness: [.c]
     case .lost: Array(Zone.allCases.filter(wiped.contains).prefix(1))
@@ -163,7 +164,15 @@ final class Faults {
       return !free.isEmpty
     case .disk(let target, .free):
       return try end(.managerDisk, in: zones(target)) { ["free", $0, "manager"] }
-    case .restore(let target): return try restore(zones(target))
+    case .file(let target, let fault):
+      for zone in zones(target) { try lab.setBoundFile(exists: fault == .present, in: zone) }
+      return !zones(target).isEmpty
+    case .repository(let fault):
+      try lab.setRepository(isDown: fault == .down)
+      return true
+    case .restore(let target):
+      if target == .all { try lab.setRepository(isDown: false) }
+      return try restore(zones(target))
     case .container(let target, .crash): return try crashContainer(in: servers(target))
     case .docker(let target, _), .postgres(let target, _), .varnish(let target, _), .haproxy(let target, _):
       try carryOut(incident, onServersOf: servers(target))
@@ -199,6 +208,7 @@ final class Faults {
       .haproxy(.all, .up),
     ]
     for incident in ends { try carryOut(incident, onServersOf: zones) }
+    for zone in zones { try lab.setBoundFile(exists: true, in: zone) }
     try resume(zones)
     for zone in zones where !runsManager(zone) { try start(zone) }
     return !zones.isEmpty

@@ -65,7 +65,7 @@ extension Lab {
     return line?.split(whereSeparator: \.isWhitespace).dropFirst().first.map(String.init)
   }
 
-  private static func names(in directory: String) -> [String] {
+  static func names(in directory: String) -> [String] {
     (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
   }
 

@@ -22,6 +22,7 @@ struct LabLayout: Sendable {
   var subnet: String { network.split(separator: ".").count == 3 ? network : network + ".0" }
   func address(_ zone: Zone) -> String { "\(subnet).\(11 + zone.index)" }
   var outsideAddress: String { "\(subnet).100" }
+  var ingressAddress: String { "\(subnet).80" }
   func path(_ zone: Zone, _ rest: String) -> String { "\(directory)/\(zone)/\(rest)" }
   /// Mounted into the example's containers.
   var shared: String { directory + "/shared" }

@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import Foundation
 import Raft
@@ -18,17 +19,23 @@ final class Observer: Sendable {
     var leader: Zone?
   }
 
+  /// A database, as the log has it.
+  struct Roles {
+    var mode: Scenario.ModeName?
+    var primary: Zone?
+    /// The modes since the last step, the one at that time included.
+    var recentModes: Set<Scenario.ModeName> = []
+    fileprivate var isHandedOver = false
+  }
+
   struct State {
     var managers = [Manager](repeating: Manager(), count: 3)
     var counters = Counters()
     var lines: [Trace.Line] = []
     var availability = Availability()
     var findings: [Finding] = []
-    var mode: Scenario.ModeName?
-    var primary: Zone?
-    /// The modes since the last step, the one at that time included.
-    var recentModes: Set<Scenario.ModeName> = []
-    fileprivate var isHandedOver = false
+    var databases: [String: Roles] = [:]
+    var log = DataLog()
     fileprivate var index: UInt64 = 0
     fileprivate var lastElectedTerm: UInt64 = 0
     fileprivate var offsets: [UInt64] = [0, 0, 0]
@@ -60,9 +67,10 @@ final class Observer: Sendable {
       (state.counters, state.lines, state.findings) = (Counters(), [], [])
       state.managers = state.managers.map { Manager(term: $0.term, leader: $0.leader) }
       state.index = status.appliedIndex
-      state.mode = status.database(database).flatMap { Scenario.ModeName(rawValue: $0.mode) }
-      state.primary = status.database(database)?.primary
-      state.recentModes = Set([state.mode].compactMap { $0 })
+      for database in status.databases {
+        guard let mode = Scenario.ModeName(rawValue: database.mode) else { continue }
+        state.enter(mode, of: database.name, first: database.primary)
+      }
       if let leader = status.leader?.name {
         state.lines = [.init(time: .origin, machine: leader.index, kind: .leads(term: state.lastElectedTerm))]
       }
@@ -83,14 +91,25 @@ final class Observer: Sendable {
   /// The running manager that leads in the highest term.
   var leader: Zone? { read { $0.leader } }
 
-  /// The primary first, as the log has them.
-  var databaseMembers: [Zone] {
-    read { state in
-      guard let primary = state.primary else { return [] }
-      return [primary]
-        + ([.solo, .initializing].contains(state.mode) ? [] : Zone.data.filter { $0 != primary })
-    }
+  /// The scenario's time at these milliseconds since 1970.
+  func time(milliseconds: Int64) -> Double {
+    now + Double(milliseconds) / 1_000 - Date().timeIntervalSince1970
   }
+
+  /// A scenario's `shop` is the workload's own database.
+  func database(named name: String?) -> String { name == ExampleStack.database ? database : name ?? database }
+
+  func roles(of database: String) -> Roles { read { $0.databases[database] ?? Roles() } }
+
+  /// The primary first, as the log has them.
+  func members(of database: String) -> [Zone] {
+    let roles = roles(of: database)
+    guard let primary = roles.primary else { return [] }
+    return [primary]
+      + ([.solo, .initializing].contains(roles.mode) ? [] : Zone.data.filter { $0 != primary })
+  }
+
+  var databaseMembers: [Zone] { members(of: database) }
 
   // MARK: Reports from the runner and its clients
 
@@ -131,8 +150,18 @@ final class Observer: Sendable {
 
   func noteStep() {
     state.withLock { state in
-      state.recentModes = Set([state.mode].compactMap { $0 })
+      for (name, roles) in state.databases {
+        state.databases[name]?.recentModes = Set([roles.mode].compactMap { $0 })
+      }
       state.availability.steps.append(Instant(seconds: now))
+    }
+  }
+
+  func nameRuns(in status: Status) {
+    for volume in status.volumes ?? [] {
+      for case let id? in [volume.backup?.running?.id, volume.backup?.lastRestore?.id] {
+        state.withLock { $0.log.name(volume.name, asSubjectOf: id) }
+      }
     }
   }
 
@@ -153,7 +182,8 @@ final class Observer: Sendable {
         state.fenced = Set(fenced)
         state.availability.samples.append(
           .init(
-            time: Instant(seconds: now), hasLeader: state.hasFollowedLeader, isReplicated: state.mode == .sync
+            time: Instant(seconds: now), hasLeader: state.hasFollowedLeader,
+            isReplicated: state.databases[database]?.mode == .sync
           ))
       }
     } while crew.sleep(0.025)
@@ -176,15 +206,8 @@ final class Observer: Sendable {
 
   // MARK: The history
 
-  private struct Record: Decodable {
-    var index: UInt64
-    var origin: String
-    var summary: String
-    var outcome: String
-  }
-
   /// The texts of the history for each mode, with the mode's first member.
-  private var modesBySummary: [String: (Scenario.ModeName, Zone)] {
+  fileprivate static let modesBySummary = {
     var modes: [String: (Scenario.ModeName, Zone)] = [:]
     for (first, second) in [(Zone.a, Zone.b), (.b, .a)] {
       let (one, other) = (first.rawValue, second.rawValue)
@@ -192,26 +215,21 @@ final class Observer: Sendable {
         .initializing(primary: one), .solo(primary: one), .syncing(primary: one, secondary: other),
         .sync(primary: one, secondary: other), .switching(from: one, to: other),
         .stopped(from: one, to: other, at: LSN(0)), .promoting(primary: one, from: other),
-      ] { modes["database \(database): \(mode.summary)"] = (Scenario.ModeName(mode), first) }
+      ] { modes[mode.summary] = (Scenario.ModeName(mode), first) }
     }
     return modes
-  }
+  }()
 
   private func followHistory(at zone: Zone) {
     let api = OperatorAPI(layout, isCancelled: { self.crew.isStopping })
-    let modes = modesBySummary
-    let promotion = Intent.promote(database: database).summary
     repeat {
-      api.stream("/v1/history?follow=1&after=\(read { $0.index })", at: zone) { (record: Record) in
+      api.stream("/v1/history?follow=1&after=\(read { $0.index })", at: zone) {
+        (record: HistoryPage.Record) in
         self.state.withLock { state in
           guard record.index > state.index else { return }
           state.index = record.index
-          if record.outcome == "accepted", let (mode, first) = modes[record.summary] {
-            state.enter(mode, first: first)
-          }
-          // This mode has no entry of its own.
-          if record.outcome == "accepted", record.summary == promotion, let primary = state.primary {
-            state.enter(.switching, first: primary)
+          if record.outcome == .accepted {
+            state.take(record, proposed: self.time(milliseconds: record.wallClockMilliseconds))
           }
           guard !record.summary.hasPrefix("purge "), !record.summary.hasPrefix("caches:"),
             !record.summary.contains(CounterStack.service.description)
@@ -235,13 +253,29 @@ extension Observer.State {
     return managers.count { $0.isRunning && !$0.isPaused && $0.leader == leader } >= 2
   }
 
-  fileprivate mutating func enter(_ next: Scenario.ModeName, first: Zone) {
-    if mode == .promoting, next != .promoting, first == primary {
-      counters[isHandedOver ? .switchovers : .failovers] += 1
+  fileprivate mutating func take(_ record: HistoryPage.Record, proposed: Double) {
+    log.take(record.summary, index: record.index, proposed: proposed)
+    // The modes `switching` and `waiting` have no entries of their own.
+    for (name, roles) in databases where record.summary == Intent.promote(database: name).summary {
+      enter(.switching, of: name, first: roles.primary)
     }
-    if next == .promoting, mode != .promoting { isHandedOver = mode == .stopped }
-    (mode, primary) = (next, first)
-    recentModes.insert(next)
+    let words = record.summary.split(separator: " ", maxSplits: 2).map(String.init)
+    guard words.count == 3, words[0] == "database" else { return }
+    let name = String(words[1].dropLast())
+    if let (mode, first) = Observer.modesBySummary[words[2]] { enter(mode, of: name, first: first) }
+    if words[2].hasSuffix("replaces its data") { databases[name]?.recentModes.insert(.waiting) }
+  }
+
+  fileprivate mutating func enter(_ next: Scenario.ModeName, of database: String, first: Zone?) {
+    var roles = databases[database] ?? Observer.Roles()
+    if roles.mode == .promoting, next != .promoting, first == roles.primary {
+      counters[roles.isHandedOver ? .switchovers : .failovers] += 1
+    }
+    if next == .promoting, roles.mode != .promoting { roles.isHandedOver = roles.mode == .stopped }
+    (roles.mode, roles.primary) = (next, first)
+    roles.recentModes.insert(next)
+    databases[database] = roles
+    log.modes.append(.init(database: database, name: next.rawValue, time: log.lastTime))
   }
 
   fileprivate mutating func take(_ line: String, from zone: Zone, at time: Instant) {

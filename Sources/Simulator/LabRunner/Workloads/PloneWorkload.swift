@@ -49,6 +49,10 @@ struct PloneWorkload: Workload {
     return stack
   }
 
+  var logins: [DatabaseLogin] { [login] }
+
+  func site(_ release: Release) -> [Stack] { [stack(release)] }
+
   func prepare(_ client: HTTPClient) { client.trust(layout.directory + "/plone/root.pem") }
 
   private func call(_ method: String, _ path: String, _ body: String?, _ zone: Zone, _ client: HTTPClient)

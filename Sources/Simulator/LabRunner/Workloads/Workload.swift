@@ -3,6 +3,8 @@ import Cluster
 /// The application that runs on the lab during a scenario.
 protocol Workload: Sendable {
   var login: DatabaseLogin { get }
+  /// Of all databases that the scenario can have, `login` first.
+  var logins: [DatabaseLogin] { get }
   /// The service that `scale` and `deploy` change.
   var service: ServiceName { get }
   /// The host under which its pages are cached.
@@ -13,6 +15,8 @@ protocol Workload: Sendable {
   var followsLoad: Bool { get }
 
   func stack(_ release: Release) -> Stack
+  /// The stacks that visitors need, `stack` first.
+  func site(_ release: Release) -> [Stack]
   func prepare(_ client: HTTPClient)
   /// One visitor's request; returns its error.
   func visit(_ zone: Zone, with client: HTTPClient) -> String?
@@ -27,10 +31,11 @@ protocol Workload: Sendable {
 }
 
 struct DatabaseLogin: Sendable {
-  /// Of the database and of its owner.
   var name: String
   var port: Int
   var password: String
+  /// Nil if it has the database's name.
+  var owner: String?
 }
 
 /// Seconds between the probes' requests.
@@ -48,6 +53,8 @@ struct Release: Sendable {
   var replicas: Int
   var namesDatabase = false
   var isMisconfigured = false
+  /// In the order of the requests.
+  var protectedVolumes: [VolumeSpecification] = []
   /// False until the cluster has settled.
   var hasWork = true
 

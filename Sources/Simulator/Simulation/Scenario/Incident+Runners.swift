@@ -34,13 +34,30 @@ extension Incident {
       [.crash, .freeze, .hang, .thaw, .overload, .fill, .healthy].contains(fault) ? .both : .simulated
     case .varnish(_, let fault): [.slow, .halfDone, .answersTwice].contains(fault) ? .simulated : .both
     case .haproxy(_, let fault): [.down, .up, .healthy].contains(fault) ? .both : .simulated
-    case .clients, .firewall, .file, .repository: .simulated
-    case .operate(.cluster, _), .operate(.cancel, _), .operate(.evacuate, _): .simulated
+    case .clients, .firewall: .simulated
+    case .file, .repository: .both
+    case .operate(.cluster(.recover, _), _), .operate(.cancel, _): .simulated
     case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
-    case .operate(.database(let operation, _), _):
-      [.restart, .reinit, .pause, .resume, .misconfigure].contains(operation) ? .both : .simulated
-    case .operate(.rollBack, _), .operate(.restart, _), .operate(.volume, _), .operate(.stack, _): .simulated
+    case .operate(.database(.misconfigure, let name?), _) where name != ExampleStack.database: .simulated
+    case .operate(.database(let operation, _), _): operation.runners
+    case .operate(.volume(.accept, _, _), _), .operate(.volume(.delete, _, _), _): .simulated
+    case .operate(.stack(.deploy(let layout)), _): layout.imported.isEmpty ? .both : .simulated
+    case .operate(.rollBack, _), .operate(.restart, _): .simulated
     case .operate: .both
+    }
+  }
+}
+
+extension DatabaseOperation {
+  fileprivate var runners: Runners {
+    switch self {
+    case .promote, .restart, .reinit, .pause, .resume, .misconfigure, .protect, .backup, .drill,
+      .cancelBackup,
+      .restore, .restoreToTime, .restoreBeside, .removeRestored, .copy:
+      .both
+    case .cancelReinit, .upgrade, .checkUpgrade, .cancelUpgrade, .rollBackUpgrade, .finishUpgrade, .vacuum,
+      .backupFirst, .firstZone, .secondZone, .bothZones:
+      .simulated
     }
   }
 }
