@@ -97,6 +97,6 @@ public enum ActionResult: Hashable, Sendable {
   case partial(String)
   /// The driver has evidence that it cannot succeed as asked.
   case refused(String)
-  /// It may have been carried out in part. The message is for people and holds no secret.
+  /// It may have been carried out in part. The message is a `FailureText`.
   case failed(String)
 }

@@ -43,7 +43,9 @@ extension DockerEngine {
   /// Why a container ended: its exit code, what killed it, and its last lines of output.
   private func message(_ details: ContainerDetails) async -> String {
     let state = details.state
-    let causes = [state.isOutOfMemory ? "out of memory" : "", details.redaction.apply(to: state.error)]
+    let causes = [
+      state.isOutOfMemory ? "out of memory" : "", "\(quoting: details.redaction.apply(to: state.error))",
+    ]
     var output = ""
     // Output that cannot be read or masked is omitted; the exit code is still reported.
     if state.exitCode != 0 || state.isOutOfMemory, let lines = try? await lastLines(of: details, count: 2) {

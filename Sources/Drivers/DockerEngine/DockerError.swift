@@ -1,3 +1,5 @@
+internal import Cluster
+
 /// A failed engine operation. The description gives the cause, the place and the remedy, and never contains a
 /// task's environment.
 public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -40,18 +42,18 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .unsupportedVersion(let version):
       "Docker's engine has API version \(version): at least 1.40 (Docker 19.03) is needed"
     case .imageNotFound(let image, let reason):
-      "there is no image \(image) (\(reason)): check its name and tag, and whether this node may pull it"
+      "there is no image \(image) (\(quoting: reason)): check its name and tag, and whether this node may pull it"
     case .pullFailed(let image, let reason):
-      "cannot pull the image \(image) (\(reason)): check that this node reaches the registry"
+      "cannot pull the image \(image) (\(quoting: reason)): check that this node reaches the registry"
     case .pinnedImageMissing(let image, let id):
       "this node lacks the build \(id) of the image \(image): run `tercet image push \(image)` and deploy again"
     case .replacedImageDeleted(let image):
       "this Docker's containerd image store would delete the present \(image), which a rollback may need; "
         + "use a new tag, or upgrade to Docker 28.1"
     case .portInUse(let what, let reason):
-      "cannot \(what): a port is in use on this node (\(reason)); end what uses it, or publish another port"
+      "cannot \(what): a port is in use on this node (\(quoting: reason)); end what uses it, or publish another port"
     case .noSpace(let what, let reason):
-      "cannot \(what): the disk is full (\(reason)); make room, for example with `tercet image prune`"
+      "cannot \(what): the disk is full (\(quoting: reason)); make room, for example with `tercet image prune`"
     case .nameTaken(let container):
       "the container's name \(container) belongs to a container that is not this task's: rename or remove that container"
     case .swarmSocketMissing:
@@ -63,9 +65,9 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .staleSwarmSocket(let container, let reason):
       "the container \(container) has a stale Docker socket (\(reason)): stop it, and it will be replaced"
     case .refused(let what, let status, let reason):
-      "cannot \(what): Docker's engine answered \(status): \(reason)"
+      "cannot \(what): Docker's engine answered \(status): \(quoting: reason)"
     case .unexpectedAnswer(let what, let reason):
-      "cannot \(what): Docker's engine answered in an unexpected format (\(reason))"
+      "cannot \(what): Docker's engine answered in an unexpected format (\(quoting: reason))"
     }
   }
 

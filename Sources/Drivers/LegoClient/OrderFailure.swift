@@ -32,6 +32,6 @@ package struct OrderFailure: Error, Hashable, CustomStringConvertible {
       text = text.replacingOccurrences(of: pattern, with: replacement, options: .regularExpression)
     }
     text = text.trimmingCharacters(in: .whitespaces)
-    self.init(text.isEmpty ? "lego failed without a message" : String(text.prefix(500)))
+    self.init(text.isEmpty ? "lego failed without a message" : "\(quoting: text.prefix(498))")
   }
 }

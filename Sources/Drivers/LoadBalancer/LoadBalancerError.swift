@@ -1,3 +1,5 @@
+internal import Cluster
+
 /// Why HAProxy could not be driven.
 public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertible {
   case invalid(String)
@@ -22,16 +24,17 @@ public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertibl
     case .timedOut(let socket, let milliseconds):
       "HAProxy at \(socket) did not complete the request within \(milliseconds) ms"
     case .unexpectedAnswer(let socket, let answer):
-      "the server at \(socket) is not HAProxy 2.6 or later: \(answer.prefix(200))"
+      "the server at \(socket) is not HAProxy 2.6 or later: \(quoting: answer.prefix(200))"
     case .unknownFormat(let command, let answer):
       "HAProxy answers '\(command)' in a format that this version of Tercet cannot read; upgrade Tercet, or install "
-        + "your distribution's HAProxy: \(answer.prefix(200))"
-    case .commandRefused(let command, let answer): "HAProxy refuses '\(command)': \(answer)"
+        + "your distribution's HAProxy: \(quoting: answer.prefix(200))"
+    case .commandRefused(let command, let answer): "HAProxy refuses '\(command)': \(quoting: answer)"
     case .fileUnwritable(let path, let reason):
       "cannot write \(path): \(reason); check the directory's owner and mode"
     case .programUnusable(let program, let reason):
       "cannot check HAProxy's configuration with '\(program)': \(reason); install haproxy on this machine"
-    case .fileRefused(let path, let output): "HAProxy rejects the configuration in \(path): \(output)"
+    case .fileRefused(let path, let output):
+      "HAProxy rejects the configuration in \(path): \(quoting: output)"
     case .reloadFailed(let socket):
       "HAProxy at \(socket) could not start with the new configuration and keeps the old one; its log says "
         + "why, most often a port that another program uses"

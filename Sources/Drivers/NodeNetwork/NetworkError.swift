@@ -16,9 +16,9 @@ package enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
   package var description: String {
     switch self {
     case .programMissing(let name, let package): "\(name) is not installed; run: apt install \(package)"
-    case .programFailed(let name, let output): "\(name) failed: \(output)"
+    case .programFailed(let name, let output): "\(name) failed: \(quoting: output)"
     case .kernelLacks(let feature, let modules, let output):
-      "the kernel lacks \(feature) (\(output)); run `modprobe -a \(modules)`, or boot a kernel that has them"
+      "the kernel lacks \(feature) (\(quoting: output)); run `modprobe -a \(modules)`, or boot a kernel that has them"
     case .overlap(let range, let route, let device):
       "the range \(range) overlaps this host's \(route) on \(device); remove that route, or choose another range "
         + "with `tercet network enable --range`"

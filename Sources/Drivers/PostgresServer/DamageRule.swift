@@ -34,7 +34,7 @@ package enum DamageRule {
         .closed,
         "the database takes no connections; run `ALTER DATABASE \"\(database)\" ALLOW_CONNECTIONS true`")
     case .open:
-      ServerFinding(.damaged, "its data is damaged: \(printable(message)); check the node's disk")
+      ServerFinding(.damaged, "its data is damaged: \(quoting: printable(message)); check the node's disk")
     }
   }
 

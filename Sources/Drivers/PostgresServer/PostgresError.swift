@@ -1,5 +1,19 @@
-/// Why a step on a database server failed: what happened, where, and what to do. Holds no secret.
+internal import Cluster
+
+/// Why a step on a database server failed: what happened, where, and what to do. Its description is a `FailureText`.
 public enum PostgresError: Error, Hashable, CustomStringConvertible {
+  public enum ToolStatus: Hashable, Sendable, CustomStringConvertible {
+    case exited(Int32)
+    case killed(signal: Int32)
+
+    public var description: String {
+      switch self {
+      case .exited(let code): "status \(code)"
+      case .killed(let signal): "signal \(signal)"
+      }
+    }
+  }
+
   /// A program of Postgres is not in the configured directory.
   case toolMissing(path: String)
   case userMissing(String)
@@ -36,7 +50,7 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   case stillStarting(database: String, directory: String)
   /// It had to be ended without a shutdown checkpoint.
   case stoppedHard(database: String, reason: String)
-  case toolFailed(tool: String, status: String, message: String)
+  case toolFailed(tool: String, status: ToolStatus, message: String)
   case connectionFailed(String)
   /// The server has answered, with this SQLSTATE.
   case connectionRefused(code: String, message: String)
@@ -61,9 +75,9 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
     case .invalid(let field, let reason):
       "\(field) \(reason)"
     case .damagedPrimary(let message):
-      "the primary's data is damaged, so it does not replace the data here: \(message)"
+      "the primary's data is damaged, so it does not replace the data here: \(quoting: message)"
     case .uncheckedPrimary(let message, let isRejected, let data):
-      "the primary has not answered the check for damage, so it does not replace the data here: \(message). "
+      "the primary has not answered the check for damage, so it does not replace the data here: \(quoting: message). "
         + (isRejected ? "If its manager runs an earlier release, upgrade that. " : "")
         + "To copy without the check, move \(data) elsewhere"
     case .parameterRefused(let name, let reason):
@@ -89,17 +103,17 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
     case .notRunning(let database):
       "database \(database): its server does not run"
     case .startFailed(let database, let log):
-      "database \(database): its server did not start\(Self.advice(for: log)): \(log)"
+      "database \(database): its server did not start\(Self.advice(for: log)): \(quoting: log)"
     case .stillStarting(let database, let directory):
       "database \(database): its server is still starting, as after a crash with much to replay; it goes on. See \(directory)"
     case .stoppedHard(let database, let reason):
       "database \(database): its server did not shut down and was ended without a checkpoint (\(reason)); it recovers at its next start"
     case .toolFailed(let tool, let status, let message):
-      "\(tool) failed (\(status))\(Self.advice(for: message)): \(message)"
+      "\(tool) failed (\(status))\(Self.advice(for: message)): \(quoting: message)"
     case .connectionFailed(let message), .connectionRefused(_, let message):
-      "cannot connect to the database server: \(message)"
+      "cannot connect to the database server: \(quoting: message)"
     case .queryFailed(let code, let message):
-      "the database server refused (SQLSTATE \(code))\(Self.advice(for: message)): \(message)"
+      "the database server refused (SQLSTATE \(code))\(Self.advice(for: message)): \(quoting: message)"
     case .timeout(let what):
       "timeout: \(what)"
     case .file(let operation, let path, let code):

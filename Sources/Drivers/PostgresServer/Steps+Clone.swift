@@ -89,7 +89,8 @@ extension Steps {
       try checkSiteOpens(on: upstream, action)
     } while: { error in
       guard case PostgresError.uncheckedPrimary(let message, _, _) = error else { return false }
-      progress.tell("database \(database): the finished copy waits for the check of the primary: \(message)")
+      progress.tell(
+        "database \(database): the finished copy waits for the check of the primary: \(quoting: message)")
       return true
     }
   }
@@ -150,7 +151,7 @@ extension Steps {
         "--no-password",
       ] + slot + mappings, in: target
     ) { line in
-      progress.tell("database \(self.database): copying: \(line)")
+      progress.tell("database \(self.database): copying: \(quoting: line)")
       try self.checkRoom(for: line, in: target)
     }
   }

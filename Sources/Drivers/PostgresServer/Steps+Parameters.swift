@@ -58,8 +58,8 @@ extension Steps {
       try configure(directory.data, for: earlier, role: role, owner: tools.owner)
       try await start(tools, overrides: settings(earlier, role: role).commandLine, isFenced: isFenced)
       try directory.record(started, as: .accepted)
-      rejected = (parameters, "the server did not start with them: \(log)")
-      logger.error("database \(database): started with its earlier parameters: \(log)")
+      rejected = (parameters, "the server did not start with them: \(quoting: log)")
+      logger.error("database \(database): started with its earlier parameters: \(quoting: log)")
     }
   }
 }

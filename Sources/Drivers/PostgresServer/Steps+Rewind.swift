@@ -141,7 +141,7 @@ extension Steps {
       try await tools.run(
         "pg_rewind", ["--target-pgdata", target, "--source-server", source, "--progress"], in: target
       ) { line in
-        progress.tell("database \(self.database): copying: \(line)")
+        progress.tell("database \(self.database): copying: \(quoting: line)")
         if line.contains("need to copy") { hasBegun.withLock { $0 = true } }
       }
       guard let label = DurableFile.text(target + "/backup_label") else {

@@ -85,7 +85,7 @@ extension Steps {
       try await start(action, as: role, tools)
     } catch PostgresError.startFailed(_, let log) where ServerLog.showsDamage(log) {
       throw PostgresError.cannotFollow(
-        database: database, reason: "its server does not start on this data: \(log)")
+        database: database, reason: "its server does not start on this data: \(quoting: log)")
     }
   }
 

@@ -195,7 +195,7 @@ extension Tools {
     do {
       output = try await run("pg_controldata", ["-D", directory], in: "/")
     } catch PostgresError.toolFailed(_, _, let message) {
-      throw PostgresError.unreadableData(directory: directory, reason: message)
+      throw PostgresError.unreadableData(directory: directory, reason: "\(quoting: message)")
     }
     guard !output.contains("WARNING: Calculated CRC checksum does not match"),
       let control = ControlData(output)

@@ -80,6 +80,8 @@ package struct Tools: Sendable {
   private func check(_ ending: Program.Ending, of tool: String) throws {
     guard ending.code != 0 else { return }
     let lines = (ending.error + ending.text).split(separator: "\n").suffix(6).joined(separator: "; ")
-    throw PostgresError.toolFailed(tool: tool, status: ending.status, message: lines)
+    throw PostgresError.toolFailed(
+      tool: tool, status: ending.wasKilled ? .killed(signal: ending.code - 128) : .exited(ending.code),
+      message: lines)
   }
 }

@@ -29,7 +29,7 @@ extension Tools {
           }
           end.withLock { $0 = LSN(String(word.dropLast())) }
         }
-      } catch PostgresError.toolFailed(_, let status, _) where status == "status 1" {
+      } catch PostgresError.toolFailed(_, .exited(1), _) {
         // It reports the end of the WAL as an error.
       }
       if let end = end.withLock({ $0 }) { return WALPosition(timeline: timeline, lsn: end) }

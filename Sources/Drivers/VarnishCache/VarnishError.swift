@@ -1,3 +1,5 @@
+internal import Cluster
+
 /// Why Varnish could not be driven. No case holds the secret.
 public enum VarnishError: Error, Hashable, Sendable, CustomStringConvertible {
   case unreachable(Endpoint, reason: String)
@@ -49,7 +51,7 @@ public enum VarnishError: Error, Hashable, Sendable, CustomStringConvertible {
         ? "there is no cache \(name) on this node at present"
         : "cache \(name) runs in a container, and this node has no secret for it; set caches.secret in tercetd.yaml"
     case .expressionRefused(let expression, let reason):
-      "Varnish rejects the ban '\(expression)': \(reason)"
+      "Varnish rejects the ban '\(expression)': \(quoting: reason)"
     }
   }
 }

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Foundation
 internal import ProgramRunner
 internal import Support
@@ -43,7 +44,7 @@ extension Program {
   @discardableResult
   func output(toDo what: String) async throws -> [UInt8] {
     let ending = try await stream()
-    guard ending.code == 0 else { throw VolumeError("cannot \(what): \(ending.message)") }
+    guard ending.code == 0 else { throw VolumeError("cannot \(what): \(quoting: ending.message)") }
     return ending.output
   }
 

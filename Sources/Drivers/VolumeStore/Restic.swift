@@ -375,10 +375,10 @@ struct Restic: Sendable {
       .last
     {
       return VolumeError(
-        "the repository in \(settings.location) is \(lock.prefix { $0 != "\n" }). If that process is gone, its lock "
+        "the repository in \(settings.location) is locked \(quoting: lock.trimmingPrefix("locked ").prefix { $0 != "\n" }). If that process is gone, its lock "
           + "is removed after 30 minutes, or now by `restic unlock --remove-all`")
     }
-    var error = VolumeError("restic cannot \(verb) \(settings.location): \(text)")
+    var error = VolumeError("restic cannot \(verb) \(settings.location): \(quoting: text)")
     error.suggestsDamage = Self.meansDamage(text)
     return error
   }

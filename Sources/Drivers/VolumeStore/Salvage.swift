@@ -67,14 +67,16 @@ struct Salvage: Sendable {
       else {
         let cause =
           report.hasPrefix("/: ")
-          ? "its list of files is unreadable" : "restic reports \(report.prefix(200).debugDescription)"
+          ? "its list of files is unreadable"
+          : "restic reports \(quoting: report.prefix(200).debugDescription)"
         throw VolumeError(
           "the backup cannot be salvaged: \(cause). Choose another with `--backup LABEL`", .damaged)
       }
       let reason = String(report.dropFirst(path.count + 2).prefix { $0 != "\n" })
       // Neither this node's failure nor the network's makes a file lost.
       if reason.contains(target) ? !absent.contains(path) : Restic.meansOutage(reason) {
-        throw VolumeError("restic cannot restore \(quoted(path)): \(reason.suffix(200).debugDescription)")
+        throw VolumeError(
+          "restic cannot restore \(quoted(path)): \(quoting: reason.suffix(200).debugDescription)")
       }
       let entries = present[path] ?? []
       lost.insert(entries.contains { $0.isDirectory } ? path + "/" : path)

@@ -324,10 +324,10 @@ struct VolumeBackup: Sendable {
     let ending = try await program.reading(path).stream(
       errorLine: { line in
         guard line.hasPrefix("find: "), !FindError.concernsVanishedEntry(line) else { return }
-        throw VolumeError("cannot read \(path): \(line.prefix(300))")
+        throw VolumeError("cannot read \(path): \(quoting: line.prefix(300))")
       })
     guard ending.code == 0 || ending.code == 1 && ending.message.hasPrefix("find: ") else {
-      throw VolumeError("cannot read \(path): \(ending.message)")
+      throw VolumeError("cannot read \(path): \(quoting: ending.message)")
     }
     return ending.output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
   }
@@ -380,7 +380,7 @@ struct VolumeBackup: Sendable {
       notes.append(cleanUp(of: spent))
     }
     var outcome = BackupOutcome(.succeeded, notes.joined(separator: "; "))
-    outcome.hasExpiredFormer = hasExpiredFormer
+    (outcome.label, outcome.hasExpiredFormer) = (Self.label(at: copy.startedMilliseconds), hasExpiredFormer)
     let gap = copy.findings.gap.map {
       "backup \(backup.label) may lack files after \(Self.mostPasses) passes: \($0). Use `stop: true` or `not_during`"
     }

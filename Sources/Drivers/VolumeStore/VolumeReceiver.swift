@@ -63,7 +63,7 @@ struct VolumeReceiver: Sendable {
     try await workspace.watchingRoom(of: directory) {
       let ending = try await daemon.stream(read: link.read, output: link.write)
       guard ending.code == 0 || !isLast && [23, 24].contains(ending.code) else {
-        throw Interruption(description: "rsync: \(ending.message)")
+        throw Interruption(description: "rsync: \(quoting: ending.message)")
       }
     }
     try await workspace.synchronize(directory.incoming)

@@ -54,6 +54,7 @@ struct VolumeRestore: Sendable {
       if !request.isInPlace { message += " into \(directory.restored)" }
     }
     var outcome = BackupOutcome(.succeeded, message)
+    if request.kind == .drill { outcome.label = backup.label }
     outcome.warnings = (loss.map { ["\($0); backup \(backup.label) was restored"] } ?? []) + warnings
     if request.kind == .restore {
       outcome.origin = origin

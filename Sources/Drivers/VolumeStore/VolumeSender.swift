@@ -106,7 +106,7 @@ struct VolumeSender: Sendable {
     // It fails if a directory is deleted meanwhile, and has listed the others.
     let ending = try await find.reading(directory.path).stream()
     guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") }) else {
-      throw VolumeError("cannot read \(directory.path): \(ending.message)")
+      throw VolumeError("cannot read \(directory.path): \(quoting: ending.message)")
     }
     var (dense, sparse) = ([UInt8](), [UInt8]())
     for line in ending.output.split(separator: 0) {
@@ -138,7 +138,7 @@ struct VolumeSender: Sendable {
       let ending = try await client.stream(read: link.read, output: link.write)
       // 23 and 24: files have shrunk or vanished meanwhile. The last pass must have neither.
       guard ending.code == 0 || isLive && [23, 24].contains(ending.code) else {
-        throw VolumeError("rsync: \(ending.message)")
+        throw VolumeError("rsync: \(quoting: ending.message)")
       }
     }
   }

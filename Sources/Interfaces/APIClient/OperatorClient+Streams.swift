@@ -39,7 +39,8 @@ extension OperatorClient {
   ///   - tail: the number of last lines of each container; nil for all.
   ///   - since: milliseconds since 1970.
   public func logs(
-    of service: ServiceName, at manager: Manager, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
+    of service: ServiceName, at manager: Manager, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
+    isMasked: Bool = false
   ) -> AsyncThrowingStream<LogLine, any Error> {
     Self.producing { yield in
       var place = LogPosition()
@@ -53,7 +54,8 @@ extension OperatorClient {
         ])
         do {
           let body = try await self.open(
-            Question("/v1/logs/\(service.stack)/\(service.service)" + query), at: manager)
+            Question("/v1/logs/\(service.stack)/\(service.service)\(isMasked ? "/masked" : "")" + query),
+            at: manager)
           try await self.read(body) { text in
             failures = 0
             guard !text.isEmpty else { return }

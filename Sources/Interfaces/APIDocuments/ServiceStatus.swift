@@ -165,6 +165,8 @@ public struct RolloutStatus: Hashable, Codable, Sendable {
   public var failures: Int
   /// Why it was paused or rolled back.
   public var reason: String?
+  /// True during a rollback that an operator has asked for; otherwise missing.
+  public var requested: Bool?
 
   package init(phase: Phase, from: UInt64, to: UInt64, failures: Int, reason: String? = nil) {
     self.phase = phase
@@ -184,7 +186,9 @@ extension RolloutStatus {
     case .updating: phase = .updating
     case .completed: phase = .completed
     case .paused(let why): (phase, reason) = (.paused, why)
-    case .rollingBack(let why): (phase, reason) = (.rollingBack, why)
+    case .rollingBack(let cause):
+      (phase, reason) = (.rollingBack, cause.description)
+      if cause == .requested { requested = true }
     case .rolledBack(let why): (phase, reason) = (.rolledBack, why)
     }
     // Earlier releases recorded a container's output in the reason.

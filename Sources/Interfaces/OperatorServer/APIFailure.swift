@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 import HTTPTypes
 import Hummingbird
 import Logging
@@ -89,7 +90,8 @@ struct FailureMiddleware: RouterMiddleware {
       return APIFailure(error).response
     } catch {
       context.logger.error("a request failed unexpectedly", metadata: ["error": "\(error)"])
-      return APIFailure(.internalServerError, .internalError, "internal error: \(error)").response
+      return APIFailure(.internalServerError, .internalError, FailureText("internal error: \(error)").summary)
+        .response
     }
   }
 }

@@ -4,6 +4,7 @@ import ClusterAuthority
 import HTTPTypes
 import Hummingbird
 import Logging
+import Manager
 import ServerSupport
 
 /// The callers that may use a route. Every route names its audience.
@@ -82,7 +83,16 @@ extension OperatorRoutes {
         try await gatekeeper.identify(&context)
       }
       guard audience.admits(context.caller) else { throw context.refusal(for: audience) }
-      return try await handler(request, context)
+      let response: Response
+      do {
+        response = try await handler(request, context)
+      } catch let error as GatewayError {
+        response = APIFailure(error).response
+      } catch let failure as APIFailure where failure.status != .forbidden {
+        response = failure.response
+      }
+      return try await QuoteFilter(caller: context.caller, audience: audience, gateway: gateway).apply(
+        to: response)
     }
   }
 }

@@ -39,7 +39,7 @@ extension OperatorRoutes {
   }
 
   /// Container output may contain passwords, so an operator needs rights to the stack.
-  @Sendable func getLogs(_ request: Request, _ context: OperatorContext) async throws -> Response {
+  func getLogs(_ request: Request, _ context: OperatorContext, isMasked: Bool) async throws -> Response {
     let parts = (try context.parameters.require("stack"), try context.parameters.require("service"))
     if try context.requireCaller().grant != nil { try context.require(stack: parts.0) }
     guard let service = ServiceName("\(parts.0)/\(parts.1)") else {
@@ -52,6 +52,10 @@ extension OperatorRoutes {
     return try stream(contentType: "application/x-ndjson") { writer in
       for try await part in lines.withBeats(every: configuration.keepAlive).cancelOnGracefulShutdown() {
         switch part {
+        case .element(var line) where isMasked:
+          guard let text = await gateway.view().state.maskedOutput(line.text, of: line.task) else { continue }
+          line.text = text
+          try await writer.write(LogText.buffer(line))
         case .element(let line): try await writer.write(LogText.buffer(line))
         case .beat: try await writer.write(LogText.keepAlive)
         // When following, the stream stays open even if there are no containers yet.

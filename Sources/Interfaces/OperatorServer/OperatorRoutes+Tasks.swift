@@ -14,7 +14,11 @@ extension OperatorRoutes {
     let state = await gateway.view().state
     let tasks = await engine.endedTasks(in: state).compactMap { task -> EndedTask? in
       guard let stack = ServiceName(task.service)?.stack, chosen ?? stack == stack else { return nil }
-      return context.caller?.grant?.covers(stack: stack) == true ? task : task.withoutOutput
+      guard let grant = context.caller?.grant, grant.covers(stack: stack) else { return task.withoutOutput }
+      var task = task
+      task.message = task.message.map { FailureText($0).disclosed(to: grant, in: state).escapingControls }
+      task.healthCheck = task.healthCheck?.escapingControls
+      return task
     }
     return .json(EndedTaskList(tasks: tasks))
   }

@@ -20,7 +20,12 @@ struct OperatorRoutes {
   var monitoring: (any MonitoringGateway)?
 
   func add(to router: Router<OperatorContext>) {
-    route(router, .get, "/v1/logs/{stack}/{service}", for: .logReader, getLogs)
+    route(router, .get, "/v1/logs/{stack}/{service}", for: .logReader) {
+      try await getLogs($0, $1, isMasked: false)
+    }
+    route(router, .get, "/v1/logs/{stack}/{service}/masked", for: .deployer) {
+      try await getLogs($0, $1, isMasked: true)
+    }
     addEngineRoutes(to: router)
     addVolumeRoutes(to: router)
     addMonitoringRoutes(to: router)

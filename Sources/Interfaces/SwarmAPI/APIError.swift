@@ -1,3 +1,4 @@
+internal import Cluster
 internal import NIOHTTP1
 
 /// An error response in the Docker API's form.
@@ -7,7 +8,7 @@ struct APIError: Error {
 
   init(_ status: HTTPResponseStatus, _ message: String) {
     self.status = status
-    self.message = message
+    self.message = FailureText(message).summary
   }
 
   /// A bad value of a request's field.

@@ -1,3 +1,4 @@
+import Cluster
 import Manager
 import NIOCore
 import NIOHTTP1
@@ -17,7 +18,7 @@ struct EndpointResponse: Sendable {
   ) -> EndpointResponse {
     EndpointResponse(
       status: status, headers: [("content-type", "text/plain; charset=utf-8")] + headers,
-      body: sentence + "\n")
+      body: FailureText(sentence).summary + "\n")
   }
 
   static func failure(_ error: GatewayError) -> EndpointResponse {

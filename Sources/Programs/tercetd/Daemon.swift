@@ -82,7 +82,7 @@ struct Daemon: AsyncParsableCommand {
     let telemetry = Telemetry(
       configuration.monitoring, node: configuration.monitoredNode(store), registry: registry)
     LoggingSystem.bootstrap { label in
-      let own = LogfmtHandler(label: label, logLevel: level)
+      let own = LogfmtHandler(label: label, logLevel: level) { telemetry.disclose($0) }
       guard let forwarding = telemetry.logHandler(level: level) else { return own }
       return MultiplexLogHandler([own, forwarding])
     }

@@ -7,11 +7,8 @@ struct LogfmtHandler: LogHandler {
   let label: String
   var logLevel: Logger.Level
   var metadata: Logger.Metadata = [:]
-
-  init(label: String, logLevel: Logger.Level) {
-    self.label = label
-    self.logLevel = logLevel
-  }
+  /// Masks and escapes the quotes of other programs' output.
+  let disclose: @Sendable (String) -> String
 
   subscript(metadataKey key: String) -> Logger.Metadata.Value? {
     get { metadata[key] }
@@ -19,10 +16,10 @@ struct LogfmtHandler: LogHandler {
   }
 
   func log(event: LogEvent) {
-    var line = Self.beginning(event.level, "\(event.message)")
+    var line = Self.beginning(event.level, disclose("\(event.message)"))
     let all = metadata.merging(event.metadata ?? [:]) { _, new in new }
     for key in all.keys.sorted() {
-      line += " \(key)=\(Self.quoted("\(all[key] ?? "")"))"
+      line += " \(key)=\(Self.quoted(disclose("\(all[key] ?? "")")))"
     }
     line += "\n"
     LogOutput.standardError.write(line) { lost in

@@ -17,7 +17,7 @@ extension Program {
       }
     }
 
-    /// `status 1` or `signal 9`. The Postgres driver matches these texts.
+    /// `status 1` or `signal 9`.
     package var status: String { wasKilled ? "signal \(code - 128)" : "status \(code)" }
     package var text: String { String(decoding: output, as: UTF8.self) }
     package var errorLines: [String] { error.unicodeScalars.split(separator: "\n").map { String($0) } }

@@ -95,7 +95,7 @@ extension Golden {
     Golden(Rollout.Phase.updating, "0a00"),
     Golden(Rollout.Phase.paused(reason: "r"), "120172"),
     Golden(Rollout.Phase.completed, "1a00"),
-    Golden(Rollout.Phase.rollingBack(reason: "r"), "220172"),
+    Golden(Rollout.Phase.rollingBack(.failure("r")), "220172"),
     Golden(Rollout.Phase.rolledBack(reason: ""), "2a00"),
     Golden(
       database,

@@ -102,6 +102,7 @@ extension RandomValues {
     var outcome = BackupOutcome(raw(5), text())
     (outcome.hasExpiredFormer, outcome.origin) = (bool(), restoreOrigin())
     (outcome.restorePoint, outcome.warnings) = (restorePoint(), texts())
+    outcome.label = outcome.warnings.first
     return outcome
   }
 

@@ -36,7 +36,7 @@ extension RandomValues {
     case 0: .updating
     case 1: .paused(reason: text())
     case 2: .completed
-    case 3: .rollingBack(reason: text())
+    case 3: .rollingBack(.failure(text()))
     default: .rolledBack(reason: text())
     }
   }

@@ -118,12 +118,12 @@ struct StateTaskTests {
 
   /// The result of each event in each phase; nil where it is refused.
   private static let phases: [(path: [RolloutEvent], after: [Rollout.Phase?])] = [
-    ([], [.updating, .completed, .paused(reason: "p"), .rollingBack(reason: "r")]),
+    ([], [.updating, .completed, .paused(reason: "p"), .rollingBack(.failure("r"))]),
     ([.paused(reason: "p")], [nil, nil, nil, nil]),
     ([.completed], [nil, nil, nil, nil]),
     (
       [.rollBack(reason: "r")],
-      [.rollingBack(reason: "r"), .rolledBack(reason: "r"), .paused(reason: "p"), nil]
+      [.rollingBack(.failure("r")), .rolledBack(reason: "r"), .paused(reason: "p"), nil]
     ),
     ([.rollBack(reason: "r"), .completed], [nil, nil, nil, nil]),
   ]

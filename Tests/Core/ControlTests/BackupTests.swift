@@ -68,10 +68,13 @@ struct BackupTests {
     #expect(changes(after: .zero) == [] && changes(after: .seconds(7_200)) == [])
   }
 
-  @Test("a backup learns from the log which one passed a drill, and that a later drill failed")
-  mutating func provenBackup() throws {
+  @Test(
+    "a backup learns from the log which one passed a drill, and that a later drill failed",
+    arguments: [false, true])
+  mutating func provenBackup(isReleased: Bool) throws {
     begin(BackupRequest(.drill))
-    let passed = BackupOutcome(.succeeded, "backup 20260101-020000F restored and checked")
+    var passed = BackupOutcome(.succeeded, "backup 20260101-020000F restored and checked")
+    if !isReleased { (passed.message, passed.label) = ("other words", "20260101-020000F") }
     scene.accept(.backup("db", .finish(run: scene.database.backups.run?.id ?? 0, passed)))
     begin(BackupRequest(.drill))
     finish(.damaged)

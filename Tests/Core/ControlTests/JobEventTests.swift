@@ -169,7 +169,7 @@ struct JobEventTests {
     deploy()
     cut("a1")
     cut("a1")
-    #expect(phases == [.replaced, .running] && runs[0].reason == JobRun.replacedByEvent)
+    #expect(phases == [.replaced, .running] && runs[0].reason == .replacedByEvent)
     end(succeeded: false)
     scene.silence("a1")
     pass(20)

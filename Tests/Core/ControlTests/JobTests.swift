@@ -130,7 +130,7 @@ struct JobTests {
     pass(70)
     #expect(phases == [.waiting])
     pass(1)
-    #expect(phases == [.missed] && runs[0].reason.contains("does not fit node.zone == x"))
+    #expect(phases == [.missed] && runs[0].reason.description.contains("does not fit node.zone == x"))
   }
 
   @Test("a replicated-job runs once for each revision, and retries within its limit")
@@ -144,7 +144,7 @@ struct JobTests {
     #expect(running.map(\.attempt) == [1])
     end(succeeded: false)
     pass(60)
-    #expect(phases == [.failed] && runs[0].reason.hasSuffix("code 3"))
+    #expect(phases == [.failed] && runs[0].reason.description.hasSuffix("code 3"))
     deploy(image: "job:2", schedule: nil)
     end()
     pass(60)
@@ -161,7 +161,7 @@ struct JobTests {
     pass(4)
     #expect(phases == [.running, .skipped])
     pass(1)
-    #expect(phases == [.failed, .skipped] && runs[0].reason.hasSuffix("its time limit of 12 s"))
+    #expect(phases == [.failed, .skipped] && runs[0].reason.description.hasSuffix("its time limit of 12 s"))
     #expect(scene.tasks.isEmpty)
     pass(3)
     #expect(phases == [.failed, .skipped, .running])

@@ -165,7 +165,7 @@ struct LegoClientTests {
       [a.test] Get "https://u:p@dns.test/s3%2Fcret/x?token=abc": \u{1b}denied s3/cret
       """
     #expect(
-      OrderFailure(output: LegoOutput(output).error, secrets: ["s3/cret"]).description
+      OrderFailure(output: LegoOutput(output).error, secrets: ["s3/cret"]).description.escapingControls
         == #"[a.test] Get "https://dns.test/(hidden)/x": denied (hidden)"#)
   }
 }

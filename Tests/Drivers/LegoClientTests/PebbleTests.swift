@@ -31,7 +31,7 @@ struct PebbleTests {
       var certificate = try issuer.certificate(["gone.a.test", "a.test"])
       let rejection = await issuer.rejection(of: certificate, with: lego)
       #expect(rejection?.domains == ["gone.a.test"] && rejection?.closedAccount == nil)
-      #expect(rejection?.reason.hasPrefix("[gone.a.test] ") == true)
+      #expect(rejection?.reason.escapingControls.hasPrefix("[gone.a.test] ") == true)
       certificate.order = CertificateState.Order(id: 1, node: "a")
       certificate.order?.omittedDomains = ["gone.a.test"]
       #expect(try await issuer.order(certificate, with: lego).leaf.domains == ["a.test"])
@@ -128,7 +128,7 @@ struct PebbleTests {
     try await TestIssuer.with { issuer in
       let rejection = try await issuer.rejection(
         of: issuer.certificate(["a.test", "b.test"]), with: issuer.lego(script: script))
-      #expect(rejection?.domains == ["b.test"] && rejection?.reason == "[b.test: no]")
+      #expect(rejection?.domains == ["b.test"] && rejection?.reason == "\(quoting: "[b.test: no]")")
       #expect(issuer.text(of: "pebble.log").contains("1 accounts in memory"))
     }
   }

@@ -1,3 +1,4 @@
+import Cluster
 import NodeNetwork
 import Testing
 
@@ -12,7 +13,9 @@ struct NetworkErrorTests {
     ])
   func missingNftables(output: String) {
     let message = NetworkError.programFailed("nft", output: output).namingMissingNftables.description
-    #expect(message.hasPrefix("the kernel lacks a part of nftables (\(output)); run `modprobe -a nf_tables "))
+    #expect(
+      message.hasPrefix(
+        "the kernel lacks a part of nftables (\(quoting: output)); run `modprobe -a nf_tables "))
   }
 
   @Test("other failures of nft are not blamed on the kernel")

@@ -77,7 +77,7 @@ struct JobProblemTests {
     #expect(await codes() == [.jobKeepsFailing])
     let run = await status().jobs?.first?.active.first
     #expect(run?.trigger == .outage && run?.cause == "web returned from an outage")
-    change(.finish(run: 1, .replaced, reason: JobRun.replacedByEvent))
+    change(.finish(run: 1, .replaced, reason: .replacedByEvent))
     #expect(await codes() == [])
   }
 }

@@ -53,6 +53,36 @@ struct RoleTests {
   }
 
   @Test(
+    "another program's output is masked and escaped for admins and the stack's deployers, and hidden from others",
+    arguments: [
+      (Grant.admin, true), (deployer, true), (Grant(.deployer, stacks: ["blog"]), false),
+      (Grant(.viewer), false),
+    ])
+  func quotes(grant: Grant, coversStack: Bool) async throws {
+    let manager = Self.manager(grant)
+    var stack = FakeManager.webStack()
+    stack.services[0].template.environment = [Setting("PASSWORD", "hunter2")]
+    let revision = manager.decide(.deploy(stack)).index
+    let failure = "it \"failed\": \(quoting: "printed \"hunter2\" \u{1b}[2J")"
+    await manager.place(Self.web)
+    await manager.reportTasks(.ended(succeeded: false, message: failure))
+    manager.decide(.rollout(Self.web, revision: revision, .paused(reason: failure)))
+    manager.updateReport(of: "a") {
+      $0.problems = [Problem(.balancerFailed, "HAProxy: \(quoting: "rejected")")]
+    }
+    try await OperatorServerTests.withOperator(manager) { client async throws in
+      let isAdmin = grant.role == .admin
+      for (path, isShown) in [("services", coversStack), ("status", coversStack), ("history", isAdmin)] {
+        let text = try await client.ask("/v1/\(path)").text
+        #expect(text.contains(isShown ? #"printed \"***\""# : #"it \"failed\": [output hidden]"#), "\(path)")
+        #expect(text.contains("printed") == isShown, "\(path)")
+        #expect(!["hunter2", #"\u001b"#, "\u{fff9}"].contains { text.contains($0) }, "\(path)")
+      }
+      #expect(try await client.ask("/v1/status").text.contains("HAProxy: rejected") == isAdmin)
+    }
+  }
+
+  @Test(
     "every role lists volumes, and only an admin accepts or deletes data",
     arguments: [Grant.admin, deployer, Grant(.viewer)])
   func volumes(grant: Grant) async throws {

@@ -190,7 +190,7 @@ struct AlertRulesTests {
     status.services[0].rollout = RolloutStatus(
       phase: .rolledBack, from: 2, to: 1, failures: 1, reason: "exit code 1")
     #expect(findings.map(\.kind) == ["rollback"])
-    status.services[0].rollout?.reason = Rollout.operatorReason
+    status.services[0].rollout = RolloutStatus(Rollout(from: 2, to: 1, phase: .rollingBack(.requested)))
     #expect(findings.isEmpty)
   }
 

@@ -469,7 +469,7 @@ struct CommandTests {
           counts: CacheCounts(objects: 42, hits: 934, misses: 66))
       ]
       $0.problems = [
-        Problem(.fallbackUsed, "cache cache-a: it was emptied in the place of a purge"),
+        Problem(.fallbackUsed, "cache cache-a: it was emptied in the place of a purge", subject: "cache-a"),
         Problem(.dockerUnavailable, "containers on a: no answer"),
       ]
     }
@@ -482,7 +482,7 @@ struct CommandTests {
         lines[0] == ["CACHE", "NODE", "STATE", "POSITION", "PENDING", "OLDEST", "BANS", "HITS", "OBJECTS"])
       #expect(lines[1] == ["cache-a", "a", "reachable", "1000", "0", "-", "7", "93.4%", "42"])
       #expect(lines[2] == ["cache-b", "b", "unreachable", "2", "1", "65s", "0", "-", "-"], "\(list.output)")
-      #expect(list.output.hasSuffix("\n! cache cache-a: it was emptied in the place of a purge\n"))
+      #expect(list.output.hasSuffix("\n! node a: cache cache-a: it was emptied in the place of a purge\n"))
       let json = try await ana.tercet("cache", "ls", "--json")
       let caches = try JSONDecoder().decode([CacheStatus].self, from: Data(json.output.utf8))
       #expect(caches.map(\.lag) == [0, 1] && caches[0].counts?.objects == 42)

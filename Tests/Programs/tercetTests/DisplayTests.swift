@@ -10,6 +10,15 @@ struct DisplayTests {
     states.enumerated().map { .init(name: "web.\($0 + 1)", text: $1) }
   }
 
+  @Test("standard output keeps only Tercet's own colours, and JSON keeps its meaning")
+  func escapedOutput() {
+    let terminal = Terminal(isTerminal: true, hasColours: true, columns: 80, rows: 24)
+    let red = terminal.paint("down", .red) + "\t\n"
+    #expect(terminal.escaped(red + "\u{1b}[2J\r\u{1b}") == red + #"\x1b[2J\r\x1b"#)
+    #expect(terminal.escaped("[\"\u{9b}\u{202e}\"]") == #"["\u009b\u202e"]"#)
+    #expect(terminal.escaped("") == "")
+  }
+
   @Test("without a terminal each change is one line, and what stays is not told again")
   func pipe() {
     var display = ProgressDisplay(.pipe, isSilent: false)

@@ -192,7 +192,7 @@ private enum Shown {
       case .updating: (phase, reason) = ("updating", nil)
       case .completed: (phase, reason) = ("completed", nil)
       case .paused(let text): (phase, reason) = ("paused", text)
-      case .rollingBack(let text): (phase, reason) = ("rollingBack", text)
+      case .rollingBack(let cause): (phase, reason) = ("rollingBack", cause.description)
       case .rolledBack(let text): (phase, reason) = ("rolledBack", text)
       }
     }

@@ -28,6 +28,7 @@ ROUTES = {
     "POST /v1/databases/none/connection": "deployer admin",
     "GET /v1/stacks/blog": "deployer admin",
     "GET /v1/logs/blog/web": "deployer admin manager",
+    "GET /v1/logs/blog/web/masked": "deployer admin",
     "POST /v1/intents": "deployer admin",
     "POST /v1/plan": "deployer admin",
     "POST /v1/images/inspect": "deployer admin",

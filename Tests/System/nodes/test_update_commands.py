@@ -101,6 +101,33 @@ def test_update_commands(site):
     check(states == ["succeeded", "failed", "failed", "succeeded"], f"the history has every run: {states}")
 
 
+def test_failure_is_masked(site):
+    """A failing command prints a secret, a password and an escape sequence. Only its log has them as they are."""
+    token, password = secrets.token_hex(8), secrets.token_hex(8)
+    script = r'printf "leak %s %s \033]0;title\007 end\n" "$(busybox cat /run/secrets/token)" "$PASSWORD"; exit 3'
+    web = {
+        "image": "example/shop:1",
+        "environment": {"PASSWORD": password},
+        "secrets": ["token"],
+        "configs": [{"source": "script", "target": "/script"}],
+        "deploy": {"labels": {"tercet.before-update": "sh /script"}},
+    }
+    stack = {
+        "services": {"web": web},
+        "secrets": {"token": {"file": stack_file(token)}},
+        "configs": {"script": {"file": stack_file(script)}},
+    }
+    deploy, job = ["deploy", "--stack", "hooks", stack_file(json.dumps(stack))], "hooks/web-before-update"
+    code, output = tercet(*deploy)
+    check(code == 1 and r".1  leak *** *** \x1b]0;title\x07 end" in output, f"deploy shows it masked: {output!r}")
+    for command in deploy, ["status"], ["ps", "--all"], ["log"], ["job", "history", job]:
+        output = tercet(*command)[1] + tercet(*command, "--json")[1]
+        leaks = [text for text in (token, password, "\x1b", "\x07", r"\u001b") if text in output]
+        check("exit code 3" in output or command == ["log"], f"{command[0]} shows the failure")
+        check(not leaks, f"{command[0]} leaks nothing: {leaks}")
+    check(f"leak {token} {password} \x1b" in tercet("job", "logs", job)[1], "the log is unchanged")
+
+
 def test_leader_dies(site):
     """The leader is killed during each command. Neither is skipped or started again."""
     site.deploy(1)

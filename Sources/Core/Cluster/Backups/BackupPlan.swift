@@ -148,11 +148,6 @@ extension Backups {
   }
 }
 
-extension BackupResult {
-  /// Of a drill or a volume's backup that has succeeded. In every release, its message begins with `backup LABEL`.
-  var label: String? { outcome.message.split(separator: " ").dropFirst().first.map(String.init) }
-}
-
 /// A node's observation of a database's archiving and of its own run.
 public struct BackupObservation: Hashable, Sendable {
   /// The token of the run that `progress` and `outcome` belong to; empty if there is none.

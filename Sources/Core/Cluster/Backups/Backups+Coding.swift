@@ -117,6 +117,7 @@ extension BackupOutcome: WireRecord {
     coder.field(4, &origin)
     coder.field(30, &restorePoint)
     coder.field(31, &warnings)
+    coder.field(40, &label)
   }
 }
 

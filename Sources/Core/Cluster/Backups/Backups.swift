@@ -184,6 +184,8 @@ public struct BackupOutcome: Hashable, Sendable {
   public var verdict: Verdict
   /// For operators; it holds no secret.
   public var message: String
+  /// The backup that a drill has checked, or that was made of a volume.
+  public var label: String?
   /// The stanzas of earlier generations have been deleted.
   public var hasExpiredFormer = false
   /// Of a restore that succeeded, from `FeatureLevel.recordsBackupOrigins`.
@@ -203,16 +205,15 @@ public struct BackupOutcome: Hashable, Sendable {
     var outcome = self
     if level < .restoresJointly { outcome.restorePoint = nil }
     guard level < .auditsBackups else { return outcome }
-    // An empty message means that the run goes on.
-    if !message.isEmpty { outcome.message = ([message] + warnings).joined(separator: "; ") }
-    outcome.warnings = []
+    if !isIntermediate { outcome.message = ([message] + warnings).joined(separator: "; ") }
+    (outcome.warnings, outcome.label) = ([], nil)
     return outcome
   }
 
   /// That of its newest fields.
   var requiredLevel: FeatureLevel {
     if restorePoint != nil { return .restoresJointly }
-    if !warnings.isEmpty { return .auditsBackups }
+    if !warnings.isEmpty || label != nil { return .auditsBackups }
     return origin == nil ? .backsUpDatabases : .recordsBackupOrigins
   }
 }

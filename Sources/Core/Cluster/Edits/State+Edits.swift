@@ -124,7 +124,7 @@ extension State {
       if restarts, $0.revision == known.revision { $0.begin($0.specification.template, at: index) }
       // A version that is deployed anew may never have had its `tercet.before-update`, so it is an update then.
       if edit.isRollback, $0.revision == index, $0.gate == .open {
-        $0.rollout?.phase = .rollingBack(reason: Rollout.operatorReason)
+        $0.rollout?.phase = .rollingBack(.requested)
       }
     }
     return services[name] == known ? outcome : .accepted

@@ -160,7 +160,7 @@ extension ObjectRecord {
     }
     (previous, previousDocument) = (old, replaced)
     // A client's rollback must not bring back the version that has just failed.
-    if case .rollingBack(let reason)? = new.rollout?.phase, reason != Rollout.operatorReason,
+    if case .rollingBack(.failure)? = new.rollout?.phase,
       old.template != new.specification.template
     {
       (previous, previousDocument) = (nil, nil)

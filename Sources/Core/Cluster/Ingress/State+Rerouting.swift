@@ -51,13 +51,13 @@ extension State {
       let reason = runs.last { $0.phase == .stopped || $0.phase == .failed }?.reason ?? "it has not run"
       return .failed(job: job, reason: "\(reason); repeat it with `tercet job run \(job)`", task: nil)
     }
-    if run.phase == .waiting, run.reason.hasPrefix(JobRun.unplaceable) {
-      return .failed(job: job, reason: run.reason, task: nil)
+    if run.phase == .waiting, run.reason.isUnplaceable {
+      return .failed(job: job, reason: run.reason.description, task: nil)
     }
     let failure = run.latestTasks.first {
       $0.phase != .running && $0.phase != .succeeded && $0.attempt >= Rerouting.toleratedFailures
     }
-    guard let failure else { return .pending(job: job, reason: run.reason) }
+    guard let failure else { return .pending(job: job, reason: run.reason.description) }
     return .failed(
       job: job, reason: "attempt \(failure.attempt + 1) failed on \(failure.node)", task: failure)
   }

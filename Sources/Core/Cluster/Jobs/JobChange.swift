@@ -12,12 +12,12 @@ public enum JobChange: Hashable, Sendable {
   /// Adds a waiting run of a global job for the nodes that have not run it.
   case coverNewNodes
   /// Says why a waiting run does not start. A run that was held has no start deadline.
-  case wait(run: Int, reason: String, isHeld: Bool)
+  case wait(run: Int, reason: JobRun.Reason, isHeld: Bool)
   /// Starts a waiting run, or more tasks of a running one.
   case start(run: Int, [Assignment])
   case endTask(TaskID, JobTask.Phase, message: String)
   /// Ends a run, and stops the tasks that it still has.
-  case finish(run: Int, JobRun.Phase, reason: String)
+  case finish(run: Int, JobRun.Phase, reason: JobRun.Reason)
   /// The tasks that serve for a service that the job observes, or a database's primary; none during an outage.
   case observe(service: String, servers: [String])
   /// Adds a run for the event of a run whose node is lost.

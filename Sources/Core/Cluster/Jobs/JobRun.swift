@@ -46,8 +46,7 @@ public struct JobRun: Hashable, Sendable {
   /// How many due times the record stands for; `maximumCount` means at least so many.
   public var count = 1
   public var phase: Phase
-  /// Why it waits, or why it did not succeed.
-  public var reason = ""
+  public var reason = Reason.unstated
   public var wasHeld = false
   /// The service's revision that its tasks are made from.
   public var revision: UInt64 = 0
@@ -61,12 +60,6 @@ public struct JobRun: Hashable, Sendable {
 
   public static let maximumCount = 1_000
   static let attemptsKept = 3
-  /// The reason of a run that made way for an event's run, which is no failure.
-  public static let replacedByEvent = "the run for a newer event replaced it"
-  /// The beginning of the reason of a run that waits for a node.
-  public static let unplaceable = "no node can run it"
-  /// The reason of a `tercet.after-update` that is not due yet, which is no problem.
-  public static let awaitsRollout = "it waits until the new version is rolled out"
 
   init(number: Int, trigger: Trigger, due: Int64, phase: Phase) {
     (self.number, self.trigger, self.due, lastDue, self.phase) = (number, trigger, due, due, phase)

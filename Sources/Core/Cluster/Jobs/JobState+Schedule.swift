@@ -80,7 +80,7 @@ extension JobState {
     }
     for index in runs.indices where runs[index].phase == .waiting {
       runs[index].phase = .missed
-      if runs[index].reason.isEmpty { runs[index].reason = "the next run was due before it could start" }
+      if runs[index].reason == .unstated { runs[index].reason = "the next run was due before it could start" }
     }
     append(.schedule, due: due, .waiting)
   }
@@ -107,7 +107,7 @@ extension JobState {
   }
 
   /// Consecutive skips share a record, so that a long run does not push the history out.
-  private mutating func recordSkipped(_ due: Int64, _ schedule: Schedule, reason: String) {
+  private mutating func recordSkipped(_ due: Int64, _ schedule: Schedule, reason: JobRun.Reason) {
     guard let last = runs.last, last.phase == .skipped, last.reason == reason,
       last.count < JobRun.maximumCount,
       schedule.next(after: last.lastDue, anchor: anchor) == due

@@ -42,7 +42,9 @@ public struct JobState: Hashable, Sendable {
 
   public var activeRuns: [JobRun] { runs.filter(\.phase.isActive) }
 
-  mutating func append(_ trigger: JobRun.Trigger, due: Int64, _ phase: JobRun.Phase, reason: String = "") {
+  mutating func append(
+    _ trigger: JobRun.Trigger, due: Int64, _ phase: JobRun.Phase, reason: JobRun.Reason = .unstated
+  ) {
     lastNumber += 1
     runs.append(JobRun(number: lastNumber, trigger: trigger, due: due, phase: phase))
     runs[runs.count - 1].reason = reason
@@ -55,7 +57,7 @@ public struct JobState: Hashable, Sendable {
     runs[runs.count - 1].index = index
   }
 
-  mutating func skipWaitingRuns(because reason: String) {
+  mutating func skipWaitingRuns(because reason: JobRun.Reason) {
     for index in runs.indices where runs[index].phase == .waiting {
       (runs[index].phase, runs[index].reason) = (.skipped, reason)
     }

@@ -105,7 +105,7 @@ extension State {
       return .refused(reason: "a run cannot start \(assignments.count) tasks")
     }
     if run.phase == .waiting {
-      (run.phase, run.reason, run.startedMilliseconds) = (.running, "", time)
+      (run.phase, run.reason, run.startedMilliseconds) = (.running, .unstated, time)
       run.revision = assignments[0].revision
       if case .replicated(let count) = service.specification.mode { run.replicas = max(1, count) }
     }
@@ -138,8 +138,10 @@ extension State {
     }
   }
 
-  private mutating func finish(_ run: inout JobRun, _ phase: JobRun.Phase, _ reason: String, at time: Int64) {
-    for task in run.tasks where task.phase == .running { end(task.id, of: &run, .stopped, reason) }
+  private mutating func finish(
+    _ run: inout JobRun, _ phase: JobRun.Phase, _ reason: JobRun.Reason, at time: Int64
+  ) {
+    for task in run.tasks where task.phase == .running { end(task.id, of: &run, .stopped, reason.stored) }
     (run.phase, run.reason) = (phase, reason)
     if !run.tasks.isEmpty { run.endedMilliseconds = time }
   }
@@ -208,7 +210,7 @@ extension State {
         for task in state.runs[index].tasks where task.phase == .running {
           end(task.id, of: &state.runs[index], .lost, reason)
         }
-        finish(&state.runs[index], state.runs[index].tasks.isEmpty ? .missed : .failed, reason, at: 0)
+        finish(&state.runs[index], state.runs[index].tasks.isEmpty ? .missed : .failed, .other(reason), at: 0)
       }
       (state.isAfterRecovery, state.gaps) = (state.schedule != nil, [])
       state.forgetEvents()

@@ -126,7 +126,7 @@ extension State {
       }
       services.update(name) { service in
         let reason =
-          "`\(UpdateCommands.Stage.before.label)` did not succeed (\(run.reason)); see `tercet job logs \(job)`"
+          "`\(UpdateCommands.Stage.before.label)` did not succeed (\(run.reason.stored)); see `tercet job logs \(job)`"
         service.rollout?.phase = run.hasFailed ? .paused(reason: reason) : .updating
         if run.phase == .succeeded { service.openGate() }
       }

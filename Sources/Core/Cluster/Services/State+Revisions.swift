@@ -14,11 +14,6 @@ extension ServiceState {
   }
 }
 
-extension Rollout {
-  /// The reason of a rollback that an operator asked for. It ends as `completed`: nothing has failed.
-  public static let operatorReason = "requested by an operator"
-}
-
 extension State {
   /// Returns to the previous template under the rollback policy. Tasks that still run it stay.
   mutating func rollBack(_ name: ServiceName) -> Outcome {
@@ -33,7 +28,7 @@ extension State {
     // As in Docker, a second rollback undoes the first; but never to a version that did not finish rolling out.
     service.rollbackRevision = service.rollout?.phase ?? .completed == .completed ? service.revision : nil
     service.rollout = Rollout(
-      from: service.revision, to: target, phase: .rollingBack(reason: Rollout.operatorReason))
+      from: service.revision, to: target, phase: .rollingBack(.requested))
     (service.revision, service.previousRevision, service.gate) = (target, target, .open)
     service.specification.template = template
     services[name] = service

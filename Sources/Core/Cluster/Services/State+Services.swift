@@ -326,10 +326,10 @@ extension State {
         return .refused(reason: "the number of failures, \(count), is out of range")
       }
       rollout.failures += count
-    case (.completed, .updating):
+    case (.completed, .updating), (.completed, .rollingBack(.requested)):
       rollout.phase = .completed
-    case (.completed, .rollingBack(let reason)):
-      rollout.phase = reason == Rollout.operatorReason ? .completed : .rolledBack(reason: reason)
+    case (.completed, .rollingBack(.failure(let reason))):
+      rollout.phase = .rolledBack(reason: reason)
     case (.paused(let reason), .updating), (.paused(let reason), .rollingBack):
       rollout.phase = .paused(reason: reason)
     case (.rollBack(let reason), .updating):
@@ -341,7 +341,7 @@ extension State {
       }
       service.revision = rollout.from
       service.specification.template = template
-      rollout = Rollout(from: rollout.to, to: rollout.from, phase: .rollingBack(reason: reason))
+      rollout = Rollout(from: rollout.to, to: rollout.from, phase: .rollingBack(.restoring(reason)))
     default:
       return .refused(reason: "the rollout of \(name) is not in a phase for this")
     }

@@ -74,9 +74,18 @@ extension Rollout.Phase: WireRecord {
       $0.add(1, .updating)
       $0.add(2, Self.paused) { if case .paused(let reason) = $0 { reason } else { nil } }
       $0.add(3, .completed)
-      $0.add(4, Self.rollingBack) { if case .rollingBack(let reason) = $0 { reason } else { nil } }
+      $0.add(4, Self.rollingBack) { if case .rollingBack(let cause) = $0 { cause } else { nil } }
       $0.add(5, Self.rolledBack) { if case .rolledBack(let reason) = $0 { reason } else { nil } }
     }
+  }
+}
+
+// These words are the released encoding.
+extension Rollout.Cause: WireRepresentable {
+  public var stored: String { if case .failure(let text) = self { text } else { "requested by an operator" } }
+
+  public static func restoring(_ stored: String) -> Self {
+    stored == requested.stored ? .requested : .failure(stored)
   }
 }
 

@@ -128,8 +128,17 @@ public struct Rollout: Hashable, Sendable {
     case updating
     case paused(reason: String)
     case completed
-    case rollingBack(reason: String)
+    case rollingBack(Cause)
     case rolledBack(reason: String)
+  }
+
+  /// Why a service returns to an earlier revision.
+  public enum Cause: Hashable, Sendable, CustomStringConvertible {
+    /// By an operator. It ends as `completed`: nothing has failed.
+    case requested
+    case failure(String)
+
+    public var description: String { stored }
   }
 
   /// The revision before.

@@ -190,7 +190,7 @@ extension State {
     case (_, .waiting): next = database(of: volume) == nil ? .working : .marking
     case (_, .marking): next = .working
     // A node that was told of no stop has finished the whole backup.
-    case (.backup, .working) where outcome.message.isEmpty: next = .stopping
+    case (.backup, .working) where outcome.isIntermediate: next = .stopping
     case (.backup, .stopping): next = run.restorePoint == nil ? .lastPass : .lastMarking
     case (_, .lastMarking): next = .lastPass
     case (.backup, .lastPass): next = .finishing

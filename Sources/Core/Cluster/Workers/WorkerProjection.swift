@@ -158,7 +158,7 @@ extension ServiceState {
     // A reason may quote a task's settings.
     switch rollout?.phase {
     case .paused: result.rollout?.phase = .paused(reason: "")
-    case .rollingBack: result.rollout?.phase = .rollingBack(reason: "")
+    case .rollingBack: result.rollout?.phase = .rollingBack(.failure(""))
     case .rolledBack: result.rollout?.phase = .rolledBack(reason: "")
     case .updating, .completed, nil: break
     }
@@ -184,7 +184,7 @@ extension JobState {
   /// They may quote a task's settings.
   fileprivate mutating func removeMessages() {
     for run in runs.indices {
-      runs[run].reason = ""
+      runs[run].reason = .unstated
       for task in runs[run].tasks.indices { runs[run].tasks[task].message = "" }
     }
   }

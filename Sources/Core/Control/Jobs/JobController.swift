@@ -33,9 +33,12 @@ extension Controllers {
   /// A held run has no start deadline. It is recorded as missed, with this reason, when the next one is due.
   ///
   /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
-  private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> String? {
-    plan.outageHold(of: run) ?? plan.rateLimitHold(isUrgent: run.trigger == .ingress, &pass)
-      ?? plan.updateHold(of: run) ?? backupHold(of: run, plan, &pass)
+  private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> JobRun.Reason?
+  {
+    if let text = plan.outageHold(of: run) ?? plan.rateLimitHold(isUrgent: run.trigger == .ingress, &pass) {
+      return .other(text)
+    }
+    return plan.updateHold(of: run) ?? backupHold(of: run, plan, &pass).map(JobRun.Reason.other)
   }
 }
 
@@ -71,14 +74,15 @@ struct JobPlan {
 
   /// Starts a waiting run, or records why it cannot start.
   func begin(
-    _ run: JobRun, heldBecause hold: String?, _ scheduler: inout Scheduler, _ pass: inout ControllerPass
+    _ run: JobRun, heldBecause hold: JobRun.Reason?, _ scheduler: inout Scheduler,
+    _ pass: inout ControllerPass
   ) {
-    func wait(_ reason: String, _ pass: inout ControllerPass) {
+    func wait(_ reason: JobRun.Reason, _ pass: inout ControllerPass) {
       if reason != run.reason { propose(.wait(run: run.number, reason: reason, isHeld: hold != nil), &pass) }
     }
     if let hold { return wait(hold, &pass) }
     if run.trigger == .schedule, !run.wasHeld, job.isPastDeadline(due: run.due, at: now) {
-      let reason = run.reason.isEmpty ? "its start deadline passed" : run.reason
+      let reason = run.reason == .unstated ? "its start deadline passed" : run.reason
       return propose(.finish(run: run.number, .missed, reason: reason), &pass)
     }
     if run.trigger == .newNode, newNodes.isEmpty {
@@ -95,7 +99,7 @@ struct JobPlan {
 
   /// Why an earlier run keeps this one waiting. A scheduled run replaces the earlier ones, as under
   /// swarm-cronjob, and so does the run for an event.
-  private func predecessor(of run: JobRun, _ pass: inout ControllerPass) -> String? {
+  private func predecessor(of run: JobRun, _ pass: inout ControllerPass) -> JobRun.Reason? {
     for earlier in state.runs where earlier.phase == .running {
       guard run.trigger == .schedule || run.trigger.isEvent, !job.skipsRunning else {
         return "run \(earlier.number) is still running"
@@ -104,16 +108,19 @@ struct JobPlan {
       let running = earlier.tasks.filter { $0.phase == .running }
       guard running.contains(where: { !isLost($0.node) }) else { continue }
       replace(earlier, &pass)
-      return "run \(earlier.number) is being stopped"
+      return .stopping(run: earlier.number)
     }
     let replicas = if case .replicated(let count) = service.specification.mode { max(1, count) } else { 1 }
     guard service.replacement.order == .stopFirst || run.trigger.isEvent,
       (1...replicas).contains(where: { input.hasOrphan(of: name, slot: $0) })
     else { return nil }
-    return run.reason.hasSuffix("is being stopped") ? run.reason : "an earlier task is being stopped"
+    if case .stopping = run.reason { return run.reason }
+    return .stopping(run: nil)
   }
 
-  private func firstTasks(of run: JobRun, _ scheduler: inout Scheduler) -> ([Assignment], obstacle: String?) {
+  private func firstTasks(of run: JobRun, _ scheduler: inout Scheduler) -> (
+    [Assignment], obstacle: JobRun.Reason?
+  ) {
     if case .replicated(let count) = service.specification.mode {
       return place(slots: Array(1...max(1, count)), revision: service.revision, &scheduler)
     }
@@ -123,7 +130,7 @@ struct JobPlan {
 
   /// Places as many of the slots as fit now.
   func place(slots: [Int], revision: UInt64, attempt: Int = 0, _ scheduler: inout Scheduler) -> (
-    [Assignment], obstacle: String?
+    [Assignment], obstacle: JobRun.Reason?
   ) {
     var assignments: [Assignment] = []
     for slot in slots.prefix(ServicePlan.startsAtOnce) {
@@ -132,7 +139,7 @@ struct JobPlan {
         assignments.append(
           Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
       case .failure(let unplaceable):
-        return (assignments, "\(JobRun.unplaceable): \(unplaceable.cause)")
+        return (assignments, .unplaceable(unplaceable.cause))
       }
     }
     return (assignments, nil)

@@ -31,14 +31,14 @@ extension JobPlan {
       guard goesOn, outageHold(of: run) == nil, input.state.volumeHold(on: name) == nil else { return }
       start(retries, and: unstarted, of: run, &scheduler, &timers, &pass)
     } else if run.trigger.isEvent, !goesOn, tasks.contains(where: { $0.phase != .succeeded }) {
-      propose(.finish(run: run.number, .replaced, reason: JobRun.replacedByEvent), &pass)
+      propose(.finish(run: run.number, .replaced, reason: .replacedByEvent), &pass)
     } else if let failure = tasks.first(where: { $0.phase != .succeeded }) {
       propose(.finish(run: run.number, .failed, reason: "on \(failure.node): \(failure.message)"), &pass)
     } else if !unstarted.isEmpty {
       propose(
         .finish(run: run.number, .failed, reason: "\(unstarted.count) of its tasks never started"), &pass)
     } else {
-      propose(.finish(run: run.number, .succeeded, reason: ""), &pass)
+      propose(.finish(run: run.number, .succeeded, reason: .unstated), &pass)
     }
   }
 
@@ -46,11 +46,12 @@ extension JobPlan {
   func replace(_ run: JobRun, _ pass: inout ControllerPass) {
     let running = run.tasks.filter { $0.phase == .running && result(of: $0) == nil }
     let isForEvent = state.latestEventRun.map { $0.number > run.number } ?? false
-    let reason = isForEvent ? JobRun.replacedByEvent : "it was still running when the next run was due"
+    let reason: JobRun.Reason =
+      isForEvent ? .replacedByEvent : "it was still running when the next run was due"
     let changes: [JobChange] =
       !running.isEmpty && !running.contains { isLost($0.node) }
       ? [.finish(run: run.number, .replaced, reason: reason)]
-      : running.filter { !isLost($0.node) }.map { .endTask($0.id, .stopped, message: reason) }
+      : running.filter { !isLost($0.node) }.map { .endTask($0.id, .stopped, message: reason.description) }
     for change in changes where !pass.intents.contains(.job(name, change)) { propose(change, &pass) }
   }
 

@@ -16,10 +16,10 @@ extension ControllerInput {
 
 extension JobPlan {
   /// Why the run of an update command must wait; nil if it need not, and for any other job.
-  func updateHold(of run: JobRun) -> String? {
+  func updateHold(of run: JobRun) -> JobRun.Reason? {
     guard let owner = input.state.updatedService(of: name) else { return nil }
     if run.trigger == .deploy, name == UpdateCommands.Stage.after.job(of: owner), !isRolledOut(owner) {
-      return JobRun.awaitsRollout
+      return .awaitsRollout
     }
     // Both commands of a service may change the same data.
     for other in UpdateCommands.Stage.allCases.map({ $0.job(of: owner) })

@@ -89,7 +89,7 @@ extension Controllers {
       return isQuiet && hasStopped(stopped, since: volume.backups.stoppedAt, input) ? done : nil
     case .working, .lastPass, .finishing, .opening:
       guard let outcome = outcome(of: run.stepID, on: run.node, input) else { return nil }
-      guard isBackup, run.phase == .working, outcome.verdict == .succeeded, outcome.message.isEmpty else {
+      guard isBackup, run.phase == .working, outcome.verdict == .succeeded, outcome.isIntermediate else {
         return outcome
       }
       // The stop is next.

@@ -144,10 +144,10 @@ struct Adoption {
       // A transaction that the script has left open would be rolled back without an error.
       try run("COMMIT", connection)
     } catch PostgresError.queryFailed(let code, let message) {
-      // Every operator can read the result. The details quote rows, and so does the message of a data exception.
+      // The log keeps the result. The details quote rows, and so does the message of a data exception.
       var brief = message.split(separator: " DETAIL:  ", maxSplits: 1).first ?? ""
       if code.hasPrefix("22") { brief = brief.prefix { $0 != "\"" } + " (SQLSTATE \(code))" }
-      throw BackupError("the SQL file failed, and \(target.name) keeps its data: \(brief)")
+      throw BackupError("the SQL file failed, and \(target.name) keeps its data: \(quoting: brief)")
     }
     // The planner's statistics quote the former values, and the owner can read them.
     let connection = try session.connect(to: server, database: target.name)

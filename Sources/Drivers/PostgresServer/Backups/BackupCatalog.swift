@@ -151,7 +151,8 @@ package struct BackupCatalog: Hashable, Sendable {
         status?.code == Self.otherError
         ? repo?.first?.status?.message ?? status?.message ?? "no reason given" : nil
       return Stanza(
-        name: name, error: error, isUndecipherable: error.map(PgBackRest.showsWrongPassphrase) ?? false,
+        name: name, error: error,
+        isUndecipherable: error.map(PgBackRestFailure.showsWrongPassphrase) ?? false,
         backups: backups, archive: archive.last?.id, lastSegment: archive.last?.max,
         cluster: backup.compactMap { $0[.cluster] }.last,
         restoredFrom: backup.compactMap { $0[.restoredFrom] }.last)

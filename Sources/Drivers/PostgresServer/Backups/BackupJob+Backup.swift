@@ -37,7 +37,7 @@ extension BackupJob {
           throw BackupError("the server was fenced meanwhile")
         }
       }
-    } catch let error as BackupError where error.description.contains("No space left on device") {
+    } catch let error as BackupError where error.cause == .diskFull {
       try? await removeUnfinishedBackups(of: stanza)
       throw error
     }

@@ -142,8 +142,8 @@ extension BackupJob {
           "--all", "--install-missing", "--on-error-stop", "--jobs", String(pgBackRest.settings.processes),
           "--host", server.socketDirectory, "--port", server.port, "--username", "postgres",
         ], in: "/")
-    } catch PostgresError.toolFailed(_, "status 2", let message) {
-      throw BackupError("the data of backup \(backup.label) is corrupt: \(message)", .damaged)
+    } catch PostgresError.toolFailed(_, .exited(2), let message) {
+      throw BackupError("the data of backup \(backup.label) is corrupt: \(quoting: message)", .damaged)
     }
     guard !backup.hasBadPages else {
       throw BackupError(

@@ -26,7 +26,9 @@ extension BackupJob {
       try scratch.remove()
       // The log has the result too, and the next backup repeats this.
       try? await withDeadline(.seconds(BackupFiles.archiveSeconds)) { try await self.recordDrill(of: backup) }
-      return success(message, nil, [])
+      var outcome = success(message, nil, [])
+      outcome.label = backup.label
+      return outcome
     } catch {
       PgBackRest.kill(naming: pgBackRest.file)
       try? scratch.remove()
@@ -41,7 +43,7 @@ extension BackupJob {
     return outcome
   }
 
-  /// Returns the run's message, which `BackupWork.provenLabel` is read from.
+  /// Returns the run's message.
   private func restore(
     _ backup: BackupCatalog.Backup, of catalog: BackupCatalog, into scratch: ScratchServer, proof: Proof?
   ) async throws -> String {
@@ -56,7 +58,7 @@ extension BackupJob {
         "restore",
         options + ["--set=" + backup.label, "--type=none", "--tablespace-map-all=" + scratch.tablespaces],
         title: "restoring the files of \(backup.label)", check: watchRoom)
-    } catch let error as BackupError where Self.showsDamage(error.description) {
+    } catch let error as BackupError where error.cause.isDamage {
       throw BackupError("backup \(backup.label) is damaged: \(error)", .damaged)
     }
     // The source of a copy is not asked to archive, so its newest commits are only in its server's own WAL.
@@ -118,11 +120,6 @@ extension BackupJob {
     }
   }
 
-  private static func showsDamage(_ error: String) -> Bool {
-    ["checksum", "zst error", "missing file", "unexpected eof", "deciphered", "manifest", "failed with 404"]
-      .contains { error.contains($0) }
-  }
-
   /// Nil if the server has ended.
   private func awaitRecovery(of scratch: ScratchServer, check: () throws -> Void) async throws
     -> ServerProcess?
@@ -164,16 +161,20 @@ extension BackupJob {
         "the archived WAL ends before that time" + (lastCommit.map { "; its last commit is at \($0)" } ?? "")
           + (resumes ?? ""))
     }
-    let reason = scratch.lastLogged(after: "ERROR: [").map { pgBackRest.explain("ERROR: [" + $0) }
-    let fatal = scratch.lastLogged(after: "FATAL:  ") ?? scratch.lastLogged(after: "PANIC:  ")
-    guard let text = reason ?? fatal, !text.contains("signal") else {
-      return BackupError("the scratch server was ended while it replayed WAL")
+    let ended = BackupError("the scratch server was ended while it replayed WAL")
+    let lead = "the WAL after backup \(backup.label) cannot be replayed"
+    if let line = scratch.lastLogged(after: "ERROR: [") {
+      let failure = pgBackRest.failure(in: "ERROR: [" + line)
+      guard failure.cause != .signal else { return ended }
+      return BackupError("\(lead): \(failure)", failure.cause.isDamage ? .damaged : .failed)
     }
+    guard let line = scratch.lastLogged(after: "FATAL:  ") ?? scratch.lastLogged(after: "PANIC:  "),
+      !line.contains("signal")
+    else { return ended }
     // A limit was raised after the backup. The next one records it.
     let isDamaged =
-      text.contains("maximum number of prepared transactions") || Self.showsDamage(text)
-      || ServerLog.showsDamage(text)
-    return BackupError(
-      "the WAL after backup \(backup.label) cannot be replayed: \(text)", isDamaged ? .damaged : .failed)
+      line.contains("maximum number of prepared transactions") || line.contains("checksum")
+      || ServerLog.showsDamage(line)
+    return BackupError("\(lead): \(quoting: line)", isDamaged ? .damaged : .failed)
   }
 }

@@ -176,7 +176,7 @@ final class BackupRunner: Sendable {
     guard var seen = known else { return nil }
     let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
     seen.archiveFailure = DurableFile.text(files.failure).map {
-      PgBackRest.summary(of: $0, hiding: files.archiverSecrets)
+      PgBackRestFailure(log: $0, hiding: files.archiverSecrets).description
     }
     let (audit, archive) = shared.withLock { shared in
       (shared.audits[database]?.audit, shared.plan.archives.first { $0.database == database })

@@ -1,3 +1,5 @@
+internal import Cluster
+
 extension Connection {
   /// Reads the first page of each table in a restored database, and describes the first that is damaged or missing.
   ///
@@ -13,7 +15,7 @@ extension Connection {
       } catch PostgresError.queryFailed(code: "22023", _) {
         // An empty table has no first page.
       } catch PostgresError.queryFailed(_, let message) {
-        return "the restored table \(table) cannot be read: \(message)"
+        return "the restored table \(table) cannot be read: \(quoting: message)"
       }
     }
     return nil

@@ -3,14 +3,18 @@ internal import Glibc
 internal import Support
 internal import Synchronization
 
-/// Why a backup, a drill or a restore failed. It holds no secret.
+/// Why a backup, a drill or a restore failed. Its description is a `FailureText`.
 struct BackupError: Error, CustomStringConvertible {
   var description: String
   var verdict: BackupOutcome.Verdict
+  var cause: PgBackRestFailure.Cause
 
-  init(_ description: String, _ verdict: BackupOutcome.Verdict = .failed) {
+  init(
+    _ description: String, _ verdict: BackupOutcome.Verdict = .failed, cause: PgBackRestFailure.Cause = .other
+  ) {
     self.description = description
     self.verdict = verdict
+    self.cause = cause
   }
 }
 
@@ -82,7 +86,8 @@ struct PgBackRest: Sendable {
     } catch PostgresError.toolFailed(_, let status, _) {
       let lines = errors.withLock { $0 }
       guard !lines.isEmpty else { throw BackupError("pgBackRest's \(command) was ended by \(status)") }
-      throw BackupError("pgBackRest's \(command) failed: " + explain(lines.joined(separator: "\n")))
+      let failure = failure(in: lines.joined(separator: "\n"))
+      throw BackupError("pgBackRest's \(command) failed: \(failure)", cause: failure.cause)
     }
   }
 
@@ -108,45 +113,11 @@ struct PgBackRest: Sendable {
     return catalog
   }
 
-  /// `summary`, without anything that a server may have echoed of the keys.
-  func explain(_ log: String) -> String {
-    Self.summary(of: log, hiding: [settings.passphrase, settings.secretKey, settings.accessKey])
+  func failure(in log: String) -> PgBackRestFailure {
+    PgBackRestFailure(log: log, hiding: [settings.passphrase, settings.secretKey, settings.accessKey])
   }
 
-  static func summary(of log: String, hiding secrets: [String]) -> String {
-    summary(of: secrets.filter { $0.count >= 8 }.reduce(log) { $0.replacing($1, with: "(hidden)") })
-  }
-
-  /// A wrongly deciphered file fails in the cipher or anywhere in the parser.
-  static func showsWrongPassphrase(_ log: String) -> Bool {
-    log.contains("key/value found outside of section") || log.contains("CryptoError")
-      || log.contains("unable to load info file") && log.contains("FormatError")
-  }
-
-  /// The first error of pgBackRest's log in one line, with a remedy for the common ones.
-  static func summary(of log: String) -> String {
-    // The rest of such a log quotes the undeciphered file.
-    if showsWrongPassphrase(log) {
-      return "its files cannot be deciphered; check the passphrase"
-    }
-    let all = log.split(whereSeparator: \.isNewline).map { $0.drop { $0 == " " } }
-    let lines = all.dropFirst(all.firstIndex { $0.contains("ERROR: [") } ?? 0)
-    var text = lines.prefix(lines.first?.hasSuffix(":") == true ? 2 : 1).joined(separator: " ")
-    text.replace(
-      #/^.*ERROR: \[\d+\]: |raised from local-\d+ protocol: |repo1: |\[\w+Error\] | \*\*\* .*/#, with: "")
-    text = String(String.UnicodeScalarView(text.unicodeScalars.filter { 32..<127 ~= $0.value }.prefix(400)))
-    // A short write means a full disk. pgBackRest 2.45 reports it with the error number of an earlier call.
-    if text.contains("unable to write '") {
-      text.replace(#/': \[(?:0|2|11|17|22|25)\] .*/#, with: "': No space left on device")
-    }
-    let remedies = [
-      ("No space left on device", "the disk is full; make room, or shorten the retention"),
-      ("unexpected control version", "this pgBackRest is too old for this Postgres; install a newer one"),
-      ("Permission denied", "Postgres' user needs to read and write there"),
-      ("failed with 403", "check the access key and the secret key"), ("failed with 404", "check the bucket"),
-    ]
-    return text + (remedies.first { text.contains($0.0) }.map { " (\($0.1))" } ?? "")
-  }
+  func explain(_ log: String) -> String { failure(in: log).description }
 
   /// The percentage in a line such as `backup file /x/base/1/1255 (768KB, 45.20%) checksum …`.
   static func percentage(in line: String) -> Int? {

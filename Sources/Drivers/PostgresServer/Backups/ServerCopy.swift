@@ -88,7 +88,8 @@ actor ServerCopy {
     }
     guard let server = scratch.session.readyServer else {
       throw BackupError(
-        "the copy does not start: \(scratch.lastLogged(after: "FATAL:  ") ?? "its server was ended")")
+        "the copy does not start: \(quoting: scratch.lastLogged(after: "FATAL:  ") ?? "its server was ended")"
+      )
     }
     return server
   }

@@ -94,7 +94,7 @@ actor SpoolArchiver {
         try await tool.run("archive-push", ["--stanza=" + segment.stanza], parameters: [file])
       }
       return true
-    } catch let error as BackupError where error.description.contains("with a different checksum") {
+    } catch let error as BackupError where error.cause == .conflictingSegment {
       return false
     }
   }

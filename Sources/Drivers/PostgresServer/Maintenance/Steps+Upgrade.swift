@@ -45,7 +45,7 @@ extension Steps {
         ], in: scratch.path)
     } catch PostgresError.toolFailed(_, _, let message) {
       throw PostgresError.upgradeFailed(
-        reason: "\(program) cannot back up Postgres \(version): \(PgBackRest.summary(of: message))")
+        reason: "\(program) cannot back up Postgres \(version): \(PgBackRestFailure(log: message))")
     }
   }
 

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Synchronization
 
 /// The working directory of `pg_upgrade`. Servers that run for it have their only socket here, so no client sees them.
@@ -34,7 +35,7 @@ struct UpgradeDirectory: Sendable {
       let logged = ServerLog.diagnostics(in: DurableFile.text(log) ?? "", ofFile: data + "/tercet.conf")
       let version = DatabaseDirectory.version(of: data).map { " \($0)" } ?? ""
       throw PostgresError.upgradeFailed(
-        reason: "Postgres\(version) does not start: \(logged.isEmpty ? message : logged)")
+        reason: "Postgres\(version) does not start: \(quoting: logged.isEmpty ? message : logged)")
     }
     guard let server = ServerProcess.running(in: data) else {
       throw PostgresError.upgradeFailed(reason: "the server in \(data) has ended right after its start")
@@ -65,7 +66,7 @@ struct UpgradeDirectory: Sendable {
     } catch PostgresError.toolFailed(_, let status, _) {
       let text = report.withLock { $0.filter { $0 != "Failure, exiting" }.joined(separator: " ") }
       throw PostgresError.upgradeFailed(
-        reason: "pg_upgrade failed (\(status)): " + keepLogs(in: directory, mentionedIn: text))
+        reason: "pg_upgrade failed (\(status)): \(quoting: keepLogs(in: directory, mentionedIn: text))")
     }
   }
 

@@ -168,7 +168,7 @@ package struct AlertRules {
 
   private var rollouts: [Finding] {
     status.services.compactMap { service in
-      guard let rollout = service.rollout, let reason = rollout.reason, reason != Rollout.operatorReason
+      guard let rollout = service.rollout, let reason = rollout.reason, rollout.requested != true
       else {
         return nil
       }

@@ -62,7 +62,9 @@ actor Alerter {
       ]
     }
     let redactor = telemetry.redactor
-    for index in findings.indices { findings[index].summary = redactor.apply(to: findings[index].summary) }
+    for index in findings.indices {
+      findings[index].summary = redactor.apply(to: FailureText(findings[index].summary).summary)
+    }
     for alert in ledger.update(findings, resolves: isLeader, at: now) {
       logger.warning("alert: \(alert.summary)", metadata: ["kind": "\(alert.kind)", "id": "\(alert.id)"])
     }

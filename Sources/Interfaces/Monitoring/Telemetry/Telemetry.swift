@@ -26,7 +26,7 @@ package final class Telemetry: Sendable {
   private let tracer = InMemoryTracer(
     idGenerator: .init(nextTraceID: { randomHex(bytes: 16) }, nextSpanID: { randomHex(bytes: 8) }),
     recordInjections: false, recordExtractions: false)
-  private let redaction: Mutex<(redactor: Redactor, state: State?)>
+  private let redaction: Mutex<(redactor: Redactor, secrets: KnownSecrets?, index: UInt64)>
 
   package init(_ receivers: Receivers, node: MonitoredNode, registry: MetricsRegistry) {
     let instruments = Instruments(registry)
@@ -42,23 +42,25 @@ package final class Telemetry: Sendable {
         ("service.name", "tercetd"), ("service.version", Release.version),
         ("service.instance.id", "\(node.cluster)/\(node.name)"),
       ] + node.attributes)
-    redaction = Mutex((Redactor(receivers.secrets), nil))
+    redaction = Mutex((Redactor(receivers.secrets), nil, 0))
   }
 
   var redactor: Redactor { redaction.withLock { $0.redactor } }
 
   /// Learns the secrets of a newer state.
   func learnSecrets(of state: State) {
-    guard queues != nil || receivers.hasAlertReceiver else { return }
-    if let known = redaction.withLock({ $0.state }),
-      known.appliedIndex >= state.appliedIndex || known.hasSameSecrets(as: state)
-    {
-      return
+    let (secrets, known) = (KnownSecrets(state), redaction.withLock { $0 })
+    guard known.index < state.appliedIndex, known.secrets != secrets else { return }
+    let pushURLs = state.services.values.flatMap {
+      MonitoringLabels($0.specification.labels).checks.compactMap(\.pushURL)
     }
     // Not under the lock: the manager's loop takes it for each log line.
-    let redactor = Redactor(receivers.secrets + state.secretValues)
-    redaction.withLock { if $0.state?.appliedIndex ?? 0 <= state.appliedIndex { $0 = (redactor, state) } }
+    let redactor = Redactor(receivers.secrets + pushURLs + secrets.values())
+    redaction.withLock { if $0.index <= state.appliedIndex { $0 = (redactor, secrets, state.appliedIndex) } }
   }
+
+  /// A `FailureText` for the daemon's log.
+  package func disclose(_ text: String) -> String { FailureText(text).disclosed(maskedBy: redactor) }
 
   // MARK: Logs
 
@@ -81,8 +83,9 @@ package final class Telemetry: Sendable {
       let redactor = telemetry.redactor
       let all = metadata.merging(event.metadata ?? [:]) { $1 }
       let record = OTLP.logRecord(
-        redactor.apply(to: "\(event.message)"), nanoseconds: wallClock() * 1_000_000, level: event.level,
-        attributes: all.map { ($0.key, redactor.apply(to: "\($0.value)")) })
+        redactor.apply(to: telemetry.disclose("\(event.message)")), nanoseconds: wallClock() * 1_000_000,
+        level: event.level,
+        attributes: all.map { ($0.key, redactor.apply(to: telemetry.disclose("\($0.value)"))) })
       telemetry.add(logRecord: record, of: telemetry.resource)
     }
   }
@@ -131,9 +134,11 @@ package final class Telemetry: Sendable {
       .init(nanosecondsSinceEpoch: UInt64(clamping: milliseconds) &* 1_000_000)
     }
     let redactor = redactor
-    let span = tracer.startSpan(step.name, context: context, at: instant(step.start))
+    let span = tracer.startSpan(FailureText(step.name).summary, context: context, at: instant(step.start))
     for (key, value) in step.attributes { span.attributes[key] = SpanAttribute.string(value) }
-    if let error = step.error { span.setStatus(SpanStatus(code: .error, message: redactor.apply(to: error))) }
+    if let error = step.error {
+      span.setStatus(SpanStatus(code: .error, message: redactor.apply(to: FailureText(error).summary)))
+    }
     for child in step.steps { record(child, in: span.context, by: tracer) }
     span.end(at: instant(max(step.start, step.end ?? step.start)))
   }

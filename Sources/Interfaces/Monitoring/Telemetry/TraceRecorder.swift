@@ -59,9 +59,7 @@ package struct TraceRecorder {
   private mutating func followDeploys(_ reader: ViewReader, after: UInt64, at now: Int64) -> [Step] {
     var ended: [Step] = []
     for record in reader.state.history.intents.reversed().prefix(while: { $0.index > after }).reversed() {
-      let words = record.summary.split(separator: " ")
-      guard record.outcome == .accepted, words.count > 1, words[0] == "deploy" else { continue }
-      let stack = String(words[1])
+      guard record.outcome == .accepted, let stack = record.deployedStack else { continue }
       if let earlier = deploys[stack] {
         ended.append(trace(of: earlier, error: "a later deploy replaced it", at: now))
       }

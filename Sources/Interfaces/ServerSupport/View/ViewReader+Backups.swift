@@ -8,7 +8,7 @@ extension ViewReader {
   func backupStatus(of database: Database) -> BackupStatus? {
     guard let settings = database.specification.backup else { return nil }
     let (name, backups) = (database.specification.name, database.backups)
-    var status = backupStatus(backups, in: settings) { progress(of: $0, database) }
+    var status = backupStatus(backups, of: database.stack, in: settings) { progress(of: $0, database) }
     // A generation's first backup creates the stanza, and reports archiving's failures itself.
     let isFirstBackup = backups.run?.request.kind == .backup && backups.lastBackup == nil
     if let primary = database.primary, let seen = observation(of: name, on: primary)?.backup,
@@ -34,10 +34,16 @@ extension ViewReader {
     return status
   }
 
-  private func backupStatus(_ backups: Backups, in settings: BackupSettings, progress: (BackupRun) -> String)
+  private func backupStatus(
+    _ backups: Backups, of stack: String, in settings: BackupSettings, progress: (BackupRun) -> String
+  )
     -> BackupStatus
   {
     var status = BackupStatus(backups, in: settings, progress: progress)
+    for result in [\BackupStatus.lastBackup, \.lastDrill, \.lastRestore] {
+      guard let text = status[keyPath: result]?.message else { continue }
+      status[keyPath: result]?.message = disclose(text, ofStack: stack)
+    }
     guard let seconds = backups.overdueSeconds(by: settings.schedule, at: view.wallClockMilliseconds) else {
       return status
     }
@@ -73,7 +79,7 @@ extension ViewReader {
 
 extension ViewReader {
   func backupStatus(of volume: VolumeState, in settings: BackupSettings) -> BackupStatus {
-    var status = backupStatus(volume.backups, in: settings) { progress(of: $0, volume) }
+    var status = backupStatus(volume.backups, of: volume.stack, in: settings) { progress(of: $0, volume) }
     status.sharingFailure = sharingFailure(of: volume)
     status.overdue = overdueJob(of: volume) ?? status.overdue
     // No node has an empty name, so all homes count.

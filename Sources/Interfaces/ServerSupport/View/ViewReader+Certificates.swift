@@ -19,7 +19,10 @@ extension ViewReader {
     status.orderingOn = certificate.order?.node
     if certificate.order == nil { status.nextOrderMilliseconds = certificate.nextOrderMilliseconds(at: now) }
     (status.resultIndex, status.failures) = (certificate.resultIndex, certificate.failures)
-    if certificate.failures > 0 { status.lastError = "on \(certificate.failedNode): \(certificate.failure)" }
+    if certificate.failures > 0 {
+      status.lastError =
+        "on \(certificate.failedNode): " + disclose(certificate.failure, ofStack: certificate.stack)
+    }
     let services = state.services(using: certificate)
     status.services = services.map(\.description)
     status.outdatedServices = services.filter { isOutdated($0, certificate) }.map(\.description)

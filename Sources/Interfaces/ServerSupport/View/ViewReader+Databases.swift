@@ -23,7 +23,9 @@ extension ViewReader {
       writable: isWritable(database), replicated: parts.name == .sync,
       servers: servers(of: database), paused: database.isPaused,
       parameterChange: database.parameterChange.map {
-        .init(id: $0.id, state: $0.rejection == nil ? .validating : .rejected, reason: $0.rejection)
+        .init(
+          id: $0.id, state: $0.rejection == nil ? .validating : .rejected,
+          reason: $0.rejection.map { disclose($0, ofStack: database.stack) })
       },
       request: database.request.map { .init(id: $0.id, kind: $0.kind.name, nodes: $0.nodes) })
     if case .syncing(let primary, let secondary) = database.mode,

@@ -31,7 +31,7 @@ extension ViewReader {
     status.active = record.activeRuns.map(document)
     // A run on a node that was cut off ends after later ones: the newest counts, not the last to end.
     let ended = record.runs.filter { !$0.phase.isActive && $0.phase != .skipped }
-    status.last = ended.last { $0.reason != JobRun.replacedByEvent }.map(document)
+    status.last = ended.last { $0.reason != .replacedByEvent }.map(document)
     status.lastRequested = record.runs.last { $0.trigger == .manual || $0.trigger == .deploy }.map(document)
     status.lastSuccessMilliseconds = record.runs.last { $0.phase == .succeeded }?.endedMilliseconds
     status.problems = problems(of: status, record).map(\.message)
@@ -62,7 +62,7 @@ extension ViewReader {
       add(.jobFailed, last.summary)
     }
     for run in record.activeRuns {
-      if run.phase == .waiting, !["", JobRun.awaitsRollout].contains(run.reason),
+      if run.phase == .waiting, run.reason != .unstated, run.reason != .awaitsRollout,
         now - run.due >= Self.noticeableWaitSeconds
       {
         add(.jobWaiting, document(run).summary)
@@ -136,7 +136,7 @@ extension ViewReader {
     status.startedMilliseconds = run.startedMilliseconds == 0 ? nil : run.startedMilliseconds
     status.endedMilliseconds = run.endedMilliseconds == 0 ? nil : run.endedMilliseconds
     // Earlier releases recorded a container's output in reasons and messages.
-    status.reason = run.reason.isEmpty ? nil : ContainerObservation.withoutOutput(run.reason)
+    status.reason = run.reason == .unstated ? nil : ContainerObservation.withoutOutput(run.reason.description)
     status.tasks = run.tasks.map {
       .init(
         id: $0.id.description, slot: $0.slot, node: $0.node, attempt: $0.attempt + 1,

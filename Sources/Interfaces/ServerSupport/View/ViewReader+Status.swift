@@ -144,11 +144,9 @@ extension ViewReader {
 extension HistoryPage.Record {
   init(_ record: HistoryRecord) {
     let reply = IntentReply(Applied(index: record.index, outcome: record.outcome))
-    // Earlier releases recorded a container's output in a rollout's reason.
-    let isRollout = record.summary.hasPrefix("rollout of ")
     self.init(
       index: record.index, wallClockMilliseconds: record.wallClockMilliseconds, origin: record.origin,
-      summary: isRollout ? ContainerObservation.withoutOutput(record.summary) : record.summary,
+      summary: record.summaryWithoutOutput,
       outcome: reply.outcome, reason: reply.reason)
   }
 }

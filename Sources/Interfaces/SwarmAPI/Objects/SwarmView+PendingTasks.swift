@@ -19,13 +19,14 @@ extension SwarmView {
     let (name, specification) = (service.name, service.state.specification)
     let run = specification.job == nil ? nil : currentRun(of: name)
     let found =
-      specification.job == nil ? unplaceableReason(of: name) : run?.phase == .waiting ? run?.reason : nil
+      specification.job == nil
+      ? unplaceableReason(of: name) : run?.phase == .waiting ? run?.reason.description : nil
     guard let reason = found, !reason.isEmpty else { return [] }
     func task(_ place: String, node: String? = nil, slot: Int? = nil) -> PendingTask {
       let identifier = id(.tasks, "\(name)/\(place)")
       return PendingTask(
         id: identifier, name: "\(name.swarmName).\(place).\(identifier)", node: node, slot: slot,
-        reason: reason)
+        reason: disclose(reason))
     }
     let placed = run == nil ? state.tasks(of: name).filter { state.nodes[$0.node]?.health == .ready } : []
     guard case .replicated(let count) = specification.mode else {

@@ -122,7 +122,7 @@ extension SwarmView {
       if word == "completed" { message = "rollback completed" }
       word = "rollback_" + word
     }
-    return ["State": word, "Message": message, "StartedAt": timestamp(rollout.to)]
+    return ["State": word, "Message": disclose(message), "StartedAt": timestamp(rollout.to)]
   }
 }
 
@@ -132,7 +132,7 @@ extension Rollout {
     case .updating: ("updating", "update in progress")
     case .completed: ("completed", "update completed")
     case .paused(let reason): ("paused", reason)
-    case .rollingBack(let reason): ("rollback_started", reason)
+    case .rollingBack(let cause): ("rollback_started", cause.description)
     case .rolledBack(let reason): ("rollback_completed", reason)
     }
   }

@@ -82,7 +82,7 @@ extension SwarmView {
     let status = status(of: task)
     let run = state.run(of: task)
     let ports = service.state.ports(of: task.revision).filter { $0.mode == .host }.map(\.swarmDocument)
-    let exitCode = status.error.flatMap { Int($0.trimmingPrefix("exit code ").prefix(while: \.isNumber)) }
+    let exitCode = status.error.flatMap(ContainerObservation.exitCode)
     // Nodes do not report the process.
     let container: JSON = [
       "ContainerID": report(on: task.node)?.tasks.first { $0.task == task.id }?.container ?? "", "PID": 0,
@@ -92,7 +92,7 @@ extension SwarmView {
       service.state.specification.mode == .global ? nil : swarmSlot(task.slot, of: service.name)
     let details: JSON = [
       "Timestamp": run.map(Self.startTime) ?? timestamp(task.id.placedAt), "State": status.state.rawValue,
-      "Message": status.state.rawValue, "Err": status.error, "ContainerStatus": container,
+      "Message": status.state.rawValue, "Err": status.error.map(disclose), "ContainerStatus": container,
       "PortStatus": JSON(["Ports": ports]),
     ]
     return metadata(id: task.id.description, created: task.id.placedAt).merging([
@@ -101,6 +101,11 @@ extension SwarmView {
       "Slot": slot,
       "Spec": specification, "NetworksAttachments": attachments(of: task), "Status": details,
     ])
+  }
+
+  /// A `FailureText` as this client may read it.
+  func disclose(_ text: String) -> String {
+    mayWrite ? FailureText(text).disclosed(to: .admin, in: state) : FailureText(text).summary
   }
 
   private func report(on node: String) -> Report? {

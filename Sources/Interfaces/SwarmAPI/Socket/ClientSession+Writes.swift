@@ -56,14 +56,12 @@ extension ClientSession {
     while let edit = write.edit,
       case .refused(let reason) = try await submit(.edit(edit), by: swarm.author.get())
     {
-      guard attemptsLeft > 0, reason.hasPrefix(Edit.outOfSequence) || reason.hasSuffix("already exists")
-      else {
-        throw APIError(.conflict, reason)
-      }
+      guard attemptsLeft > 0 else { throw APIError(.conflict, reason) }
       attemptsLeft -= 1
       swarm = try await swarmView(for: route, body: body)
       swarm.deployment = earlier.deployment
       write = try swarm.write(route, request, body: body)
+      guard write.edit != edit else { throw APIError(.conflict, reason) }
     }
     let origin = try swarm.author.get()
     if let intent = write.followUp, case .refused(let reason) = try await submit(intent, by: origin) {

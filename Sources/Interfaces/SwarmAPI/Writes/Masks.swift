@@ -1,5 +1,4 @@
 internal import Cluster
-internal import DockerEngine
 internal import Foundation
 internal import NIOHTTP1
 

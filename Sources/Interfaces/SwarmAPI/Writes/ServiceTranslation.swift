@@ -11,6 +11,8 @@ struct ServiceTranslation {
   let view: SwarmView
   let name: ServiceName
   private(set) var warnings: [String] = []
+  /// Those of them that concern the number of replicas.
+  private(set) var replicaWarnings: [String] = []
 
   /// The top-level definitions that the service refers to, by section and key.
   private var definitions: [String: [String: Value]] = [:]
@@ -82,6 +84,7 @@ struct ServiceTranslation {
       throw APIError(.badRequest, errors.map(text).joined(separator: "\n"))
     }
     warnings += result.1.map(text)
+    replicaWarnings = result.1.filter { $0.path == "Mode.Replicated.Replicas" }.map(text)
     return result.0.services.first
   }
 

@@ -17,7 +17,7 @@ extension SwarmView {
       throw APIError(at: "Labels", "\(Self.stackLabel) cannot change or go; a service stays in its stack")
     }
     write.warnings += keepDroppedFields(of: old, in: &new, request)
-    guard let translated = try translate(&new, as: name, warnings: &write.warnings) else {
+    guard let translated = try translate(&new, as: name, in: &write) else {
       throw APIError(.badRequest, "swarm-cronjob is not deployed: Tercet runs the jobs; remove the service")
     }
     // A service from an earlier release may not pass today's checks. The request then replaces it.
@@ -90,7 +90,7 @@ extension SwarmView {
       }
       if replicas == 0 { write.followUp = .job(name, .stop) }
       restarts = replicas > 0
-      write.warnings.removeAll { $0.hasPrefix("Mode.Replicated.Replicas") }
+      write.warnings = write.warnings.filter { !write.replicaWarnings.contains($0) }
     }
     let document = WrittenDocument(specification: update.new, deployment: run, isRollback: update.isRollback)
     write.edit = Edit(

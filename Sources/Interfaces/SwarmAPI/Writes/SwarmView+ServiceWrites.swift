@@ -19,7 +19,7 @@ extension SwarmView {
     } else if state.services.keys.contains(where: { $0.swarmName == name.swarmName }) {
       throw APIError(
         .conflict, "name conflicts with an existing object: service \(name.swarmName) already exists")
-    } else if let service = try translate(&specification, as: name, warnings: &write.warnings) {
+    } else if let service = try translate(&specification, as: name, in: &write) {
       let login = try Self.login(request, for: service)
       write.edit = Edit(
         .service(service, stack: name.stack, login: login, restarts: false),
@@ -78,13 +78,14 @@ extension SwarmView {
   /// Also brings the specification into the form that is stored: without masks, and with the networks' IDs.
   ///
   /// - Returns: nil for swarm-cronjob.
-  func translate(_ specification: inout JSON, as name: ServiceName, warnings: inout [String]) throws(APIError)
+  func translate(_ specification: inout JSON, as name: ServiceName, in write: inout Write) throws(APIError)
     -> Service?
   {
     try Masks(state: state, service: state.services[name]?.specification).restore(in: &specification)
     var translation = ServiceTranslation(view: self, name: name)
     let service = try translation.read(specification)
-    warnings += translation.warnings
+    write.warnings += translation.warnings
+    write.replicaWarnings = translation.replicaWarnings
     specification["TaskTemplate"]?["Networks"]?.updateItems { attachment in
       let target = attachment["Target"]?.text ?? ""
       attachment["Target"] = .string(id(.networks, network(target) ?? target))

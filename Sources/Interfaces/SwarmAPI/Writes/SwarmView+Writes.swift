@@ -15,6 +15,8 @@ struct Write: Equatable {
   var reply: JSON?
   /// For the daemon's log: Docker's client drops some of those in a reply.
   var warnings: [String] = []
+  /// As in `ServiceTranslation`.
+  var replicaWarnings: [String] = []
 }
 
 extension SwarmView {

@@ -36,9 +36,10 @@ struct CacheCommand: ParsableCommand {
 
     /// The cache problems that the nodes report.
     static func problems(_ status: ClusterStatus) -> [String] {
-      status.nodes.flatMap(\.problems).filter { problem in
-        status.caches.contains { problem.hasPrefix("cache \($0.name): ") }
-      }
+      (status.problemDetails ?? []).filter { problem in
+        [.cacheStale, .purgeFailed, .fallbackUsed].contains(problem.code)
+          && status.caches.contains { $0.name == problem.subject }
+      }.map(\.message)
     }
 
     static func table(_ caches: [CacheStatus], unheard: [String]? = nil) -> TextTable {

@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 
 struct IngressCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

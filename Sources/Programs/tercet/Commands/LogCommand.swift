@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 import Foundation
 
 struct LogCommand: ClusterCommand {

@@ -50,7 +50,7 @@ struct Top: ClusterCommand {
         return terminal.line(JSON.text(Document(services: services, unreachable: now.failures)))
       }
       // Home, and clear the screen.
-      terminal.line((refreshes ? "\u{1b}[H\u{1b}[2J" : "") + table(of: services).text)
+      terminal.writeUnescaped((refreshes ? "\u{1b}[H\u{1b}[2J" : "") + table(of: services).text + "\n")
       now.warnOfFailures()
     } while refreshes
   }

@@ -14,6 +14,8 @@ struct LogPrinter {
   var json: Bool
   /// Whether a line says how each failed task ended.
   var showsEndings = false
+  /// For output that the operator has not asked for: without secrets and control characters.
+  var isMasked = false
   /// The nodes to ask; nil for all.
   var nodes: [String]?
   var shows: @Sendable (TaskID) -> Bool = { _ in true }
@@ -44,7 +46,7 @@ struct LogPrinter {
   > {
     client.logs(
       of: service, at: manager, tail: tail ?? (since == nil ? Self.usualTail : nil),
-      sinceMilliseconds: startMilliseconds, follows: follow)
+      sinceMilliseconds: startMilliseconds, follows: follow, isMasked: isMasked)
   }
 
   private var startMilliseconds: Int64? {
@@ -143,7 +145,8 @@ struct LogPrinter {
 
   private func show(_ line: LogLine) {
     guard shows(line.task) else { return }
-    Terminal.standardOutput.line(json ? JSON.text(LogRecord(line)) : LogText.text(line))
+    guard !json else { return Terminal.standardOutput.line(JSON.text(LogRecord(line))) }
+    Terminal.standardOutput.writeUnescaped(LogText.text(line) + "\n")
   }
 }
 

@@ -1,3 +1,5 @@
+import Cluster
+
 /// Shows progress: redrawn in place on a terminal, otherwise one line for each change.
 struct ProgressDisplay {
   /// The name and the state of a watched resource.
@@ -22,7 +24,7 @@ struct ProgressDisplay {
 
   mutating func show(_ items: [Item]) {
     guard !isSilent, items != shown else { return }
-    terminal.write(text(for: items))
+    terminal.writeUnescaped(text(for: items))
     shown = items
   }
 

@@ -1,3 +1,4 @@
+import Cluster
 import Foundation
 import StandardStreams
 
@@ -8,7 +9,7 @@ enum Question {
     guard isatty(STDIN_FILENO) == 1 else {
       throw CommandFailure(.error, "\(question) Without a terminal, confirm with -y")
     }
-    StandardStream.error.write("\(question) [y/N] ")
+    StandardStream.error.write("\(question) [y/N] ".escapingControls(keeping: ["\n"]))
     let answer = readLine()?.lowercased() ?? ""
     guard ["y", "yes"].contains(answer) else { throw CommandFailure(.error, "nothing was changed") }
   }
@@ -23,7 +24,7 @@ enum Question {
         StandardError.line(question)
         throw CommandFailure(.error, "nothing was changed: without a terminal, pass --confirm \(name)")
       }
-      StandardStream.error.write("\(question) Type its name to confirm: ")
+      StandardStream.error.write("\(question) Type its name to confirm: ".escapingControls(keeping: ["\n"]))
       answer = readLine()
     }
     guard answer == name else {

@@ -1,3 +1,4 @@
+import Cluster
 import StandardStreams
 
 /// Prints errors, warnings and notes.

@@ -1,3 +1,4 @@
+import Cluster
 import Foundation
 import StandardStreams
 
@@ -19,7 +20,7 @@ struct Terminal {
       columns: isKnown ? Int(size.ws_col) : 80, rows: isKnown ? Int(size.ws_row) : 24)
   }()
 
-  enum Colour: String {
+  enum Colour: String, CaseIterable {
     case red = "31"
     case green = "32"
     case yellow = "33"
@@ -32,7 +33,21 @@ struct Terminal {
   }
 
   /// Unbuffered even for a pipe, unlike `print`. Exits the process if the write fails.
-  func write(_ text: String) { Tercet.output.write(text) }
+  func write(_ text: String) { writeUnescaped(escaped(text)) }
+
+  /// For cursor movements, and for `tercet logs`.
+  func writeUnescaped(_ text: String) { Tercet.output.write(text) }
+
+  /// Only line breaks, tabs and the colours of `paint` remain. JSON keeps its meaning.
+  func escaped(_ text: String) -> String {
+    let colours = hasColours ? (Colour.allCases.map(\.rawValue) + ["0"]).map { "[\($0)m" } : []
+    let parts = text.escapingControls(keeping: ["\n", "\t", "\u{1b}"], preservingJSON: true).utf8
+      .split(separator: 0x1b, omittingEmptySubsequences: false)
+    return parts.dropFirst().reduce(into: String(decoding: parts[0], as: UTF8.self)) { result, part in
+      result += colours.contains { part.starts(with: $0.utf8) } ? "\u{1b}" : "\\x1b"
+      result += String(decoding: part, as: UTF8.self)
+    }
+  }
 
   func line(_ text: String) { write(text + "\n") }
 }

@@ -1,3 +1,5 @@
+import Cluster
+
 /// Columns as wide as their widest cell, two spaces apart; the last one takes what is left.
 struct TextTable {
   private var rows: [[String]]

@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 
 extension PlacementForecast {
   /// Whether every task finds a node and its data, and no zone's loss interrupts anything.

@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 
 extension Plan {
   /// For people; one line for each key that changes.

@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 
 /// An ingress that its new holder has, and whose former holder has finished its connections.
 struct IngressMoveGoal: Goal {

@@ -48,7 +48,8 @@ struct UpdateCommandGoal: Equatable {
     }
     StandardError.line("tercet: output of \(job), run \(run.run):")
     let own = Set(run.tasks.map(\.id))
-    var printer = LogPrinter(client: client, service: job, tail: 100, follow: false, json: false)
+    var printer = LogPrinter(
+      client: client, service: job, tail: 100, follow: false, json: false, isMasked: true)
     (printer.nodes, printer.shows) = (run.tasks.map(\.node), { own.contains($0.description) })
     try? await printer.run()
   }

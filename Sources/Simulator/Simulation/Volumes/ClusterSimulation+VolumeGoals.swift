@@ -74,7 +74,7 @@ extension ClusterSimulation {
     // In a healthy cluster, only a constraint keeps a service from the node with its data.
     guard state.services[name]?.specification.placement.constraints.isEmpty == false else { return false }
     return codes.contains(.taskUnplaceable)
-      || state.jobs[name]?.activeRuns.contains { $0.reason.hasPrefix(JobRun.unplaceable) } == true
+      || state.jobs[name]?.activeRuns.contains { $0.reason.isUnplaceable } == true
   }
 }
 

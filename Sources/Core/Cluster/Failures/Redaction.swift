@@ -1,5 +1,3 @@
-package import Cluster
-
 /// Removes an environment's secrets from a text. Secrets are guessed: values of three or more characters
 /// whose name suggests a secret, and all other values of eight or more, except those of standard variables.
 package struct Redaction {

@@ -1,5 +1,3 @@
-internal import Cluster
-
 extension Redaction {
   /// Masks the environment's secrets in a command, and likely secrets of the forms `--password=VALUE`,
   /// `--password VALUE`, `PGPASSWORD=VALUE` and `scheme://user:VALUE@host`. An argument may be a whole shell

@@ -1,7 +1,3 @@
-package import Cluster
-import DockerEngine
-import MonitoringLabels
-
 /// Replaces known secrets in text that leaves the cluster. One pass over the text finds all of them.
 package final class Redactor: Sendable {
   /// Shorter values would match ordinary text.
@@ -54,47 +50,5 @@ package final class Redactor: Sendable {
 
   private static func key(_ bytes: UnsafeBufferPointer<UInt8>, at index: Int) -> UInt32 {
     bytes[index..<index + 4].reduce(0) { $0 << 8 | UInt32($1) }
-  }
-}
-
-extension State {
-  /// Secrets, database passwords, backup keys, registry logins, push URLs, and variables whose names sound secret.
-  package var secretValues: [String] {
-    var values: [String] = []
-    for secret in secrets.values where secret.id.kind == .secret {
-      values += secret.versions.map { String(decoding: $0.content.bytes, as: UTF8.self) }
-    }
-    for specification in databases.values.map(\.specification) {
-      values.append(specification.password)
-      if let backup = specification.backup {
-        values += [backup.passphrase, backup.accessKey, backup.secretKey]
-      }
-    }
-    for (name, service) in services {
-      values += MonitoringLabels(service.specification.labels).checks.compactMap(\.pushURL)
-      for template in service.revisions.map(\.template) {
-        if let login = login(forImage: template.image, ofStack: name.stack) { values.append(login.secret) }
-        for variable in template.environment {
-          if variable.isSecret { values.append(variable.value) }
-          values += Redaction.passwords(in: variable.value)
-        }
-      }
-    }
-    return values
-  }
-
-  /// A quick test for whether `secretValues` can differ.
-  func hasSameSecrets(as other: State) -> Bool {
-    secrets == other.secrets && services == other.services
-      && databases.values.map(\.specification) == other.databases.values.map(\.specification)
-  }
-}
-
-extension Setting {
-  /// Switches such as `ENABLE_AUTH=true` and paths such as `PASSWORD_FILE` sound secret too.
-  fileprivate var isSecret: Bool {
-    let words = ["true", "false", "none", "null", "auto", "enabled", "disabled", "default", "basic"]
-    return Self.soundsSecret(name) && !name.hasSuffix("_FILE") && !words.contains(value.lowercased())
-      && !(value.count < 6 && Int(value) != nil)
   }
 }

@@ -1,0 +1,57 @@
+/// The parts of the state that hold secrets. Comparing two is a quick test for whether their values can differ.
+package struct KnownSecrets: Equatable, Sendable {
+  private struct Value: Equatable {
+    let stack: String
+    let text: String
+  }
+
+  private let stored: SortedMap<SecretID, StoredSecret>
+  private let services: SortedMap<ServiceName, ServiceState>
+  private var others: [Value] = []
+
+  package init(_ state: State) {
+    (stored, services) = (state.secrets, state.services)
+    for database in state.databases.values {
+      add([database.specification.password], database.specification.backup, of: database.stack)
+    }
+    for volume in state.volumes.values { add([], volume.specification.backup, of: volume.stack) }
+    for (stack, known) in state.registryLogins { add(known.logins.map(\.secret), nil, of: stack) }
+  }
+
+  private mutating func add(_ texts: [String], _ backup: BackupSettings?, of stack: String) {
+    let keys = backup.map { [$0.passphrase, $0.accessKey, $0.secretKey] } ?? []
+    others += (texts + keys).map { Value(stack: stack, text: $0) }
+  }
+
+  /// Secrets, database passwords, backup keys, registry logins, and variables whose names sound secret.
+  ///
+  /// - Parameter stacks: nil for the whole cluster.
+  package func values(ofStacks stacks: [String]? = nil) -> [String] {
+    func isChosen(_ stack: String?) -> Bool { stacks?.contains { $0 == stack } ?? true }
+    var values = others.filter { isChosen($0.stack) }.map(\.text)
+    var mounted: Set<SecretID> = []
+    for (name, service) in services where isChosen(name.stack) {
+      for template in service.revisions.map(\.template) {
+        mounted.formUnion((template.secrets ?? []).map(\.id))
+        for variable in template.environment {
+          if variable.isSecret { values.append(variable.value) }
+          values += Redaction.passwords(in: variable.value)
+        }
+      }
+    }
+    for secret in stored.values
+    where secret.id.kind == .secret && (isChosen(secret.stack) || mounted.contains(secret.id)) {
+      values += secret.versions.map { String(decoding: $0.content.bytes, as: UTF8.self) }
+    }
+    return values
+  }
+}
+
+extension Setting {
+  /// Switches such as `ENABLE_AUTH=true` and paths such as `PASSWORD_FILE` sound secret too.
+  fileprivate var isSecret: Bool {
+    let words = ["true", "false", "none", "null", "auto", "enabled", "disabled", "default", "basic"]
+    return Self.soundsSecret(name) && !name.hasSuffix("_FILE") && !words.contains(value.lowercased())
+      && !(value.count < 6 && Int(value) != nil)
+  }
+}
