@@ -60,7 +60,7 @@ extension ViewReader {
 
   private func progress(of run: BackupRun, _ database: Database) -> String {
     guard let own = observation(of: database.specification.name, on: run.node) else {
-      return "waiting for node \(run.node)"
+      return progress(onSilent: run.node)
     }
     switch run.phase {
     case .waiting: return "waiting for the restore of its volume"

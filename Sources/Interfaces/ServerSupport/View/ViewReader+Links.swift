@@ -23,6 +23,11 @@ extension ViewReader {
       && view.managers.contains { $0.name != view.node && missedPeers(of: $0.name)?.contains(node) == false }
   }
 
+  /// The progress of work of which the node has reported nothing.
+  func progress(onSilent node: String) -> String {
+    isUnheard(node) ? "progress unknown" : "waiting for node \(node)"
+  }
+
   /// One for each pair of running managers of which at least one does not hear the other.
   var linkProblems: [Problem] {
     let names = state.nodes.keys.filter(takesPart)

@@ -106,7 +106,7 @@ extension ViewReader {
   }
 
   func progress(ofStep id: String, on node: String, using storage: [String]) -> String {
-    guard let report = freshReport(of: node) else { return "waiting for node \(node)" }
+    guard let report = freshReport(of: node) else { return progress(onSilent: node) }
     let step = report.volumeSteps.first { $0.id == id }
     if step?.outcome != nil, let service = state.runningCommand(on: storage) {
       return "waiting for the running command of \(service)"

@@ -13,9 +13,10 @@ extension [DatabaseStatus] {
     guard all.contains(where: { $0.1 != nil }) else { return "" }
     var table = TextTable(["backups of", "last backup", "last proven restore", "wal", "running"])
     for case (let name, let backup?) in all {
+      let isUnheard = contains { $0.name == name && $0.primaryUnheard == true }
       table.add([
         name, age(backup.lastGoodBackup), age(backup.lastGoodDrill),
-        name.namesVolume ? "-" : backup.archiving,
+        name.namesVolume ? "-" : isUnheard ? "unknown" : backup.archiving,
         backup.running.map { "\($0.kind) on \($0.node), \($0.progress)" } ?? "-",
       ])
     }
