@@ -50,6 +50,8 @@ def start(receivers):
     (directory / "kuma").write_text(f"{URL}/api/push/kuma-3c8e?status=up&msg=OK&ping=\n")
     lab.tercet("secret", "create", "kuma", str(directory / "kuma"))
     deploy()
+    # The status has a problem until the first backup, which would begin only after 30 s.
+    lab.tercet("backup", "create", "shop", "--detach", exit_codes=(0, 1))
     wait_until_healthy()
 
 

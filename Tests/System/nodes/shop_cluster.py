@@ -24,6 +24,8 @@ class Shop(Flavour):
         for zone in lab.DATA_ZONES:
             lab.run("exec", zone, str(SHOP / "build-image"))
         lab.tercet("deploy", "--stack", "shop", str(SHOP / "stack.yml"))
+        # The status has a problem until the first backup, which would begin only after 30 s.
+        lab.tercet("backup", "create", "shop", "--detach", exit_codes=(0, 1))
         wait_until_healthy()
 
 

@@ -78,7 +78,7 @@ def check_one_machine(machines):
     request = "curl --fail --silent https://www.example.org/healthcheck"
     wait_until("the site has the issuer's certificate", lambda: machines.command(request), 180)
     wait_until("the database has a backup", has_backup, 180)
-    wait_until("the status has no problem", lambda: machines.tercet("status", "--check"))
+    wait_until("the status has no problem", lambda: machines.tercet("status", "--check"), 120)
     head = machines.tercet("status").split("\n\n")[0].splitlines()[1:]
     check(len(head) == 2 and head[0] == "No problems." and "losing a" in head[1], f"one line says the cost: {head}")
 
