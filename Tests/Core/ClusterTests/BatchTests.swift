@@ -149,6 +149,22 @@ struct BatchTests {
     #expect(state.databases["db"]?.backups.run == nil)
   }
 
+  @Test("a volume that an operator restores meanwhile is not restored again")
+  mutating func overtaken() throws {
+    try importShop(isHeld: false)
+    var request = BackupRequest(.restore)
+    request.node = "b"
+    replica.accept(.volume(.beginBatch(.restore(volumes: ["shop/files", "shop/images"], request))))
+    endStep()
+    replica.accept(.volume(.backup("shop/images", .begin(request))))
+    while let run = state.volumes["shop/images"]?.backups.run {
+      try #require(advance().isRefused)
+      replica.accept(.volume(.endStep(run.stepID, BackupOutcome(.succeeded, ""))))
+    }
+    advance()
+    #expect(batch.outcome?.verdict == .succeeded && batch.finished.count == 1)
+  }
+
   @Test("a node is drained after its last move, and not after a failed one", arguments: [true, false])
   mutating func evacuation(succeeds: Bool) {
     pin(to: "a", "a")

@@ -107,6 +107,10 @@ extension State {
   {
     guard let name = names.first else { return .finish }
     guard batch.hasFinished(name), let first = volumes[name] else { return restoreStep(of: name, request) }
+    // A step names its node, so it would take the place of an operator's restore that is opening.
+    if let busy = names.first(where: { volumes[$0]?.backups.run?.request.isInPlace == true }) {
+      return .wait("volume \(busy) is being restored")
+    }
     // An abandoned volume awaits nothing if only its repository knows of its backups.
     let due = names.compactMap { volumes[$0] }.first {
       !batch.hasFinished($0.name)
