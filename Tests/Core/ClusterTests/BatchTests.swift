@@ -91,7 +91,8 @@ struct BatchTests {
     #expect(advance().isRefused && state.heldStacks == ["shop"])
     startDatabase()
     advance()
-    #expect(batch.outcome?.verdict == .succeeded && batch.warnings.isEmpty && state.heldStacks.isEmpty)
+    #expect(batch.outcome?.verdict == .succeeded && state.heldStacks.isEmpty, "\(batch)")
+    #expect(batch.warnings == [])
   }
 
   enum Ending: CaseIterable { case failure, cancellation, lostEntries }

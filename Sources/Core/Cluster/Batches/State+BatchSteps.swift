@@ -74,7 +74,9 @@ extension State {
       return .wait("data of stack \(stack) is being restored, or starts over")
     }
     let awaited = ownVolumes.filter { $0.awaitsRestore && !batch.hasFinished($0.name) }
-    let empty = ownDatabases.filter { $0.awaitsRecovery && !batch.hasFinished($0.specification.name) }
+    let empty = ownDatabases.filter { database in
+      database.awaitsRecovery && !batch.finished.contains { $0.id == database.backups.lastRestore?.id }
+    }
     func lastVolume(of database: Database) -> String? {
       awaited.last { $0.specification.procedure.database == database.specification.name }?.name
     }
