@@ -168,6 +168,10 @@ extension Controllers {
       isServing = false
       var cause = isLate ? "it was not ready in time" : nil
       if !state.fits(name, on: move.to) { cause = "its constraints exclude that node" }
+      let isLeft = tasks.allSatisfy { input.standing(of: $0, in: service).isFailed }
+      if isLeft, state.nodes[move.to]?.availability == .drained, state.returnNodes(of: name).isEmpty {
+        cause = "that node is drained"
+      }
       // One failure may be an accident.
       let lastAttempt = service.specification.restart.maximumAttempts == 1 ? 1 : 2
       switch tasks.last.map({ (input.standing(of: $0, in: service), $0.attempt) }) {
