@@ -84,6 +84,7 @@ extension ClusterSimulation {
     model.timeline += 1
     model.fence = PrimaryFence(at: now)
     model.promote(endOfRecovery: model.history)
+    model.hasSlot = false
     promotions[name] = model.timeline
     beginHistory(of: name, with: Acknowledged(mark: model.wal.mark, machine: index), on: index)
     operations.effects.insert(.run(token, of: name))

@@ -75,7 +75,11 @@ struct LoadGenerator: Sendable {
     let draw = chance.draw(.client, 3 << 32, drawn)
     let database = simulation.databaseNames[Int(draw >> 16) % simulation.databaseNames.count]
     if kind == .insert {
-      simulation.insert(drawn, into: database, at: index)
+      // A random run has few requests, so its client goes on to the next server until one takes the row.
+      let count = simulation.machines.count
+      for offset in 0..<(simulation.isDrawn ? count : 1) {
+        if simulation.insert(drawn, into: database, at: (index + offset) % count) { break }
+      }
       return nil
     }
     guard simulation.machines[index].process != nil else { return nil }

@@ -142,7 +142,8 @@ public struct ScenarioRun: Sendable {
     }
     if scenario.settings.contains(.network) { enableNetwork(within: limit) }
     if simulation.eventJob != nil || simulation.updateCommands != nil {
-      simulation.run(within: limit) { $0.meets(.levelRaised) }
+      // The first machine takes the deployment, and refuses it until it has the level itself.
+      simulation.run(within: limit) { $0.machines[0].process?.read { $0.state.featureLevel } == .current }
     }
     deploy(jobs: 0)
     deploySiteStacks(within: limit)
