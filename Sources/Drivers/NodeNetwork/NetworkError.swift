@@ -4,6 +4,7 @@ package import Cluster
 package enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
   case programMissing(String, package: String)
   case programFailed(String, output: String)
+  case stepFailed(String, reason: String)
   case kernelLacks(String, modules: String, output: String)
   case overlap(range: IPPrefix, route: IPPrefix, device: String)
   case hidesHost(range: IPPrefix, host: IPAddress)
@@ -17,6 +18,7 @@ package enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
     switch self {
     case .programMissing(let name, let package): "\(name) is not installed; run: apt install \(package)"
     case .programFailed(let name, let output): "\(name) failed: \(quoting: output)"
+    case .stepFailed(let name, let reason): "\(name) failed: \(reason)"
     case .kernelLacks(let feature, let modules, let output):
       "the kernel lacks \(feature) (\(quoting: output)); run `modprobe -a \(modules)`, or boot a kernel that has them"
     case .overlap(let range, let route, let device):

@@ -32,7 +32,7 @@ actor Resolver {
     } else {
       try await Tool.unbound.run(["-c", Self.file])
       guard await wait(until: { findProcess().map(Self.handlesReload) == true }) else {
-        throw .programFailed("unbound", output: "it ended at once; see the system log")
+        throw .stepFailed("unbound", reason: "it ended at once; see the system log")
       }
     }
     loaded = configuration

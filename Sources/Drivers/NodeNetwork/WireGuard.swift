@@ -20,7 +20,7 @@ struct WireGuard {
       }
     }
     guard let key = WireGuardKey(output.trimmingCharacters(in: .newlines)) else {
-      throw .programFailed("wg", output: "it printed no key")
+      throw .stepFailed("wg", reason: "it printed no key")
     }
     return key
   }

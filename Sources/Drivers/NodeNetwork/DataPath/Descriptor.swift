@@ -31,6 +31,6 @@ final class Descriptor {
 extension NetworkError {
   static func lastError(of call: String) -> NetworkError {
     let code = errno
-    return .programFailed(call, output: String(cString: strerror(code)))
+    return .stepFailed(call, reason: String(cString: strerror(code)))
   }
 }

@@ -29,7 +29,7 @@ enum AddressLifetime {
     else { throw .lastError(of: "netlink") }
     withExtendedLifetime(socket) {}
     guard answer[4] != 0 else { return }
-    throw .programFailed("extending \(binding.target)", output: String(cString: strerror(-answer[4])))
+    throw .stepFailed("extending \(binding.target)", reason: String(cString: strerror(-answer[4])))
   }
 
   private static func request(for binding: IngressRecord.Binding) -> [UInt8] {
