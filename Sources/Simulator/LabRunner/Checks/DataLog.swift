@@ -49,8 +49,8 @@ struct DataLog: Codable, Sendable {
   private var times: [Int: Double] = [:]
   private(set) var lastTime = 0.0
 
-  /// An entry from before the scenario has the time zero.
-  func time(of index: UInt64) -> Double { times[Int(index)] ?? 0 }
+  /// An entry from before the scenario counts as an hour old.
+  func time(of index: UInt64) -> Double { times[Int(index)] ?? -3_600 }
 
   /// Takes the accepted entries in their order.
   mutating func take(_ summary: String, index: UInt64, proposed: Double) {
