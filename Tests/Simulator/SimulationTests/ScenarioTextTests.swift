@@ -171,6 +171,8 @@ struct ScenarioMistakeTests {
       Mistake("when leader=m3 kill m1", 3, 16, "expected `within`, found `kill`"),
       Mistake("when leader>=m3 within 1s kill m1", 3, 12, "expected `=`"),
       Mistake("when leader=m9 within 1s kill m1", 3, 13, "found `m9`"),
+      Mistake("when status=ok,no:link_cat within 1s kill m1", 3, 19, "found `link_cat`"),
+      Mistake("when status(m1)=via:m3 within 1s kill m1", 3, 17, "a claim such as", "found `via`"),
       Mistake("when applied>=4 within 1s kill m1", 3, 6, "applied(m2)"),
       Mistake("when applied(m2)>4 within 1s kill m1", 3, 17, "`>=`, `<=` or `=`", "found `>`"),
       Mistake("when applied(m2)>=x within 1s kill m1", 3, 19, "a whole number", "found `x`"),
