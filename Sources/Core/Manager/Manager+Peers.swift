@@ -145,7 +145,7 @@ extension Manager {
   @inline(never)  // See `anchor`.
   private func unheardManagers(at now: Instant) -> [String]? {
     let control = configuration.control
-    guard state.featureLevel >= .skipsUnknownFields, now - contact.listeningSince >= control.nodeLostAfter
+    guard state.featureLevel >= .skipsUnknownFields, now - contact.awakeSince >= control.nodeLostAfter
     else { return nil }
     // A lazy filter's closure would capture a copy of the manager.
     var silent: [String] = []

@@ -165,7 +165,9 @@ public struct Manager: Sendable {
     if (now - contact.lastStep) * 2 > patience {
       contact.listeningSince = now
       // Until the next deadline it had no reason to wake up.
-      reconciler.passOver(now - max(contact.lastStep, min(nextDeadline, now)))
+      let delay = now - max(contact.lastStep, min(nextDeadline, now))
+      reconciler.passOver(delay)
+      if delay > .milliseconds(100) { contact.awakeSince = now }
     }
     // Stale state and buffered heartbeats from before a long pause must not reopen a replaced primary.
     if now - contact.lastStep >= PrimaryFence.leaseDuration {

@@ -9,6 +9,8 @@ struct Contact: Sendable {
   var levels = SortedMap<NodeID, UnderstoodLevel>()
   /// Silence counts from here at the earliest: the start, or the end of a pause of this process.
   var listeningSince: Instant
+  /// Likewise, but only a late step counts as a pause: without heartbeats a manager idles between its reports.
+  var awakeSince: Instant
   var lastStep: Instant
   /// Whether the state has been current at some time since the start. Until then this node leaves its
   /// containers and servers alone, because the restored state may be stale.
@@ -27,6 +29,7 @@ struct Contact: Sendable {
 
   init(at now: Instant) {
     listeningSince = now
+    awakeSince = now
     lastStep = now
     confirmedAt = now
     returnedAt = now
