@@ -48,6 +48,32 @@ struct OperationCheckTests {
     #expect(simulation.violation?.invariant == .successHasEffect)
   }
 
+  @Test("a moved service that only seems healthy is found")
+  func claimedHealth() throws {
+    var simulation = try simulation(
+      after: "at 0s image shop:1 slow; volume move\nwhen starts>=1 within 20s heal all")
+    let task = try #require(simulation.operations.launched.last)
+    let index = try #require(simulation.machine(named: task.node))
+    simulation.machines[index].containers.setHealth(.healthy, of: task.id)
+    simulation.run(for: .seconds(4))
+    #expect(simulation.violation?.invariant == .successHasEffect)
+  }
+
+  @Test("a batch is judged by its goal")
+  func unmetGoals() throws {
+    let simulation = try simulation(
+      after: "at 0s stack deploy app(data) imported(data); cluster hold files\nat 1s heal all")
+    let state = try #require(simulation.newestState)
+    let goals: [DataBatch.Goal] = [
+      .recover(stacks: ["files"]), .restore(volumes: ["files/data"], BackupRequest(.restore)),
+      .gather(ExampleStack.store, on: "m3"), .evacuate(node: "m1"),
+    ]
+    let lacks = [
+      "files is still held", "files/data awaits a restore", "not all its data is on m3", "m1 is not drained",
+    ]
+    #expect(goals.compactMap { simulation.lack(of: $0, in: state) } == lacks)
+  }
+
   @Test("a backup that never ends is found")
   func endlessBackup() throws {
     var simulation = try simulation(after: "at 0s database protect\nat 1s database backup\nat 2s heal all")

@@ -5,6 +5,8 @@ import Raft
 // MARK: Clients
 
 extension ClusterSimulation {
+  static let operatorOrigin = "operator/test"
+
   /// Sends an intent to a machine's manager. The answer is recorded in `calls` under the returned token.
   @discardableResult
   public mutating func submit(_ intent: Intent, to index: Int, request: RequestID? = nil) -> UInt64 {
@@ -17,7 +19,9 @@ extension ClusterSimulation {
     let request = request ?? RequestID(high: 1, low: token)
     if volumes.isActive { noteRequest(request, for: intent) }
     trace?.note(now, index, .asked(intent.summary))
-    hear(.submit([.init(token: token, request: request, origin: "operator/test", intent: intent)]), at: index)
+    hear(
+      .submit([.init(token: token, request: request, origin: Self.operatorOrigin, intent: intent)]), at: index
+    )
     return token
   }
 

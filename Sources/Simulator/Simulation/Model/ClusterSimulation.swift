@@ -300,6 +300,7 @@ public struct ClusterSimulation: Sendable {
       observe(index)
     case .health(let index, let task, let health):
       machines[index].containers.setHealth(health, of: task)
+      if health == .healthy, machines[index].containers.runs(task) { operations.healthy.insert(task) }
       changed(index)
     case .workEnds(let index, let task, let succeeded):
       endWork(task, succeeded: succeeded, on: index)

@@ -23,9 +23,9 @@ extension State {
       return [.maintenance(.check(number, version: UpgradeModel.newVersion), of: subject)]
     case .vacuum: return [.maintenance(.vacuum(startedAt: Int64(number)), of: subject)]
     // `lack(after:in:)` judges these by the state at their end.
-    case .rollout, .jobRun, .switchover, .failover, .upgradeRollback, .recovery, .evacuation: return []
-    // Their steps are operations too.
-    case .restoreBatch, .moveBatch: return []
+    case .rollout, .jobRun, .switchover, .failover, .upgradeRollback, .recovery, .evacuation, .restoreBatch,
+      .moveBatch:
+      return []
     // These have invariants of their own.
     case .parameterCheck, .stackHold, .ingressMove, .certificateOrder, .managerChange, .drain: return []
     }
@@ -58,9 +58,10 @@ extension ClusterSimulation {
     switch operation.kind {
     case .rollout:
       guard let service, !state.tasks(of: service).isEmpty,
-        let template = state.services[service]?.specification.template
+        let revision = state.services[service]?.revision
       else { return nil }
-      return lack(of: [.launch(service, image: template.image)])
+      return operations.launched.contains { $0.service == service && $0.revision == revision }
+        ? nil : "no container of its revision was started"
     case .jobRun:
       let run = service.flatMap { state.jobs[$0] }?.runs.last { $0.number == number }
       return run?.tasks.contains { finishedWork.contains($0.id) } == true
@@ -74,15 +75,12 @@ extension ClusterSimulation {
         ? nil : "the rows and the files are from different moments"
     case .volumeMove:
       return state.volumeMoves.values.first { $0.id == number }.flatMap { lack(after: $0, in: state) }
-    case .recovery: return lackOfRecovery(in: state)
-    case .evacuation:
-      let writer = state.tasks(on: subject).first { task in
-        guard volumes.isActive, !state.isJob(task.service), let index = machine(named: subject) else {
-          return false
-        }
-        return volumes.hosts[index].users[task.id]?.mounts.contains { !$0.isReadOnly } == true
-      }
-      return writer.map { "\($0.containerName) still writes there" }
+    case .recovery, .evacuation, .restoreBatch, .moveBatch:
+      // A request that was applied in the same step may have undone it already.
+      guard
+        !state.history.records(after: operations.index).contains(where: { $0.origin == Self.operatorOrigin })
+      else { return nil }
+      return state.batches.first { $0.id == number }.flatMap { lack(of: $0.goal, in: state) }
     default: return nil
     }
   }
@@ -96,15 +94,38 @@ extension ClusterSimulation {
   }
 
   private func lack(after move: VolumeMove, in state: State) -> String? {
-    guard let index = machine(named: move.to) else { return nil }
+    let served = operations.launched.filter {
+      $0.node == move.to && $0.id.placedAt > move.id && operations.healthy.contains($0.id)
+    }.map(\.service)
     let absent = move.services.first {
       state.services.has($0) && !state.isJob($0) && !isStoppedOnPurpose($0, in: state)
-        && state.volumeSplit(of: $0) == nil && operations.launches[$0]?[index]?.placedAt ?? 0 < move.id
+        && state.volumeSplit(of: $0) == nil && !served.contains($0)
     }
-    return absent.map { "\($0) has not started on \(move.to)" }
+    return absent.map { "\($0) has not been healthy on \(move.to)" }
   }
 
-  private func lackOfRecovery(in state: State) -> String? {
+  /// The steps of a batch are operations too, and are checked as such.
+  func lack(of goal: DataBatch.Goal, in state: State) -> String? {
+    switch goal {
+    case .recover(let stacks):
+      return stacks.first { state.heldStacks.contains($0) }.map { "\($0) is still held" } ?? lackOfRecovery
+    case .restore(let names, _):
+      return names.first { state.volumes[$0]?.awaitsRestore == true }.map { "\($0) awaits a restore" }
+    case .gather(let service, let node):
+      return state.volumeSplit(of: service) == nil && state.pinnedNode(of: service) == node
+        ? nil : "not all its data is on \(node)"
+    case .evacuate(let node):
+      guard state.nodes[node]?.availability == .drained else { return "\(node) is not drained" }
+      guard volumes.isActive, let index = machine(named: node) else { return nil }
+      let writer = state.tasks(on: node).first { task in
+        !state.isJob(task.service)
+          && volumes.hosts[index].users[task.id]?.mounts.contains { !$0.isReadOnly } == true
+      }
+      return writer.map { "\($0.containerName) still writes there" }
+    }
+  }
+
+  private var lackOfRecovery: String? {
     let stack = ExampleStack.lostStack(zones: [])
     let empty = (stack.databases.map(\.name) + (stack.volumes ?? []).map(\.source)).first { name in
       !operations.effects.contains { if case .run(_, name) = $0 { true } else { false } }

@@ -11,8 +11,8 @@ struct OperationLedger: Sendable {
     case maintenance(MaintenanceStep, of: String)
     /// A server was stopped or copied for this restart or reinitialization.
     case request(Index, on: String)
+    /// Since the last switchover or failover began.
     case promotion(of: String, on: String)
-    case launch(ServiceName, image: String)
   }
 
   /// In the newest state.
@@ -21,8 +21,9 @@ struct OperationLedger: Sendable {
   var promises: [ClusterOperation.ID: [Effect]] = [:]
   var effects: Set<Effect> = []
   var completed: [ClusterOperation.Kind: Int] = [:]
-  /// By service and machine, the newest task whose container was started.
-  var launches: [ServiceName: [Int: TaskID]] = [:]
+  /// The tasks whose containers were started, and those that have passed a health check.
+  var launched: [Task] = []
+  var healthy: Set<TaskID> = []
   /// By token, where the two halves of restores have ended.
   var databasePoints: [String: RestorePoint] = [:]
   var volumePoints: [String: RestorePoint] = [:]
@@ -36,6 +37,8 @@ struct OperationLedger: Sendable {
   var unobservedAt: [Int: Index] = [:]
   /// The database of the cron job's `tercet.backup-first`, and an entry at which it had that label.
   var backupFirst: (database: String, since: Index)?
+  /// The last entry that was read.
+  var index: Index = 0
   var nextSample = Instant.origin
 }
 
@@ -49,16 +52,18 @@ extension ClusterSimulation {
   mutating func noteOperations(in state: State) {
     let (before, running) = (operations.running, state.operations)
     operations.running = running
-    for operation in running where operations.promises[operation.id] == nil {
-      operations.promises[operation.id] = state.promises(of: operation)
-    }
     for operation in before where !running.contains(where: { $0.id == operation.id }) {
       if state.result(of: operation.id) == .succeeded { checkSuccess(of: operation, in: state) }
       operations.promises[operation.id] = nil
     }
+    for operation in running where operations.promises[operation.id] == nil {
+      operations.promises[operation.id] = state.promises(of: operation)
+      guard operation.kind == .switchover || operation.kind == .failover else { continue }
+      for node in operation.nodes { operations.effects.remove(.promotion(of: operation.subject, on: node)) }
+    }
     if hasUpgrades { for database in state.databases.values { noteUpgrade(of: database) } }
     if running.contains(where: \.stopsServices) { noteStops(in: state) }
-    operations.tasks = state.tasks
+    (operations.tasks, operations.index) = (state.tasks, state.appliedIndex)
     for name in operations.stopped.keys where !state.services.has(name) || !state.tasks(of: name).isEmpty {
       operations.stopped[name] = nil
     }
@@ -85,14 +90,6 @@ extension ClusterSimulation {
   mutating func forgetLostOperations() {
     (operations.running, operations.promises) = ([], [:])
     (operations.tasks, operations.stopped) = (SortedMap(), SmallMap())
-  }
-
-  mutating func noteLaunch(_ launch: TaskLaunch, on index: Int) {
-    let task = launch.task
-    operations.effects.insert(.launch(task.service, image: launch.template.image))
-    let known = operations.launches[task.service]?[index] ?? task.id
-    operations.launches[task.service, default: [:]][index] =
-      known.placedAt > task.id.placedAt ? known : task.id
   }
 
   mutating func sampleOperations() {

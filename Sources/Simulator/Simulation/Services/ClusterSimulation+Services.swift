@@ -131,7 +131,7 @@ extension ClusterSimulation {
 
   private mutating func run(_ launch: TaskLaunch, on index: Int) {
     counters[.starts] += 1
-    noteLaunch(launch, on: index)
+    operations.launched.append(launch.task)
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
     if launch.task.service == ExampleStack.route { callProvider(launch, on: index) }
