@@ -95,7 +95,7 @@ extension State {
     if featureLevel >= .disablesWorkersInCopies {
       // Background workers, such as a scheduler's, would act on other systems as if the copy were the live database.
       let others = specification.parameters.filter { $0.name != "max_worker_processes" }
-      copy.specification.parameters = (others + [Setting("max_worker_processes", "0")]).sortedByName()
+      copy.specification.parameters = (others + [Database.withoutWorkers]).sortedByName()
     }
     copy.backups.seed = RestoreSeed(node: run.node, token: run.token, isInPlace: false)
     databases[specification.name] = copy
@@ -155,5 +155,15 @@ extension State {
       return endRun(of: name, BackupOutcome(.failed, "the new database was removed meanwhile"), time: time)
     }
     if target.backups.seed == nil { endRun(of: name, BackupOutcome(.succeeded, run.message), time: time) }
+  }
+}
+
+extension Database {
+  fileprivate static let withoutWorkers = Setting("max_worker_processes", "0")
+
+  /// Whether it is still as a restore beside the live database has made it, so that no site depends on it.
+  package var isSideCopy: Bool {
+    specification.zones.count == 1 && specification.service == nil && specification.backup == nil
+      && specification.parameters.contains(Self.withoutWorkers)
   }
 }

@@ -20,6 +20,7 @@ struct ServingDependencies: Sendable {
     let owners = stacks.union(state.stacksOfBareDatabases)
     databases = state.databases.values.filter { owners.contains($0.stack) }.map(\.specification.name)
     if databases.isEmpty { databases = state.databases.keys }
+    databases.removeAll { state.databases[$0]?.isSideCopy == true }
   }
 }
 

@@ -34,7 +34,7 @@ struct ZoneProspect: Sendable {
       $0.zone != other && ($0.health == .ready || $0.zone == zone && !isInTouch)
     }
     addEntrances(of: stacks, nodes.filter { !$0.description.isWitness }, input)
-    for database in state.databases.values where stacks.contains(database.stack) {
+    for database in state.databases.values where stacks.contains(database.stack) && !database.isSideCopy {
       add(input.copies(of: database, within: settings.nodeLostAfter), nodes, input, settings)
     }
     let scheduler = Scheduler(input, settings: settings, setbacks: Setbacks())

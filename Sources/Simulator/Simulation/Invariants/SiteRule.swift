@@ -23,6 +23,7 @@ struct SiteRule: Sendable {
 }
 
 extension ClusterSimulation {
+  private static let servedAfterCutWithin = Duration.seconds(10)
   /// Besides `relax_after`.
   private static let servedWithin = Duration.seconds(18)
   /// A half-working machine and a damped ingress are each granted 30 s.
@@ -50,13 +51,17 @@ extension ClusterSimulation {
       site.opportunities = SmallMap()
       return
     }
-    let patience = state.databases.values.compactMap(\.specification.relaxAfter).max() ?? .zero
+    let patience = siteDatabases(in: state).compactMap(\.specification.relaxAfter).max() ?? .zero
     for index in machines.indices {
       let open = sound.contains(index) ? opportunity(of: index, state) : nil
       site.opportunities[index] = open
       guard let since = open?.since else { continue }
-      let bound = site.ambiguousAt >= since ? Self.servedDespiteDoubtsWithin : Self.servedWithin
-      if now - since > bound + patience {
+      var bound = patience + (site.ambiguousAt >= since ? Self.servedDespiteDoubtsWithin : Self.servedWithin)
+      // No retry is still backing off from another fault.
+      if all == cuts, open?.isBinding == true, site.troubledAt < since, site.ambiguousAt < since {
+        bound = max(Self.servedAfterCutWithin, patience + .seconds(5))
+      }
+      if now - since > bound {
         violate(
           .siteIsServed,
           "\(machines[index].name) could have served the site for \((now - since).milliseconds / 1_000) s, but \(shortfall)"
@@ -72,11 +77,15 @@ extension ClusterSimulation {
     else { return nil }
     let known = site.opportunities[index]
     if let known, known.isBinding, site.troubledAt < known.since { return known }
-    guard state.databases.values.allSatisfy({ hasWholeCopy(of: $0, on: index) }) else { return nil }
+    guard siteDatabases(in: state).allSatisfy({ hasWholeCopy(of: $0, on: index) }) else { return nil }
     // A switchover may pass its point of no return before anybody can know of the cut.
     let isCalm =
-      now - site.troubledAt >= Self.calmAfter && state.databases.values.allSatisfy { $0.primary != nil }
+      now - site.troubledAt >= Self.calmAfter && siteDatabases(in: state).allSatisfy { $0.primary != nil }
     return known ?? SiteRule.Opportunity(since: now, isBinding: isCalm)
+  }
+
+  private func siteDatabases(in state: State) -> [Database] {
+    databaseNames.compactMap { state.databases[$0] }
   }
 
   /// It has every acknowledged row, and the log can know that.
@@ -102,7 +111,7 @@ extension ClusterSimulation {
       !state.isStoppedForRestore(stack: $0.stack) && state.volumeStop(of: $0) == nil
         && state.services[$0]?.admitted != nil
     }
-      && state.databases.values.allSatisfy {
+      && siteDatabases(in: state).allSatisfy {
         !$0.isPaused && !$0.isInDoubt && $0.condition == .normal && $0.upgrade?.isUnderWay != true
           && $0.specification.relaxAfter != nil
       }
