@@ -28,7 +28,7 @@ struct Notices: Sendable {
   mutating func add(_ message: String, to target: Action.Target, at now: Instant) {
     let count = (notices[target]?.count ?? 0) + 1
     notices[target] = Notice(
-      message: String(message.prefix(Self.longest)), count: count, until: now + Self.shownFor)
+      message: FailureText(message).shortened(to: Self.longest), count: count, until: now + Self.shownFor)
   }
 
   mutating func forget(at now: Instant) {

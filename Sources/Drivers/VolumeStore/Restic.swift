@@ -361,7 +361,7 @@ struct Restic: Sendable {
     }
     var text =
       lines.isEmpty ? ending.message : lines.joined(separator: "; ").replacingOccurrences(of: "\n", with: " ")
-    for secret in [settings.passphrase, settings.secretKey] where secret.utf8.count >= 6 {
+    for secret in [settings.passphrase, settings.secretKey, settings.accessKey] where secret.utf8.count >= 6 {
       text = text.replacingOccurrences(of: secret, with: "***")
     }
     if text.contains("wrong password") {

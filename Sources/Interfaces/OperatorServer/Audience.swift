@@ -72,9 +72,10 @@ extension OperatorRoutes {
 
   /// - Parameter needsQuorum: the route changes the cluster or gives out secrets. A manager that has been out of touch
   ///   may have missed a revocation, and catches up first.
+  /// - Parameter isVerbatim: its answer is the operators' own text, in which nothing is a quote.
   func route(
     _ router: Router<OperatorContext>, _ method: HTTPRequest.Method, _ path: String, for audience: Audience,
-    needsQuorum: Bool = false, _ handler: @escaping Handler
+    needsQuorum: Bool = false, isVerbatim: Bool = false, _ handler: @escaping Handler
   ) {
     router.on(RouterPath(path), method: method) { [gatekeeper] request, context -> Response in
       var context = context
@@ -86,6 +87,7 @@ extension OperatorRoutes {
       let response: Response
       do {
         response = try await handler(request, context)
+        if isVerbatim { return response }
       } catch let error as GatewayError {
         response = APIFailure(error).response
       } catch let failure as APIFailure where failure.status != .forbidden {

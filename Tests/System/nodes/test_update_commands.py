@@ -88,6 +88,7 @@ def test_update_commands(site):
     with repeating(lambda: check_version(1), 0.1):
         code, output = site.deploy(2, before="1 1")
         check(code == 1 and "the output of before" in output, f"a failure ends with 1, and shows the output:\n{output}")
+        check("`tercet job logs " in output, "it names the command for the rest")
         code, output = site.deploy(2, before="600 0", **{"job.time-limit": "3s"})
         check(code == 1 and "time limit" in output, "so does a command that exceeds its time limit")
     code, output = site.deploy(2, after="0 1", **{"backup-first": "shop"})

@@ -123,7 +123,7 @@ extension State {
       let cause = databases[name]?.backups.lastRestore.flatMap { $0.id == run.id ? $0.outcome : nil }
       let message =
         "nothing was replaced, because database \(name) was not restored to match "
-        + "\(run.origin.map { "backup \($0.label)" } ?? "it"): \(cause?.message.prefix(480) ?? "it was removed"). "
+        + "\(run.origin.map { "backup \($0.label)" } ?? "it"): \(FailureText(cause?.message ?? "it was removed").shortened(to: 480)). "
         + "Choose another --backup, or restore the volume with --volume-only and the database by itself"
       volumes.update(volume.name) {
         $0.backups.end(

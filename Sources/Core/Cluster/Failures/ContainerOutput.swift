@@ -37,6 +37,7 @@ extension State {
   /// A line of a task's log, masked and escaped; nil if the task's secrets are no longer known.
   package func maskedOutput(_ line: String, of id: TaskID) -> String? {
     guard let task = tasks[id], let launch = launch(of: task, cluster: cluster),
+      services[task.service]?.template(of: task.revision)?.mayBeWithheld == false,
       launch.secrets.count == launch.template.secrets?.count ?? 0
     else { return nil }
     let files = launch.secrets.filter { $0.mount.id.kind == .secret }.map(\.content.bytes)

@@ -37,6 +37,12 @@ package struct FailureText {
     replacingQuotes { "\(quoting: Self.clean($0, Redactor(KnownSecrets(state).values()), isWhole: true))" }
   }
 
+  /// Its first characters. A quote that is cut is closed, or it would hide the words that follow.
+  package func shortened(to count: Int) -> String {
+    let text = String(message.prefix(count))
+    return text.unicodeScalars.last(where: Self.isMark) == Self.opening ? text + String(Self.closing) : text
+  }
+
   static func isMark(_ scalar: Unicode.Scalar) -> Bool { scalar == opening || scalar == closing }
 
   private static func clean(_ output: String, _ redactor: Redactor, isWhole: Bool) -> String {

@@ -1,7 +1,8 @@
 /// The parts of the state that hold secrets. Comparing two is a quick test for whether their values can differ.
 package struct KnownSecrets: Equatable, Sendable {
   private struct Value: Equatable {
-    let stack: String
+    /// Nil if no deployer may read it.
+    let stack: String?
     let text: String
   }
 
@@ -12,20 +13,22 @@ package struct KnownSecrets: Equatable, Sendable {
   package init(_ state: State) {
     (stored, services) = (state.secrets, state.services)
     for database in state.databases.values {
-      add([database.specification.password], database.specification.backup, of: database.stack)
+      others.append(Value(stack: database.stack, text: database.specification.password))
+      addKeys([], database.specification.backup)
     }
-    for volume in state.volumes.values { add([], volume.specification.backup, of: volume.stack) }
-    for (stack, known) in state.registryLogins { add(known.logins.map(\.secret), nil, of: stack) }
+    for volume in state.volumes.values { addKeys([], volume.specification.backup) }
+    for known in state.registryLogins.values { addKeys(known.logins.map(\.secret), nil) }
   }
 
-  private mutating func add(_ texts: [String], _ backup: BackupSettings?, of stack: String) {
+  private mutating func addKeys(_ texts: [String], _ backup: BackupSettings?) {
     let keys = backup.map { [$0.passphrase, $0.accessKey, $0.secretKey] } ?? []
-    others += (texts + keys).map { Value(stack: stack, text: $0) }
+    others += (texts + keys).map { Value(stack: nil, text: $0) }
   }
 
   /// Secrets, database passwords, backup keys, registry logins, and variables whose names sound secret.
   ///
-  /// - Parameter stacks: nil for the whole cluster.
+  /// - Parameter stacks: nil for the whole cluster. Otherwise only the values that their deployers can get at, because
+  ///   a mask confirms a guess. The drivers hide backup keys and logins themselves.
   package func values(ofStacks stacks: [String]? = nil) -> [String] {
     func isChosen(_ stack: String?) -> Bool { stacks?.contains { $0 == stack } ?? true }
     var values = others.filter { isChosen($0.stack) }.map(\.text)

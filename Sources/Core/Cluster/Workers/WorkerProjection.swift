@@ -31,8 +31,11 @@ public struct WorkerProjection: Sendable {
     for (name, certificate) in state.certificates { shared.certificates[name] = certificate.challengePart }
     self.shared = shared
     full = state
-    let running = state.tasks.values.filter { !$0.isDone } + state.oneOffs.values
-    tasksByNode = Dictionary(grouping: running, by: \.node)
+    // The node masks a failed update command's output with its secrets.
+    let tasks = state.tasks.values.filter {
+      !$0.isDone || $0.hasFailed && state.updatedService(of: $0.service) != nil
+    }
+    tasksByNode = Dictionary(grouping: tasks + state.oneOffs.values, by: \.node)
     awaitingImages = state.services.keys.filter { state.awaitedImage(of: $0) != nil }
   }
 
@@ -199,6 +202,13 @@ extension Service {
 }
 
 extension TaskTemplate {
+  /// Whether it has no more than a worker gets without a task of it.
+  var mayBeWithheld: Bool {
+    var part = routingPart(withImage: true)
+    part.mounts = mounts
+    return self == part
+  }
+
   fileprivate func routingPart(withImage: Bool) -> TaskTemplate {
     var result = TaskTemplate(image: withImage ? image : "private")
     result.imagePin = withImage ? imagePin : nil

@@ -42,7 +42,7 @@ extension Controllers {
         isLast
         ? "its restore point in database \(name) is from before the stop"
         : "it has no restore point in database \(name), so it may restore only with --volume-only"
-      outcome.warnings = ["\(flaw): \(reason.prefix(300))"]
+      outcome.warnings = ["\(flaw): \(FailureText(reason).shortened(to: 300))"]
       return outcome
     }
     guard !database.backups.lacksBackup else {

@@ -48,6 +48,9 @@ extension ViewReader {
     status.backup = backupStatus(of: database)
     status.runningCopy = database.backups.run?.request.source == nil ? nil : run(of: database)
     status.lastRestore = database.backups.lastRestore?.status
+    if let text = status.lastRestore?.message {
+      status.lastRestore?.message = disclose(text, ofStack: database.stack)
+    }
     return status
   }
 

@@ -28,11 +28,13 @@ extension ViewReader {
     if case .replicated(let count) = service.mode { status.replicas = count }
     status.nextDueMilliseconds = record.nextDue(of: job, at: now).map { $0 * 1_000 }
     status.awaitedServices = record.awaitedServices.isEmpty ? nil : record.awaitedServices
-    status.active = record.activeRuns.map(document)
+    status.active = record.activeRuns.map { document($0, in: name.stack) }
     // A run on a node that was cut off ends after later ones: the newest counts, not the last to end.
     let ended = record.runs.filter { !$0.phase.isActive && $0.phase != .skipped }
-    status.last = ended.last { $0.reason != .replacedByEvent }.map(document)
-    status.lastRequested = record.runs.last { $0.trigger == .manual || $0.trigger == .deploy }.map(document)
+    status.last = ended.last { $0.reason != .replacedByEvent }.map { document($0, in: name.stack) }
+    status.lastRequested = record.runs.last { $0.trigger == .manual || $0.trigger == .deploy }.map {
+      document($0, in: name.stack)
+    }
     status.lastSuccessMilliseconds = record.runs.last { $0.phase == .succeeded }?.endedMilliseconds
     status.problems = problems(of: status, record).map(\.message)
     return status
@@ -43,7 +45,8 @@ extension ViewReader {
     state.jobs[name].map {
       JobHistory(
         appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
-        unconfirmedMilliseconds: view.unconfirmedFor.milliseconds, runs: $0.runs.map(document))
+        unconfirmedMilliseconds: view.unconfirmedFor.milliseconds,
+        runs: $0.runs.map { document($0, in: name.stack) })
     }
   }
 
@@ -65,7 +68,7 @@ extension ViewReader {
       if run.phase == .waiting, run.reason != .unstated, run.reason != .awaitsRollout,
         now - run.due >= Self.noticeableWaitSeconds
       {
-        add(.jobWaiting, document(run).summary)
+        add(.jobWaiting, document(run, in: ServiceName(status.name)?.stack ?? "").summary)
       }
       if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node]?.health == .lost }
       ) {
@@ -116,17 +119,18 @@ extension ViewReader {
   }
 
   /// The node reports the output for as long as it keeps the container.
-  private func message(of record: JobTask) -> String? {
+  private func message(of record: JobTask, in stack: String) -> String? {
     if record.phase == .failed, let task = state.tasks[record.id],
       case .ended(false, let text)? = report(of: record.id)?.phase,
       ContainerObservation.withoutOutput(text) == record.message
     {
       return message(text, of: task.service)
     }
-    return record.message.isEmpty ? nil : ContainerObservation.withoutOutput(record.message)
+    return record.message.isEmpty
+      ? nil : disclose(ContainerObservation.withoutOutput(record.message), ofStack: stack)
   }
 
-  private func document(_ run: JobRun) -> JobRunStatus {
+  private func document(_ run: JobRun, in stack: String) -> JobRunStatus {
     var status = JobRunStatus(
       run: run.number, trigger: .init(rawValue: "\(run.trigger)"), state: .init(rawValue: "\(run.phase)"),
       dueMilliseconds: run.due * 1_000,
@@ -136,12 +140,14 @@ extension ViewReader {
     status.startedMilliseconds = run.startedMilliseconds == 0 ? nil : run.startedMilliseconds
     status.endedMilliseconds = run.endedMilliseconds == 0 ? nil : run.endedMilliseconds
     // Earlier releases recorded a container's output in reasons and messages.
-    status.reason = run.reason == .unstated ? nil : ContainerObservation.withoutOutput(run.reason.description)
+    status.reason =
+      run.reason == .unstated
+      ? nil : disclose(ContainerObservation.withoutOutput(run.reason.description), ofStack: stack)
     status.tasks = run.tasks.map {
       .init(
         id: $0.id.description, slot: $0.slot, node: $0.node, attempt: $0.attempt + 1,
         state: .init(rawValue: "\($0.phase)"),
-        message: message(of: $0), hasLogs: state.tasks.has($0.id))
+        message: message(of: $0, in: stack), hasLogs: state.tasks.has($0.id))
     }
     return status
   }

@@ -52,5 +52,7 @@ struct UpdateCommandGoal: Equatable {
       client: client, service: job, tail: 100, follow: false, json: false, isMasked: true)
     (printer.nodes, printer.shows) = (run.tasks.map(\.node), { own.contains($0.description) })
     try? await printer.run()
+    // A node sends no lines that it cannot mask, and an older one none at all.
+    StandardError.line("tercet: `tercet job logs \(job)` shows all of it, without masks")
   }
 }
