@@ -138,7 +138,10 @@ struct ProblemCauses {
       candidates = [outage, mismatch(of: problem.subject)]
     case .jobWaiting: candidates = [outage, sibling(.volumesSplit)]
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
-    case .taskUnplaceable: candidates = [outage, taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
+    case .taskUnplaceable:
+      candidates = [
+        outage, sibling(.volumesSplit), taskHosts(of: problem).lazy.compactMap(absence(of:)).first,
+      ]
     case .containerFailed, .imagePullFailed:
       let task = reader.state.tasks.values.first {
         $0.node == problem.node && $0.containerName == problem.subject
