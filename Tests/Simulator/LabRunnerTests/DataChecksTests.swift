@@ -116,6 +116,19 @@ struct DataChecksTests {
     #expect(Self.check(history, "shop", has: 1...11, 30...40) == .restoreIsExact)
   }
 
+  @Test(
+    "a restore that fails in its last step leaves the old files or the restored ones, and keeps later ones")
+  func failedOpening() {
+    let history = Self.history([
+      5: .volume(.backup("example/data", .begin(.init(.backup)))), 10: Self.step(5, .stopping),
+      11: Self.step(5, .lastPass), 20: .volume(.backup("example/data", .begin(.init(.restore)))),
+      30: Self.step(20, .stopping), 31: .volume(.endStep("20-5e0a91c4/opening", .init(.failed, "no room"))),
+    ])
+    #expect(Self.check(history, "example/data", has: 101...140) == nil)
+    #expect(Self.check(history, "example/data", has: 101...109, 131...140) == nil)
+    #expect(Self.check(history, "example/data", has: 101...139) == .noLostFile)
+  }
+
   @Test("a move gives up no file, and a release only the earlier ones")
   func moves() {
     let phases: [UInt64: VolumeMove.Phase] = [

@@ -68,7 +68,12 @@ extension ClientHistory {
         return .init(store: "\(run.subject).\(run.other)", time: time...time, source: source)
       }
       guard run.kind != .backup, let stopped = run.done[.stopping] else { return nil }
-      return .init(store: run.subject, time: stopped...(run.succeeded ?? .infinity), source: source)
+      // A volume has one run at a time, and a restore can take the place of one that is stuck.
+      let end =
+        run.succeeded ?? run.failed ?? log.runs.first { $0.subject == run.subject && $0.id > run.id }?.began
+      return .init(
+        store: run.subject, time: stopped...(end ?? .infinity), source: source,
+        hasFailed: run.succeeded == nil)
     }
   }
 

@@ -32,11 +32,17 @@ struct DataChecks {
     var time: ClosedRange<Double>
     /// The new data is this store's at some moment of `point`. Nil if the data is given up, but may stay.
     var source: (store: String, point: ClosedRange<Double>)?
+    /// It may have left the old data.
+    var hasFailed = false
   }
 
   private struct Content {
     var certain = IndexSet()
     var possible = IndexSet()
+
+    func or(_ other: Content) -> Content {
+      Content(certain: certain.intersection(other.certain), possible: possible.union(other.possible))
+    }
   }
 
   var writes: [Write]
@@ -74,15 +80,14 @@ struct DataChecks {
         content.certain.insert(integersIn: write.items)
       }
     }
-    for pending in begun.dropFirst(last.map { $0 + 1 } ?? 0).map(self.content) {
-      content.certain.formIntersection(pending.certain)
-      content.possible.formUnion(pending.possible)
-    }
-    return content
+    return begun.dropFirst(last.map { $0 + 1 } ?? 0).reduce(content) { $0.or(self.content(after: $1)) }
   }
 
   private func content(after replacement: Replacement) -> Content {
-    if let (store, point) = replacement.source { return content(of: store, during: point) }
+    if let (store, point) = replacement.source {
+      let (new, before) = (content(of: store, during: point), replacement.time.lowerBound.nextDown)
+      return replacement.hasFailed ? new.or(content(of: replacement.store, during: before...before)) : new
+    }
     var content = Content()
     for write in writes where write.store == replacement.store {
       content.possible.insert(integersIn: write.items)

@@ -22,6 +22,8 @@ struct DataRun: Codable, Sendable {
   /// When each step had succeeded.
   var done: [Step: Double] = [:]
   var succeeded: Double?
+  /// When a step on a volume failed.
+  var failed: Double?
   /// Its result says that it may lack the newest commits.
   var mayEndEarly = false
 }
@@ -63,6 +65,10 @@ struct DataLog: Codable, Sendable {
     case ("forget", "node"): releases.append(Release(time: lastTime))
     case ("volume", "step") where words.count > 3 && words[3].hasPrefix("done"):
       takeVolumeStep(words[2], message: words.dropFirst(4))
+    case ("volume", "step"):
+      if let place = runs.firstIndex(where: { words[2].hasPrefix("\($0.id)-") }) {
+        runs[place].failed = lastTime
+      }
     case ("volume", let subject), ("database", let subject):
       take(Array(words.dropFirst(2)), about: String(subject.dropLast()), index: index)
     default: break
