@@ -40,6 +40,12 @@ extension Controllers {
       let isSlow = timers.hasHeld(
         .shuttingDown(database: name), for: settings.shutdownCheckpointWithin, &pass)
       if isSlow, !copies.database.isInDoubt, canTakeOver(copies, on: to, input, &pass) { return forward }
+      // It has crashed, and nothing takes its place.
+      if seen.server == .stopped, !isLost,
+        timers.hasHeld(.shuttingDown(database: name), for: settings.databaseRestartWithin, &pass)
+      {
+        return back
+      }
     }
     return timers.hasHeld(.switching(database: name), for: settings.switchoverWithin, &pass) ? back : nil
   }
@@ -60,8 +66,10 @@ extension Controllers {
     // The shutdown checkpoint ends at `position`. A secondary that has received it has all WAL.
     if let forward, let received = copies[to]?.follower?.received, received >= position { return forward }
     if finishesForVisitors(copies, from, to, input, &pass), let forward { return forward }
-    // A lost secondary cannot take over.
-    let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: settings.switchoverWithin, &pass)
+    // A stopped server accepts no new stream, so the rest can arrive only on one that is still open.
+    let patience =
+      copies[to]?.follower?.isStreaming == true ? settings.switchoverWithin : settings.databaseRestartWithin
+    let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: patience, &pass)
     if awaitsMediator(copies.database, toReach: to, input, &pass) { return nil }
     guard isOver || isCutOff || input.silence(of: to) >= settings.nodeLostAfter else { return nil }
     // Return to the old primary unless it is lost. The secondary lacks only unacknowledged writes.
