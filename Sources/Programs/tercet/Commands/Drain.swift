@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 
 struct Drain: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -36,15 +37,32 @@ struct Drain: ClusterCommand {
     func goal(at index: UInt64) -> DrainGoal {
       DrainGoal(index: index, node: node, managers: client.managers.map(\.name))
     }
-    guard moveVolumes, try await hasData(client) else {
+    let needsMoves = moveVolumes ? try await hasData(client) : false
+    guard needsMoves, try await client.supports(.carriesBatches) else {
+      if needsMoves { try await moveOneByOne(client) }
       try await change.make(.drain(node: node), interrupted: interrupted) { goal(at: $0.index) }
       return
     }
     let watch = BatchWatch(client: client, isSilent: cluster.json, timeout: waiting.timeout)
-    try await watch.checkSupport(otherwise: "run `tercet move` for each service that is pinned to \(node)")
     let end = try await watch.run(.evacuate(node: node), interrupted: interrupted)
     if let failure = end.failure { throw change.fail(failure, at: end.index) }
     try await change.finish(with: goal(at: end.index))
+  }
+
+  /// For managers that carry no batches, as during their upgrade.
+  private func moveOneByOne(_ client: OperatorClient) async throws {
+    while true {
+      let status = try await client.status(isCurrent: true)
+      _ = try status.supportedVolumes()
+      guard let service = status.services.first(where: { $0.pin?.node == node })?.name else { return }
+      var index = status.moves?.first { $0.services.contains(service) }?.id
+      if index == nil { index = try await client.submit(.move(MoveOrder(service: service))).index }
+      Interrupt.announce("\(node) is not drained, and the move of \(service) continues; repeat the command")
+      _ = try await Waiting(
+        client: client, options: waiting, isSilent: cluster.json, followUp: "tercet status"
+      )
+      .wait(for: MoveGoal(index: index ?? 0, service: service, isUnchanged: false))
+    }
   }
 
   private func hasData(_ client: OperatorClient) async throws -> Bool {

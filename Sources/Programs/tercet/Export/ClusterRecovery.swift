@@ -12,7 +12,10 @@ struct ClusterRecovery {
   /// - Returns: the restores' warnings.
   func run(progress: (String) -> Void) async throws -> [String] {
     let stacks = importer.export.stacks
-    try await watch.checkSupport(otherwise: "use the `tercet` of their version")
+    guard try await client.supports(.carriesBatches) else {
+      throw CommandFailure(
+        .error, "nothing was changed: upgrade all managers first, or use the `tercet` of their version")
+    }
     try await importer.check()
     Interrupt.announce("the cluster does not have the whole export yet; repeat the command")
     try await importer.prepare(progress: progress)
@@ -26,6 +29,8 @@ struct ClusterRecovery {
       .recover(stacks: stacks.map(\.name)), interrupted: "the cluster restores the data and starts the stacks"
     )
     if let failure = end.failure {
+      // The others have started if only a stack that was resumed or removed is missing.
+      if let status = try? await client.status(isCurrent: true), status.heldStacks == nil { throw failure }
       throw CommandFailure(
         failure.code,
         "\(failure.message ?? "")\nNo stack was started. Remove that cause and repeat the command. It skips "

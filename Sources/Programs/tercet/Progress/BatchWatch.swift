@@ -16,14 +16,6 @@ struct BatchWatch {
   /// For each step.
   let timeout: TimeLimit
 
-  /// - Parameter alternative: the commands that do the same, one step at a time.
-  /// - Throws: `CommandFailure` if a manager is too old for batches.
-  func checkSupport(otherwise alternative: String) async throws {
-    guard try await !client.supports(.carriesBatches) else { return }
-    throw CommandFailure(
-      .error, "nothing was changed: this needs all managers upgraded. Until then, \(alternative)")
-  }
-
   /// - Throws: if it is refused, or the wait ends before it does.
   func run(_ order: BatchOrder, interrupted: String) async throws -> End {
     Interrupt.announce("not confirmed yet: it may still be applied; see `tercet log`")

@@ -20,17 +20,33 @@ final class Restoration {
   func restore(_ volume: VolumeStatus, _ order: BackupOrder, andThen others: [String]) async throws -> String?
   {
     try await check(order)
-    guard !others.isEmpty else {
+    guard !others.isEmpty, try await client.supports(.carriesBatches) else {
       try await restore(order, database: volume.database)
-      return nil
+      return try await restoreOneByOne(others, after: order)
     }
     let watch = BatchWatch(client: client, isSilent: cluster.json, timeout: timeout)
-    try await watch.checkSupport(otherwise: "use the `tercet` of their version")
     let end = try await watch.run(
       .restore(first: order, others: others), interrupted: "the restores continue")
     warnings += end.batch.warnings
     if let failure = end.failure, end.batch.finished.isEmpty { throw failure }
     return end.failure?.message
+  }
+
+  /// For managers that carry no batches, as during their upgrade. Returns why one was not restored, or nil.
+  private func restoreOneByOne(_ volumes: [String], after first: BackupOrder) async throws -> String? {
+    for name in volumes {
+      guard let volume = try await BackupCommand.status(of: name, client).volume, volume.awaitsRestore else {
+        continue
+      }
+      var order = first
+      (order.database, order.label, order.history) = (name, nil, nil)
+      do {
+        try await restore(order, database: volume.database)
+      } catch let failure as CommandFailure where failure.code == .error {
+        return failure.message ?? "volume \(name) was not restored"
+      }
+    }
+    return nil
   }
 
   private func restore(_ order: BackupOrder, database: String?) async throws {
