@@ -150,6 +150,46 @@ struct BatchTests {
     #expect(state.databases["db"]?.backups.run == nil)
   }
 
+  @Test("a recovery goes on with its other stacks when one is resumed", arguments: ["blog", "shop"])
+  mutating func resumed(stack: String) throws {
+    try importShop()
+    startDatabase()
+    replica.accept(
+      .volume(.hold(stack: "blog", true, owner: .recovery)),
+      .deploy(Stack(name: "blog", services: [service("web", [])])),
+      .volume(.beginBatch(.recover(stacks: ["blog", "shop"]))),
+      .volume(.hold(stack: stack, false, owner: .recovery)))
+    #expect((state.volumes["shop/files"]?.backups.run != nil) == (stack == "blog"))
+    if stack == "blog" {
+      endStep()
+      advance()
+      endStep()
+      startDatabase()
+    }
+    advance()
+    #expect(state.heldStacks.isEmpty && batch.outcome?.verdict == .cancelled)
+  }
+
+  @Test("an abandoned volume awaits its turn, unless it starts over", arguments: [false, true])
+  mutating func abandoned(startsOver: Bool) throws {
+    let settings = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
+    var stack = Stack(name: "shop", services: [service("web", ["files", "images"])])
+    stack.volumes = ["files", "images"].map {
+      VolumeSpecification(name: $0, source: "shop_\($0)", backup: settings)
+    }
+    replica.accept(.deploy(stack))
+    replica.accept(
+      .assign(remove: [], add: [task(1, on: "a", revision: state.appliedIndex)]), .health(node: "a", .lost))
+    var (restore, backup) = (BackupRequest(.restore), BackupRequest(.backup))
+    (restore.node, restore.abandonsData, backup.startsOver) = ("b", true, true)
+    replica.accept(.volume(.beginBatch(.restore(volumes: ["shop/files", "shop/images"], restore))))
+    endStep()
+    #expect(state.volumeHold(on: shopWeb) != nil)
+    if startsOver { replica.accept(.volume(.backup("shop/images", .begin(backup)))) }
+    advance()
+    #expect(batch.step?.subject == (startsOver ? nil : "shop/images"))
+  }
+
   @Test("a volume that an operator restores meanwhile is not restored again")
   mutating func overtaken() throws {
     try importShop(isHeld: false)

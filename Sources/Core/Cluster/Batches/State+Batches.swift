@@ -53,7 +53,7 @@ extension State {
       _ = perform(intent, for: batch, time: time, at: index)
       batch.step = DataBatch.Step(id: index, subject: subject, summary: summary)
     case .finish:
-      batch.outcome = BackupOutcome(.succeeded, "")
+      batch.outcome = batch.finalOutcome
       for stack in batch.heldStacks { _ = hold(stack: stack, false, by: .recovery, time: time, at: index) }
       if case .evacuate(let node) = batch.goal,
         case .refused(let reason) = perform(.drain(node: node), for: batch, time: time, at: index)
@@ -70,20 +70,38 @@ extension State {
   /// A step that can no longer be cancelled runs to its end.
   mutating func cancelBatch(_ id: Index, because reason: String, time: Int64, at index: Index) -> Outcome {
     guard var batch = runningBatches.first(where: { $0.id == id }) else { return .unchanged }
-    if let step = batch.step {
-      let moved = volumeMoves.first { $1.id == step.id }?.0
-      let cancel: Intent =
-        moved.map { .volume(.cancelMove($0)) }
-        ?? (volumes.has(step.subject)
-          ? .volume(.backup(step.subject, .cancel)) : .backup(step.subject, .cancel))
-      if moved != nil || restores(of: step).contains(where: { $0.name == step.subject && $0.runs(step) }) {
-        _ = perform(cancel, for: batch, time: time, at: index)
-        endBrokenJointRestores(time: time)
-      }
-    }
+    cancelStep(of: batch, time: time, at: index)
     (batch.step, batch.outcome) = (nil, BackupOutcome(.cancelled, reason))
     store(batch)
     return .accepted
+  }
+
+  private mutating func cancelStep(of batch: DataBatch, time: Int64, at index: Index) {
+    guard let step = batch.step else { return }
+    let moved = volumeMoves.first { $1.id == step.id }?.0
+    let cancel: Intent =
+      moved.map { .volume(.cancelMove($0)) }
+      ?? (volumes.has(step.subject)
+        ? .volume(.backup(step.subject, .cancel)) : .backup(step.subject, .cancel))
+    if moved != nil || restores(of: step).contains(where: { $0.name == step.subject && $0.runs(step) }) {
+      _ = perform(cancel, for: batch, time: time, at: index)
+      endBrokenJointRestores(time: time)
+    }
+  }
+
+  /// The other stacks must not stay stopped because an operator has given up on this one.
+  private mutating func drop(_ stack: String, from batch: DataBatch, time: Int64, at index: Index) {
+    var batch = batch
+    if let subject = batch.step?.subject,
+      volumes[subject]?.stack ?? databases[subject]?.stack ?? stack == stack
+    {
+      cancelStep(of: batch, time: time, at: index)
+      batch.step = nil
+    }
+    batch.heldStacks.removeAll { $0 == stack }
+    batch.droppedStacks.append(stack)
+    if batch.heldStacks.isEmpty, batch.step == nil { batch.outcome = batch.finalOutcome }
+    store(batch)
   }
 
   /// It also takes back a drain that still moves the node's data.
@@ -124,8 +142,7 @@ extension State {
         batch.outcome = BackupOutcome(.failed, "the cluster was recovered meanwhile")
         store(batch)
       } else if let stack = batch.heldStacks.first(where: { !heldStacks.contains($0) }) {
-        _ = cancelBatch(
-          batch.id, because: "stack \(stack) was resumed or removed meanwhile", time: time, at: index)
+        drop(stack, from: batch, time: time, at: index)
       } else if let step = batch.step, let outcome = outcome(of: step, in: batch) {
         if outcome.verdict == .succeeded {
           batch.finished.append(step)
@@ -187,6 +204,15 @@ extension State {
       volumes.map { RestoredData(name: $0, backups: $1.backups) }
       + databases.map { RestoredData(name: $0, backups: $1.backups) }
     return all.filter { $0.runs(step) || $0.backups.lastRestore?.id == step.id }
+  }
+}
+
+extension DataBatch {
+  fileprivate var finalOutcome: BackupOutcome {
+    droppedStacks.isEmpty
+      ? BackupOutcome(.succeeded, "")
+      : BackupOutcome(
+        .cancelled, "stack \(droppedStacks.joined(separator: ", ")) was resumed or removed meanwhile")
   }
 }
 

@@ -68,13 +68,15 @@ extension State {
     let source = volume.specification.source
     guard nodes.has(run.node) else { return cancelEpochs(for: [source], sentBy: nil) }
     let old = nodes(losing: volume, to: run.node)
+    // A batch also restores volumes whose backups only their repository knows.
+    let following = runningBatches.first { $0.step?.id == run.id }?.goal.subjects ?? []
     for node in old {
       let others = companions(of: volume, on: node).filter { run.request.abandonsData || isReplaceable($0) }
       let names = (others + [source]).sorted()
       addStaleCopy(of: storage(named: names, of: users(of: names)), on: node, token: run.token)
       for name in others {
         let declared = backedUpVolume(source: name)
-        let awaitsRestore = isReplaceable(name)
+        let awaitsRestore = isReplaceable(name) || declared.map { following.contains($0.name) } == true
         localVolumes.update(name) { $0.relocate(from: [node], to: run.node, marked: nil) }
         guard let declared else { continue }
         volumes.update(declared.name) {
