@@ -61,14 +61,14 @@ public struct OperationList: Hashable, Codable, Sendable {
   }
 }
 
-/// The intent `{"cancelOperation": "ID"}`. It stands for the cancellation of the operation's kind and subject.
+/// The intent `{"cancelOperation": "ID"}`. See `State.refusal(toCancel:)`.
 public struct OperationCancellation: Hashable, Sendable {
-  let id: String
+  package let id: ClusterOperation.ID
   let intent: Intent
 
   /// Nil if that kind cannot be cancelled.
   public init?(_ id: ClusterOperation.ID) {
     guard let intent = id.cancellation else { return nil }
-    (self.id, self.intent) = ("\(id)", intent)
+    (self.id, self.intent) = (id, intent)
   }
 }

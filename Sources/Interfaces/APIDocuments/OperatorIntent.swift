@@ -363,7 +363,7 @@ extension OperatorIntent: Codable {
     case .move(let order): try container.encode(order, forKey: .move)
     case .hold(let order): try container.encode(order, forKey: .hold)
     case .acceptVolume(let order): try container.encode(order, forKey: .acceptVolume)
-    case .cancelOperation(let order): try container.encode(order.id, forKey: .cancelOperation)
+    case .cancelOperation(let order): try container.encode(order.id.description, forKey: .cancelOperation)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)
     case .drain(let node): try container.encode(NodeChange(node: node), forKey: .drain)
     case .activate(let node): try container.encode(NodeChange(node: node), forKey: .activate)

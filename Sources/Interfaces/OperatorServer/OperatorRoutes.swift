@@ -66,13 +66,16 @@ struct OperatorRoutes {
 
   private func submit(_ request: IntentRequest, of caller: Caller) async throws -> Applied {
     let intent = request.intent.intent
-    // A deployer's rights depend on the deployed state, so the view must be current.
+    // A deployer's rights and a cancellation depend on the state, so the view must be current.
     let isDeployer = caller.grant?.role != .admin
-    if isDeployer { try await gateway.barrier() }
+    let cancelled: ClusterOperation.ID? =
+      if case .cancelOperation(let order) = request.intent { order.id } else { nil }
+    let readsState = isDeployer || cancelled != nil
+    if readsState { try await gateway.barrier() }
     let state = await gateway.view().state
     // Answer a retry from the stored result: otherwise it would be authorized against the state that it has
     // already changed.
-    if isDeployer, let answer = state.requests[request.requestID] {
+    if readsState, let answer = state.requests[request.requestID] {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
     if case .deploy(let stack) = intent,
@@ -82,6 +85,9 @@ struct OperatorRoutes {
     }
     // Until entries are checked when they are applied, one whose result is unknown must not reach the log.
     if let reason = try caller.authorize(intent, in: state), state.featureLevel < .authorizesEntries {
+      return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
+    }
+    if let cancelled, let reason = state.refusal(toCancel: cancelled) {
       return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
     }
     if case .storeAuthority(let key) = request.intent { _ = try authority(key: key) }

@@ -108,6 +108,24 @@ struct OperationTests {
     #expect(![nil, .succeeded, .unknown].contains(replica.state.result(of: id)))
   }
 
+  @Test("the ID of a backup does not cancel the restore that took its place")
+  func replaced() throws {
+    var replica = try replicated()
+    replica.accept(try Self.request("backup"))
+    let id = try #require(replica.state.operations.first?.id)
+    #expect(replica.state.refusal(toCancel: id) == nil)
+    replica.accept(try Self.request("restore"))
+    #expect(replica.state.refusal(toCancel: id) != nil)
+  }
+
+  @Test("of two reasons, a released log stores the one that it did")
+  func releasedOrder() throws {
+    var replica = try replicated(at: FeatureLevel(rawValue: 9))
+    replica.accept(Self.upgrade, .health(node: "a", .lost))
+    let outcome = replica.apply(try Self.request("restore"))
+    #expect(outcome == .refused(reason: "database db: node a is lost; name another with --on"))
+  }
+
   @Test("a restore of release 0.3 does not release the hold of a recovery")
   func holds() throws {
     var replica = try replicated()

@@ -45,7 +45,7 @@ struct RoleTests {
     manager.decide(.rollout(Self.web, revision: revision, .paused(reason: "exit code 3: printed")))
     try await OperatorServerTests.withOperator(manager) { client async throws in
       #expect(try await client.ask("/v1/services").text.contains("printed") == isShown)
-      for path in ["/v1/status", "/v1/history"] {
+      for path in ["/v1/status", "/v1/history", "/v1/operations?id=rollout:shop/web:\(revision)"] {
         let text = try await client.ask(path).text
         #expect(text.contains("exit code 3") && !text.contains("printed"), "\(path)")
       }
@@ -111,7 +111,8 @@ struct RoleTests {
       #expect(try await client.ask("/v1/operations?id=walk").status == 400)
       let status = try await client.ask("/v1/intents", post: Self.request(.cancelOperation(cancellation)))
         .status
-      #expect((status == 403) == (grant != .admin))
+      // That node is not drained.
+      #expect(status == (grant == .admin ? 409 : 403))
     }
   }
 

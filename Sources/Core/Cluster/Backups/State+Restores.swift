@@ -36,7 +36,7 @@ extension State {
       // The stack's own services count too.
       return refusal(of: copy, of: "")
     }
-    if let reason = database.refusalWhilePaused { return reason }
+    if let reason = database.refusalWhilePaused ?? releasedConflict(ofRestoring: database) { return reason }
     guard database.specification.zones.contains(nodes[node]?.zone ?? "") || database.members.contains(node)
     else {
       return "node \(node) is in none of its zones"

@@ -55,6 +55,16 @@ extension State {
     }
   }
 
+  /// Why `id.cancellation` would not end exactly that operation; nil if it would. That intent names only the subject.
+  public func refusal(toCancel id: ClusterOperation.ID) -> String? {
+    guard let operation = operations.first(where: { $0.id == id }) else {
+      return "that operation is not under way; see `tercet operation ls`"
+    }
+    guard operation.isCancellable else { return "\(id.summary) cannot be cancelled any more" }
+    guard id.kind == .jobRun, id.service.flatMap({ jobs[$0]?.activeRuns.count }) != 1 else { return nil }
+    return "job \(id.subject) has further runs; `tercet job stop \(id.subject)` ends them all"
+  }
+
   private func applicant(for intent: Intent, isScheduled: Bool) -> Applicant? {
     switch intent {
     case .promote(let name):

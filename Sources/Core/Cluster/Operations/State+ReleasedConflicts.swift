@@ -11,28 +11,32 @@ extension State {
       guard let database = databases[name],
         database.specification.backup != nil || request.source != nil && request.isInPlace
       else { return nil }
-      let upgrade = request.isInPlace ? database.upgradeConflict : nil
-      return (database.backups.conflict(of: request, for: name) ?? upgrade).map { "database \(name): \($0)" }
+      return database.backups.conflict(of: request, for: name).map { "database \(name): \($0)" }
     case .volume(.backup(let name, .begin(let request))):
       guard let volume = volumes[name], volume.specification.backup != nil else { return nil }
       let move = volumeMoves.first {
-        $1.isTransferring && $1.storage.contains { $0.source == volume.specification.source }
+        request.diagnostic == nil && request.source == nil && $1.isTransferring
+          && $1.storage.contains { $0.source == volume.specification.source }
       }
       return
         (volume.backups.conflict(of: request, for: name) ?? move.map { "\($0.0) is moving; wait for that" })
         .map { "volume \(name): \($0)" }
-    case .volume(.move(let name, let node)):
-      if let running = volumeMoves.values.first(where: { $0.isTransferring && $0.services.contains(name) }) {
-        return "\(name) is moving to node \(running.to); wait for it, or run `tercet move \(name) --cancel`"
+    case .volume(.move(let name, _)):
+      return volumeMoves.values.first { $0.isTransferring && $0.services.contains(name) }.map {
+        "\(name) is moving to node \($0.to); wait for it, or run `tercet move \(name) --cancel`"
       }
-      guard let from = departure(of: name, to: node) else { return nil }
-      let names = storageNames(of: pinGroup(of: name, on: from), on: from)
-      return volumes.values.first {
-        names.contains($0.specification.source) && $0.backups.run?.request.kind == .restore
-      }
-      .map { "\(name) cannot move: volume \($0.name) is being restored, or awaits that" }
     default: return nil
     }
+  }
+
+  // The resources ask the following after checks of their own, because the first reason is the one that is stored.
+
+  func releasedConflict(ofRestoring database: Database) -> String? {
+    featureLevel < .listsOperations ? database.upgradeConflict : nil
+  }
+
+  func hasReleasedConflict(ofMoving volume: VolumeState) -> Bool {
+    featureLevel < .listsOperations && volume.backups.run?.request.kind == .restore
   }
 
   /// Unlike the others, it also ends a copy that has begun.

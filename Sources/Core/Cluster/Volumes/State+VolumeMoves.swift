@@ -64,7 +64,9 @@ extension State {
       return
         "\(reader) reads the same storage and does not fit node \(target); deploy another constraint first"
     }
-    let restored = volumes.values.first { names.contains($0.specification.source) && $0.awaitsRestore }
+    let restored = volumes.values.first {
+      names.contains($0.specification.source) && ($0.awaitsRestore || hasReleasedConflict(ofMoving: $0))
+    }
     return restored.map { "volume \($0.name) is being restored, or awaits that" }
   }
 

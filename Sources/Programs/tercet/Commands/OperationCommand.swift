@@ -89,7 +89,7 @@ struct OperationCommand: ParsableCommand {
       abstract: "Ends an operation early.",
       discussion: """
         It needs the role of the operation's own command. A restore or a move cannot be cancelled once its data is \
-        in place. Services that the operation has stopped start again.
+        in place. Services that the operation has stopped start again, unless they still await a restore.
 
         Examples:
           tercet operation cancel shop/zeo
@@ -117,7 +117,9 @@ struct OperationCommand: ParsableCommand {
       try await Change(client: client, cluster: cluster, waiting: waiting, followUp: "tercet operation ls")
         .make(
           .cancelOperation(order), interrupted: "it is being cancelled; see `tercet operation ls`"
-        ) { OperationsGoal(index: $0.index, ids: [chosen.id], managers: []) }
+        ) {
+          OperationsGoal(index: $0.index, ids: [chosen.id], managers: [], isTooLate: $0.outcome == .unchanged)
+        }
     }
   }
 }
@@ -127,8 +129,11 @@ private struct OperationsGoal: Goal {
   let index: UInt64
   let ids: [String]
   let managers: [String]
+  /// A cancellation has changed nothing.
+  var isTooLate = false
 
   func progress(in report: ProgressReport) -> Progress {
+    if isTooLate { return .failed("it was too late to cancel; see `tercet operation wait \(ids.joined())`") }
     guard let listed = report.operations else {
       return .stuck("manager \(report.answeredBy) lists no operations; upgrade it")
     }
