@@ -218,6 +218,38 @@ struct BatchTests {
     #expect(state.runningBatches.isEmpty && (state.nodes["a"]?.availability == .drained) == succeeds)
   }
 
+  @Test("no second move takes the place of a batch's while its service starts")
+  mutating func secondMove() throws {
+    pin(to: "a")
+    replica.accept(.volume(.beginBatch(.evacuate(node: "a"))))
+    while let move = state.volumeMoves.values.first(where: \.isTransferring) {
+      replica.accept(.volume(.endStep(move.stepID, BackupOutcome(.succeeded, ""))))
+    }
+    let second = Intent.volume(.move(try #require(state.services.keys.first), to: "c"))
+    #expect(replica.apply(second).isRefused)
+    endStep()
+    #expect(batch.finished.count == 1 && replica.apply(second) == .accepted)
+  }
+
+  @Test("restores go on after one that follows the first has failed")
+  mutating func failedVolume() throws {
+    let (names, settings) = (
+      ["x", "y", "z"], BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
+    )
+    var stack = Stack(name: "shop", services: [service("web", names)])
+    stack.volumes = names.map { VolumeSpecification(name: $0, source: "shop_\($0)", backup: settings) }
+    for place in names.indices { stack.volumes?[place].awaitsRestore = true }
+    var request = BackupRequest(.restore)
+    request.node = "b"
+    replica.accept(
+      .deploy(stack), .volume(.beginBatch(.restore(volumes: names.map { "shop/\($0)" }, request))))
+    for verdict in [BackupOutcome.Verdict.succeeded, .failed, .succeeded] {
+      endStep(verdict)
+      advance()
+    }
+    #expect(batch.outcome == BackupOutcome(.failed, "volume shop/y: so it went") && batch.finished.count == 2)
+  }
+
   @Test("activating the node takes its drain back, with the running move")
   mutating func activated() {
     pin(to: "a", "a")

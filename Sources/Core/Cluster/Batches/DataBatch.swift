@@ -32,8 +32,8 @@ public struct DataBatch: Hashable, Sendable {
   public var origin: String
   /// The stacks that a recovery keeps stopped.
   public var heldStacks: [String] = []
-  /// Those that were resumed or removed meanwhile. The recovery goes on with the others.
-  var droppedStacks: [String] = []
+  /// The stacks that were resumed or removed meanwhile, or the volumes whose restore has failed. The others go on.
+  var skipped: [String] = []
   /// The step that runs, or that has ended the batch.
   public var step: Step?
   /// The steps that have succeeded.
@@ -87,7 +87,7 @@ extension DataBatch: WireRecord {
     coder.field(7, &repeats)
     coder.field(8, &warnings)
     coder.field(9, &outcome)
-    coder.field(10, &droppedStacks)
+    coder.field(10, &skipped)
   }
 }
 

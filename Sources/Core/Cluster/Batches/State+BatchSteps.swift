@@ -67,7 +67,7 @@ extension State {
 
   /// Nil if the stack has all its data. A database is restored with the last of its volumes, and so matches all of them.
   private func nextRestore(ofStack stack: String, in batch: DataBatch) -> DataBatch.Next? {
-    guard !batch.droppedStacks.contains(stack) else { return nil }
+    guard !batch.skipped.contains(stack) else { return nil }
     let ownVolumes = volumes.values.filter { $0.stack == stack }
     let ownDatabases = databases.values.filter { $0.stack == stack && $0.specification.backup != nil }
     let runs = ownVolumes.compactMap(\.backups.run) + ownDatabases.compactMap(\.backups.run)
@@ -114,7 +114,9 @@ extension State {
     if let busy = names.first(where: { volumes[$0]?.backups.run?.request.isInPlace == true }) {
       return .wait("volume \(busy) is being restored")
     }
-    let due = names.compactMap { volumes[$0] }.first { !batch.hasFinished($0.name) && $0.awaitsRestore }
+    let due = names.compactMap { volumes[$0] }.first {
+      !batch.hasFinished($0.name) && !batch.skipped.contains($0.name) && $0.awaitsRestore
+    }
     guard let due else { return .finish }
     var own = request
     (own.label, own.history, own.node) = (nil, nil, holder(of: first) ?? request.node)

@@ -53,7 +53,7 @@ extension State {
       _ = perform(intent, for: batch, time: time, at: index)
       batch.step = DataBatch.Step(id: index, subject: subject, summary: summary)
     case .finish:
-      batch.outcome = batch.finalOutcome
+      batch.outcome = finalOutcome(of: batch)
       for stack in batch.heldStacks { _ = hold(stack: stack, false, by: .recovery, time: time, at: index) }
       if case .evacuate(let node) = batch.goal,
         case .refused(let reason) = perform(.drain(node: node), for: batch, time: time, at: index)
@@ -65,6 +65,18 @@ extension State {
     }
     store(batch)
     return .accepted
+  }
+
+  private func finalOutcome(of batch: DataBatch) -> BackupOutcome {
+    guard !batch.skipped.isEmpty else { return BackupOutcome(.succeeded, "") }
+    if case .recover = batch.goal {
+      return BackupOutcome(
+        .cancelled, "stack \(batch.skipped.joined(separator: ", ")) was resumed or removed meanwhile")
+    }
+    let failures = batch.skipped.map {
+      "volume \($0): \(volumes[$0]?.backups.lastRestore?.outcome.message ?? "removed")"
+    }
+    return BackupOutcome(.failed, failures.joined(separator: "; "))
   }
 
   /// A step that can no longer be cancelled runs to its end.
@@ -99,8 +111,8 @@ extension State {
       batch.step = nil
     }
     batch.heldStacks.removeAll { $0 == stack }
-    batch.droppedStacks.append(stack)
-    if batch.heldStacks.isEmpty, batch.step == nil { batch.outcome = batch.finalOutcome }
+    batch.skipped.append(stack)
+    if batch.heldStacks.isEmpty, batch.step == nil { batch.outcome = finalOutcome(of: batch) }
     store(batch)
   }
 
@@ -150,6 +162,10 @@ extension State {
           batch.step = nil
         } else if repeats(step, in: batch) {
           batch.repeats += 1
+          batch.step = nil
+        } else if case .restore = batch.goal, !batch.finished.isEmpty, outcome.verdict != .cancelled {
+          // Some services may need only the other volumes.
+          batch.skipped.append(step.subject)
           batch.step = nil
         } else {
           batch.outcome = outcome
@@ -204,15 +220,6 @@ extension State {
       volumes.map { RestoredData(name: $0, backups: $1.backups) }
       + databases.map { RestoredData(name: $0, backups: $1.backups) }
     return all.filter { $0.runs(step) || $0.backups.lastRestore?.id == step.id }
-  }
-}
-
-extension DataBatch {
-  fileprivate var finalOutcome: BackupOutcome {
-    droppedStacks.isEmpty
-      ? BackupOutcome(.succeeded, "")
-      : BackupOutcome(
-        .cancelled, "stack \(droppedStacks.joined(separator: ", ")) was resumed or removed meanwhile")
   }
 }
 

@@ -13,11 +13,12 @@ private struct Applicant {
   var replacesStuckRestore = false
 
   /// Whether it begins although `other` claims one of its resources. It then ends the other, or runs beside it.
-  func takesPrecedence(over other: ClusterOperation) -> Bool {
+  func takesPrecedence(over other: ClusterOperation, isStepOfBatch: Bool) -> Bool {
     // These never end while a server does not come up, so they must not keep a remedy or a backup away.
     let isRepair = other.kind == .databaseRestart || other.kind == .databaseReinit
     let changesPrimary = other.kind == .switchover || other.kind == .failover
-    let onlyAwaitsServices = other.kind == .volumeMove && other.isIrreversible
+    // A batch needs the result of its move.
+    let onlyAwaitsServices = other.kind == .volumeMove && other.isIrreversible && !isStepOfBatch
     switch kind {
     case .switchover, .databaseUpgrade, .volumeBackup, .volumeDrill: return false
     case .databaseRestart: return other.kind == .databaseRestart
@@ -43,9 +44,10 @@ extension State {
   ///   may be about to be replaced, and a drill also a drained node.
   public func obstacle(to intent: Intent, isScheduled: Bool = false) -> String? {
     guard let applicant = applicant(for: intent, isScheduled: isScheduled) else { return nil }
+    let steps = runningBatches.compactMap(\.step?.id)
     for other in operations
     where other.claims.contains(where: applicant.resources.contains)
-      && !applicant.takesPrecedence(over: other)
+      && !applicant.takesPrecedence(over: other, isStepOfBatch: steps.contains(other.id.number))
     {
       return "\(other.id.summary) is under way; run `tercet operation wait \(other.id)`"
         + (other.isCancellable ? ", or `cancel` in place of `wait`" : "")

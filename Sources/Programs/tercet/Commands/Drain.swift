@@ -49,22 +49,6 @@ struct Drain: ClusterCommand {
     try await change.finish(with: goal(at: end.index))
   }
 
-  /// For managers that carry no batches, as during their upgrade.
-  private func moveOneByOne(_ client: OperatorClient) async throws {
-    while true {
-      let status = try await client.status(isCurrent: true)
-      _ = try status.supportedVolumes()
-      guard let service = status.services.first(where: { $0.pin?.node == node })?.name else { return }
-      var index = status.moves?.first { $0.services.contains(service) }?.id
-      if index == nil { index = try await client.submit(.move(MoveOrder(service: service))).index }
-      Interrupt.announce("\(node) is not drained, and the move of \(service) continues; repeat the command")
-      _ = try await Waiting(
-        client: client, options: waiting, isSilent: cluster.json, followUp: "tercet status"
-      )
-      .wait(for: MoveGoal(index: index ?? 0, service: service, isUnchanged: false))
-    }
-  }
-
   private func hasData(_ client: OperatorClient) async throws -> Bool {
     let status = try await client.status(isCurrent: true)
     return status.services.contains { $0.pin?.nodes.contains(node) == true }

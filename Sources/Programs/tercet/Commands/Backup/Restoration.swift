@@ -32,24 +32,7 @@ final class Restoration {
     return end.failure?.message
   }
 
-  /// For managers that carry no batches, as during their upgrade. Returns why one was not restored, or nil.
-  private func restoreOneByOne(_ volumes: [String], after first: BackupOrder) async throws -> String? {
-    for name in volumes {
-      guard let volume = try await BackupCommand.status(of: name, client).volume, volume.awaitsRestore else {
-        continue
-      }
-      var order = first
-      (order.database, order.label, order.history) = (name, nil, nil)
-      do {
-        try await restore(order, database: volume.database)
-      } catch let failure as CommandFailure where failure.code == .error {
-        return failure.message ?? "volume \(name) was not restored"
-      }
-    }
-    return nil
-  }
-
-  private func restore(_ order: BackupOrder, database: String?) async throws {
+  func restore(_ order: BackupOrder, database: String?) async throws {
     Interrupt.announce("the restore continues; see `tercet status`")
     let reply = try await client.submit(.backup(order))
     let goal = BackupGoal(
