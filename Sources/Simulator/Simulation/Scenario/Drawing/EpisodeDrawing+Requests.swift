@@ -93,7 +93,7 @@ extension EpisodeDrawing {
     }
     switch operation {
     case .protect, .protectJointly: return nil
-    case .move: return hasTwoZones ? ask(30) : nil
+    case .move: return hasTwoZones ? ask(36) : nil
     case .cancelMove: return hasTwoZones ? ask(5).at(2 * justBefore, ask: request(.move)) : nil
     case .release: return hasTwoZones ? ask(5) : nil
     case .backup: return ask(6).at(-1_000, ask: request(.protect))

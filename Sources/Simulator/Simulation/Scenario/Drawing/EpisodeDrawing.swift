@@ -74,7 +74,7 @@ struct EpisodeDrawing: Sendable {
     case .takeOver: return requests([.takeOver(firstMachines[firstMachines.count - 1])])
     case .purge: return requests([.purge(path: "/news", pages: dice.pick([nil, 20], "pages"))])
     case .drain:
-      return requests([.drain(dice.isOne(in: 4, "any") ? anyMachine : machine), .evacuate(machine)])
+      return requests([.drain(dice.isOne(in: 8, "any") ? anyMachine : machine), .evacuate(machine)])
     case .activate: return requests([.activate(machine)])
     case .forget: return requests([.forget(machine)])
     case .replace: return requests([.replace(anyMachine)])
@@ -123,9 +123,9 @@ struct EpisodeDrawing: Sendable {
       dice.weighted([4, 3, 5, 4, 2, 1], "victim")]
   }
 
-  /// Half are between the data zones, which carry the site's own traffic too.
+  /// Most are between the data zones, which carry the site's own traffic too.
   private var link: (from: Target, to: Target) {
-    let names = dice.isOne(in: 2, "data link") ? site.dataZones : site.nodes.map(\.name)
+    let names = dice.isOne(in: 3, "any link") ? site.nodes.map(\.name) : site.dataZones
     let from = dice.below(names.count, "from")
     let to = (from + 1 + dice.below(max(1, names.count - 1), "to")) % names.count
     return (.named(names[from]), .named(names[to]))

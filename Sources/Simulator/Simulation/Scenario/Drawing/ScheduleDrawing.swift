@@ -42,7 +42,8 @@ struct ScheduleDrawing: Sendable {
         return Kind(
           verb: verb, place: place, role: episode.role, weight: episode.weight,
           disrupts: episode.role == .fault && !incident.disrupted.isEmpty,
-          isEnabled: dice.below(8, verb.rawValue, UInt64(place)) < share)
+          // The heaviest kinds are left out less often.
+          isEnabled: dice.below(8, verb.rawValue, UInt64(place)) < min(7, share + Int(episode.weight / 12)))
       }
     }
   }
@@ -92,7 +93,7 @@ struct ScheduleDrawing: Sendable {
   private func overlap(with episode: Episode, _ drawing: EpisodeDrawing) -> [Episode.Step] {
     guard drawing.dice.isOne(in: episode.role == .request ? 2 : 5, "overlap") else { return [] }
     let drains = drawing.dice.isOne(in: 2, "drains")
-    let other = draw("overlap", drawing) { $0.role == .request && (!drains || $0.verb == .drain) }
+    let other = draw("overlap", drawing) { $0.role == .request && (!drains || ($0.verb, $0.place) == (.drain, 0)) }
     return other?.steps(from: drawing.dice.below(anyOf: [500, 3_000], "time of the overlap")) ?? []
   }
 
@@ -121,7 +122,7 @@ struct ScheduleDrawing: Sendable {
   private var opening: [Episode.Step] {
     guard start > 0 else { return [] }
     let drawing = EpisodeDrawing(site: site, dice: dice.own("opening"))
-    let cuts = !dice.isOne(in: 4, "any opening")
+    let cuts = !dice.isOne(in: 6, "any opening")
     guard let fault = draw("first", drawing, { cuts ? $0.verb == .cut : $0.disrupts }) else { return [] }
     return [
       .init(time: start / 6, incidents: fault.steps[0].incidents),
