@@ -25,6 +25,11 @@ extension ClusterSimulation {
     machines[index].revertedInLife = machines[index].life
     for (name, present) in machines[index].databases {
       let earlier = snapshot.databases[name] ?? DatabaseModel()
+      // A snapshot from before its creation or its upgrade would take the only copy, which only a backup survives.
+      let isOnly = machines.count { $0.databases[name]?.identifier == present.identifier } == 1
+      if isDrawn, isOnly && earlier.identifier != present.identifier || !present.upgrade.converted.isEmpty {
+        continue
+      }
       machines[index].databases[name]?.revert(to: earlier)
       fences[name]?[index] = earlier.epoch
       // A timeline that is on no disk any more may begin again.

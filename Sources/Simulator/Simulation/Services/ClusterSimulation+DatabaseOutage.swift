@@ -82,9 +82,14 @@ extension ClusterSimulation {
   /// Acts as an operator after a loss of data, once all faults have ended: for each database that keeps waiting, runs
   /// one of the commands that the status names.
   mutating func followAdvice() {
-    guard losses.isActive, !run(within: .seconds(30), until: { $0.meets(.onePrimary) }), let leader,
-      let state = machines[leader].manager?.state
-    else { return }
+    // The status offers a takeover only after 30 s, and one command may lead to the next.
+    for _ in 0..<3 where losses.isActive && !run(within: .seconds(30), until: { $0.meets(.onePrimary) }) {
+      runNamedCommands()
+    }
+  }
+
+  private mutating func runNamedCommands() {
+    guard let leader, let state = machines[leader].manager?.state else { return }
     for (name, database) in state.databases {
       var named = remedies(for: database, in: state)
       // The status adds this one to a secondary's finding.

@@ -125,6 +125,13 @@ extension ClusterSimulation {
       violate(.validParameters, "\(machines[index].name) was given a parameter that Postgres rejects")
     }
     model.isAlone = action.members.count < 2
+    switch action.step {
+    case .startPrimary, .follow, .promote:
+      guard let own = model.identifier, action.systemIdentifier ?? own == own else {
+        return .failed("the directory does not hold this database's data")
+      }
+    default: break
+    }
     if action.step.setsStandby { model.isSynchronousProven = true }
     switch action.step {
     case .initialize where action.seed != nil:

@@ -17,6 +17,8 @@ struct Episode: Sendable {
   /// Relative to the others of its role.
   var weight: UInt64
   var steps: [Step]
+  /// The ends of other faults would undo its prerequisites, so later episodes wait for those.
+  var needsCalm = false
   /// The states in which a fault is best aimed at it, and how long each may take to come.
   var moments: [(condition: Scenario.Condition, limit: Int)] = []
 

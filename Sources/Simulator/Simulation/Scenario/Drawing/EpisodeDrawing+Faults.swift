@@ -7,7 +7,7 @@ extension EpisodeDrawing {
     func once(_ weight: UInt64) -> Episode { Episode(.fault, weight: weight, incident) }
     func lasting(_ weight: UInt64, until end: Incident) -> Episode { once(weight).at(length, end) }
     let hasLinks = site.nodes.count > 1
-    let failover = modes(.promoting, .solo, .syncing)
+    let failover = modes(.promoting, .promoting, .promoting, .solo, .syncing)
 
     switch incident {
     case .operate(let operation, _): return episode(around: operation)

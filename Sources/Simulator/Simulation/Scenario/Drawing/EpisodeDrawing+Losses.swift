@@ -17,7 +17,7 @@ extension EpisodeDrawing {
   /// An older program could not come back once all that are left have the newer one.
   func removal(of machine: Target) -> Episode? {
     guard outlivesAManager, site.isCurrent else { return nil }
-    return Episode(.loss, weight: 4, .operate(.remove(machine), via: nil))
+    return Episode(.loss, weight: 6, .operate(.remove(machine), via: nil))
       .at(100 + dice.below(anyOf: [3_000, 15_000], "addition"), ask: .add(machine))
   }
 
@@ -51,8 +51,10 @@ extension EpisodeDrawing {
   /// The primary is lost after it went on alone, and an operator chooses the older copy.
   func takeover(by successor: Target) -> Episode? {
     guard outlivesAManager, site.isCurrent, !site.settings.contains(.relaxAfter(nil)) else { return nil }
-    return Episode(.loss, weight: 4, .operate(.takeOver(successor), via: nil))
+    var episode = Episode(.loss, weight: 5, .operate(.takeOver(successor), via: nil))
       .at(-9_000, .isolate(successor)).at(-4_500, .powerOff(firstMachines[0]), .heal(successor))
       .at(length, .start(firstMachines[0]))
+    episode.needsCalm = true
+    return episode
   }
 }

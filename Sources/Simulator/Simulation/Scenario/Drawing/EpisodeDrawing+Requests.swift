@@ -32,7 +32,7 @@ extension EpisodeDrawing {
     case .evacuate(let node):
       return hasVolumes && hasTwoZones ? ask(6).at(drained, ask: .activate(node)) : nil
     case .forget(let node):
-      return hasTwoZones ? ask(4).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
+      return hasTwoZones ? ask(6).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
     case .remove(let node): return removal(of: node)
     case .takeOver(let node): return takeover(by: node)
     case .release: return site.hasStore && hasTwoZones ? ask(6) : nil
@@ -46,7 +46,12 @@ extension EpisodeDrawing {
     case .volume(let operation, _, _): return episode(around: operation)
     case .stack where site.layout == nil: return nil
     case .stack(.deploy): return ask(12)
-    case .stack(.rollBack): return ask(12).at(-50 - dice.below(5_000, "rollout"), ask: request(.deploy))
+    case .stack(.rollBack(let service)):
+      var layout = site.layout ?? VolumeLayout()
+      for place in layout.members.indices where layout.members[place].name == service {
+        layout.members[place].uses[0].isReadOnly.toggle()
+      }
+      return ask(12).at(-50 - dice.below(5_000, "rollout"), ask: .stack(.deploy(layout)))
     case .stack(.remove): return ask(8).at(dice.below(4_000, "absence"), ask: request(.deploy))
     case .cluster(.recover, _): return ask(2)
     case .cluster(.hold, let stack): return ask(2).at(length, ask: .cluster(.resume, of: stack))
@@ -73,7 +78,9 @@ extension EpisodeDrawing {
     case .cancelReinit: return hasTwoZones ? ask(2).at(justBefore, ask: other(.reinit)) : nil
     case .firstZone, .secondZone: return hasTwoZones ? ask(2).at(length, ask: other(.bothZones)) : nil
     case .cancelUpgrade: return ask(2).at(5 * justBefore, ask: other(.upgrade))
-    case .rollBackUpgrade, .finishUpgrade: return ask(3).at(-18_000, ask: other(.upgrade))
+    case .rollBackUpgrade:
+      return ask(4).at(-18_000, ask: other(.upgrade)).passing(running(.upgradeRollback))
+    case .finishUpgrade: return ask(3).at(-18_000, ask: other(.upgrade))
     case .backup: return ask(2).at(-4_000, ask: other(.protect))
     case .backupFirst: return site.has(.cron) ? ask(12).at(-1_000, ask: other(.protect)) : nil
     case .drill, .restore, .restoreBeside: return backedUp(ask(3))
@@ -85,6 +92,20 @@ extension EpisodeDrawing {
     }
   }
 
+  /// A service takes over the volume of another in the other zone, and a move brings its volumes together.
+  private func gathering(weight: UInt64) -> Episode {
+    func deployment(adding members: [VolumeLayout.Member]) -> Operation {
+      var layout = site.layout ?? VolumeLayout()
+      layout.members += members
+      return .stack(.deploy(layout))
+    }
+    let apart = zip(["east", "west"], site.dataZones).map {
+      VolumeLayout.Member(name: $0, uses: [.init(volume: $0)], zone: $1)
+    }
+    return asking(.volume(.move, of: "east", on: machine), weight).at(-4_000, ask: deployment(adding: apart))
+      .at(-1_000, ask: deployment(adding: [.init(name: "east", uses: apart.flatMap(\.uses))]))
+  }
+
   private func episode(around operation: VolumeOperation) -> Episode? {
     guard operation.isOnlyForStore ? site.hasStore : hasVolumes else { return nil }
     func ask(_ weight: UInt64) -> Episode { asking(request(operation), weight) }
@@ -93,16 +114,16 @@ extension EpisodeDrawing {
     }
     switch operation {
     case .protect, .protectJointly: return nil
-    case .move: return hasTwoZones ? ask(36) : nil
+    case .move: return !hasTwoZones ? nil : dice.isOne(in: 5, "split") ? gathering(weight: 40) : ask(40)
     case .cancelMove: return hasTwoZones ? ask(5).at(2 * justBefore, ask: request(.move)) : nil
-    case .release: return hasTwoZones ? ask(5) : nil
+    case .release: return hasTwoZones ? ask(7) : nil
     case .backup: return ask(6).at(-1_000, ask: request(.protect))
     case .cancelBackup:
       return ask(5).at(-3_500, ask: request(.protect)).at(2 * justBefore, ask: request(.backup))
-    case .drill, .restore, .restoreBeside: return backedUp(ask(6))
-    case .restoreElsewhere: return hasTwoZones ? backedUp(ask(7)) : nil
+    case .drill, .restore, .restoreBeside: return backedUp(ask(8))
+    case .restoreElsewhere: return hasTwoZones ? backedUp(ask(10)) : nil
     case .restoreJointly:
-      return ask(10).at(-11_000, ask: .volume(.protectJointly)).at(-10_000, ask: .volume(.backup))
+      return ask(14).at(-11_000, ask: .volume(.protectJointly)).at(-10_000, ask: .volume(.backup))
     case .delete: return ask(3)
     case .accept: return dice.isOne(in: 3, "intact") ? ask(5) : ask(5).at(-3_000, ask: request(.delete))
     }

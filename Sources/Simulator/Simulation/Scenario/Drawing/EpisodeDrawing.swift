@@ -30,7 +30,7 @@ struct EpisodeDrawing: Sendable {
     func requests(_ operations: [Operation]) -> [Incident] { operations.map { .operate($0, via: nil) } }
     switch verb {
     case .cut: return [.cut(link.from, link.to, direction)]
-    case .isolate: return [.isolate(victim)]
+    case .isolate: return [.isolate(dice.isOne(in: 3, "failover") ? primary : victim)]
     case .heal: return [.heal(.all)]
     case .link: return [.link(link.from, link.to, direction, quality)]
     case .clog: return [.clog(link.from, link.to, direction, .milliseconds(length))]
@@ -45,7 +45,7 @@ struct EpisodeDrawing: Sendable {
     case .pause: return [.pause(victim)]
     case .resume: return [.resume(.all)]
     case .reboot: return [.reboot(victims, down: .milliseconds(length))]
-    case .poweroff: return [.powerOff(victims)]
+    case .poweroff: return [.powerOff(dice.isOne(in: 3, "failover") ? primary : victims)]
     case .wipe: return [.wipe(anyMachine)]
     case .snapshot: return [.snapshot(machine)]
     case .revert: return RevertScope.allCases.map { .revert($0 == .machine ? anyMachine : copies.own, $0) }

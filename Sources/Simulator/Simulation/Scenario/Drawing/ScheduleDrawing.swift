@@ -43,7 +43,8 @@ struct ScheduleDrawing: Sendable {
           verb: verb, place: place, role: episode.role, weight: episode.weight,
           disrupts: episode.role == .fault && !incident.disrupted.isEmpty,
           // The heaviest kinds are left out less often.
-          isEnabled: dice.below(8, verb.rawValue, UInt64(place)) < min(7, share + Int(episode.weight / 12)))
+          isEnabled: episode.role == .loss
+            || dice.below(8, verb.rawValue, UInt64(place)) < min(7, share + Int(episode.weight / 12)))
       }
     }
   }
@@ -57,9 +58,10 @@ struct ScheduleDrawing: Sendable {
     let (faults, requests) = dice.pick([(0, 6), (1, 5), (1, 5), (3, 3), (7, 1)], "mix")
     let scale = max(1, span / 25_000)
     let roles: [Episode.Role] =
-      Array(repeating: .fault, count: faults * scale) + Array(repeating: .request, count: requests * scale)
-      + (dice.isOne(in: 2, "loss") ? [.loss] : [])
+      (dice.isOne(in: 2, "loss") ? [.loss] : []) + Array(repeating: .fault, count: faults * scale)
+      + Array(repeating: .request, count: requests * scale)
     var timed = opening + deployment + upgrades
+    var origin = start
     for (number, role) in roles.enumerated() {
       let drawing = EpisodeDrawing(site: site, dice: dice.own("episode", number))
       guard var episode = draw("first", drawing, { $0.role == role }) else { continue }
@@ -68,7 +70,8 @@ struct ScheduleDrawing: Sendable {
       let own = dice.own("beginning", dice.isOne(in: 3, "pairs") ? number / 2 : number)
       let earliest = 1_000 + episode.lead
       let time = earliest + own.below(max(1, span - earliest), "time") + drawing.dice.below(500, "offset")
-      timed += episode.steps(from: start + time)
+      timed += episode.steps(from: origin + (episode.needsCalm ? earliest : time))
+      if episode.needsCalm { origin += episode.lead }
     }
     return ended(timed)
   }
@@ -93,21 +96,22 @@ struct ScheduleDrawing: Sendable {
   private func overlap(with episode: Episode, _ drawing: EpisodeDrawing) -> [Episode.Step] {
     guard drawing.dice.isOne(in: episode.role == .request ? 2 : 5, "overlap") else { return [] }
     let drains = drawing.dice.isOne(in: 2, "drains")
-    let other = draw("overlap", drawing) { $0.role == .request && (!drains || ($0.verb, $0.place) == (.drain, 0)) }
+    let other = draw("overlap", drawing) {
+      $0.role == .request && (!drains || ($0.verb, $0.place) == (.drain, 0))
+    }
     return other?.steps(from: drawing.dice.below(anyOf: [500, 3_000], "time of the overlap")) ?? []
   }
 
   /// A fault in one of the episode's moments, or soon after one of its requests.
   private func interruption(of episode: Episode, _ drawing: EpisodeDrawing) -> [Episode.Step] {
     let dice = drawing.dice
-    guard episode.role != .fault || !episode.moments.isEmpty, dice.isOne(in: 2, "interruption"),
+    guard episode.role != .fault || !episode.moments.isEmpty,
+      dice.below(4, "interruption") < (episode.role == .request && episode.moments.isEmpty ? 2 : 3),
       let fault = draw("interruption", drawing, \.disrupts)
     else { return [] }
     guard !episode.moments.isEmpty, fault.lead == 0 else {
-      let later = episode.steps.filter {
-        $0.time > 0 && $0.time < 10_000 && $0.incidents.contains(where: \.isRequest)
-      }
-      let time = dice.pick([0] + later.map(\.time), "interrupted step")
+      let others = episode.steps.filter { $0.time < 15_000 && $0.incidents.contains(where: \.isRequest) }
+      let time = dice.pick([0] + others.map(\.time), "interrupted step")
       return fault.steps(from: time + fault.lead + dice.below(anyOf: [30, 500, 2_000, 5_000], "delay"))
     }
     var steps = fault.steps(from: 1_000)
