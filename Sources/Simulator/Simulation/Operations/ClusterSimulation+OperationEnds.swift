@@ -103,6 +103,12 @@ extension ClusterSimulation {
         intents.append(.backup(name, .begin(request)))
       }
     }
+    // Every move of the ingress waits for this job, which waits for the store.
+    if state.reroutes(ExampleStack.repair), isStoreRefused(in: state),
+      let node = state.pinnedNode(of: ExampleStack.store)
+    {
+      intents.append(.volume(.accept(source: ExampleStack.storeVolume, node: node)))
+    }
     if let store = state.backedUpVolume(source: ExampleStack.storeVolume), store.awaitsRestore,
       store.backups.run == nil
     {

@@ -12,8 +12,10 @@ extension ExampleStack {
     var template = TaskTemplate(image: "proxy:1")
     template.ports = [Port(target: 8443, published: 8443)]
     template.networks = ["\(web.stack)_default"]
-    var stack = Stack(
-      name: proxy.stack, services: [Service(name: proxy.service, template: template, mode: .global)])
+    var service = Service(name: proxy.service, template: template, mode: .global)
+    // `network join` replaces its tasks.
+    service.update.order = .startFirst
+    var stack = Stack(name: proxy.stack, services: [service])
     stack.ingress = ingress
     return stack
   }
