@@ -127,6 +127,7 @@ extension ClusterSimulation {
   private mutating func drain(_ node: String, via index: Int) {
     let start = now
     var status: DrainStatus?
+    var limit = Self.drainWithin
     while isGoingOn {
       // A request may be lost in a leadership transfer.
       if status?.phase ?? .notDrained == .notDrained { _ = submit(.drain(node: node), to: index) }
@@ -137,7 +138,10 @@ extension ClusterSimulation {
       if let status, status.phase <= .blocked, obstacles.isEmpty { return }
       let isTransferring =
         status == nil || obstacles.allSatisfy { $0 == .leadershipTransfer || $0 == .election }
-      guard now - start > Self.drainWithin + (isTransferring ? Self.transferWithin : .zero) else { continue }
+      if obstacles.contains(.movingIngress(stack: ExampleStack.proxy.stack)) {
+        limit = Self.drainWithin + rateLimitWait
+      }
+      guard now - start > limit + (isTransferring ? Self.transferWithin : .zero) else { continue }
       violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
     }
   }

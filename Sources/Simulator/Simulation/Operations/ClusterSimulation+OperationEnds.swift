@@ -67,7 +67,10 @@ extension ClusterSimulation {
     }.map(\.id)
     guard !awaited.isEmpty else { return }
     var trial = self
-    trial.run(within: Self.operationEndsWithin) {
+    let isLimited = awaited.contains {
+      $0.kind == .ingressMove || $0.subject == ExampleStack.route.description
+    }
+    trial.run(within: Self.operationEndsWithin + (isLimited ? rateLimitWait : .zero)) {
       !$0.operations.running.contains { awaited.contains($0.id) }
     }
     if trial.isGoingOn, let stuck = trial.operations.running.first(where: { awaited.contains($0.id) }) {

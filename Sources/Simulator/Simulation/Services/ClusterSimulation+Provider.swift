@@ -66,6 +66,12 @@ extension ClusterSimulation {
     return stack
   }
 
+  /// The longest that the rate limit may hold up a planned move or its job: nothing while half of it is left.
+  var rateLimitWait: Duration {
+    let attempts = newestState?.jobs[ExampleStack.route]?.runs.flatMap(\.tasks).count ?? 0
+    return attempts * 2 >= Self.rateLimit.count ? Self.rateLimit.period : .zero
+  }
+
   /// An engine starts a task of the job.
   mutating func callProvider(_ launch: TaskLaunch, on index: Int) {
     let task = launch.task.id
