@@ -102,7 +102,7 @@ extension EpisodeDrawing {
     let apart = zip(["east", "west"], site.dataZones).map {
       VolumeLayout.Member(name: $0, uses: [.init(volume: $0)], zone: $1)
     }
-    return asking(.volume(.move, of: "east", on: machine), weight).at(-4_000, ask: deployment(adding: apart))
+    return asking(.volume(.move, of: "east", on: machine), weight).at(-6_000, ask: deployment(adding: apart))
       .at(-1_000, ask: deployment(adding: [.init(name: "east", uses: apart.flatMap(\.uses))]))
   }
 
@@ -114,7 +114,7 @@ extension EpisodeDrawing {
     }
     switch operation {
     case .protect, .protectJointly: return nil
-    case .move: return !hasTwoZones ? nil : dice.isOne(in: 5, "split") ? gathering(weight: 40) : ask(40)
+    case .move: return !hasTwoZones ? nil : dice.isOne(in: 3, "split") ? gathering(weight: 40) : ask(40)
     case .cancelMove: return hasTwoZones ? ask(5).at(2 * justBefore, ask: request(.move)) : nil
     case .release: return hasTwoZones ? ask(7) : nil
     case .backup: return ask(6).at(-1_000, ask: request(.protect))
