@@ -143,6 +143,16 @@ struct DatabaseTests {
     #expect(scene.controllers.problems.map(\.message) == ["database db has no secondary: it runs alone"])
   }
 
+  @Test("the loss of the only copy's data is named, with the restore")
+  func dataGone() {
+    var scene = scene([Self.initializing, Self.solo, Self.syncing])
+    (scene.databases["a"], scene.databases["b"]) = (Self.absent, Self.absent)
+    scene.act()
+    scene.act(after: .seconds(5))
+    #expect(
+      scene.controllers.problems.contains { $0.message.contains("`tercet backup restore db --in-place`") })
+  }
+
   @Test("a database of one zone stays alone without a problem")
   func oneZone() {
     var scene = scene([Self.initializing, Self.solo], zones: ["a"])

@@ -56,6 +56,14 @@ extension Controllers {
     guard let only = database.members.first, database.systemIdentifier != nil else { return }
     let isLost = input.state.nodes[only]?.health != .ready
     guard isLost || database.condition == .failed || !copies.serves(on: only) else { return }
+    if copies[only]?.data == .absent, copies.holders.isEmpty,
+      timers.hasHeld(.onlyCopyFailing(database: name, node: only), for: settings.databaseRestartWithin, &pass)
+    {
+      pass.note(
+        .databasePrimaryLost,
+        "database \(name): its data is gone from \(only), and no reachable node has a copy. Put it back, or run "
+          + "`tercet backup restore \(name) --in-place`", subject: name, node: only)
+    }
     let partner = database.mode.isPromotion ? nil : database.members.dropFirst().first
     let ownLack = copies.lack(of: only)
     let partnersLack = partner.flatMap { copies.lack(of: $0, as: .successor) }
