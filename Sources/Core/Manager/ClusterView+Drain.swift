@@ -37,9 +37,9 @@ extension ClusterView {
     }
     input.orphans = orphans(on: node)
     input.ingresses = ingressPlacements
-    guard state.nodes[node]?.health == .ready else { return input }
     input.operations = state.operations.filter { $0.kind.occupiesNodes && $0.nodes.contains(node) }
       .map { .init(id: "\($0.id)", stopsServices: $0.stopsServices) }
+    guard state.nodes[node]?.health == .ready else { return input }
     input.returningServices = state.servicesReturning(to: node).map(\.description)
     return input
   }

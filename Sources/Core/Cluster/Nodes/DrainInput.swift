@@ -14,9 +14,9 @@ public struct DrainInput: Hashable, Sendable {
   public var ingresses: [IngressPlacement] = []
   /// The node's containers that still run although their tasks were removed.
   public var orphans: [String] = []
-  /// Those that occupy the node; none if it is lost, or a broken machine could never be taken out of service.
+  /// Those that occupy the node, even a lost one: it may be working on, and they outlast a short absence.
   public var operations: [Operation] = []
-  /// See `State.servicesReturning(to:)`.
+  /// See `State.servicesReturning(to:)`. None if the node is lost.
   public var returningServices: [String] = []
 
   public init(node: String, isDrained: Bool, leader: String?, managers: [String]) {

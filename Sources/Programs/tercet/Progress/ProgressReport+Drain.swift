@@ -26,9 +26,9 @@ extension ProgressReport {
         stack: $0.stack, holder: $0.holder, formerHolder: $0.handoverFrom, nodes: $0.nodes.map(\.name),
         fitNodes: $0.fitNodes)
     }
-    guard !lostNodes.contains(node) else { return input }
     input.operations = (operations ?? []).filter { $0.occupiesNodes && $0.nodes.contains(node) }
       .map { .init(id: $0.id, stopsServices: $0.stopsServices) }
+    guard !lostNodes.contains(node) else { return input }
     input.returningServices = returningServices?[node] ?? []
     return input
   }
