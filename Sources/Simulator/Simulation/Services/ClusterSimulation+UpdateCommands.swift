@@ -77,8 +77,12 @@ extension ClusterSimulation {
       {
         violate(.updateCommandsRunOnce, "\(task.containerName) repeats the work of task \(first)")
       }
+      // The same file again repeats a failed command, and a rollback may overtake its start.
       if stage == .after,
-        let old = state.tasks(of: ExampleStack.web).first(where: { $0.revision < run.index })
+        let old = state.tasks(of: ExampleStack.web).first(where: {
+          $0.revision < run.index && $0.id.placedAt < task.id.placedAt
+            && state.services[$0.service]?.template(of: $0.revision)?.image != image
+        })
       {
         violate(
           .updateCommandsRunOnce, "\(task.containerName) starts while \(old.containerName) is not replaced")
