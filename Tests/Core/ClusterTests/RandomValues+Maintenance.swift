@@ -6,6 +6,7 @@ extension RandomValues {
     (upgrade.phase, upgrade.from, upgrade.newIdentifier) = (raw(7), int(), uint())
     (upgrade.onlyChecks, upgrade.wantsRollback) = (bool(), bool())
     (upgrade.failure, upgrade.secondary) = (optional { $0.text() }, optional { $0.text() })
+    upgrade.oldPosition = optional { $0.position() }
     return upgrade
   }
 

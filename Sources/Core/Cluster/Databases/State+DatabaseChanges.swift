@@ -41,12 +41,7 @@ extension State {
     case .validated(let verdict): refusal = database.take(verdict)
     case .completed(let id, let node):
       refusal = database.complete(id, on: node)
-      // The leader also passes over a node that has gone.
-      if let request = before.request, database.request == nil, database.members.contains(node),
-        nodes[node]?.health == .ready
-      {
-        record(.init(request.operationKind, name, id))
-      }
+      if let request = before.request, refusal == nil { record(request, of: database, endedOn: node) }
     case .remove:
       databases[name] = nil
       removedDatabases[name] = RemovedDatabase(epoch: database.epoch + 1)
@@ -56,9 +51,30 @@ extension State {
     if let refusal { return .refused(reason: "database \(name): \(refusal)") }
     if database.systemIdentifier != before.systemIdentifier, featureLevel >= .recordsCommitPositions {
       database.lineage.begin(at: database.epoch)
+      if database.upgrade?.phase == .rolledBack {
+        database.lineage.acknowledged = database.upgrade?.oldPosition
+      } else if featureLevel >= .checksKeptData {
+        database.upgrade?.oldPosition = before.lineage.acknowledged
+      }
     }
     databases[name] = database
     return database == before ? .unchanged : .accepted
+  }
+
+  /// The leader also passes over a node that has gone, and does not copy one that has become the primary. The request
+  /// goes on with the next node then, but does not succeed.
+  private mutating func record(_ request: DatabaseRequest, of database: Database, endedOn node: String) {
+    guard featureLevel >= .listsOperations else { return }
+    let id = ClusterOperation.ID(request.operationKind, database.specification.name, request.id)
+    let passedOver = "\(id.series):passed-over"
+    if !database.members.contains(node) || nodes[node]?.health != .ready
+      || request.kind == .reinit && database.primary == node
+    {
+      completions[passedOver] = id.number
+    }
+    guard database.request == nil else { return }
+    if completions[passedOver] != id.number { record(id) }
+    completions[passedOver] = nil
   }
 
   /// The secondary may then hold the only complete copy.

@@ -79,7 +79,7 @@ extension State {
 }
 
 extension ClusterOperation.ID {
-  fileprivate var series: String { Self(kind, subject).description }
+  var series: String { Self(kind, subject).description }
 }
 
 extension Database {

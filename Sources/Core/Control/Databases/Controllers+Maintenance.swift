@@ -15,6 +15,12 @@ extension Controllers {
     case .upgraded where upgrade.wantsRollback: decision = rollback(upgrade, of: name, input)
     case .upgraded, .rolledBack, .finished, .failed, .checked: decision = nil
     }
+    if case .converted? = decision, input.state.featureLevel >= .checksKeptData,
+      let heard = input.copies(of: database, within: settings.nodeLostAfter).acknowledged,
+      heard != database.lineage.acknowledged
+    {
+      pass.propose(.databaseChange(name, .acknowledged(epoch: database.epoch, heard)))
+    }
     if let decision { pass.propose(.databaseChange(name, .maintenance(decision))) }
     // A primary that is stopped deliberately is not replaced.
     if decision != nil || upgrade.phase == .converting { return true }
@@ -22,7 +28,16 @@ extension Controllers {
     guard upgrade.keepsData, case .solo(let primary) = database.mode,
       let replaced = database.replacedIdentifier
     else { return false }
-    return input.database(name, on: primary)?.systemIdentifier == replaced
+    guard let seen = input.database(name, on: primary), seen.systemIdentifier == replaced else {
+      return false
+    }
+    if upgrade.phase == .upgraded, !seen.keeps(database.systemIdentifier) {
+      pass.note(
+        .databaseNotWritable,
+        "database \(name): \(primary) has lost the upgraded data, as after a return to a snapshot. If that is for "
+          + "good: `tercet db upgrade \(name) --rollback`", subject: name, node: primary)
+    }
+    return true
   }
 
   private func afterChecks(_ upgrade: DatabaseUpgrade, of database: Database, _ input: ControllerInput)
@@ -58,6 +73,16 @@ extension Controllers {
     if let verdict = seen.verdict, verdict.upgrade == upgrade.id, let failure = verdict.failure {
       return .failed(upgrade.id, reason: "\(failure) (on \(upgrade.node))")
     }
+    // A node whose manager has restarted may have returned from a snapshot.
+    let copies = input.copies(of: database, within: settings.nodeLostAfter)
+    if copies[upgrade.node]?.isUnproven == true {
+      if let lack = copies.lack(of: upgrade.node), lack.isBehind {
+        return .failed(upgrade.id, reason: "the data on \(upgrade.node) is not converted: \(lack)")
+      }
+      if copies.awaitsComparison(upgrade.node) {
+        return upgrade.secondary.flatMap { absence(of: $0, upgrade, input) }
+      }
+    }
     // The commit makes this node's copy the only one, so the node has to be there.
     guard seen.convertedFor == upgrade.id, let converted = seen.converted,
       input.hasHeard(upgrade.node), input.silence(of: upgrade.node) < settings.nodeHeardWithin
@@ -80,6 +105,7 @@ extension Controllers {
     -> MaintenanceChange?
   {
     var isComplete = true
+    var shortened: String?
     for node in [upgrade.node, upgrade.secondary].compactMap(\.self)
     where input.silence(of: node) < settings.nodeLostAfter {
       guard let seen = input.database(name, on: node), input.hasHeard(node) else {
@@ -88,9 +114,15 @@ extension Controllers {
       }
       let hasOld = seen.keeps(upgrade.oldIdentifier) || seen.systemIdentifier == upgrade.oldIdentifier
       if hasOld, seen.maintenance.installed.contains(upgrade.from) {
-        return .rolledBack(upgrade.id, node: node)
+        let isBehind =
+          seen.systemIdentifier == upgrade.oldIdentifier
+          && upgrade.oldPosition.flatMap { seen.position?.reaches($0) } == false
+        guard isBehind else { return .rolledBack(upgrade.id, node: node) }
+        shortened = node
       }
     }
+    // It does not start until an operator accepts the loss.
+    if isComplete, let shortened { return .rolledBack(upgrade.id, node: shortened) }
     let reason = "no reachable node has both the old data and the programs of Postgres \(upgrade.from)"
     return isComplete ? .failed(upgrade.id, reason: reason) : nil
   }

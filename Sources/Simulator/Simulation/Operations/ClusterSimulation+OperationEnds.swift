@@ -91,12 +91,25 @@ extension ClusterSimulation {
     }
   }
 
+  /// A revert has taken the only copy of data that was made after the snapshot.
+  private func remedyForVanishedData(of database: Database) -> Intent? {
+    let name = database.specification.name
+    let copies = machines.compactMap { $0.databases[name] }
+      .flatMap { [$0] + $0.upgrade.kept + $0.upgrade.converted.map(\.data) }
+    guard let identifier = database.systemIdentifier, !copies.contains(where: { $0.identifier == identifier })
+    else { return nil }
+    if database.upgrade?.phase == .upgraded { return .databaseChange(name, .maintenance(.rollBackUpgrade)) }
+    return databaseNames.contains(name)
+      ? .backup(name, .begin(BackupRequest(.restore))) : .databaseChange(name, .remove)
+  }
+
   private func decisions(in state: State) -> [Intent] {
     var intents: [Intent] = state.heldStacks.filter { state.recovery(of: $0) == nil }.map {
       .volume(.hold(stack: $0, false, owner: .recovery))
     }
     for (name, database) in state.databases {
       if database.isPaused { intents.append(.databaseChange(name, .resume)) }
+      if losses.hasReverted, let remedy = remedyForVanishedData(of: database) { intents.append(remedy) }
       // The cron job waits for this backup.
       if name == operations.backupFirst?.database, database.backups.run == nil,
         database.backups.isSuspended || database.backups.failures > 0

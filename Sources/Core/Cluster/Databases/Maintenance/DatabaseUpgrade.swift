@@ -37,6 +37,8 @@ public struct DatabaseUpgrade: Hashable, Sendable {
   /// The database's epoch when the phase began. Any other step of the database ends the checks or the conversion.
   public var epoch: UInt64
   public var oldIdentifier: UInt64
+  /// How far the old data's acknowledged commits reach. A node that has returned from a snapshot has less.
+  public var oldPosition: WALPosition?
   /// 0 until the conversion is committed.
   public var newIdentifier: UInt64 = 0
   /// An operator has asked for the old data; the leader has to find a node that has it.

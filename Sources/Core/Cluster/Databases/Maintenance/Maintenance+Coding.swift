@@ -16,6 +16,7 @@ extension DatabaseUpgrade: WireRecord {
     coder.field(10, &wantsRollback)
     coder.field(11, &failure)
     coder.field(12, &secondary)
+    coder.field(13, &oldPosition)
   }
 }
 
