@@ -72,6 +72,7 @@ extension DatabaseChange {
     switch self {
     case .restart, .reinit, .pause, .resume, .remove, .completed: .databaseCommands
     case .validated: .validatesParameters
+    case .maintenance(.adopted): .adoptsUpgrades
     case .maintenance: .maintainsDatabases
     case .cancelReinit: .cancelsReinits
     case .failed, .recovered: .recordsDatabaseFailures

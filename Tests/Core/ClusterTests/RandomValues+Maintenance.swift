@@ -15,7 +15,7 @@ extension RandomValues {
   }
 
   mutating func maintenanceChange() -> MaintenanceChange {
-    switch below(9) {
+    switch below(10) {
     case 0: .upgrade(to: int(), onlyChecks: bool())
     case 1: .cancelUpgrade
     case 2: .rollBackUpgrade
@@ -24,6 +24,7 @@ extension RandomValues {
     case 5: .converted(uint(), systemIdentifier: uint())
     case 6: .rolledBack(uint(), node: text())
     case 7: .failed(uint(), reason: text())
+    case 8: .adopted(upgrade())
     default: .vacuum(vacuumRun())
     }
   }

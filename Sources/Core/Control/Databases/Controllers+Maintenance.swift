@@ -4,8 +4,12 @@ import Raft
 extension Controllers {
   /// Moves a database's upgrade on. Returns whether its replication has to stand still meanwhile.
   func decideUpgrade(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
-    guard let upgrade = database.upgrade else { return false }
     let name = database.specification.name
+    if let lost = lostUpgrade(of: database, input) {
+      pass.propose(.databaseChange(name, .maintenance(.adopted(lost))))
+      return true
+    }
+    guard let upgrade = database.upgrade else { return false }
     let decision: MaintenanceChange?
     switch upgrade.phase {
     case _ where upgrade.isUnderWay && database.activeUpgrade == nil:
@@ -38,6 +42,34 @@ extension Controllers {
           + "good: `tercet db upgrade \(name) --rollback`", subject: name, node: primary)
     }
     return true
+  }
+
+  /// An upgrade that only the managers before a recovery knew to be committed. Its data has the newest commits, and
+  /// would count as another database's.
+  private func lostUpgrade(of database: Database, _ input: ControllerInput) -> DatabaseUpgrade? {
+    guard database.isInDoubt, input.state.featureLevel >= .adoptsUpgrades,
+      database.upgrade?.isUnderWay != true,
+      let old = database.systemIdentifier
+    else { return nil }
+    let copies = input.copies(of: database, within: settings.nodeLostAfter)
+    guard copies.holders.allSatisfy({ copies[$0]?.primary == nil }) else { return nil }
+    for node in database.members {
+      guard let seen = copies[node], !seen.isMarkedAsStandby, let new = seen.systemIdentifier, new != old,
+        new != database.replacedIdentifier
+      else { continue }
+      // The old data beside it shows its descent. Once that is deleted, only a conversion that the log began does.
+      let version = seen.maintenance.version
+      let begun = database.upgrade.flatMap {
+        $0.phase == .failed && $0.to == version && $0.from > 0 ? $0.from : nil
+      }
+      guard let from = seen.maintenance.kept.first(where: { $0.systemIdentifier == old })?.version ?? begun,
+        from < version
+      else { continue }
+      var upgrade = DatabaseUpgrade(id: 0, to: version, node: node, epoch: database.epoch, oldIdentifier: old)
+      (upgrade.from, upgrade.newIdentifier) = (from, new)
+      return upgrade
+    }
+    return nil
   }
 
   private func afterChecks(_ upgrade: DatabaseUpgrade, of database: Database, _ input: ControllerInput)

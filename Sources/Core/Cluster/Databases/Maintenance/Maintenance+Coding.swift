@@ -55,6 +55,7 @@ extension MaintenanceChange: WireRecord {
         if case .failed(let id, let reason) = $0 { (id, reason) } else { nil }
       }
       $0.add(10, Self.vacuum) { if case .vacuum(let run) = $0 { run } else { nil } }
+      $0.add(11, Self.adopted) { if case .adopted(let upgrade) = $0 { upgrade } else { nil } }
     }
   }
 }

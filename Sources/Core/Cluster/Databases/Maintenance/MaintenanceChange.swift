@@ -16,6 +16,8 @@ public enum MaintenanceChange: Hashable, Sendable {
   case rolledBack(Index, node: String)
   /// The upgrade, or the requested rollback, is abandoned.
   case failed(Index, reason: String)
+  /// A recovery has lost the entries of this upgrade, and its node has the upgraded data in use.
+  case adopted(DatabaseUpgrade)
   case vacuum(VacuumRun)
 
   var summary: String {
@@ -26,6 +28,7 @@ public enum MaintenanceChange: Hashable, Sendable {
     case .rollBackUpgrade: "roll the upgrade back"
     case .finishUpgrade: "finish the upgrade"
     case .checked: "the upgrade's checks have passed"
+    case .adopted(let upgrade): "the upgraded data on \(upgrade.node) is in force again"
     case .converted: "the upgraded data is in force"
     case .rolledBack(_, let node): "the old data on \(node) is in force again"
     case .failed(_, let reason): "upgrade or rollback abandoned: \(reason)"
@@ -36,7 +39,7 @@ public enum MaintenanceChange: Hashable, Sendable {
   /// The reason under which the database's history lists it; nil if it does not change the mode.
   var transitionReason: DatabaseTransition.Reason? {
     switch self {
-    case .converted: .upgraded
+    case .converted, .adopted: .upgraded
     case .rolledBack: .upgradeRolledBack
     default: nil
     }
@@ -74,6 +77,12 @@ extension Database {
       guard var next = activeUpgrade, next.id == id, next.phase == .converting else { return Self.outdated }
       (next.phase, next.newIdentifier) = (.upgraded, identifier)
       replaceData(by: identifier, version: next.to, on: next.node, next)
+    case .adopted(var next):
+      guard isInDoubt, next.epoch == epoch, next.oldIdentifier == systemIdentifier else {
+        return Self.outdated
+      }
+      (next.id, next.phase) = (index, .upgraded)
+      replaceData(by: next.newIdentifier, version: next.to, on: next.node, next)
     case .rolledBack(let id, let node):
       guard var next = upgrade, next.id == id, next.wantsRollback else { return Self.outdated }
       (next.phase, next.wantsRollback) = (.rolledBack, false)
