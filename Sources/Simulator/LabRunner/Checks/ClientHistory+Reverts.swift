@@ -17,7 +17,8 @@ extension ClientHistory {
     if let last = reverts.last, !wasReplicated(after: last.time, until: revert.time) { return false }
     guard revert.zone.hasData else { return true }
     // Only the workload's own database is watched for this, and only within one history.
-    guard writes.allSatisfy({ $0.database == database }), log.runs.allSatisfy({ log.opening(by: $0) == nil })
+    guard writes.allSatisfy({ $0.database == database }),
+      log.runs.allSatisfy({ [.backup, .drill, .move].contains($0.kind) })
     else {
       return false
     }
