@@ -86,10 +86,16 @@ extension Database {
   fileprivate func result(ofChangeSince index: Index) -> ClusterOperation.Result? {
     let steps = transitions.drop { $0.index != index }
     guard let first = steps.first?.mode, first.changesPrimary,
-      let end = steps.first(where: { !$0.mode.changesPrimary })?.mode
+      let place = steps.firstIndex(where: { !$0.mode.changesPrimary })
     else { return nil }
+    let end = steps[place].mode
     let successor = first.isPromotion ? first.members.first : first.members.last
-    return end.primary == successor ? .succeeded : .failed("the database went on \(end.summary)")
+    guard end.primary == successor else { return .failed("the database went on \(end.summary)") }
+    // A takeover, a rollback, a recovery or an abandoned promotion may name the successor before it serves.
+    guard case .promoting = steps[place - 1].mode, steps[place].reason == nil,
+      steps[place].epoch == steps[place - 1].epoch + 1
+    else { return .cancelled("another decision took its place; the database went on \(end.summary)") }
+    return .succeeded
   }
 }
 

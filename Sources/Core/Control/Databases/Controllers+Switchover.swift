@@ -73,7 +73,9 @@ extension Controllers {
     if awaitsMediator(copies.database, toReach: to, input, &pass) { return nil }
     guard isOver || isCutOff || input.silence(of: to) >= settings.nodeLostAfter else { return nil }
     // Return to the old primary unless it is lost. The secondary lacks only unacknowledged writes.
-    guard copies.database.specification.relaxAfter != nil else {
+    // A secondary that is there, and restarted without the last WAL, can get it only from a running primary.
+    let needsPrimary = copies.lack(of: to, as: .successor) == .behindCopy(on: from)
+    guard copies.database.specification.relaxAfter != nil || needsPrimary else {
       guard forward == nil else { return forward }
       pass.note(
         .databaseWritesBlocked,
