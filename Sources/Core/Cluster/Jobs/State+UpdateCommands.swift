@@ -116,6 +116,8 @@ extension State {
       }
       if case .rollingBack? = services[name]?.rollout?.phase, services[name]?.gate == .open {
         followRollback(of: name, in: job, skipping: run.trigger == .deploy)
+        // The job has a new revision, and would keep a rollout until the next entry.
+        if featureLevel >= .listsOperations, services[job]?.rollout != nil { recordJobs(after: proposal) }
       }
       guard job == UpdateCommands.Stage.before.job(of: name), services[name]?.gate != .open else {
         continue
