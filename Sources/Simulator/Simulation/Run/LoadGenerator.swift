@@ -155,6 +155,12 @@ struct LoadGenerator: Sendable {
   private static func operation(
     _ call: ClusterSimulation.Call, on register: ClusterSimulation.Register, isInLog: () -> Bool
   ) -> RegisterHistory.Operation? {
+    // A manager that joins under the name of a removed one activates that node, when it first connects.
+    if case .managers(let change) = call.intent, let name = change.adding?.name,
+      register == .drained(node: name), isInLog()
+    {
+      return RegisterHistory.Operation(.write(0), called: call.called, returned: .never)
+    }
     switch call.answer {
     case .current:
       guard let value = call.reads[register] else { return nil }
