@@ -20,6 +20,8 @@ struct CommittedUpgrade: Sendable {
   let rows: ClusterSimulation.Acknowledged?
   let timeline: UInt64?
   var isRolledBack = false
+  /// The system identifier of the data that an operator has given up by finishing it.
+  var discarded: UInt64?
 }
 
 // MARK: Upgrades and vacuums
@@ -44,9 +46,7 @@ extension ClusterSimulation {
       return .failed("the server's tool failed")
     }
     if case .discard(let identifier) = step {
-      if let database = newestDatabases?[name], database.upgrade?.keepsData == true,
-        database.replacedIdentifier == identifier
-      {
+      if !operations.upgrades.contains(where: { $0.discarded == identifier }) {
         violate(
           .upgradeKeepsData, "\(machines[index].name) deleted kept data of \(name) before it was told to")
       }
@@ -124,6 +124,7 @@ extension ClusterSimulation {
     let (known, isRolledBack) = (
       operations.upgrades[place], database.systemIdentifier == upgrade.oldIdentifier
     )
+    if upgrade.phase == .finished { operations.upgrades[place].discarded = database.replacedIdentifier }
     // A recovery may lose a rollback.
     operations.upgrades[place].isRolledBack = isRolledBack
     guard isRolledBack, !known.isRolledBack else { return }

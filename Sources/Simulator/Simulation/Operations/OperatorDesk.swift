@@ -59,7 +59,10 @@ extension ClusterSimulation {
   }
 
   mutating func redeploy(_ name: String, via index: Int, _ change: (inout Stack) -> Void) -> [UInt64] {
-    guard let state = newestState, state.stacks.contains(name) else { return [] }
+    // A manager that has just started may show a stack without its later parts.
+    guard let state = newestState, state.stacks.contains(name),
+      state.appliedIndex >= invariants.appliedAnywhere
+    else { return [] }
     var stack = keepingChoices(in: state.deployedStack(name))
     change(&stack)
     // An edit that is refused is taken back, and `stack deploy` spells out its whole file.
