@@ -79,7 +79,11 @@ extension ClusterSimulation {
       machines.contains { $0.zone == zone && !removed.contains($0.id) }
     }
     guard zones > 1 else { return isOnlyInItsZone(database) }
-    guard case .sync(_, let secondary) = database.mode else { return false }
+    // A damaged primary is about to be replaced.
+    guard case .sync(let primary, let secondary) = database.mode,
+      machine(named: primary).flatMap({ machines[$0].databases[database.specification.name] })?.isDamaged
+        != true
+    else { return false }
     return machines.indices.contains {
       let model = machines[$0].databases[database.specification.name]
       return machines[$0].name == secondary && source(of: database.specification.name, standby: $0) != nil

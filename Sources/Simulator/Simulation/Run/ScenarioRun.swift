@@ -56,6 +56,8 @@ public struct ScenarioRun: Sendable {
     simulation.losses.isActive = scenario.steps.flatMap(\.incidents).contains {
       switch $0 {
       case .revert, .postgres(_, .damage), .operate(.takeOver, _): true
+      // Its operator may have to choose between two histories.
+      case .recover: scenario.allowsMisses
       default: false
       }
     }
