@@ -25,9 +25,9 @@ extension ClusterSimulation {
     machines[index].revertedInLife = machines[index].life
     for (name, present) in machines[index].databases {
       let earlier = snapshot.databases[name] ?? DatabaseModel()
-      // A snapshot from before its creation or its upgrade would take the only copy, which only a backup survives.
-      let isOnly = machines.count { $0.databases[name]?.identifier == present.identifier } == 1
-      if isDrawn, isOnly && earlier.identifier != present.identifier || !present.upgrade.converted.isEmpty {
+      // A snapshot from before its creation, restore or upgrade would take the only copy, which only a backup survives.
+      let isOnly = machines.count { $0.databases[name]?.line == present.line } == 1
+      if isDrawn, isOnly && earlier.line != present.line || !present.upgrade.converted.isEmpty {
         continue
       }
       machines[index].databases[name]?.revert(to: earlier)
