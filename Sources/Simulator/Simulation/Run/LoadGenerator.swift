@@ -129,7 +129,13 @@ struct LoadGenerator: Sendable {
   func histories(
     of simulation: ClusterSimulation, initial: Int
   ) -> [(register: ClusterSimulation.Register, history: RegisterHistory)] {
-    let calls = tokens.compactMap { token in simulation.calls[token].map { (token: token, call: $0) } }
+    // The operator at the end of a run adds managers too.
+    let changes = simulation.calls.keys.sorted().filter {
+      if case .managers = simulation.calls[$0]?.intent { !tokens.contains($0) } else { false }
+    }
+    let calls = (tokens + changes).compactMap { token in
+      simulation.calls[token].map { (token: token, call: $0) }
+    }
     // A forgotten node registers as a new one whenever it next reports, and an evacuated one is drained by the leader.
     let unchecked = calls.compactMap { entry -> String? in
       switch entry.call.intent {
