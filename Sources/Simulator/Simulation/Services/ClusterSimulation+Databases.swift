@@ -12,7 +12,7 @@ extension ClusterSimulation {
       model.identifier.map {
         .present(
           systemIdentifier: $0, timeline: model.timeline, standby: model.isMarkedStandby,
-          shutdown: model.shutdown, end: model.server == .stopped ? model.wal.position : nil)
+          shutdown: model.shutdown, end: model.knownEnd)
       } ?? .absent
     let server: DatabaseObservation.Server =
       switch model.server {

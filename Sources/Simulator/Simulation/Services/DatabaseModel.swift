@@ -100,6 +100,11 @@ public struct DatabaseModel: Sendable {
   var isServing: Bool { server == .primary && !isFrozen }
   var takesClients: Bool { isServing && !isFenced && !isDamaged }
   var isReplayPaused: Bool { server == .standby && limits.running < limits.required }
+  /// As `StoredData` reports it: a standby that has received nothing yet shows the WAL that it started on.
+  var knownEnd: LSN? {
+    if server == .stopped { return wal.position }
+    return server == .standby && received == 0 ? wal.position(at: flushed) : nil
+  }
   /// Records that a crash may take.
   var unflushed: Int { wal.count - flushed }
 
