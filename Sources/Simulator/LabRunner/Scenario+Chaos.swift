@@ -19,15 +19,56 @@ extension Scenario {
       // Plone and Solr take long to start.
       scenario.eventually?.within = .seconds(300)
     }
-    for place in scenario.steps.indices {
-      if case .when(.bound(let bound), _) = scenario.steps[place].trigger, !bound.measure.isVisibleOnLab {
-        scenario.steps[place].trigger = .then(.milliseconds(100))
-      }
-    }
+    let steps = scenario.stepsForLab
+    // About the time that the first backups take.
+    if steps.count > scenario.steps.count { scenario.load.until = scenario.load.until + .seconds(20) }
+    scenario.steps = steps
     let incidents = scenario.steps.flatMap(\.incidents)
     // Half an hour has room for about twenty runs, so most should put data at stake.
     let isWorthwhile = isPlone || seed % 4 == 0 || incidents.contains(where: \.transfersData)
     return isWorthwhile && incidents.contains(where: \.isFault) ? scenario : nil
+  }
+
+  /// The first backups come before all faults. A real one is slow, and a restore would end it and find nothing.
+  /// Each later step therefore counts from the one before.
+  private var stepsForLab: [Step] {
+    var (protections, backups): ([Incident], [Incident]) = ([], [])
+    for incident in steps.flatMap(\.incidents) where !(protections + backups).contains(incident) {
+      guard case .operate(let operation, _) = incident else { continue }
+      switch operation {
+      case .stack(.deploy) where protections.isEmpty, .database(.protect, _), .volume(.protect, _, _),
+        .volume(.protectJointly, _, _):
+        protections.append(incident)
+      case .database(.backup, _), .volume(.backup, _, _): backups.append(incident)
+      default: break
+      }
+    }
+    var result: [Step] = []
+    var rest = steps
+    if !backups.isEmpty {
+      result = protections.map { Step(.then(.seconds(1)), [$0]) } + [Step(.then(.seconds(3)), backups)]
+      result.append(Step(.then(.seconds(2)), [.operate(.purge(path: "/backing-up"), via: nil)]))
+      result.append(
+        Step(.when(.operation(nil), within: .seconds(45)), [.operate(.purge(path: "/backed-up"), via: nil)]))
+      // The stack's first deployment would take the backups away again.
+      if let first = rest.firstIndex(where: { $0.incidents.first == protections.first }) {
+        rest.remove(at: first)
+      }
+    }
+    var last = Duration.zero
+    for var step in rest {
+      switch step.trigger {
+      case .at(let time):
+        step.trigger = .then(.milliseconds(min(time.milliseconds - last.milliseconds, 15_000)))
+        last = time
+      case .when(.bound(let bound), _) where !bound.measure.isVisibleOnLab:
+        step.trigger = .then(.milliseconds(100))
+      case .when, .then: break
+      }
+      result.append(step)
+    }
+    if case .then(let delay)? = result.first?.trigger { result[0].trigger = .at(delay) }
+    return result
   }
 }
 
