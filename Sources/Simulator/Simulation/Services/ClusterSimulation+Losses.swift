@@ -153,6 +153,10 @@ extension ClusterSimulation {
         losses[name].reverted[index] = nil
         continue
       }
+      // Data from before an upgrade is recognised by its system identifier.
+      if let found = machines[index].databases[name]?.identifier, found != database.systemIdentifier {
+        continue
+      }
       let kept = own.lastMark(in: losses[name].acknowledged).count
       let holders = machines.indices.filter {
         $0 != index && wal(of: name, on: $0).count > own.count
