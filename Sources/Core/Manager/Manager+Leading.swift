@@ -95,12 +95,13 @@ extension Manager {
     }?.id
   }
 
-  /// Whether a manager is out of touch with another one that this one hears. As the leader it would lose that one.
+  /// Whether a manager is out of touch with a whole zone that this one hears. As the leader it would lose that zone.
   private func isAtCut(_ name: String, at now: Instant) -> Bool {
     let unheard = reporting.reports[name]?.unheard ?? []
-    return freshReports(at: now).contains {
-      unheard.contains($0.description.name) || $0.unheard?.contains(name) == true
-    }
+    let heard = freshReports(at: now).filter(\.description.isManager)
+    let reached = heard.filter { !unheard.contains($0.description.name) && $0.unheard?.contains(name) != true }
+    let zones = reached.map(\.description.zone) + [configuration.node.zone]
+    return heard.contains { !zones.contains($0.description.zone) }
   }
 
   /// A lower rank is preferred as the leader.

@@ -57,10 +57,13 @@ extension ControllerInput {
   fileprivate func isDeaf(_ node: String) -> Bool { reports[node]?.unheard?.contains(leader) == true }
 
   /// A manager in touch with the leader that has not reported the node as silent. A witness that has just started counts.
+  /// Nil unless the leader is out of touch with the node's whole zone.
   func mediator(to node: String, _ settings: ControlSettings) -> String? {
     guard state.nodes[node]?.description.isManager == true, state.nodes[node]?.isRemovedManager == nil else {
       return nil
     }
+    let neighbours = state.nodes.values.filter { $0.zone == state.nodes[node]?.zone && $0.description.isManager }
+    guard !neighbours.contains(where: { isInTouch(with: $0.name, settings) }) else { return nil }
     let unheardByNode = report(of: node, within: settings.nodeHeardWithin)?.unheard ?? []
     return reports.keys.first { other in
       guard other != leader, other != node, isInTouch(with: other, settings), !unheardByNode.contains(other),
