@@ -99,7 +99,9 @@ extension Manager {
   private func isAtCut(_ name: String, at now: Instant) -> Bool {
     let unheard = reporting.reports[name]?.unheard ?? []
     let heard = freshReports(at: now).filter(\.description.isManager)
-    let reached = heard.filter { !unheard.contains($0.description.name) && $0.unheard?.contains(name) != true }
+    let reached = heard.filter {
+      !unheard.contains($0.description.name) && $0.unheard?.contains(name) != true
+    }
     let zones = reached.map(\.description.zone) + [configuration.node.zone]
     return heard.contains { !zones.contains($0.description.zone) }
   }

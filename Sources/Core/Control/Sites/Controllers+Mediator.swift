@@ -62,7 +62,9 @@ extension ControllerInput {
     guard state.nodes[node]?.description.isManager == true, state.nodes[node]?.isRemovedManager == nil else {
       return nil
     }
-    let neighbours = state.nodes.values.filter { $0.zone == state.nodes[node]?.zone && $0.description.isManager }
+    let neighbours = state.nodes.values.filter {
+      $0.zone == state.nodes[node]?.zone && $0.description.isManager
+    }
     guard !neighbours.contains(where: { isInTouch(with: $0.name, settings) }) else { return nil }
     let unheardByNode = report(of: node, within: settings.nodeHeardWithin)?.unheard ?? []
     return reports.keys.first { other in

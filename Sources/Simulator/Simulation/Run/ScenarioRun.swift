@@ -323,7 +323,10 @@ public struct ScenarioRun: Sendable {
       .max()
     let calm = max(lastStep + .seconds(2), (unanswered ?? .origin) + Self.requestLifetime)
     if calm > simulation.now { simulation.run(for: calm - simulation.now) }
+    let before = simulation.now
     simulation.replaceUnrecognizedManagers()
+    // A machine that has only just joined has its databases to copy.
+    if simulation.now > before { simulation.run(within: .seconds(6)) { $0.meets(.onePrimary) } }
     if simulation.hasDrained { activateAll() }
     simulation.followAdvice()
     simulation.finishOperations()
