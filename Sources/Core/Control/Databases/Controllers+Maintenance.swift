@@ -3,7 +3,9 @@ import Raft
 
 extension Controllers {
   /// Moves a database's upgrade on. Returns whether its replication has to stand still meanwhile.
-  func decideUpgrade(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
+  mutating func decideUpgrade(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass)
+    -> Bool
+  {
     let name = database.specification.name
     if let lost = lostUpgrade(of: database, input) {
       pass.propose(.databaseChange(name, .maintenance(.adopted(lost))))
@@ -19,11 +21,9 @@ extension Controllers {
     case .upgraded where upgrade.wantsRollback: decision = rollback(upgrade, of: name, input)
     case .upgraded, .rolledBack, .finished, .failed, .checked: decision = nil
     }
-    if case .converted? = decision, input.state.featureLevel >= .checksKeptData,
-      let heard = input.copies(of: database, within: settings.nodeLostAfter).acknowledged,
-      heard != database.lineage.acknowledged
-    {
-      pass.propose(.databaseChange(name, .acknowledged(epoch: database.epoch, heard)))
+    // The primary serves while the conversion is prepared. Its last position goes into the log before the result.
+    if upgrade.phase == .converting {
+      recordPosition(of: input.copies(of: database, within: settings.nodeLostAfter), input, &pass)
     }
     if let decision { pass.propose(.databaseChange(name, .maintenance(decision))) }
     // A primary that is stopped deliberately is not replaced.

@@ -52,6 +52,12 @@ struct DatabaseReconciler: Sendable {
         continue
       }
       if database.isValidated(on: own) { validateParameters(of: database, &desired) }
+      if state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
+        seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
+      {
+        remember(
+          AcknowledgedPosition(database: name, epoch: database.epoch, position: position), of: database)
+      }
       if maintain(database, seen, state, at: now, &desired) { continue }
       if let action = reconcile(database, assignment, seen, state, others: others, at: now) {
         desired.append(.database(action))
@@ -117,11 +123,6 @@ struct DatabaseReconciler: Sendable {
     let name = database.specification.name
     var memory = databaseMemories[name] ?? DatabaseMemory()
     var copies = DatabaseCopies(database)
-    if state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
-      seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
-    {
-      remember(AcknowledgedPosition(database: name, epoch: database.epoch, position: position), of: database)
-    }
     if let known = acknowledged[name] { copies.add(known) }
     for report in others { copies.add(report, isFresh: true) }
     memory.hungSince = seen.health == .hung ? memory.hungSince ?? now : nil
