@@ -43,11 +43,11 @@ struct OperationTests {
   @Test(
     "an operation admits only these beside it",
     arguments: [
-      ("promote", "drain"), ("upgrade", "drain"), ("restore", "drain"),
-      ("restart", "restart reinit backup restore pause drain"),
+      ("promote", "drain"), ("upgrade", "backup drain"), ("restore", "promote restart reinit pause drain"),
+      ("restart", "promote restart reinit backup restore pause drain"),
       ("reinit", "reinit backup restore pause drain"),
       ("backup", "promote restart reinit upgrade restore pause drain"),
-      ("drain", "restart reinit backup restore pause"),
+      ("drain", "promote restart reinit upgrade backup restore pause"),
     ])
   func admission(first: String, others: String) throws {
     #expect(try accepted(after: first, at: .current) == others)

@@ -13,16 +13,25 @@ private struct Applicant {
   var replacesStuckRestore = false
 
   /// Whether it begins although `other` claims one of its resources. It then ends the other, or runs beside it.
-  func takesPrecedence(over other: ClusterOperation, isStepOfBatch: Bool) -> Bool {
+  func takesPrecedence(over other: ClusterOperation, isStepOfBatch: Bool, isScheduled: Bool) -> Bool {
     // These never end while a server does not come up, so they must not keep a remedy or a backup away.
     let isRepair = other.kind == .databaseRestart || other.kind == .databaseReinit
     let changesPrimary = other.kind == .switchover || other.kind == .failover
     // A batch needs the result of its move.
     let onlyAwaitsServices = other.kind == .volumeMove && other.isIrreversible && !isStepOfBatch
+    // An operator may need the servers now. A restore that this gets in the way of fails, and has replaced nothing.
+    let yields =
+      !isScheduled && !other.isIrreversible
+      && [.databaseRestore, .databaseCopy, .jointRestore].contains(other.kind)
     switch kind {
-    case .switchover, .databaseUpgrade, .volumeBackup, .volumeDrill: return false
-    case .databaseRestart: return other.kind == .databaseRestart
-    case nil, .databaseReinit, .databaseBackup, .databaseDrill, .vacuum: return isRepair || onlyAwaitsServices
+    case .databaseUpgrade: return false
+    case .volumeBackup, .volumeDrill: return onlyAwaitsServices && !isScheduled
+    case .switchover, .databaseRestart: return yields || other.kind == .databaseRestart && !isScheduled
+    case .databaseReinit: return yields || isRepair
+    case nil:
+      if case .database? = resources.first { return yields || isRepair }
+      return onlyAwaitsServices
+    case .databaseBackup, .databaseDrill, .vacuum: return isRepair
     case .upgradeRollback: return isRepair || changesPrimary || other.kind == .upgradeRollback
     case .volumeMove: return other.kind.isRoutine || onlyAwaitsServices
     case .databaseRestore, .databaseCopy, .volumeRestore, .jointRestore:
@@ -40,14 +49,15 @@ private struct Applicant {
 extension State {
   /// Why the intent has to wait for an operation or for the end of a drain, with the remedy; nil if it need not.
   ///
-  /// - Parameter isScheduled: nobody has asked for this backup or drill. It leaves a stopped stack alone, whose data
-  ///   may be about to be replaced, and a drill also a drained node.
+  /// - Parameter isScheduled: no operator has asked for it, so it waits for more. A backup leaves a stopped stack
+  ///   alone, whose data may be about to be replaced, and a drill also a drained node.
   public func obstacle(to intent: Intent, isScheduled: Bool = false) -> String? {
     guard let applicant = applicant(for: intent, isScheduled: isScheduled) else { return nil }
     let steps = runningBatches.compactMap(\.step?.id)
     for other in operations
     where other.claims.contains(where: applicant.resources.contains)
-      && !applicant.takesPrecedence(over: other, isStepOfBatch: steps.contains(other.id.number))
+      && !applicant.takesPrecedence(
+        over: other, isStepOfBatch: steps.contains(other.id.number), isScheduled: isScheduled)
     {
       return "\(other.id.summary) is under way; run `tercet operation wait \(other.id)`"
         + (other.isCancellable ? ", or `cancel` in place of `wait`" : "")
@@ -69,9 +79,7 @@ extension State {
 
   private func applicant(for intent: Intent, isScheduled: Bool) -> Applicant? {
     switch intent {
-    case .promote(let name):
-      let secondary = Array(databases[name]?.members.dropFirst() ?? [])
-      return Applicant(kind: .switchover, resources: [.database(name)], nodes: secondary)
+    case .promote(let name): return Applicant(kind: .switchover, resources: [.database(name)])
     case .databaseChange(let name, let change): return applicant(for: change, ofDatabase: name)
     case .backup(let name, .begin(let request)):
       return databases[name].map { applicant(for: request, of: $0, isScheduled: isScheduled) }
@@ -99,8 +107,7 @@ extension State {
     switch change {
     case .restart: applicant.kind = .databaseRestart
     case .reinit: applicant.kind = .databaseReinit
-    case .maintenance(.upgrade(_, let onlyChecks)):
-      (applicant.kind, applicant.nodes) = (.databaseUpgrade, onlyChecks ? [] : databases[name]?.members ?? [])
+    case .maintenance(.upgrade): applicant.kind = .databaseUpgrade
     case .maintenance(.rollBackUpgrade): applicant.kind = .upgradeRollback
     case .maintenance(.vacuum(let run)) where run.finishedAt == nil: applicant.kind = .vacuum
     case .pause: break
@@ -115,7 +122,8 @@ extension State {
   private func applicant(for request: BackupRequest, of database: Database, isScheduled: Bool) -> Applicant {
     let name = database.specification.name
     var applicant = Applicant(
-      kind: request.databaseKind, resources: [.backups(database: name), .database(name)])
+      kind: request.databaseKind, resources: [.backups(database: name)])
+    if request.isInPlace || isScheduled { applicant.resources.append(.database(name)) }
     applicant.add(
       request, on: node(for: request, of: database), scheduledIn: isScheduled ? database.stack : nil)
     if let source = source(of: request) { applicant.resources.append(.stack(source.stack)) }

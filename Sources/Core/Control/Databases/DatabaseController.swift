@@ -122,7 +122,7 @@ extension Controllers {
       isFollowed == true,
       // A machine that shuts down ends the other operation anyway.
       input.state.nodes[primary]?.isDrainedForShutdown == true
-        || input.state.obstacle(to: .promote(database: name)) == nil
+        || input.state.obstacle(to: .promote(database: name), isScheduled: true) == nil
     {
       return .switching(from: primary, to: secondary)
     }
