@@ -30,7 +30,7 @@ extension EpisodeDrawing {
     case .drain(let node):
       return ask(4).at(drained, ask: .activate(node)).passing(modes(.switching, .stopped, .promoting))
     case .evacuate(let node):
-      return hasVolumes && hasTwoZones ? ask(6).at(drained, ask: .activate(node)) : nil
+      return hasVolumes && hasTwoZones ? ask(14).at(drained, ask: .activate(node)) : nil
     case .forget(let node):
       return hasTwoZones ? ask(6).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
     case .remove(let node): return removal(of: node)
@@ -68,7 +68,8 @@ extension EpisodeDrawing {
     }
     switch operation {
     case .resume, .protect, .bothZones: return nil
-    case .restart, .checkUpgrade, .upgrade, .copy: return ask(2)
+    case .restart, .checkUpgrade, .upgrade: return ask(2)
+    case .copy: return ask(3).passing(running(.databaseCopy), within: 8_000)
     case .misconfigure: return ask(2).passing(running(.parameterCheck))
     case .vacuum: return ask(2).passing(running(.vacuum), within: 20_000)
     case .pause: return ask(2).at(length, ask: other(.resume))
@@ -115,7 +116,7 @@ extension EpisodeDrawing {
     switch operation {
     case .protect, .protectJointly: return nil
     case .move: return !hasTwoZones ? nil : dice.isOne(in: 3, "split") ? gathering(weight: 40) : ask(40)
-    case .cancelMove: return hasTwoZones ? ask(5).at(2 * justBefore, ask: request(.move)) : nil
+    case .cancelMove: return hasTwoZones ? ask(8).at(justBefore, ask: request(.move)) : nil
     case .release: return hasTwoZones ? ask(7) : nil
     case .backup: return ask(6).at(-1_000, ask: request(.protect))
     case .cancelBackup:

@@ -27,7 +27,8 @@ extension Scenario {
   /// A random scenario: a site, its load, overlapping operations and faults, and then a fault-free period in which
   /// the cluster must converge. The seed determines all of it, identically on every machine.
   public static func drawn(seed: UInt64, within limits: Limits = Limits()) -> Scenario {
-    let site = SiteDrawing(seed: seed, limits: limits)
+    let featured = FeaturedRequest.drawn(seed: seed, limits: limits)
+    let site = featured?.site ?? SiteDrawing(seed: seed, limits: limits)
     let schedule = ScheduleDrawing(site: site, limits: limits)
     var scenario = Scenario(name: "drawn-\(seed)")
     scenario.nodes = site.nodes
@@ -35,7 +36,7 @@ extension Scenario {
     scenario.settings = site.settings
     scenario.links = site.links
     scenario.load = site.load(until: schedule.length)
-    scenario.steps = schedule.steps()
+    scenario.steps = schedule.steps(after: featured?.episode)
     // A provider's rate limit can hold a move up for two minutes, and a node with a full disk is avoided as long.
     let isSlow =
       site.has(.provider) || scenario.steps.flatMap(\.incidents).contains { $0.kind == "docker full" }

@@ -53,25 +53,28 @@ struct ScheduleDrawing: Sendable {
 
   private func duration(_ time: Int) -> Duration { .milliseconds(time * limits.pace) }
 
-  func steps() -> [Scenario.Step] {
+  func steps(after featured: Episode?) -> [Scenario.Step] {
     // Few faults let long operations finish; few requests leave the time to the faults.
     let (faults, requests) = dice.pick([(0, 6), (1, 5), (1, 5), (3, 3), (7, 1)], "mix")
     let scale = max(1, span / 25_000)
     let roles: [Episode.Role] =
-      (dice.isOne(in: 2, "loss") ? [.loss] : []) + Array(repeating: .fault, count: faults * scale)
-      + Array(repeating: .request, count: requests * scale)
+      (featured?.role != .loss && dice.isOne(in: 2, "loss") ? [.loss] : [])
+      + Array(repeating: .fault, count: faults * scale)
+      + Array(repeating: .request, count: requests * scale - (featured == nil ? 0 : 1))
     var timed = opening + deployment + upgrades
-    var origin = start
+    // No further episode has a step before this time.
+    var calm = featured.map { $0.lead + (site.layout == nil ? 500 : 2_000) } ?? 0
+    timed += featured?.steps(from: start + calm) ?? []
     for (number, role) in roles.enumerated() {
       let drawing = EpisodeDrawing(site: site, dice: dice.own("episode", number))
       guard var episode = draw("first", drawing, { $0.role == role }) else { continue }
       episode.steps += overlap(with: episode, drawing) + interruption(of: episode, drawing)
       // In some runs the episodes come in pairs.
       let own = dice.own("beginning", dice.isOne(in: 3, "pairs") ? number / 2 : number)
-      let earliest = 1_000 + episode.lead
+      let earliest = calm + 1_000 + episode.lead
       let time = earliest + own.below(max(1, span - earliest), "time") + drawing.dice.below(500, "offset")
-      timed += episode.steps(from: origin + (episode.needsCalm ? earliest : time))
-      if episode.needsCalm { origin += episode.lead }
+      timed += episode.steps(from: start + (episode.needsCalm ? earliest : time))
+      if episode.needsCalm { calm = earliest }
     }
     return ended(timed)
   }

@@ -10,8 +10,8 @@ struct SiteDrawing: Sendable {
   /// The stack `files` as it is first deployed.
   private(set) var layout: VolumeLayout?
 
-  init(seed: UInt64, limits: Scenario.Limits) {
-    let dice = Dice(chance: Chance(seed), domain: .scenario)
+  init(seed: UInt64, variant: Int = 0, limits: Scenario.Limits) {
+    let dice = Dice(chance: Chance(seed), domain: .scenario, salt: UInt64(variant))
     let zones = ["abc", "ab", "a", "aabbc", "abccc"][dice.weighted([66, 17, 12, 3, 2], "nodes")]
     self.dice = dice
     nodes = limits.nodes ?? zones.enumerated().map { .init(name: "m\($0 + 1)", zone: String($1)) }
