@@ -142,6 +142,8 @@ extension ClusterSimulation {
     guard isAwake(index), !machine.disk.isStalled, !machine.disk.isFull, !machine.disk.isSlow else {
       return false
     }
+    // The request to admit a new manager may have been lost, and only an operator repeats it.
+    guard machine.predecessor == nil || state.managers.joined[machine.id] != nil else { return false }
     guard machine.node.runsContainers else { return true }
     let (engine, balancer) = (machine.containers, machine.balancer)
     let faults = [
