@@ -68,6 +68,17 @@ struct AvailabilityChecksTests {
     #expect(Run(unwritten: 90..<100).failed == [.shortWriteGap])
   }
 
+  @Test("the time to recover from a power cut counts anew when a manager that failed in it returns")
+  func recoveryWithoutManager() {
+    func failed(managerDown: ClosedRange<Double>, at second: Int) -> [Finding.Check] {
+      let faults = [Self.fault(.power, [.a], 10...20), Self.fault(.manager, [.a], managerDown)]
+      return Run(faults: faults, failing: second..<second + 1, unhealthy: 10..<60).failed
+    }
+    #expect(failed(managerDown: 22...30, at: 44) == [])
+    #expect(failed(managerDown: 22...30, at: 46) == [.noFailedRequest])
+    #expect(failed(managerDown: 36...40, at: 44) == [.noFailedRequest])
+  }
+
   @Test("a fault excuses failed requests until the observed recovery, and not for ever")
   func recovery() {
     let cut = [Self.fault(.link, [.a, .b], 10...20)]

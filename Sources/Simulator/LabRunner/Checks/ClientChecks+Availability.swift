@@ -15,7 +15,7 @@ extension ClientChecks {
     let prolonged = excuses.faults(untilDatabase: limits.needsDatabase, untilServices: true)
     let faults = zip(history.disturbances, prolonged).map { fault, prolonged in
       var capped = prolonged
-      capped.ended = fault.ended.map { min($0 + limits.recovery, prolonged.ended ?? .infinity) }
+      capped.ended = fault.ended.map { min(excuses.recoveryLimit(after: $0), prolonged.ended ?? .infinity) }
       return capped
     }
     let all =

@@ -17,6 +17,14 @@ struct Excuses {
     history.disturbances.map { prolonged($0, untilDatabase: untilDatabase, untilServices: untilServices) }
   }
 
+  /// The time by which the services must have recovered from a fault. Only managers start tasks, so it counts anew
+  /// from the return of one that fails meanwhile.
+  func recoveryLimit(after end: Double) -> Double {
+    history.disturbances.filter { $0.cause == .manager }.reduce(end + longestRecovery) { limit, fault in
+      fault.began < limit ? max(limit, (fault.ended ?? .infinity) + longestRecovery) : limit
+    }
+  }
+
   /// A drained zone cannot replace the other one.
   func drains(untilServices: Bool) -> [Disturbance] {
     Zone.data.flatMap { zone in
@@ -99,7 +107,7 @@ struct Excuses {
     let recoveries = fault.zones.map { zone in
       history.observations.first { seen in
         guard seen.zone == zone, seen.time >= ended + Self.detection else { return false }
-        let hasServices = seen.hasConverged || seen.time >= ended + longestRecovery
+        let hasServices = seen.hasConverged || seen.time >= recoveryLimit(after: ended)
         return !zone.hasData || (seen.isReplicated || !untilDatabase) && (hasServices || !untilServices)
       }?.time ?? .infinity
     }
