@@ -30,7 +30,9 @@ extension EpisodeDrawing {
     case .drain(let node):
       return ask(4).at(drained, ask: .activate(node)).passing(modes(.switching, .stopped, .promoting))
     case .evacuate(let node):
-      return hasVolumes && hasTwoZones ? ask(14).at(drained, ask: .activate(node)) : nil
+      guard hasVolumes, hasTwoZones, case .volume(_, let service, _) = request(.move) else { return nil }
+      // Without data on the node it is a plain drain.
+      return ask(14).at(-6_000, ask: .volume(.move, of: service, on: node)).at(drained, ask: .activate(node))
     case .forget(let node):
       return hasTwoZones ? ask(6).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
     case .remove(let node): return removal(of: node)
