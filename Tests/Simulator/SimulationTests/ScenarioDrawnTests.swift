@@ -26,8 +26,14 @@ struct ScenarioDrawnTests {
   func variety() {
     let kinds = EpisodeDrawing.everyKind.map(\.kind)
     #expect(Set(kinds).count == kinds.count)
-    #expect(
-      Set(kinds).symmetricDifference(Self.scenarios.flatMap(\.steps).flatMap(\.incidents).map(\.kind)) == [])
+    let drawn = Set(Self.scenarios.flatMap(\.steps).flatMap(\.incidents).map(\.kind))
+    #expect(drawn.subtracting(kinds) == [])
+    // The rarest faults come in about one run of a hundred.
+    var missing = Set(kinds).subtracting(drawn)
+    for seed in UInt64(301)...1_500 where !missing.isEmpty {
+      missing.subtract(Scenario.drawn(seed: seed).steps.flatMap(\.incidents).map(\.kind))
+    }
+    #expect(missing == [])
     #expect(Set(SiteDrawing.Key.allCases).subtracting(Self.scenarios.flatMap(\.settings).map(\.key)) == [])
     #expect(
       Set(Scenario.Load.Kind.allCases).subtracting(Self.scenarios.flatMap(\.load.mix).map(\.kind)) == [])

@@ -32,7 +32,8 @@ extension EpisodeDrawing {
     case .evacuate(let node):
       guard hasVolumes, hasTwoZones, case .volume(_, let service, _) = request(.move) else { return nil }
       // Without data on the node it is a plain drain.
-      return ask(14).at(-6_000, ask: .volume(.move, of: service, on: node)).at(drained, ask: .activate(node))
+      return ask(14).at(-6_000, ask: .volume(.move, of: service, on: node)).at(
+        max(drained, 10_000), ask: .activate(node))
     case .forget(let node):
       return hasTwoZones ? ask(6).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
     case .remove(let node): return removal(of: node)
