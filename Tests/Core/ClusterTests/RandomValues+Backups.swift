@@ -82,7 +82,7 @@ extension RandomValues {
     optional { RestoreOrigin(cluster: $0.text(), stanza: $0.text(), label: $0.text()) }
   }
 
-  private mutating func backupRequest() -> BackupRequest {
+  mutating func backupRequest() -> BackupRequest {
     var request = BackupRequest(raw(3))
     (request.isFull, request.startsOver, request.stopsAtBackup) = (bool(), bool(), bool())
     (request.label, request.copy, request.node) = (

@@ -21,7 +21,7 @@ extension RandomValues {
     case 4: .accept(source: text(), node: optional { $0.text() })
     case 5: .confirm(volumeConfirmation(), node: text())
     case 6: .beginBatch(.recover(stacks: texts()))
-    case 7: .beginBatch(.restore(volumes: texts(), BackupRequest(.restore)))
+    case 7: .beginBatch(.restore(volumes: texts(), backupRequest()))
     case 8: .beginBatch(.gather(serviceName(), on: text()))
     case 9: .beginBatch(.evacuate(node: text()))
     case 10: .cancelBatch(uint())
