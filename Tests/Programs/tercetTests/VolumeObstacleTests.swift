@@ -52,17 +52,19 @@ struct VolumeObstacleTests {
     }
   }
 
-  @Test("move goes on until all volumes are on the new node")
-  func gathering() async throws {
+  @Test("move goes on until all volumes are on the new node", arguments: ["--detach", "--timeout=1h"])
+  func gathering(option: String) async throws {
     let manager = Self.scene(nodes: ["a", "b"])
     manager.decide(.scale(Self.web, replicas: 0))
     try await Operator.withManager(manager) { ana async throws in
-      #expect(try await ana.tercet("move", "shop/web", "d", "--detach").errors.contains("several moves"))
-      async let move = ana.tercet("move", "shop/web", "d", "--json")
+      async let move = ana.tercet("move", "shop/web", "d", "--json", option)
       try await eventually("both volumes are on d", within: .seconds(60)) {
         let state = await manager.view().state
         for running in state.volumeMoves.values where running.phase != .ended {
           manager.decide(.volume(.endStep(running.stepID, BackupOutcome(.succeeded, ""))))
+        }
+        for batch in state.runningBatches where state.due(in: batch) != nil {
+          manager.decide(.volume(.advanceBatch(batch.id, summary: "")))
         }
         return state.localVolumes.values.allSatisfy { $0.home(on: "d") != nil } && state.operations.isEmpty
       }
