@@ -82,7 +82,7 @@ extension ControllerInput {
     return node.availability == .drained ? .drained : nil
   }
 
-  /// Why a primary that works is replaced.
+  /// The reason for replacing a healthy primary.
   fileprivate func reason(toPrefer secondary: String, to primary: String) -> DatabaseTransition.Reason? {
     if onlyOutsideReaches(secondary, not: primary) { return .outsideUnreachable }
     return state.featureLevel >= .gathersSites ? .zonesCut : nil
