@@ -202,6 +202,8 @@ extension FeatureLevel {
   /// One rule admits operations, their deadlines and holds are stored, a move awaits its services, and stopped tasks
   /// return to a drained node: `ClusterOperation`.
   public static let listsOperations = FeatureLevel(rawValue: 10)
+  /// A deployer may change its stacks through the Swarm API. An older manager would refuse such an `Intent.edit`.
+  public static let authorizesEdits = FeatureLevel(rawValue: 10)
   /// An upgrade's rollback checks the old data against `DatabaseUpgrade.oldPosition`.
   public static let checksKeptData = FeatureLevel(rawValue: 10)
   /// A cluster network begins with WireGuard.

@@ -24,8 +24,15 @@ struct APIError: Error {
 
   static let readOnly = APIError(
     .forbidden,
-    "this client may only read: connect as root on a manager, or, for a container on a manager, have an admin "
-      + "add the label `tercet.swarm-api=write` to its service's `deploy.labels`")
+    "this client may only read: connect as root on a manager, or have an admin give its user a role with "
+      + "`tercet operator role`, or, for a container on a manager, add the label `tercet.swarm-api=write` to its "
+      + "service's `deploy.labels`")
+
+  static func catchingUp(_ node: String) -> APIError {
+    APIError(
+      .serviceUnavailable,
+      "tercetd on node \(node) has not caught up with the cluster since it started; see `tercet status`")
+  }
 
   var document: JSON { ["message": message] }
 }

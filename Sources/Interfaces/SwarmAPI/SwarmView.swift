@@ -23,6 +23,8 @@ struct SwarmView {
   let view: ClusterView
   /// The client's name in the history, or the reason why it may only read.
   var author: Result<String, APIError> = .failure(.readOnly)
+  /// See `Peer.user`.
+  var user: String?
   /// The document of the inspected task, in case it is no longer in the state.
   var endedTask: JSON?
   /// The run of `docker stack deploy` that the request belongs to.
@@ -31,29 +33,23 @@ struct SwarmView {
   var resolvedDigest: String?
   var state: State { view.state }
 
-  /// Such a client also sees the values that others get masks for.
-  var mayWrite: Bool { (try? author.get()) != nil }
-
   init(_ view: ClusterView) { self.view = view }
 
   func answer(_ route: Route, _ request: APIRequest, body: JSON?) throws(APIError) -> Answer {
     switch route {
-    case .ping, .events, .inspectContainer, .pruneNetworks: return .engine(adding: nil)
+    case .ping: return .engine(adding: nil)
     // As in Swarm, the engine's name is its node's host name.
     case .info: return .engine(adding: ["Name": view.node, "Swarm": info])
     // Tools tell a manager by this request.
     case .swarm where view.isWorker, .unlockKey where view.isWorker:
       throw APIError(.serviceUnavailable, "This node is not a swarm manager; send this request to a manager")
     case .unsupported(let remedy): throw .unsupported(remedy)
-    case _ where isLocal(route, body: body): return .engine(adding: nil)
+    case .events, .inspectContainer, .pruneNetworks: return try engineAnswer(to: route)
+    case _ where isLocal(route, body: body): return try engineAnswer(to: route)
     case .connectNetwork:
       throw .unsupported("attach a service with `docker service update --network-add`")
     // Clients keep their routes after an error, but would drop them for an empty or outdated list.
-    case _ where !view.isCurrent:
-      throw APIError(
-        .serviceUnavailable,
-        "tercetd on node \(view.node) has not caught up with the cluster since it started; see `tercet status`"
-      )
+    case _ where !view.isCurrent: throw .catchingUp(view.node)
     // Nodes join with `tercet join`.
     case .swarm: return .document(cluster.merging(["JoinTokens": JSON(["Worker": "", "Manager": ""])]))
     case .unlockKey: return .document(["UnlockKey": ""])
@@ -61,10 +57,14 @@ struct SwarmView {
     case .inspect(let collection, let name): return try inspect(name, in: collection, request)
     case .logs(let collection, let name):
       _ = try author.get()
-      return .logs(try logRequest(name, in: collection, request))
+      let logs = try logRequest(name, in: collection, request)
+      try require(stack: logs.service.stack)
+      return .logs(logs)
     case .create, .update, .remove:
       _ = try author.get()
-      return .write(try write(route, request, body: body))
+      let write = try write(route, request, body: body)
+      try authorize(write)
+      return .write(write)
     }
   }
 

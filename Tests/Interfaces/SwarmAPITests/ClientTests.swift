@@ -40,11 +40,13 @@ private struct OneLineGateway: SwarmGateway {
     let (one, two) = (String(repeating: "a", count: 64), String(repeating: "b", count: 64))
     func peer(_ groups: String, isRoot: Bool = true, shares: Bool = true) -> Peer {
       Peer(
-        isRoot: isRoot, sharesNamespace: shares, controlGroups: groups, ownControlGroups: "0::/outer/\(two)")
+        isRoot: isRoot, user: isRoot ? nil : "ci", sharesNamespace: shares, controlGroups: groups,
+        ownControlGroups: "0::/outer/\(two)")
     }
     #expect(peer("0::/user.slice/session-3.scope") == .root)
     #expect(peer("0::/outer/\(two)") == .root)
-    #expect(peer("0::/user.slice", isRoot: false) == .other)
+    #expect(peer("0::/user.slice", isRoot: false) == .user("ci"))
+    #expect(peer("0::/lxc.payload.web", isRoot: false, shares: false) == .other)
     #expect(peer("0::/lxc.payload.web", shares: false) == .other)
     #expect(peer("0::/system.slice/docker-\(one).scope") == .container(one))
     #expect(peer("4:memory:/outer/\(two)/docker/\(one)\n", isRoot: false, shares: false) == .container(one))

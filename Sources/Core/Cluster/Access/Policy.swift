@@ -20,16 +20,19 @@ public struct Policy {
     switch (grant.role, intent.rule.scope) {
     case (.admin, _): refusal(ofOwnDemotion: intent).map { .forbidden(reason: $0) } ?? .allowed
     case (.viewer, _): forbid("this needs a deployer or an admin")
-    case (.deployer, .cluster): forbid("this needs an admin")
+    case (.deployer, .cluster):
+      if case .edit(let edit) = intent, before.featureLevel >= .authorizesEdits {
+        verdict(onEdit: edit)
+      } else {
+        forbid("this needs an admin")
+      }
     case (.deployer, .secret(let id)):
       Ownership(grant, in: before).owns(id) ? .allowed : forbid("\(id) belongs to none of its stacks")
     case (.deployer, .copy(let source, let target)):
       !hasStack(ofDatabase: source)
         ? forbid("it may not read database \(source.prefix(63))")
         : hasStack(ofDatabase: target) ? .allowed : forbid("it may not change database \(target.prefix(63))")
-    case (.deployer, .stack(let stack)):
-      grant.stacks.contains(stack)
-        ? verdict(on: intent, changing: stack) : forbid("it may not change stack \(stack.prefix(63))")
+    case (.deployer, .stack(let stack)): verdict(on: intent, changing: stack)
     }
   }
 
@@ -57,14 +60,32 @@ public struct Policy {
 
   // MARK: Deployers
 
+  /// An edit's scope is that of its object, which may depend on the state.
+  private func verdict(onEdit edit: Edit) -> Verdict {
+    let stack: String?
+    switch edit.change {
+    case .service(_, let owner, _, _): stack = owner
+    case .rollBack(let service), .removeService(let service): stack = service.stack
+    case .secret(_, let owner, _): stack = owner
+    case .removeSecret(let id): stack = before.secrets[id]?.stack
+    case .network(let network, _), .removeNetwork(let network):
+      let ownership = Ownership(grant, in: before)
+      return grant.isPrivileged || grant.stacks.contains { ownership.owns(network: network, as: $0) }
+        ? .allowed : forbid("network \(network) belongs to none of its stacks")
+    case .node: stack = nil
+    }
+    return stack.map { verdict(on: .edit(edit), changing: $0) } ?? forbid("this needs an admin")
+  }
+
   private func verdict(on intent: Intent, changing stack: String) -> Verdict {
+    guard grant.stacks.contains(stack) else { return forbid("it may not change stack \(stack.prefix(63))") }
     let ownership = Ownership(grant, in: before)
     if case .ingress = intent, !grant.isPrivileged {
       return forbid("moving an ingress needs a privileged deployer")
     }
     if let reason = volumeRefusal(of: intent, in: stack, ownership) { return forbid(reason) }
     var isDeploy = false
-    if case .deploy(let request) = intent {
+    if let request = intent.deployedParts {
       isDeploy = true
       if let reason = templateRefusal(of: request) { return forbid(reason) }
       let held = Set(Reach(of: stack, in: before).desired.map(\.effect))
@@ -234,6 +255,22 @@ public struct Policy {
         "an uptime check of a loopback or link-local address",
         unless: before.featureLevel < .restrictsUptimeTargets)
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
+    }
+  }
+}
+
+extension Intent {
+  /// The stack that it deploys, or the one service or secret of it.
+  fileprivate var deployedParts: Stack? {
+    if case .deploy(let stack) = self { return stack }
+    guard case .edit(let edit) = self else { return nil }
+    switch edit.change {
+    case .service(let service, let name, _, _): return Stack(name: name, services: [service])
+    case .secret(let secret, let name?, _):
+      var stack = Stack(name: name)
+      stack.secrets = [secret]
+      return stack
+    default: return nil
     }
   }
 }

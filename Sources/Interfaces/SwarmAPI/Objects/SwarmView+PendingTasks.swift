@@ -26,7 +26,7 @@ extension SwarmView {
       let identifier = id(.tasks, "\(name)/\(place)")
       return PendingTask(
         id: identifier, name: "\(name.swarmName).\(place).\(identifier)", node: node, slot: slot,
-        reason: disclose(reason))
+        reason: disclose(reason, of: service.name))
     }
     let placed = run == nil ? state.tasks(of: name).filter { state.nodes[$0.node]?.health == .ready } : []
     guard case .replicated(let count) = specification.mode else {

@@ -33,7 +33,8 @@ extension SwarmView {
   /// A secret's content is never shown, and a config's only to a client that may write.
   func document(secret: StoredSecret) -> JSON {
     var content: String?
-    if secret.id.kind == .config, mayWrite, let stored = secret.content(of: secret.current) {
+    if secret.id.kind == .config, mayWrite(to: secret.stack), let stored = secret.content(of: secret.current)
+    {
       content = Data(stored.bytes).base64EncodedString()
     }
     let time = Self.timestamp(milliseconds: secret.updatedMilliseconds)

@@ -38,12 +38,12 @@ extension SwarmView {
     let name = service.name
     var current = specification(of: service)
     var previous = previousVersion(of: service).map { specification(of: $0.0, in: name.stack, $0.1) }
-    if !mayWrite {
+    if !mayWrite(to: name.stack) {
       current.maskService()
       previous?.maskService(preceding: current)
     }
     // A client that writes reads only what it wrote.
-    if !mayWrite || request.userAgent?.hasPrefix("Traefik") == true {
+    if !mayWrite(to: name.stack) || request.userAgent?.hasPrefix("Traefik") == true {
       adaptForTraefik(&current, of: service, request)
     }
     if request.flag("insertDefaults") { current = Self.insertingDefaults(into: current) }
@@ -122,7 +122,7 @@ extension SwarmView {
       if word == "completed" { message = "rollback completed" }
       word = "rollback_" + word
     }
-    return ["State": word, "Message": disclose(message), "StartedAt": timestamp(rollout.to)]
+    return ["State": word, "Message": disclose(message, of: name), "StartedAt": timestamp(rollout.to)]
   }
 }
 

@@ -74,7 +74,7 @@ extension SwarmView {
     } else {
       result = specification(of: service)
     }
-    if !mayWrite { result["TaskTemplate"]?.mask() }
+    if !mayWrite(to: service.name.stack) { result["TaskTemplate"]?.mask() }
     return result["TaskTemplate"] ?? [:]
   }
 
@@ -90,9 +90,10 @@ extension SwarmView {
     ]
     let slot: Int? =
       service.state.specification.mode == .global ? nil : swarmSlot(task.slot, of: service.name)
+    let error = status.error.map { disclose($0, of: service.name) }
     let details: JSON = [
       "Timestamp": run.map(Self.startTime) ?? timestamp(task.id.placedAt), "State": status.state.rawValue,
-      "Message": status.state.rawValue, "Err": status.error.map(disclose), "ContainerStatus": container,
+      "Message": status.state.rawValue, "Err": error, "ContainerStatus": container,
       "PortStatus": JSON(["Ports": ports]),
     ]
     return metadata(id: task.id.description, created: task.id.placedAt).merging([
@@ -104,8 +105,9 @@ extension SwarmView {
   }
 
   /// A `FailureText` as this client may read it.
-  func disclose(_ text: String) -> String {
-    mayWrite ? FailureText(text).disclosed(to: .admin, in: state) : FailureText(text).summary
+  func disclose(_ text: String, of service: ServiceName) -> String {
+    guard let grant, grant.covers(stack: service.stack) else { return FailureText(text).summary }
+    return FailureText(text).disclosed(to: grant, in: state)
   }
 
   private func report(on node: String) -> Report? {

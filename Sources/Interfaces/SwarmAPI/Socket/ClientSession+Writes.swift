@@ -8,15 +8,21 @@ internal import NIOHTTP1
 extension ClientSession {
   /// The view that answers a request, with the client's rights. A write gets the cluster's current state.
   func swarmView(for route: Route, body: JSON?) async throws(APIError) -> SwarmView {
-    var swarm = SwarmView(await view())
+    var swarm = await peersView()
     guard route.dependsOnClient, !swarm.isLocal(route, body: body) else { return swarm }
     if route.isWrite, peer != .other, let gateway {
       do throws(GatewayError) { try await gateway.barrier() } catch {
         throw APIError(.serviceUnavailable, "nothing was changed: \(error); see `tercet status`")
       }
-      swarm = SwarmView(await view())
+      swarm = await peersView()
     }
     swarm.author = await author(in: swarm)
+    return swarm
+  }
+
+  func peersView() async -> SwarmView {
+    var swarm = SwarmView(await view())
+    if case .user(let name) = peer { swarm.user = name }
     return swarm
   }
 
@@ -28,6 +34,7 @@ extension ClientSession {
     }
     switch peer {
     case .root: return .success("docker/\(node)")
+    case .user(let name): return swarm.author(forUser: name)
     case .other: return .failure(.readOnly)
     case .container(let id):
       let writers = swarm.state.tasks(on: node).filter { task in

@@ -48,10 +48,16 @@ struct ClientSession: Sendable {
     var request = APIRequest(
       method: head.method, target: head.target, userAgent: head.headers.first(name: "user-agent"))
     request.registryAuthentication = head.headers.first(name: "x-registry-auth")
+    let route = Route(request)
+    if case .user = peer, route == nil || route == .events, !request.isEngineLookup,
+      let refusal = await peersView().engineRefusal
+    {
+      throw refusal
+    }
     if let attacher, !request.isRead, request.path == ["containers", "create"] {
       return try await createContainer(head, framing, with: attacher)
     }
-    guard let route = Route(request) else { return try await relay(head).stream(framing) && head.keepsAlive }
+    guard let route else { return try await relay(head).stream(framing) && head.keepsAlive }
 
     if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
     let body = try await client.readBody(framing, limit: route.maximumBodyBytes)
@@ -75,7 +81,7 @@ struct ClientSession: Sendable {
         response = Self.response(.ok, current.merging(.array(ended)))
       case .document(let document):
         response = Self.response(.ok, document)
-      case .engine where route == .pruneNetworks && swarm.mayWrite:
+      case .engine where route == .pruneNetworks && swarm.mayWrite(to: nil):
         let names = try swarm.prunableNetworks(request)
         response = try await engineResponse(to: head, body: body) { _ in nil }
         guard response.head.status == 200, let local = JSON(parsing: response.body) else { break }
@@ -115,7 +121,7 @@ struct ClientSession: Sendable {
     if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
     // A container's environment alone may have 2 MiB.
     var body = try await client.readBody(framing, limit: 16 << 20)
-    var swarm = SwarmView(await view())
+    var swarm = await peersView()
     swarm.author = await author(in: swarm)
     if let given = JSON(parsing: body), let attached = try await attacher.attaching(given, in: swarm) {
       body = attached.bytes

@@ -6,6 +6,8 @@ enum Peer: Equatable, Sendable {
   case root
   /// Any user in the container with this ID.
   case container(String)
+  /// Another user of the machine, outside any container.
+  case user(String)
   case other
 
   /// The layout of Linux's `struct ucred`.
@@ -30,14 +32,15 @@ enum Peer: Equatable, Sendable {
     }
     let isRoot = credentials.user == 0 || credentials.user == geteuid()
     self.init(
-      isRoot: isRoot, sharesNamespace: peer.namespace == own.namespace, controlGroups: peer.groups,
+      isRoot: isRoot, user: isRoot ? nil : Self.name(ofUser: credentials.user),
+      sharesNamespace: peer.namespace == own.namespace, controlGroups: peer.groups,
       ownControlGroups: own.groups)
   }
 
   /// Docker names a container's control group after its ID. That also finds one with `--pid host`.
   ///
   /// - Parameter sharesNamespace: whether the process is in the daemon's PID namespace.
-  init(isRoot: Bool, sharesNamespace: Bool, controlGroups: String, ownControlGroups: String) {
+  init(isRoot: Bool, user: String?, sharesNamespace: Bool, controlGroups: String, ownControlGroups: String) {
     func containers(in groups: String) -> [Substring] {
       groups.split { !$0.isHexDigit }.filter { $0.count == 64 }
     }
@@ -45,8 +48,19 @@ enum Peer: Equatable, Sendable {
     let own = containers(in: ownControlGroups)
     if let id = containers(in: controlGroups).first(where: { !own.contains($0) }) {
       self = .container(String(id))
+    } else if sharesNamespace {
+      self = isRoot ? .root : user.map(Self.user) ?? .other
     } else {
-      self = isRoot && sharesNamespace ? .root : .other
+      self = .other
     }
+  }
+
+  private static func name(ofUser id: UInt32) -> String? {
+    let capacity = 16 << 10
+    let texts = UnsafeMutablePointer<CChar>.allocate(capacity: capacity)
+    defer { texts.deallocate() }
+    var (entry, found) = (passwd(), UnsafeMutablePointer<passwd>?.none)
+    guard getpwuid_r(id, &entry, texts, capacity, &found) == 0, found != nil else { return nil }
+    return String(cString: entry.pw_name)
   }
 }

@@ -11,6 +11,7 @@ extension SwarmView {
       specification["Name"] = .string("service-" + String(UInt32.random(in: 0...UInt32.max), radix: 36))
     }
     let name = try self.name(ofNew: specification)
+    try require(stack: name.stack)
     var identifier = id(name)
     if state.isReplaced(name) {
       write.warnings = ["\(name.swarmName) is not deployed: \(Self.replacement)"]
@@ -34,6 +35,7 @@ extension SwarmView {
 
   func update(_ known: NamedService, _ request: APIRequest, _ body: JSON) throws(APIError) -> Write {
     let name = known.name
+    try require(stack: name.stack)
     if try !overtakesWriter(of: .service(name), in: name.stack) {
       try checkVersion(in: request, of: "service", current: state.version(ofService: name))
     }

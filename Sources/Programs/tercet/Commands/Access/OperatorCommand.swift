@@ -117,6 +117,8 @@ struct OperatorCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "role", abstract: "Changes an operator's role, for all certificates of that name.",
       discussion: """
+        A manager's user of that name gets the role at Tercet's Docker socket, and needs no certificate.
+
         Example:
           tercet operator role ci deployer --stack shop --stack blog
         """)
