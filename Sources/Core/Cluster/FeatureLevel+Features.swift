@@ -206,6 +206,8 @@ extension FeatureLevel {
   public static let authorizesEdits = FeatureLevel(rawValue: 10)
   /// An upgrade's rollback checks the old data against `DatabaseUpgrade.oldPosition`.
   public static let checksKeptData = FeatureLevel(rawValue: 10)
+  /// The load balancers end TLS and route by host name: `Service.routes`.
+  public static let routesHosts = FeatureLevel(rawValue: 10)
   /// A cluster network begins with WireGuard.
   public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
 }

@@ -49,6 +49,8 @@ extension Stack {
       (.runsIngresses, ingress != nil),
       (.pacesIngresses, ingress?.hasMoveSettings == true),
       (.obtainsCertificates, certificates != nil),
+      (.routesHosts, services.contains(where: \.hasRouteFields)),
+      (.routesHosts, certificates?.contains { $0.isForRoute == true } == true),
       (.managesVolumeData, volumes != nil),
       (.runsJobsOnEvents, jobs.contains { $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil }),
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
@@ -56,6 +58,10 @@ extension Stack {
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first
   }
+}
+
+extension Service {
+  var hasRouteFields: Bool { !routes.isEmpty || routeTLS != nil }
 }
 
 extension JobChange {

@@ -39,6 +39,7 @@ extension Report: WireRecord {
     coder.field(8, &process)
     coder.field(9, &images)
     coder.field(40, &challenges)
+    coder.field(41, &routes)
     coder.field(120, &refusedImages)
     oneOffs = coder.value(121, oneOffs.map(\.rawValue)).map { TaskID($0) }
     coder.field(10, &lacksEngine)

@@ -25,6 +25,8 @@ public struct Report: Hashable, Sendable {
   public var oneOffs: [TaskID] = []
   /// The digests of the `HTTPChallenge`s that the node's load balancer has accepted.
   public var challenges: [UInt64] = []
+  /// The digests of the `RoutedHost`s that it serves.
+  public var routes: [UInt64] = []
   public var volumeSteps: [VolumeStepReport] = []
   public var markedVolumes: [VolumeConfirmation] = []
   /// The container engine does not answer, so `tasks` may be out of date.

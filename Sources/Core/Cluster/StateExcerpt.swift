@@ -12,6 +12,7 @@ public protocol PlanningState {
   var registryLogins: SortedMap<String, StackLogins> { get }
   var databases: SortedMap<String, Database> { get }
   var certificates: SortedMap<String, CertificateState> { get }
+  var secrets: SortedMap<SecretID, StoredSecret> { get }
   var purgers: SortedMap<String, Purger> { get }
   var ingresses: SortedMap<String, IngressState> { get }
   var network: ClusterNetwork? { get }
@@ -34,6 +35,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package let registryLogins: SortedMap<String, StackLogins>
   package let databases: SortedMap<String, Database>
   package let certificates: SortedMap<String, CertificateState>
+  package let secrets: SortedMap<SecretID, StoredSecret>
   package let purgers: SortedMap<String, Purger>
   package let ingresses: SortedMap<String, IngressState>
   package let network: ClusterNetwork?
@@ -51,6 +53,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
     registryLogins = state.registryLogins
     databases = state.databases
     certificates = state.certificates
+    secrets = state.secrets
     purgers = state.purgers
     ingresses = state.ingresses
     network = state.network

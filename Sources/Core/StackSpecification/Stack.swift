@@ -365,9 +365,9 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
 }
 
 extension Service {
-  /// Whether it has a published port or a health check, and so is not expected to run to completion.
+  /// Whether it has a published port, a route or a health check, and so is not expected to run to completion.
   public var isServer: Bool {
-    !template.ports.isEmpty || template.healthcheck.map { $0.test != ["NONE"] } == true
+    !template.ports.isEmpty || !routes.isEmpty || template.healthcheck.map { $0.test != ["NONE"] } == true
   }
 
   /// Whether one of its tasks that exited is finished, and is not to run again. A server also exits

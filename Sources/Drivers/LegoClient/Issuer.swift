@@ -69,7 +69,8 @@ struct Issuer: Sendable {
       return failure
     }
     let directory = try await directory()
-    let contact: [String: Any] = ["termsOfServiceAgreed": true, "contact": ["mailto:\(email)"]]
+    var contact: [String: Any] = ["termsOfServiceAgreed": true]
+    if !email.isEmpty { contact["contact"] = ["mailto:\(email)"] }
     let response = try await post(contact, to: directory.newAccount, in: directory, key, account: nil)
     // RFC 8555, 7.3.6.
     if Self.problem(in: response)?.isOfType("unauthorized") == true { throw closed(Self.failure(response)) }

@@ -60,7 +60,7 @@ package struct Lego: Sendable {
   package func renewalInformation(for certificate: CertificateState, content: (SecretID) -> SecretContent?)
     async throws(OrderFailure) -> RenewalInformation
   {
-    guard let chain = content(certificate.files[0])?.text,
+    guard let chain = (certificate.pair?.chain ?? certificate.files.first.flatMap(content))?.text,
       let identifier = SiteCertificate.identifier(ofChain: chain)
     else { return RenewalInformation() }
     // It is not run, and only says how an order would reach the issuer.
@@ -144,7 +144,7 @@ package struct Lego: Sendable {
       {
         var files = invocation.files
         files[LegoInvocation.requestFile] = request
-        if invocation.version == .five {
+        if invocation.version == .five || invocation.email.isEmpty {
           let url = try await invocation.withIssuer {
             try await $0.register(account, email: invocation.email)
           }

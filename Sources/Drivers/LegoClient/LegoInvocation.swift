@@ -9,7 +9,10 @@ struct LegoInvocation: Sendable {
 
   let version: Version
   let directory: String
+  /// Empty for an account without a contact.
   let email: String
+  /// lego insists on an address, but sends it only if it finds no registration.
+  private let account: String
   let domains: [String]
   private(set) var authority: SecretContent?
   private(set) var arguments: [String] = []
@@ -44,16 +47,17 @@ struct LegoInvocation: Sendable {
     (self.version, self.directory) = (version, directory)
     (email, domains) = (specification.email, certificate.orderedDomains)
     let server = String(CertificateRules.server(ofDirectory: directory).map { $0 == ":" ? "_" : $0 })
-    accountFile = "accounts/\(server)/\(email)/account.json"
+    account = email.isEmpty ? "nobody@tercet.invalid" : email
+    accountFile = "accounts/\(server)/\(account)/account.json"
     // Some providers' libraries would look for a cloud's command line tools.
     environment = proxy.merging(["HOME": scratch, "PATH": "/nonexistent"]) { $1 }
-    files["accounts/\(server)/\(email)/\(version == .four ? "keys/" : "")\(email).key"] = accountKey
+    files["accounts/\(server)/\(account)/\(version == .four ? "keys/" : "")\(account).key"] = accountKey
     if let name = specification.authority {
       authority = try load(SecretID(.config, name))
       files["authority.pem"] = authority
       environment["LEGO_CA_CERTIFICATES"] = "\(scratch)/authority.pem"
     }
-    var options = ["--path=\(scratch)", "--server=\(directory)", "--email=\(email)", "--accept-tos"]
+    var options = ["--path=\(scratch)", "--server=\(directory)", "--email=\(account)", "--accept-tos"]
     options += ["--key-type=ec256", "--cert.timeout=120", "--csr=\(scratch)/\(Self.requestFile)"]
     if let dns = specification.dns {
       options += ["--dns=\(dns.provider)"] + dns.resolvers.map { "--dns.resolvers=\($0)" }
@@ -107,13 +111,14 @@ struct LegoInvocation: Sendable {
     }
   }
 
-  /// The content of `accountFile` for lego 5, which uses a key only if it finds its registration there.
+  /// The content of `accountFile`. lego 5 uses a key only if it finds its registration there.
   func registration(at url: String) throws -> SecretContent {
-    let account: [String: Any] = [
-      "id": email, "email": email, "keyType": "EC256", "server": directory,
-      "registration": ["status": "valid", "accountURL": url],
+    let registration: [String: Any] =
+      version == .four ? ["body": ["status": "valid"], "uri": url] : ["status": "valid", "accountURL": url]
+    let file: [String: Any] = [
+      "id": account, "email": account, "keyType": "EC256", "server": directory, "registration": registration,
     ]
-    return SecretContent(Array(try JSONSerialization.data(withJSONObject: account)))
+    return SecretContent(Array(try JSONSerialization.data(withJSONObject: file)))
   }
 
   func withIssuer<Value>(_ body: (Issuer) async throws -> Value) async throws(OrderFailure) -> Value {

@@ -79,7 +79,7 @@ struct OperatorRoutes {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
     if case .deploy(let stack) = intent,
-      let reason = PlaceholderCheck.sizeRefusal(of: stack) ?? stack.unreadCommand
+      let reason = PlaceholderCheck.sizeRefusal(of: stack) ?? stack.unreadCommand ?? stack.unreadRoute
     {
       return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
     }
@@ -227,6 +227,13 @@ extension Request {
 }
 
 extension Stack {
+  /// An earlier client sends the label without the routes, which would take the site offline.
+  fileprivate var unreadRoute: String? {
+    let label = ServiceLabel.route.rawValue
+    let service = services.first { $0.routes.isEmpty && $0.labels[label]?.contains(":") == true }
+    return service.map { "service \($0.name.prefix(63)): this client does not know `\(label)`; upgrade `tercet`" }
+  }
+
   /// An earlier client sends the label of an update command without the command. The new version would start without
   /// its migration.
   fileprivate var unreadCommand: String? {

@@ -5,12 +5,6 @@ struct CertificateReader {
   private static let keys = Keys(known: ["domains", "email", "directory", "authority", "dns"])
   private static let dnsKeys = Keys(
     known: ["provider", "environment", "secrets", "resolvers", "check_propagation"])
-  private static let letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
-  /// RFC 2606 and RFC 6762, and ICANN's name for private networks.
-  private static let reservedDomains = [
-    "test", "example", "invalid", "localhost", "local", "internal", "example.com", "example.net",
-    "example.org",
-  ]
 
   private let stackName: String
   private let entries: [Field]
@@ -75,8 +69,7 @@ struct CertificateReader {
       entry.keyElement.error("the certificate has no `domains`", remedy: "add `domains: [www.example.org]`")
     }
     for item in items {
-      guard var domain = item.nonEmptyText()?.lowercased() else { continue }
-      if domain.hasSuffix(".") { domain.removeLast() }
+      guard let domain = item.nonEmptyText().map(Punycode.host) else { continue }
       Self.check(domain, at: item, CertificateRules.remedy(forDomain: domain, hasDNS: record["dns"] != nil))
       if let other = others.first(where: { $0.domains.contains(domain) }) {
         item.error("`\(domain)` belongs to the certificate `\(other.name)` already", remedy: "list it once")
@@ -111,12 +104,10 @@ struct CertificateReader {
       reason = "its `directory` is empty"
     } else if record["authority"] != nil {
       reason = "it has an `authority` but no `directory`"
-    } else if let domain = domains.first(where: { name in
-      reservedDomains.contains { ".\(name)".hasSuffix(".\($0)") }
-    }) {
+    } else if let domain = domains.first(where: CertificateRules.isReserved) {
       reason = "Let's Encrypt does not issue for the reserved name `\(domain)`"
     } else {
-      return letsEncrypt
+      return CertificateRules.letsEncrypt
     }
     entry.keyElement.warning(
       "the certificate stays self-signed, because \(reason)", remedy: "name an issuer's URL in `directory`")
@@ -161,7 +152,7 @@ struct CertificateReader {
     return dns
   }
 
-  private static func check(_ value: String, at element: Element, _ remedy: String?) {
+  static func check(_ value: String, at element: Element, _ remedy: String?) {
     if let remedy { element.error("`\(value)` is not allowed", remedy: remedy) }
   }
 

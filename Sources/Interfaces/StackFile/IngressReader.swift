@@ -51,8 +51,8 @@ enum IngressReader {
       let constraints = (placement["constraints"]?.list() ?? []).compactMap(DeployReader.constraint)
       ingress.constraints = constraints.isEmpty ? nil : constraints
     }
-    if !services.contains(where: { $0.job == nil && !$0.template.ports.isEmpty }) {
-      key.error("no service publishes a port", remedy: "add `ports:` to the service that takes the visitors")
+    if !services.contains(where: { $0.job == nil && !$0.visitorPorts.isEmpty }) {
+      key.error("no service publishes a port", remedy: "add a route or `ports:` to the service that takes the visitors")
     }
     return ingress
   }

@@ -26,6 +26,9 @@ struct ServiceReader {
     if let deploy = record["deploy"] { DeployReader.read(deploy, into: &service) }
     service.endpoint = EndpointReader(service: name, networks: definitions.networks).read(
       record, joined: template.networks)
+    if service.labels.contains(where: RouteReader.reads) {
+      RouteReader(of: element).read(into: &service, definitions.secrets)
+    }
     guard element.expands(by: Self.expandedBytes(of: service)) else { return nil }
     checkPlaceholders(record, service)
     return service

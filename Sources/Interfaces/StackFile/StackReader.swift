@@ -66,6 +66,7 @@ struct StackReader {
     stack.certificates = certificates.read(secrets, services: stack.services)
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
+    RouteReader.check(services.map(\.field), in: stack)
     for service in services where reading.surroundings.isWholeStack {
       JobReader.checkEvents(of: service.field, in: stack)
       ServiceReader.checkFailover(of: service.field, in: stack)

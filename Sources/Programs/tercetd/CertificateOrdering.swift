@@ -40,8 +40,11 @@ struct CertificateOrdering: ServiceLifecycle.Service {
         }
         let open = state.certificates.values.compactMap { $0.order?.id }
         for id in running.keys where !open.contains(id) { running.removeValue(forKey: id)?.cancel() }
-        for certificate in state.certificates.values where view.leadership.isLeader {
-          if state.needsKeys(certificate) { await prepare(certificate) }
+        // Together, so that many new hosts cost the load balancers few changes.
+        await withDiscardingTaskGroup { group in
+          for certificate in state.certificates.values where view.leadership.isLeader {
+            if state.needsKeys(certificate) { group.addTask { await prepare(certificate) } }
+          }
         }
       } while await nextTick(of: .milliseconds(500))
       for task in running.values + [asking] { task.cancel() }

@@ -244,6 +244,7 @@ public struct Policy {
         "changing its backup, or a secret of it,", unless: backup == nil && !before.databases.has(database))
     case .volumeBackup: return privilege("adding or changing its backup, or a secret of it,")
     case .certificate: return privilege("adding or changing it, or a secret of it,")
+    case .route: return privilege("a new host, or another origin of its certificate,")
     case .importsCertificate: return "an admin has to import a certificate's keys"
     case .cache: return privilege("a new cache, whose health decides that of its zone,")
     case .purger: return privilege("a new purger")
@@ -254,7 +255,9 @@ public struct Policy {
       return privilege(
         "an uptime check of a loopback or link-local address",
         unless: before.featureLevel < .restrictsUptimeTargets)
-    case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
+    case .unknownLabel(let label): 
+      let isKnown = before.featureLevel >= .routesHosts && ServiceLabel(rawValue: label.name) != nil
+      return privilege("the unknown label \(label.name)", unless: isKnown)
     }
   }
 }

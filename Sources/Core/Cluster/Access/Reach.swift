@@ -48,7 +48,10 @@ struct Reach {
       }
       desired += Self.items(effects, of: "database \(name)")
     }
-    for certificate in state.certificateSpecifications(ofStack: stack) ?? [] {
+    for host in state.routedHosts(ofStack: stack) {
+      desired += Self.items([.route(host: host.host, host.settings)], of: "route \(host.host)")
+    }
+    for certificate in state.certificates.values.filter({ $0.stack == stack }).map(\.specification) {
       let effects = certificate.effects { state.secrets[$0]?.current }
       desired += Self.items(effects, of: "certificate \(certificate.name)")
     }

@@ -22,6 +22,17 @@ extension CertificateState: WireRecord {
     coder.field(16, &failedDomains)
     coder.field(17, &lapsedDomains)
     coder.field(18, &issuerDelayMilliseconds)
+    coder.field(19, &pair)
+    coder.field(20, &isStandIn)
+  }
+}
+
+extension CertificatePair: WireRecord {
+  public static let blank = Self(chain: SecretContent([]), key: SecretContent([]))
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &chain)
+    coder.field(2, &key)
   }
 }
 

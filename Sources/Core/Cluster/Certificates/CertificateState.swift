@@ -1,4 +1,4 @@
-/// The replicated state of a certificate from `x-certificates`.
+/// The replicated state of a certificate from `x-certificates`, or for a route.
 ///
 /// Its chain and key are two secrets with a single version. Mounts of them name no version, so a task gets the current
 /// pair whatever its revision is: neither a rollback nor a deploy can bring an earlier one back.
@@ -45,6 +45,10 @@ public struct CertificateState: Hashable, Sendable {
   public var lapsedDomains: [String] = []
   /// The issuer wants no order for this long after `orderedMilliseconds`.
   public var issuerDelayMilliseconds: Int64 = 0
+  /// A route's certificate has its chain and key here, where no service can mount them.
+  public var pair: CertificatePair?
+  /// It is not ordered, and only keeps a host's former pair until an entry of `x-certificates` is issued for it.
+  public var isStandIn = false
 
   package init(_ specification: CertificateSpecification, stack: String) {
     (self.specification, self.stack) = (specification, stack)
@@ -53,9 +57,12 @@ public struct CertificateState: Hashable, Sendable {
   /// `stack/name`.
   public var name: String { "\(stack)/\(specification.name)" }
   public var files: [SecretID] { specification.files(inStack: stack) }
+  public var isForRoute: Bool { specification.isForRoute == true }
 
   /// The leaf, unless it is self-signed.
   public var issued: LeafCertificate? { leaf?.directory == nil ? nil : leaf }
+
+  public func isIssued(for host: String) -> Bool { CertificateRules.domains(issued?.domains ?? [], cover: host) }
 
   /// Nil for the DNS challenge, and before the account exists.
   public var httpChallenge: HTTPChallenge? {
@@ -68,6 +75,14 @@ public struct CertificateState: Hashable, Sendable {
     guard let issued else { return false }
     return issued.directory == specification.directory && Set(issued.domains) == Set(specification.domains)
   }
+}
+
+/// A chain and its private key, both as PEM.
+public struct CertificatePair: Hashable, Sendable {
+  public var chain: SecretContent
+  public var key: SecretContent
+
+  public init(chain: SecretContent, key: SecretContent) { (self.chain, self.key) = (chain, key) }
 }
 
 /// The answer to the HTTP challenges for some domains is `TOKEN.THUMBPRINT` (RFC 8555, 8.3), so every load balancer can

@@ -3,15 +3,21 @@ import Raft
 extension State {
   /// Declares the stack's certificates and deploys it with them, all or nothing.
   mutating func deployWithCertificates(_ stack: Stack, at index: Index, time: Int64) -> Outcome {
-    guard stack.certificates != nil || !certificates.isEmpty else {
+    guard stack.certificates != nil || !certificates.isEmpty || stack.hasRoutes || routedService != nil else {
       return deployWithSecrets(stack, at: index, time: time)
     }
     let before = self
     let outcome =
       declareCertificates(of: stack, at: index, time: time).map { Outcome.refused(reason: $0) }
       ?? deployWithSecrets(stack, at: index, time: time)
-    let result =
-      outcome.isRefused ? outcome : orderObstacle(in: stack).map { .refused(reason: $0) } ?? outcome
+    var result = outcome
+    if !outcome.isRefused,
+      let reason = settleRoutes(
+        ofStack: stack.name, after: before, imported: stack.certificates ?? [], at: index, time: time)
+        ?? orderObstacle(in: stack)
+    {
+      result = .refused(reason: reason)
+    }
     guard !result.isRefused else {
       self = before
       return result
@@ -21,7 +27,7 @@ extension State {
 
   /// Returns a refusal, after which the state is to be discarded.
   private mutating func declareCertificates(of stack: Stack, at index: Index, time: Int64) -> String? {
-    let desired = stack.certificates ?? []
+    let desired = (stack.certificates ?? []).filter { $0.isForRoute != true }
     guard desired.count <= CertificateRules.maximumPerStack, Set(desired.map(\.name)).count == desired.count
     else {
       return "a stack has at most \(CertificateRules.maximumPerStack) certificates, with different names"
@@ -32,24 +38,32 @@ extension State {
       if let error = specification.error(inStack: stack.name) ?? fileConflict(of: fresh) {
         return "certificate \(specification.name.prefix(63)): \(error)"
       }
-      var certificate = certificates[fresh.name] ?? fresh
+      if certificates[fresh.name]?.isForRoute == true { certificates[fresh.name] = nil }
       if !certificates.has(fresh.name) { setMountedVersions(of: fresh.files, pinning: false) }
-      if certificate.specification != fresh.specification {
-        if featureLevel >= .sharesACMEAccounts, certificate.accountKey != nil, specification.directory != nil,
-          !certificate.specification.hasAccount(of: specification)
-        {
-          certificate.isAccountRetired = true
-        }
-        // The running order and the failures were those of other settings.
-        certificate.specification = fresh.specification
-        certificate.isRequested = certificate.isRequested || certificate.order != nil
-        certificate.order = nil
-        certificate.forgetFailures()
-      }
-      if let keys = specification.keys { adopt(keys, for: &certificate, at: index, time: time) }
-      certificates[fresh.name] = certificate
+      declare(specification, as: certificates[fresh.name] ?? fresh, at: index, time: time)
     }
     return nil
+  }
+
+  /// Stores a certificate with new settings, and with the keys that these bring.
+  mutating func declare(
+    _ specification: CertificateSpecification, as known: CertificateState, at index: Index, time: Int64
+  ) {
+    var certificate = known
+    if certificate.specification != specification.withoutKeys {
+      if featureLevel >= .sharesACMEAccounts, certificate.accountKey != nil, specification.directory != nil,
+        !certificate.specification.hasAccount(of: specification)
+      {
+        certificate.isAccountRetired = true
+      }
+      // The running order and the failures were those of other settings.
+      certificate.specification = specification.withoutKeys
+      certificate.isRequested = certificate.isRequested || certificate.order != nil
+      certificate.order = nil
+      certificate.forgetFailures()
+    }
+    if let keys = specification.keys { adopt(keys, for: &certificate, at: index, time: time) }
+    certificates[certificate.name] = certificate
   }
 
   /// The stack's own secrets of these names are no conflict: they serve until the first certificate is issued.
@@ -65,8 +79,8 @@ extension State {
 
   /// Why a certificate could not be ordered after the stack's deploy.
   private func orderObstacle(in stack: Stack) -> String? {
-    let blocker = serviceBlockingChallenges
-    for certificate in certificates.values {
+    let (blocker, declared) = (serviceBlockingChallenges, declaredCertificates)
+    for certificate in declared {
       if let blocker, certificate.specification.usesHTTPChallenge,
         blocker.stack == stack.name || certificate.stack == stack.name
       {
@@ -78,7 +92,7 @@ extension State {
         return "certificate \(certificate.name): \(id) does not exist; "
           + "create it with `tercet \(id.kind.rawValue) create \(id.name) FILE`"
       }
-      for other in certificates.values where other.name != certificate.name {
+      for other in declared where other.name != certificate.name {
         guard let domain = certificate.domain(sharedWith: other) else { continue }
         return "certificate \(certificate.name): \(domain) belongs to certificate \(other.name); "
           + "remove it there, or mount that certificate's secrets"
@@ -91,9 +105,10 @@ extension State {
   ///
   /// - Returns: a refusal, before any change, if another stack's service would be left without renewals.
   mutating func removeCertificates(of stack: String, keeping kept: [String] = []) -> String? {
-    let gone = certificates.values.filter { $0.stack == stack && !kept.contains($0.specification.name) }
+    let gone = declaredCertificates.filter { $0.stack == stack && !kept.contains($0.specification.name) }
     for certificate in gone {
-      guard let user = services(using: certificate).first(where: { $0.stack != stack }) else { continue }
+      let users = services(using: certificate) + certificate.files.flatMap { services(routingWith: $0) }
+      guard let user = users.first(where: { $0.stack != stack }) else { continue }
       return "certificate \(certificate.name) is used by \(user); change that service first"
     }
     for certificate in gone {

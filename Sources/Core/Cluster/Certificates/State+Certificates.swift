@@ -3,6 +3,11 @@ import Raft
 // MARK: Reading
 
 extension PlanningState {
+  /// The current content of a secret.
+  public func content(of id: SecretID) -> SecretContent? {
+    secrets[id].flatMap { $0.content(of: $0.current) }
+  }
+
   /// The challenges that every load balancer answers.
   public var httpChallenges: [HTTPChallenge] { certificates.values.compactMap(\.httpChallenge) }
 
@@ -23,24 +28,18 @@ extension State {
     certificates.values.first { $0.files.contains(id) }
   }
 
-  /// Nil if the stack has none.
+  /// Its `x-certificates`; nil if it has none.
   public func certificateSpecifications(ofStack stack: String) -> [CertificateSpecification]? {
-    let own = certificates.values.filter { $0.stack == stack }.map(\.specification)
+    let own = declaredCertificates.filter { $0.stack == stack }.map(\.specification)
     return own.isEmpty ? nil : own
-  }
-
-  /// The current content of a secret.
-  public func content(of id: SecretID) -> SecretContent? {
-    secrets[id].flatMap { $0.content(of: $0.current) }
   }
 
   /// For an export; nil before the account exists.
   public func keys(of certificate: CertificateState) -> CertificateKeys? {
     guard let accountKey = certificate.accountKey, let thumbprint = certificate.thumbprint else { return nil }
     var keys = CertificateKeys(accountKey: accountKey, thumbprint: thumbprint, bundle: nil)
-    let contents = certificate.files.compactMap { content(of: $0) }
-    if let leaf = certificate.leaf, contents.count == 2 {
-      keys.bundle = CertificateBundle(chain: contents[0], key: contents[1], leaf: leaf)
+    if let leaf = certificate.leaf, let pair = pair(from: .certificate(certificate.name)) {
+      keys.bundle = CertificateBundle(chain: pair.chain, key: pair.key, leaf: leaf)
     }
     return keys
   }
@@ -51,7 +50,9 @@ extension State {
   }
 
   private func needsSelfSigned(_ certificate: CertificateState) -> Bool {
-    guard let leaf = certificate.leaf else { return certificate.files.contains { content(of: $0) == nil } }
+    guard let leaf = certificate.leaf else {
+      return certificate.isForRoute ? certificate.pair == nil : certificate.files.contains { content(of: $0) == nil }
+    }
     return leaf.directory == nil && leaf.domains != certificate.specification.domains
   }
 
@@ -84,7 +85,8 @@ extension State {
     switch change {
     case .renew:
       guard certificate.specification.directory != nil else {
-        return .refused(reason: "certificate \(name) has no issuer; add `directory` to it, and deploy")
+        let remedy = certificate.isForRoute ? "name one in `tercet.route.directory`" : "add `directory` to it"
+        return .refused(reason: "certificate \(name) has no issuer; \(remedy), and deploy")
       }
       if certificate.order == nil { certificate.isRequested = true }
     case .prepare(let keys):
@@ -102,6 +104,7 @@ extension State {
       if let error = bundle.error { return .refused(reason: "certificate \(name): \(error)") }
       install(bundle, for: &certificate, at: index, time: time)
       (certificate.order, certificate.resultIndex) = (nil, index)
+      removeStandIns(for: certificate)
       if order.omittedDomains.isEmpty {
         certificate.forgetFailures()
       } else {
@@ -158,6 +161,9 @@ extension State {
       secret.updatedMilliseconds = time
       secret.versions = [StoredSecret.Version(version: bundle.leaf.serial, content: content)]
       secrets[id] = secret
+    }
+    if certificate.isForRoute {
+      (certificate.pair, certificate.replacedAt) = (CertificatePair(chain: bundle.chain, key: bundle.key), index)
     }
     (certificate.leaf, certificate.advisedMilliseconds) = (bundle.leaf, nil)
   }

@@ -57,6 +57,7 @@ public struct Edit: Hashable, Sendable {
   }
 
   var requiredLevel: FeatureLevel {
+    if case .service(let service, _, _, _) = change, service.hasRouteFields { return .routesHosts }
     if case .secret(let secret, _, _) = change, secret.isTemplate { return .rendersSecrets }
     if case .service(let service, _, _, _) = change, service.updateCommands != nil {
       return .runsUpdateCommands

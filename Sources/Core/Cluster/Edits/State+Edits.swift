@@ -37,7 +37,13 @@ extension State {
   mutating func perform(edit: Edit, at index: Index, time: Int64) -> Outcome {
     var next = self
     let outcome = next.attempt(edit, at: index, time: time)
-    if !outcome.isRefused { self = next }
+    guard !outcome.isRefused else { return outcome }
+    if case .service(let name) = edit.object,
+      let reason = next.settleRoutes(ofStack: name.stack, after: self, at: index, time: time)
+    {
+      return .refused(reason: reason)
+    }
+    self = next
     return outcome
   }
 
@@ -156,7 +162,7 @@ extension State {
     // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.
     if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
     if serviceBlockingChallenges == name,
-      let certificate = certificates.values.first(where: { $0.specification.usesHTTPChallenge })
+      let certificate = declaredCertificates.first(where: { $0.specification.usesHTTPChallenge })
     {
       return .refused(
         reason: "certificate \(certificate.name) needs HTTP on port 80; publish it as an ordinary port")

@@ -3,11 +3,11 @@ import Raft
 // MARK: Ingresses
 
 extension PlanningState {
-  /// The services that publish ports, of one stack or of all.
+  /// The services that publish ports or have routes, of one stack or of all.
   public func publishers(ofStack stack: String?) -> [(name: ServiceName, ports: [Port])] {
     services.keys.compactMap { name -> (name: ServiceName, ports: [Port])? in
       guard name.stack == stack ?? name.stack, services[name]?.isJob == false,
-        let ports = services[name]?.specification.template.ports, !ports.isEmpty
+        let ports = services[name]?.specification.visitorPorts, !ports.isEmpty
       else { return nil }
       return (name, ports)
     }
@@ -32,7 +32,7 @@ extension State {
   func ingressRefusal(of stack: Stack) -> String? {
     guard let ingress = stack.ingress else { return nil }
     if let error = ingress.error { return "x-ingress: \(error)" }
-    guard stack.services.contains(where: { $0.job == nil && !$0.template.ports.isEmpty }) else {
+    guard stack.services.contains(where: { $0.job == nil && !$0.visitorPorts.isEmpty }) else {
       return "x-ingress: no service of stack \(stack.name) publishes a port"
     }
     for address in ingress.interfaceAddresses {

@@ -32,6 +32,7 @@ extension State {
     check(
       !zip(ports, ports.dropFirst()).contains { conflicts($0, with: $1) },
       "a port has one owner, unless all its owners have it as a host port")
+    check(routeConflict(after: "") == nil, "a route shares its ports and its host with no other owner")
   }
 }
 

@@ -14,6 +14,7 @@ extension Service {
       guard !template.ports.contains(where: { $0.target == port }) else { continue }
       protocols[port] = name.hasPrefix("traefik.http.") && scheme == "http" ? .http : .tcp
     }
+    for port in routedPorts { protocols[port.target] = .http }
     for port in (endpoint?.httpPorts ?? []) + ports(labelled: Self.httpPortsLabel) { protocols[port] = .http }
     for port in (endpoint?.tcpPorts ?? []) + ports(labelled: Self.tcpPortsLabel) { protocols[port] = .tcp }
     return protocols

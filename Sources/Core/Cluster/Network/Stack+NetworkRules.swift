@@ -13,7 +13,8 @@ extension Stack {
 
   /// Why a cluster without an active network cannot run it; nil if it can.
   public var refusalWithoutNetwork: String? {
-    (providedServices.first?.name ?? aliases.first?.name).map {
+    if hasRoutes { return "a route needs the cluster network; run `tercet network enable` first" }
+    return (providedServices.first?.name ?? aliases.first?.name).map {
       "the name \($0) needs the cluster network; run `tercet network enable` first"
     }
   }

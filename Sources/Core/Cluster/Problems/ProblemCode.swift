@@ -105,6 +105,7 @@ public enum ProblemCode: OpenEnum {
   case certificateOrderFailed
   case certificateExpiring
   case certificateNotInUse
+  case certificateRefused
 
   // Caches
   case cacheUnreachable
@@ -224,6 +225,7 @@ public enum ProblemCode: OpenEnum {
     .certificateOrderFailed: "certificate_order_failed",
     .certificateExpiring: "certificate_expiring",
     .certificateNotInUse: "certificate_not_in_use",
+    .certificateRefused: "certificate_refused",
     .cacheUnreachable: "cache_unreachable",
     .varnishUnavailable: "varnish_unavailable",
     .cacheBehind: "cache_behind",

@@ -136,8 +136,9 @@ extension State {
   }
 
   private func users(of id: SecretID) -> [String] {
-    let ordering = certificates.values.filter { $0.specification.usedSecrets.contains(id) }
-    return services(using: id).map(\.description) + databases(using: id).map { "database \($0)" }
+    let ordering = declaredCertificates.filter { $0.specification.usedSecrets.contains(id) }
+    let names: [String] = services(using: id).map(\.description) + services(routingWith: id).map { "the routes of \($0)" }
+    return names + databases(using: id).map { "database \($0)" }
       + ordering.map { "certificate \($0.name)" } + volumes(using: id).map { "volume \($0)" }
   }
 

@@ -13,10 +13,11 @@ public struct Balancing: Hashable, Sendable {
     }
   }
 
-  /// One published port.
+  /// One published port, or the routes to one container port.
   public struct Frontend: Hashable, Sendable {
     /// Such as `example_web_8080`.
     public var name: String
+    /// 0 with `routes`, which share ports 80 and 443.
     public var port: Int
     /// The node's own servers.
     public var servers: [Server]
@@ -36,6 +37,7 @@ public struct Balancing: Hashable, Sendable {
     public var isProxy = false
     /// The load balancer answers these itself.
     public var challenges: [HTTPChallenge] = []
+    public var routes: [HostRoute] = []
 
     /// The name of a frontend that no service publishes.
     public static let challengesOnly = "tercet.challenges"
@@ -48,10 +50,29 @@ public struct Balancing: Hashable, Sendable {
     }
   }
 
+  /// A chain and its key, as PEM. It prints only its name.
+  public struct Certificate: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
+    /// Its first host, so that a renewal keeps it.
+    public var name: String
+    /// The routed hosts that it serves. No host is in two.
+    public var hosts: [String]
+    public var chain: [UInt8]
+    public var key: [UInt8]
+
+    public init(name: String, hosts: [String], chain: [UInt8], key: [UInt8]) {
+      (self.name, self.hosts, self.chain, self.key) = (name, hosts, chain, key)
+    }
+
+    public var description: String { name }
+    public var customMirror: Mirror { Mirror(self, children: ["name": name]) }
+  }
+
   /// Sorted by port.
   public var frontends: [Frontend]
   /// Nil without a cluster network.
   @Indirect public var routing: ServiceRouting?
+  /// Sorted by name. A new host has none until the leader has made its first keys.
+  public var certificates: [Certificate] = []
 
   public init(frontends: [Frontend] = [], routing: ServiceRouting? = nil) {
     self.frontends = frontends

@@ -39,10 +39,19 @@ public struct ContainerObservation: Hashable, Sendable {
 }
 
 public struct BalancerObservation: Hashable, Sendable {
+  public struct RefusedCertificate: Hashable, Sendable {
+    public var name: String
+    public var reason: String
+
+    public init(name: String, reason: String) { (self.name, self.reason) = (name, reason) }
+  }
+
   /// Names of servers that pass their check and take traffic, sorted.
   public var serving: [String]
   /// Names of servers whose check gets no connection, sorted.
   public var closed: [String]
+  /// Those that HAProxy cannot load. An earlier pair of the same name stays in use.
+  public var refusedCertificates: [RefusedCertificate] = []
 
   public init(serving: [String], closed: [String] = []) {
     self.serving = serving.sorted()

@@ -29,8 +29,8 @@ extension State {
     service.rollbackRevision = service.rollout?.phase ?? .completed == .completed ? service.revision : nil
     service.rollout = Rollout(
       from: service.revision, to: target, phase: .rollingBack(.requested))
-    (service.revision, service.previousRevision, service.gate) = (target, target, .open)
-    service.specification.template = template
+    (service.previousRevision, service.gate) = (target, .open)
+    service.restore(target, template)
     services[name] = service
     return .accepted
   }

@@ -92,6 +92,9 @@ extension State {
   /// nil if there is none.
   public func holder(ofPortsOf revision: UInt64, of name: ServiceName) -> String? {
     for port in services[name]?.template(of: revision)?.ports ?? [] {
+      if port.transport == .tcp, HostRoute.listeners.contains(port.published), let routedService {
+        return "port \(port.published) is used by the routes of \(routedService)"
+      }
       let service = services.first { other, service in
         other != name && service.specification.template.ports.contains { conflicts(port, with: $0) }
       }
@@ -131,7 +134,7 @@ extension State {
     let isRetry = featureLevel >= .retriesRollouts && state.rollout?.isPaused == true
     let changed = isRetry || state.specification.template != service.template
     state.specification = service
-    if changed { state.begin(service.template, at: index) }
+    if changed { state.begin(service.template, at: index) } else { state.recordRoutes() }
     services[name] = state
   }
 
@@ -145,6 +148,7 @@ extension State {
     }
     if let reason = refusal(ofReplacingVolumesOf: stack, by: []) { return .refused(reason: reason) }
     if let reason = removeCertificates(of: stack) { return .refused(reason: reason) }
+    certificates.removeAll { $1.stack == stack }
     removeVolumes(ofStack: stack)
     heldStacks.removeAll { $0 == stack }
     holdOwners[stack] = nil
@@ -250,6 +254,7 @@ extension ServiceState {
     previousRevision = from
     revision = index
     revisions.append(Revision(number: index, template: template))
+    recordRoutes()
     rollout = Rollout(from: from, to: index)
   }
 }
@@ -339,8 +344,7 @@ extension State {
       if featureLevel >= .checksPortsOnRollback, let holder = holder(ofPortsOf: rollout.from, of: name) {
         return .refused(reason: holder)
       }
-      service.revision = rollout.from
-      service.specification.template = template
+      service.restore(rollout.from, template)
       rollout = Rollout(from: rollout.to, to: rollout.from, phase: .rollingBack(.restoring(reason)))
     default:
       return .refused(reason: "the rollout of \(name) is not in a phase for this")

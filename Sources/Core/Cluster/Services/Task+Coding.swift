@@ -52,6 +52,7 @@ extension ServiceState.Revision: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &number)
     coder.field(2, &template, required: "a revision's template")
+    coder.field(10, &routes)
   }
 }
 

@@ -73,6 +73,8 @@ public struct ServiceState: Hashable, Sendable {
   public struct Revision: Hashable, Sendable {
     public var number: UInt64
     @Indirect public var template: TaskTemplate
+    /// The service's routes when the revision was last in force.
+    public var routes: [HostRoute] = []
 
     public init(number: UInt64, template: TaskTemplate) {
       self.number = number
@@ -86,6 +88,7 @@ public struct ServiceState: Hashable, Sendable {
     self.previousRevision = nil
     self.revisions = [Revision(number: revision, template: specification.template)]
     self.rollout = nil
+    recordRoutes()
   }
 
   public func template(of revision: UInt64) -> TaskTemplate? {
@@ -103,12 +106,13 @@ public struct ServiceState: Hashable, Sendable {
     revisions.indices.first { revisions[$0].number == revision }
   }
 
-  /// A revision's ports in the load balancer that the service still publishes.
+  /// A revision's ports in the load balancer that the service still publishes or routes to.
   public func balancedPorts(of revision: UInt64) -> [Port] {
     let present = specification.template.ports
-    return ports(of: revision).filter { port in
+    let published = ports(of: revision).filter { port in
       port.isProxied && present.contains { $0.isProxied && $0.published == port.published }
     }
+    return published + specification.routedPorts.compactMap { routedPort($0, of: revision) }
   }
 
   /// The policy by which tasks are currently replaced. A task with a host port cannot start beside the one

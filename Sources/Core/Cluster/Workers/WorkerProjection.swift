@@ -12,6 +12,7 @@ public struct WorkerProjection: Sendable {
   private let tasksByNode: [String: [Task]]
   /// The services whose update waits until the nodes have the new image.
   private let awaitingImages: [ServiceName]
+  private let routedHosts: [RoutedHost]
 
   public init(_ state: State) {
     var shared = State(cluster: state.cluster)
@@ -30,7 +31,7 @@ public struct WorkerProjection: Sendable {
     for (name, database) in state.databases { shared.databases[name] = database.routingPart }
     for (name, certificate) in state.certificates { shared.certificates[name] = certificate.challengePart }
     self.shared = shared
-    full = state
+    (full, routedHosts) = (state, state.routedHosts)
     // The node masks a failed update command's output with its secrets.
     let tasks = state.tasks.values.filter {
       !$0.isDone || $0.hasFailed && state.updatedService(of: $0.service) != nil
@@ -72,12 +73,29 @@ public struct WorkerProjection: Sendable {
       }
       addLogin(for: service.template.image, of: name.stack, to: &result)
     }
+    if full.nodes[node]?.description.runsBalancer == true { addRouteKeys(to: &result) }
     if full.hasVolumeData { addVolumes(on: node, to: &result) }
     // Traefik routes by the labels of all services.
     for (name, service) in full.services where servesSwarmAPI {
       result.services.update(name) { $0.specification.labels = service.specification.labelsForWorkers }
     }
     return result
+  }
+
+  /// Every load balancer ends TLS for all routes. It gets the pairs in use, and no account.
+  private func addRouteKeys(to result: inout State) {
+    for source in routedHosts.map(\.source) {
+      for id in full.files(of: source) {
+        guard let content = full.content(of: id) else { continue }
+        result.add(SecretFileContent(mount: SecretMount(id, target: ""), content: content))
+      }
+      guard case .certificate(let name) = source, let certificate = full.certificates[name] else { continue }
+      result.certificates.update(name) {
+        ($0.leaf, $0.pair) = (certificate.leaf, certificate.pair)
+        $0.specification.domains = certificate.specification.domains
+        $0.specification.isForRoute = certificate.specification.isForRoute
+      }
+    }
   }
 
   /// Adds all that `State.volumePlan` reads. The repository's keys go only to the node that has or restores the data.
@@ -165,8 +183,8 @@ extension ServiceState {
     case .rolledBack: result.rollout?.phase = .rolledBack(reason: "")
     case .updating, .completed, nil: break
     }
-    result.revisions = revisions.map {
-      Revision(number: $0.number, template: $0.template.routingPart(withImage: withImage))
+    for place in revisions.indices {
+      result.revisions[place].template = revisions[place].template.routingPart(withImage: withImage)
     }
     return result
   }

@@ -8,12 +8,25 @@ extension Controllers {
   static let certificateRolloutRetry = Duration.seconds(300)
   /// The time that a manager has to report that an order has exceeded its limit.
   static let orderReportWithinMilliseconds: Int64 = 60_000
+  /// Each order is a process, and a stack may bring hundreds of hosts at once. A slow order counts only for a while.
+  static let simultaneousRouteOrders = 4
+  static let orderCountsForMilliseconds: UInt64 = 30_000
 
   /// Begins the orders that are due, ends those whose manager is gone, and restarts services with an old pair.
   mutating func decideCertificates(_ input: ControllerInput, _ pass: inout ControllerPass) {
     var restarted: [ServiceName] = []
-    for (name, certificate) in input.state.certificates {
-      if let change = nextChange(of: certificate, input, &pass) { pass.propose(.certificate(name, change)) }
+    var running = input.state.certificates.values.count {
+      $0.order != nil
+        && (input.wallClockMilliseconds &- $0.orderedMilliseconds).magnitude < Self.orderCountsForMilliseconds
+    }
+    // Those that have failed most go last.
+    for certificate in input.state.certificates.values.sorted(by: { $0.failures < $1.failures }) {
+      if let change = nextChange(of: certificate, input, &pass),
+        !certificate.isForRoute || certificate.order != nil || running < Self.simultaneousRouteOrders
+      {
+        if certificate.order == nil { running += 1 }
+        pass.propose(.certificate(certificate.name, change))
+      }
       for service in input.state.services(using: certificate) where !restarted.contains(service) {
         guard isRestartDue(of: service, for: certificate, input, &pass) else { continue }
         restarted.append(service)

@@ -14,24 +14,37 @@ struct BalancingPlanner: Equatable, Sendable {
 
   var state: StateExcerpt { excerpt.state }
 
-  var balancing: Balancing { Balancing(frontends: frontends, routing: routing) }
+  var balancing: Balancing {
+    var result = Balancing(frontends: frontends, routing: routing)
+    result.certificates = certificates
+    return result
+  }
 
   private var frontends: [Balancing.Frontend] {
     var frontends: [Balancing.Frontend] = []
     for (name, service) in state.services {
-      for port in service.specification.template.ports where port.isProxied {
-        var frontend = Balancing.Frontend(
-          name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published,
-          servers: servers(of: name, service, at: port), elsewhere: balancersElsewhere(port: port.published))
-        frontend.targetPort = port.target
+      for var frontend in publishedFrontends(of: name, service) + routedFrontends(of: name, service) {
         frontend.isProxy = state.isProxy(name)
-        frontend.applicationProtocol = service.specification.declaredProtocols[port.target]
-        frontend.sendsProxyProtocol = service.specification.proxyProtocolPorts.contains(port.target)
+        frontend.sendsProxyProtocol = service.specification.proxyProtocolPorts.contains(frontend.targetPort)
         state.addIngress(ofStack: name.stack, to: &frontend, on: node)
         frontends.append(frontend)
       }
     }
     return frontends.answeringChallenges(of: state).sorted { $0.port < $1.port }
+  }
+
+  private func publishedFrontends(of name: ServiceName, _ service: ServiceState) -> [Balancing.Frontend] {
+    service.specification.template.ports.filter(\.isProxied).map { port in
+      let own = servers(of: name, at: port) { revision in
+        service.ports(of: revision).first { $0.published == port.published && $0.transport == port.transport }
+      }
+      var frontend = Balancing.Frontend(
+        name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published, servers: own,
+        elsewhere: balancersElsewhere(port: port.published))
+      frontend.targetPort = port.target
+      frontend.applicationProtocol = service.specification.declaredProtocols[port.target]
+      return frontend
+    }
   }
 
   private func balancersElsewhere(port: Int) -> [Balancing.Server] {
@@ -43,9 +56,7 @@ struct BalancingPlanner: Equatable, Sendable {
   }
 
   /// The node's healthy containers of a service, by age. Those of old revisions use their own target port.
-  private func servers(of name: ServiceName, _ service: ServiceState, at published: Port) -> [Balancing
-    .Server]
-  {
+  func servers(of name: ServiceName, at published: Port, ofRevision: (UInt64) -> Port?) -> [Balancing.Server] {
     containers.compactMap { container in
       guard let task = state.tasks[container.task] else {
         let isKept =
@@ -53,11 +64,7 @@ struct BalancingPlanner: Equatable, Sendable {
           && orphansWithTraffic.contains(Balancing.serverName(container.task, published))
         return isKept ? container.server(for: published) : nil
       }
-      guard task.service == name, task.node == node,
-        let port = service.ports(of: task.revision).first(where: {
-          $0.published == published.published && $0.transport == published.transport
-        })
-      else { return nil }
+      guard task.service == name, task.node == node, let port = ofRevision(task.revision) else { return nil }
       return container.server(for: port)
     }
   }

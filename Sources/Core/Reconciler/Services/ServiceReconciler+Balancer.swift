@@ -15,9 +15,11 @@ extension ServiceReconciler {
       orphansWithTraffic: serversWithTraffic(of: needed, excerpt.state))
     var next = balancings.stableValue(for: planner, \.balancing)
     if containers == nil, excerpt.state.nodes[node]?.description.runsContainers == true {
-      // The servers stay while the engine does not answer, but database addresses still follow a failover.
+      // The servers stay while the engine does not answer, but failovers and renewals still take effect.
       guard let balancing, let databases = next.routing?.databases else { return }
+      let certificates = next.certificates
       next = balancing
+      next.certificates = certificates
       next.routing?.databases = databases
     }
     if next != balancing || attempts.hasFailures && attempts.retryTime(of: Action.balancerRetryKey) != nil {
@@ -28,7 +30,7 @@ extension ServiceReconciler {
   private func serversWithTraffic(of orphans: Orphans, _ state: StateExcerpt) -> [String] {
     var servers: [String] = []
     for (name, containers) in orphans {
-      for port in state.services[name]?.specification.template.ports ?? [] {
+      for port in state.services[name]?.specification.visitorPorts ?? [] {
         servers += containers.filter { hasTraffic($0.task, port) }.map { Balancing.serverName($0.task, port) }
       }
     }

@@ -1,10 +1,11 @@
 import Cluster
 
 extension [Balancing.Frontend] {
-  /// With the HTTP challenges on port 80, which is opened for them if no service publishes it.
+  /// With the HTTP challenges on port 80, which is opened for them and for the routes' redirects if no service publishes it.
   func answeringChallenges(of state: some PlanningState) -> [Balancing.Frontend] {
     let challenges = state.httpChallenges
-    guard !challenges.isEmpty, state.serviceBlockingChallenges == nil else { return self }
+    let routed = filter { !$0.routes.isEmpty }
+    guard !challenges.isEmpty || !routed.isEmpty, state.serviceBlockingChallenges == nil else { return self }
     var frontends = self
     if !contains(where: { $0.port == HTTPChallenge.port }) {
       var own = Balancing.Frontend(
@@ -14,6 +15,9 @@ extension [Balancing.Frontend] {
     }
     for place in frontends.indices where frontends[place].port == HTTPChallenge.port {
       frontends[place].challenges = challenges
+      for host in routed.flatMap(\.ingressAddresses) where !frontends[place].ingressAddresses.contains(host) {
+        frontends[place].ingressAddresses.append(host)
+      }
       // The domains may lead to the ingress of a stack that does not publish the port.
       for certificate in state.certificates.values where certificate.specification.usesHTTPChallenge {
         for host in state.ingresses[certificate.stack]?.specification.interfaceAddresses.map(\.host) ?? []

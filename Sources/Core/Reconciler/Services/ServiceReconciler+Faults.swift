@@ -13,7 +13,7 @@ extension ServiceReconciler {
   /// A node that is avoided gets no task that could show its recovery, so it is tried again after this time.
   private static let faultsLast = Duration.seconds(120)
 
-  var problems: [Problem] {
+  var faultProblems: [Problem] {
     guard let latest = faults.values.max(by: { $0.until < $1.until }) else { return [] }
     return [Problem(.nodeFailing, "it cannot start tasks, so other nodes are preferred: \(latest.message)")]
   }

@@ -131,7 +131,7 @@ extension ServiceReconciler {
       !attempts.isUnderWay(.container(container.name)), drained[container.task] != .awaitingRemoval,
       let runsBalancer = state.nodes[node]?.description.runsBalancer,
       let name = state.services.keys.first(where: { $0.named(container.name) }),
-      let ports = state.services[name]?.specification.template.ports,
+      let ports = state.services[name]?.specification.visitorPorts,
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
       !state.predatesRestore(container.task, ofStack: name.stack),

@@ -45,6 +45,7 @@ struct ServiceReconciler: Sendable {
   private var ownTaskLists = Memo<OwnTask.Source, [OwnTask]>()
   var healthyContainers = Memo<[ContainerObservation], [ContainerObservation]>()
   var balancings = Memo<BalancingPlanner, Balancing>()
+  private var servedRoutes = Memo<ServedRoutes, [UInt64]>()
   var ownReports = Memo<TaskReporter, [TaskReport]>()
   var neededImages = Memo<SharedExcerpt, NeededImages>()
 
@@ -201,10 +202,22 @@ extension ServiceReconciler: ResourceReconciler {
     }
   }
 
+  var problems: [Problem] {
+    faultProblems + (balancer?.refusedCertificates ?? []).map {
+      Problem(
+        .certificateRefused, "HAProxy on \(node) refuses the certificate of \($0.name): \($0.reason)",
+        subject: $0.name)
+    }
+  }
+
   mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
     report.images = fetched.values
     report.challenges = balancing?.frontends.flatMap(\.challenges).map(\.digest) ?? []
+    if let balancing, !balancing.certificates.isEmpty, let balancer {
+      let served = ServedRoutes(balancing: balancing, refused: balancer.refusedCertificates)
+      report.routes = servedRoutes.stableValue(for: served, \.digests)
+    }
     if state.featureLevel >= .skipsUnknownFields {
       (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
     }

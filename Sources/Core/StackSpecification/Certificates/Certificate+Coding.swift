@@ -11,6 +11,7 @@ extension CertificateSpecification: WireRecord {
     coder.field(5, &authority)
     coder.field(6, &dns)
     coder.field(7, &keys)
+    isForRoute = coder.value(8, isForRoute == true) ? true : nil
   }
 }
 

@@ -8,12 +8,28 @@ public enum CertificateRules {
   public static let maximumResolvers = 10
   public static let maximumValueBytes = 16 << 10
 
+  public static let letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
+  /// RFC 2606 and RFC 6762, and ICANN's name for private networks.
+  private static let reservedDomains = [
+    "test", "example", "invalid", "localhost", "local", "internal", "example.com", "example.net",
+    "example.org",
+  ]
+
   /// Providers read these variables as paths of files that name neither programs nor further files. Under `secrets`,
   /// each gets the path of a file with the secret's content.
   public static let fileVariables = [
     "ACME_DNS_STORAGE_PATH", "AZURE_CLIENT_CERTIFICATE_PATH", "HYPERONE_PASSPORT_LOCATION",
     "INFOBLOX_CA_CERTIFICATE", "TRANSIP_PRIVATE_KEY_PATH",
   ]
+
+  public static func isReserved(_ domain: String) -> Bool {
+    reservedDomains.contains { ".\(domain)".hasSuffix(".\($0)") }
+  }
+
+  /// A wildcard stands for one label.
+  public static func domains(_ domains: [String], cover host: String) -> Bool {
+    domains.contains(host) || domains.contains("*" + String(host.drop { $0 != "." }))
+  }
 
   public static func remedy(forDomain domain: String, hasDNS: Bool) -> String? {
     let isWildcard = domain.hasPrefix("*.")
@@ -116,7 +132,7 @@ public enum CertificateRules {
 extension CertificateSpecification {
   /// The first invalid value, with its remedy; nil if all are valid.
   public func error(inStack stack: String) -> String? {
-    guard isValidName(name), files(inStack: stack).allSatisfy({ $0.error == nil }) else {
+    guard isForRoute == true || isValidName(name), files(inStack: stack).allSatisfy({ $0.error == nil }) else {
       return "its name is invalid, or too long beside the stack's"
     }
     guard (1...CertificateRules.maximumDomains).contains(domains.count), Set(domains).count == domains.count
@@ -124,7 +140,9 @@ extension CertificateSpecification {
     var checks: [(value: String, remedy: String?)] = domains.map {
       ($0, CertificateRules.remedy(forDomain: $0, hasDNS: dns != nil))
     }
-    checks.append((email, CertificateRules.remedy(forEmail: email)))
+    if isForRoute != true || !email.isEmpty {
+      checks.append((email, CertificateRules.remedy(forEmail: email)))
+    }
     if let directory { checks.append(("its directory", CertificateRules.remedy(forDirectory: directory))) }
     if let dns {
       let names = (dns.environment + dns.secrets).map(\.name)

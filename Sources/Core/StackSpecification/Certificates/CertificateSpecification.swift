@@ -13,6 +13,8 @@ public struct CertificateSpecification: Hashable, Codable, Sendable {
   public var dns: DNSChallenge?
   /// Only in an export, and in the deploy that imports it.
   public var keys: CertificateKeys?
+  /// True if it follows from a route, and is named after the host. Only an export lists such a one in its stack.
+  public var isForRoute: Bool?
 }
 
 /// The settings of one of lego's DNS providers.
@@ -82,9 +84,9 @@ extension CertificateSpecification {
     self.directory = directory
   }
 
-  /// The secrets that hold the chain and the key, in this order.
+  /// The secrets that hold the chain and the key, in this order. A route's certificate has none.
   public func files(inStack stack: String) -> [SecretID] {
-    ["crt", "key"].map { SecretID(.secret, "\(stack)_\(name).\($0)") }
+    isForRoute == true ? [] : ["crt", "key"].map { SecretID(.secret, "\(stack)_\(name).\($0)") }
   }
 
   /// The secrets and the config that an order needs.
@@ -92,6 +94,8 @@ extension CertificateSpecification {
     let credentials = (dns?.secrets ?? []).map { SecretID(.secret, $0.value) }
     return credentials + (authority.map { [SecretID(.config, $0)] } ?? [])
   }
+
+  public func covers(_ host: String) -> Bool { CertificateRules.domains(domains, cover: host) }
 
   public var usesHTTPChallenge: Bool { dns == nil && directory != nil }
 

@@ -14,6 +14,11 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case metricsPort = "tercet.metrics.port"
   case movable = "tercet.movable"
   case proxyProtocol = "tercet.proxy-protocol"
+  case route = "tercet.route"
+  case routeAuthority = "tercet.route.authority"
+  case routeCertificate = "tercet.route.certificate"
+  case routeDirectory = "tercet.route.directory"
+  case routeEmail = "tercet.route.email"
   case swarmAPI = "tercet.swarm-api"
   case tcpPorts = "tercet.tcp-ports"
   case uptimeInterval = "tercet.uptime.*.interval"
@@ -23,7 +28,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case uptimeURL = "tercet.uptime.*.url"
 
   /// A `tercet.` label without a case needs an admin, so an omission here opens nothing.
-  static func effect(of label: Setting, onService service: String) -> StackEffect? {
+  static func effect(of label: Setting, on service: Service) -> StackEffect? {
     var parts = label.name.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count > 1, parts[0] == "tercet" else { return nil }
     if parts.count == 4, parts[1] == "uptime" { parts[2] = "*" }
@@ -33,8 +38,11 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     switch known {
     case .afterUpdate, .beforeUpdate: return nil
     case .backupFirst: return .startsBackup(database: label.value)
-    case .cache: return label.value == "false" ? nil : .cache(service: service, port: label.value)
+    case .cache: return label.value == "false" ? nil : .cache(service: service.name, port: label.value)
     case .hold, .jobAfterIngressMove, .jobAfterOutage, .jobTimeLimit: return nil
+    // The routes have the effects. Entries of earlier releases have only the label, which was unknown.
+    case .route, .routeAuthority, .routeCertificate, .routeDirectory, .routeEmail:
+      return service.routes.isEmpty ? .unknownLabel(label) : nil
     case .swarmAPI: return label.value == "write" ? .writesSwarmAPI : nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
     case .uptimePush, .uptimeURL:

@@ -13,6 +13,7 @@ extension Stack {
     let mounted = services.flatMap { $0.template.secrets ?? [] }
     return (secrets ?? []).map { .definesSecret($0.id) } + mounted.map { .readsSecret($0.id) }
       + databases.flatMap(\.secretEffects) + certificateSecretEffects + volumeSecretEffects
+      + services.flatMap(\.routeSecretEffects)
   }
 
   private var volumeSecretEffects: [StackEffect] {
@@ -30,11 +31,13 @@ extension Stack {
 }
 
 extension Service {
-  /// Excludes the effects of its template.
+  fileprivate var routeSecretEffects: [StackEffect] { (routeTLS?.usedSecrets ?? []).map { .usesSecret($0) } }
+
+  /// Excludes the effects of its template, and its hosts.
   package var effects: [StackEffect] {
     // An update command reaches what the template does.
     _ = Service.init(name:template:mode:placement:restart:update:rollback:labels:endpoint:job:updateCommands:)
-    return labels.compactMap { ServiceLabel.effect(of: $0, onService: name) }
+    return labels.compactMap { ServiceLabel.effect(of: $0, on: self) } + routeSecretEffects
       + (endpoint?.aliases ?? []).map { .network($0.network) }
       + internalNetworks.map { StackEffect.isolatesNetwork($0) }
   }
@@ -129,7 +132,7 @@ extension VolumeSpecification {
 extension CertificateSpecification {
   /// - Parameter version: gives a secret's current version.
   package func effects(version: (SecretID) -> String?) -> [StackEffect] {
-    _ = CertificateSpecification.init(name:domains:email:directory:authority:dns:keys:)
+    _ = CertificateSpecification.init(name:domains:email:directory:authority:dns:keys:isForRoute:)
     return usedSecrets.map { StackEffect.usesSecret($0) } + [
       .certificate(self, versions: usedSecrets.map(version))
     ]

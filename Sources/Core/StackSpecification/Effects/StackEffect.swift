@@ -29,6 +29,8 @@ package enum StackEffect: Hashable, Sendable {
   /// With the versions of its secrets. Every node vouches for its domains, whichever stack serves them, and a manager
   /// connects to the servers that it names.
   case certificate(CertificateSpecification, versions: [String?])
+  /// The stack gets the visitors of a host, which no other stack can then have.
+  case route(host: String, RouteTLS)
   /// The stack brings an ACME account, for which every node would answer challenges.
   case importsCertificate
   /// Managers request this URL, which names a loopback or link-local address.

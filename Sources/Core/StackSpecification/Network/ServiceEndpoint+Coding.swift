@@ -11,6 +11,8 @@ extension ServiceEndpoint: WireRecord {
     tcpPorts = coder.value(4, tcpPorts.map(UInt64.init(truncatingIfNeeded:))).map(
       Int.init(truncatingIfNeeded:))
     coder.field(5, nonEmpty: &internalNetworks)
+    coder.field(10, nonEmpty: &routes)
+    coder.field(11, &routeTLS)
   }
 }
 

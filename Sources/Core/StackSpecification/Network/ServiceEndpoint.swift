@@ -1,4 +1,4 @@
-/// How other services reach a service. A change needs no new containers.
+/// How visitors and other services reach a service. A change needs no new containers.
 public struct ServiceEndpoint: Hashable, Codable, Sendable {
   public var aliases: [NetworkAlias] = []
   /// `endpoint_mode: dnsrr`: the service's names resolve to its tasks, not to its service address.
@@ -9,6 +9,10 @@ public struct ServiceEndpoint: Hashable, Codable, Sendable {
   public var tcpPorts: [Int] = []
   /// Those of the service's networks that it declares `internal`, sorted; nil if there are none.
   public var internalNetworks: [String]?
+  /// From `tercet.route`, in its order; nil if there are none.
+  public var routes: [HostRoute]?
+  /// Nil if everything in it has its default.
+  public var routeTLS: RouteTLS?
 
   public init() {}
 }

@@ -37,7 +37,8 @@ extension Stack {
   public var usedSecrets: [SecretID] {
     let mounted = services.flatMap { $0.template.secrets ?? [] }.map(\.id)
     let credentials = (certificates ?? []).flatMap(\.usedSecrets) + (volumes ?? []).flatMap(\.usedSecrets)
-    return Set(mounted + databases.flatMap(\.secretSettings).map(\.id) + credentials).sorted()
+    let routed = services.flatMap { $0.routeTLS?.usedSecrets ?? [] }
+    return Set(mounted + routed + databases.flatMap(\.secretSettings).map(\.id) + credentials).sorted()
   }
 
   /// The secrets that it needs and does not define.

@@ -132,6 +132,7 @@ extension Problem {
     case .certificateOrderFailed:
       "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."
     case .certificateExpiring: "Read `tercet certificate ls`, then run `tercet certificate renew \(subject)`."
+    case .certificateRefused: "Give the route a chain and its unencrypted key, both as PEM."
     case .certificateNotInUse: "Repair that service's rollout before the earlier certificate expires."
     case .cacheUnreachable: "Check Varnish on \(node). It catches up on purges by itself."
     case .varnishUnavailable: "Check Varnish and the `varnish` section of tercetd.yaml on \(node)."

@@ -16,10 +16,12 @@ extension ViewReader {
       let logins = state.logins(ofStack: stack.name)
       stack.images = logins.isEmpty ? nil : StackImages(logins: logins)
       stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }
-      for (place, certificate) in (stack.certificates ?? []).enumerated() {
-        let keys = state.certificates["\(stack.name)/\(certificate.name)"].flatMap { state.keys(of: $0) }
-        stack.certificates?[place].keys = keys
+      let certificates = state.certificates.values.filter { $0.stack == stack.name }.map { certificate in
+        var specification = certificate.specification
+        specification.keys = state.keys(of: certificate)
+        return specification
       }
+      stack.certificates = certificates.isEmpty ? nil : certificates
       return stack
     }
     let created = state.secrets.values.filter { $0.stack == nil }.compactMap { secret in

@@ -58,10 +58,24 @@ struct ServiceTranslation {
       ])
     }
 
+    defineRouteSecrets(in: root["Labels"])
     guard var service = try parse(Value(.mapping(keys), at: "")) else { return nil }
     service.template.imagePin = image.digest.map { ImagePin(digest: $0) }
     keepEarlierSecrets(of: task["ContainerSpec"], in: &service.template)
     return service
+  }
+
+  /// A client sends a label as the file has it: with the key of one of the stack's secrets, or the name of an external one.
+  private mutating func defineRouteSecrets(in labels: RequestField) {
+    for (label, kind) in [(ServiceLabel.routeCertificate, SecretID.Kind.secret), (.routeAuthority, .config)] {
+      let field = labels[label.rawValue]
+      let keys = (field.text ?? "").split { $0 == "," || $0.isWhitespace }.map(String.init)
+      for key in keys where keys.count <= 2 {
+        let own = "\(name.stack)_\(key)"
+        let full = view.view.state.secrets[SecretID(kind, own)]?.current == nil ? key : own
+        definitions[kind.rawValue + "s", default: [:]][key] = Self.external(full, at: field)
+      }
+    }
   }
 
   private mutating func parse(_ service: Value) throws(APIError) -> Service? {

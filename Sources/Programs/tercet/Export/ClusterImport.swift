@@ -27,6 +27,12 @@ struct ClusterImport {
       export.histories = export.histories?.filter { subjects.contains($0.key) }
     }
     for (place, stack) in export.stacks.enumerated() {
+      // An earlier release kept this label as mere text.
+      for (number, service) in stack.services.enumerated() where service.routes.isEmpty {
+        export.stacks[place].services[number].labels.removeAll {
+          $0.name == ServiceLabel.route.rawValue && $0.value.contains(":")
+        }
+      }
       for volume in (stack.volumes ?? []).indices {
         export.stacks[place].volumes?[volume].awaitsRestore = true
       }
@@ -146,7 +152,8 @@ struct ClusterImport {
     let secrets = export.secrets + export.stacks.flatMap { $0.secrets ?? [] }
     var conflicts = secrets.filter { (known[$0.id]?.version ?? $0.version) != $0.version }.map(
       \.id.description)
-    for stack in export.stacks {
+    for var stack in export.stacks {
+      stack.certificates?.removeAll { $0.isForRoute == true }
       guard let deployed = try await client.stack(named: stack.name) else { continue }
       if !Plan(from: deployed.withoutLocalPins, to: stack).isEmpty { conflicts.append("stack \(stack.name)") }
     }

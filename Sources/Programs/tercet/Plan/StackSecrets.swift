@@ -57,7 +57,10 @@ struct StackSecrets {
       return result
     }
     (result.secrets, result.certificates) = (nil, nil)
-    for place in result.services.indices { result.services[place].template.secrets = nil }
+    for place in result.services.indices {
+      result.services[place].template.secrets = nil
+      result.services[place].endpoint?.routeTLS = nil
+    }
     for place in result.databases.indices { result.databases[place].replaceSecretsByPlaceholders() }
     for place in (result.volumes ?? []).indices { result.volumes?[place].replaceSecretsByPlaceholders() }
     return result

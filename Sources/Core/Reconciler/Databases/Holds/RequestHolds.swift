@@ -161,14 +161,17 @@ struct RequestHolds: Sendable {
     return balancing?.routing?.databases.first { $0.address == address }
   }
 
-  /// The service's address and its published ports.
+  /// The service's address, its published ports and its routes by host.
   private func routeNames(of service: ServiceName, _ state: State, _ balancing: Balancing?) -> [String] {
     guard let balancing else { return [] }
     let address = state.network?.serviceAddresses[service]?.description
     let ports = (state.services[service]?.specification.template.ports ?? [])
       .filter(\.isProxied).map(\.published)
+    let routed = (state.services[service]?.specification.routedPorts ?? []).map {
+      HostRoute.frontendName(of: service, port: $0.target)
+    }
     return (balancing.routing?.services ?? []).filter { $0.address == address }.map(\.name)
-      + balancing.frontends.filter { ports.contains($0.port) }.map(\.name)
+      + balancing.frontends.filter { ports.contains($0.port) || routed.contains($0.name) }.map(\.name)
   }
 }
 

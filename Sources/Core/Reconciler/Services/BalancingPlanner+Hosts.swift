@@ -1,0 +1,48 @@
+import Cluster
+
+// MARK: Routes by host name
+
+extension BalancingPlanner {
+  /// One for each container port with routes. Other nodes are reached only through the cluster network.
+  func routedFrontends(of name: ServiceName, _ service: ServiceState) -> [Balancing.Frontend] {
+    service.specification.routedPorts.map { port in
+      // A revision from before the route gets requests if it listens there.
+      var frontend = Balancing.Frontend(
+        name: HostRoute.frontendName(of: name, port: port.target), port: 0,
+        servers: servers(of: name, at: port) { service.routedPort(port, of: $0) ?? port })
+      frontend.routes = service.specification.routes.filter { $0.port == port.target }
+      (frontend.targetPort, frontend.applicationProtocol) = (port.target, .http)
+      return frontend
+    }
+  }
+
+  var certificates: [Balancing.Certificate] {
+    var result: [Balancing.Certificate] = []
+    // Looked up only, never iterated.
+    var places: [RoutedHost.Source: Int] = [:]
+    for host in state.routedHosts {
+      if let place = places[host.source] {
+        result[place].hosts.append(host.host)
+      } else if let pair = state.pair(from: host.source) {
+        places[host.source] = result.count
+        result.append(.init(name: host.host, hosts: [host.host], chain: pair.chain.bytes, key: pair.key.bytes))
+      }
+    }
+    return result
+  }
+}
+
+/// Derives `Report.routes`.
+struct ServedRoutes: Equatable, Sendable {
+  let balancing: Balancing
+  let refused: [BalancerObservation.RefusedCertificate]
+
+  var digests: [UInt64] {
+    // Looked up only, never iterated.
+    let routes = Dictionary(grouping: balancing.frontends.flatMap(\.routes), by: \.host)
+    let loaded = balancing.certificates.filter { own in !refused.contains { $0.name == own.name } }
+    return loaded.flatMap { certificate in
+      certificate.hosts.map { RoutedHost.digest(of: routes[$0] ?? [], chain: certificate.chain) }
+    }
+  }
+}
