@@ -231,7 +231,9 @@ extension Stack {
   fileprivate var unreadRoute: String? {
     let label = ServiceLabel.route.rawValue
     let service = services.first { $0.routes.isEmpty && $0.labels[label]?.contains(":") == true }
-    return service.map { "service \($0.name.prefix(63)): this client does not know `\(label)`; upgrade `tercet`" }
+    return service.map {
+      "service \($0.name.prefix(63)): this client does not know `\(label)`; upgrade `tercet`"
+    }
   }
 
   /// An earlier client sends the label of an update command without the command. The new version would start without

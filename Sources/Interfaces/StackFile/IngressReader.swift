@@ -52,7 +52,9 @@ enum IngressReader {
       ingress.constraints = constraints.isEmpty ? nil : constraints
     }
     if !services.contains(where: { $0.job == nil && !$0.visitorPorts.isEmpty }) {
-      key.error("no service publishes a port", remedy: "add a route or `ports:` to the service that takes the visitors")
+      key.error(
+        "no service publishes a port",
+        remedy: "add a route or `ports:` to the service that takes the visitors")
     }
     return ingress
   }

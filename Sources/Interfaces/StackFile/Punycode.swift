@@ -6,7 +6,8 @@ enum Punycode {
   /// marks and digits stays as it is, and so fails the check of host names.
   static func host(_ text: String) -> String {
     guard text.utf8.count <= 1_024 else { return text }
-    var name = text.precomposedStringWithCompatibilityMapping.lowercased().precomposedStringWithCanonicalMapping
+    var name = text.precomposedStringWithCompatibilityMapping.lowercased()
+      .precomposedStringWithCanonicalMapping
     if name.hasSuffix(".") { name.removeLast() }
     return name.split(separator: ".", omittingEmptySubsequences: false).map { label in
       let foreign = label.unicodeScalars.filter { !$0.isASCII }.map(\.properties)

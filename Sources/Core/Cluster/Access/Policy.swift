@@ -255,7 +255,7 @@ public struct Policy {
       return privilege(
         "an uptime check of a loopback or link-local address",
         unless: before.featureLevel < .restrictsUptimeTargets)
-    case .unknownLabel(let label): 
+    case .unknownLabel(let label):
       let isKnown = before.featureLevel >= .routesHosts && ServiceLabel(rawValue: label.name) != nil
       return privilege("the unknown label \(label.name)", unless: isKnown)
     }

@@ -62,7 +62,9 @@ public struct CertificateState: Hashable, Sendable {
   /// The leaf, unless it is self-signed.
   public var issued: LeafCertificate? { leaf?.directory == nil ? nil : leaf }
 
-  public func isIssued(for host: String) -> Bool { CertificateRules.domains(issued?.domains ?? [], cover: host) }
+  public func isIssued(for host: String) -> Bool {
+    CertificateRules.domains(issued?.domains ?? [], cover: host)
+  }
 
   /// Nil for the DNS challenge, and before the account exists.
   public var httpChallenge: HTTPChallenge? {

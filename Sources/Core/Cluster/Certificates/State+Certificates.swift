@@ -51,7 +51,8 @@ extension State {
 
   private func needsSelfSigned(_ certificate: CertificateState) -> Bool {
     guard let leaf = certificate.leaf else {
-      return certificate.isForRoute ? certificate.pair == nil : certificate.files.contains { content(of: $0) == nil }
+      return certificate.isForRoute
+        ? certificate.pair == nil : certificate.files.contains { content(of: $0) == nil }
     }
     return leaf.directory == nil && leaf.domains != certificate.specification.domains
   }
@@ -163,7 +164,9 @@ extension State {
       secrets[id] = secret
     }
     if certificate.isForRoute {
-      (certificate.pair, certificate.replacedAt) = (CertificatePair(chain: bundle.chain, key: bundle.key), index)
+      (certificate.pair, certificate.replacedAt) = (
+        CertificatePair(chain: bundle.chain, key: bundle.key), index
+      )
     }
     (certificate.leaf, certificate.advisedMilliseconds) = (bundle.leaf, nil)
   }

@@ -24,7 +24,9 @@ extension Port {
 extension State {
   /// Why the cluster network must stay; nil if no service has a route or a balanced UDP port.
   var forwardedPortUse: String? {
-    if let routedService { return "the routes of \(routedService) need the cluster network; remove them first" }
+    if let routedService {
+      return "the routes of \(routedService) need the cluster network; remove them first"
+    }
     return services.first { $0.1.specification.template.ports.contains(where: \.isForwarded) }.map {
       "\($0.0) publishes a UDP port through the cluster network; remove it, or give the port `mode: host`"
     }

@@ -12,7 +12,9 @@ extension ServiceState {
     return same.first.map { Port(target: $0.port, published: port.published) }
   }
 
-  private func routes(of number: UInt64) -> [HostRoute] { revisions.first { $0.number == number }?.routes ?? [] }
+  private func routes(of number: UInt64) -> [HostRoute] {
+    revisions.first { $0.number == number }?.routes ?? []
+  }
 
   mutating func recordRoutes() {
     for place in revisions.indices where revisions[place].number == revision {

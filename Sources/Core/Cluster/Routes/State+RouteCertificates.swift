@@ -6,7 +6,8 @@ import Raft
 extension State {
   /// Adds, changes and removes the certificates that follow from a stack's routes. Returns a refusal.
   mutating func provideCertificates(
-    toStack stack: String, after old: State, imported: [CertificateSpecification], at index: Index, time: Int64
+    toStack stack: String, after old: State, imported: [CertificateSpecification], at index: Index,
+    time: Int64
   ) -> String? {
     let declared = declaredCertificates
     var trusted = SortedMap<String, CertificatePair>()
@@ -39,7 +40,8 @@ extension State {
 
   /// Nil if it is known to be self-signed, or to lack the host.
   private func trustedPair(of host: RoutedHost) -> CertificatePair? {
-    if case .certificate(let name) = host.source, let certificate = certificates[name], certificate.leaf != nil,
+    if case .certificate(let name) = host.source, let certificate = certificates[name],
+      certificate.leaf != nil,
       !certificate.isIssued(for: host.host)
     {
       return nil

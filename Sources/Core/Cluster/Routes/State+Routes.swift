@@ -38,7 +38,9 @@ extension State {
   private func routeError(of service: Service) -> String? {
     guard service.job == nil else { return "a job cannot have a route" }
     for route in service.routes {
-      if let remedy = route.remedy { return "the route \(route.description.prefix(100)) is invalid; \(remedy)" }
+      if let remedy = route.remedy {
+        return "the route \(route.description.prefix(100)) is invalid; \(remedy)"
+      }
     }
     guard let settings = service.routeTLS else { return nil }
     guard [0, 2].contains(settings.pair.count) else { return "a route's certificate is a chain and a key" }
@@ -81,7 +83,8 @@ extension State {
   private var certificateConflict: String? {
     let declared = declaredCertificates
     for host in routedHosts where host.settings.pair.isEmpty {
-      guard let other = declared.first(where: { $0.stack != host.stack && $0.specification.covers(host.host) })
+      guard
+        let other = declared.first(where: { $0.stack != host.stack && $0.specification.covers(host.host) })
       else { continue }
       return "host \(host.host) of \(host.services[0]) is also in certificate \(other.name); remove one, "
         + "or name that certificate's secrets in the label \(ServiceLabel.routeCertificate.rawValue)"

@@ -137,7 +137,8 @@ extension State {
 
   private func users(of id: SecretID) -> [String] {
     let ordering = declaredCertificates.filter { $0.specification.usedSecrets.contains(id) }
-    let names: [String] = services(using: id).map(\.description) + services(routingWith: id).map { "the routes of \($0)" }
+    let names: [String] =
+      services(using: id).map(\.description) + services(routingWith: id).map { "the routes of \($0)" }
     return names + databases(using: id).map { "database \($0)" }
       + ordering.map { "certificate \($0.name)" } + volumes(using: id).map { "volume \($0)" }
   }

@@ -25,7 +25,8 @@ extension BalancingPlanner {
         result[place].hosts.append(host.host)
       } else if let pair = state.pair(from: host.source) {
         places[host.source] = result.count
-        result.append(.init(name: host.host, hosts: [host.host], chain: pair.chain.bytes, key: pair.key.bytes))
+        result.append(
+          .init(name: host.host, hosts: [host.host], chain: pair.chain.bytes, key: pair.key.bytes))
       }
     }
     return result

@@ -56,7 +56,8 @@ struct BalancingPlanner: Equatable, Sendable {
   }
 
   /// The node's healthy containers of a service, by age. Those of old revisions use their own target port.
-  func servers(of name: ServiceName, at published: Port, ofRevision: (UInt64) -> Port?) -> [Balancing.Server] {
+  func servers(of name: ServiceName, at published: Port, ofRevision: (UInt64) -> Port?) -> [Balancing.Server]
+  {
     containers.compactMap { container in
       guard let task = state.tasks[container.task] else {
         let isKept =

@@ -203,11 +203,12 @@ extension ServiceReconciler: ResourceReconciler {
   }
 
   var problems: [Problem] {
-    faultProblems + (balancer?.refusedCertificates ?? []).map {
-      Problem(
-        .certificateRefused, "HAProxy on \(node) refuses the certificate of \($0.name): \($0.reason)",
-        subject: $0.name)
-    }
+    faultProblems
+      + (balancer?.refusedCertificates ?? []).map {
+        Problem(
+          .certificateRefused, "HAProxy on \(node) refuses the certificate of \($0.name): \($0.reason)",
+          subject: $0.name)
+      }
   }
 
   mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {

@@ -132,7 +132,8 @@ public enum CertificateRules {
 extension CertificateSpecification {
   /// The first invalid value, with its remedy; nil if all are valid.
   public func error(inStack stack: String) -> String? {
-    guard isForRoute == true || isValidName(name), files(inStack: stack).allSatisfy({ $0.error == nil }) else {
+    guard isForRoute == true || isValidName(name), files(inStack: stack).allSatisfy({ $0.error == nil })
+    else {
       return "its name is invalid, or too long beside the stack's"
     }
     guard (1...CertificateRules.maximumDomains).contains(domains.count), Set(domains).count == domains.count

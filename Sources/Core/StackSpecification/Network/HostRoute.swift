@@ -27,7 +27,8 @@ public struct HostRoute: Hashable, Codable, Sendable, CustomStringConvertible {
     if host.hasPrefix("*") { return "a route has no wildcard; list each host" }
     if IPAddress(host.filter { $0 != "[" && $0 != "]" }) != nil { return "name a host, not an address" }
     guard CertificateRules.remedy(forDomain: host, hasDNS: false) == nil else {
-      return "write a full host name such as www.example.org, with up to 63 letters, digits or `-` between dots"
+      return
+        "write a full host name such as www.example.org, with up to 63 letters, digits or `-` between dots"
     }
     guard path.utf8.count <= Self.maximumPathBytes, Self.canonicalPath(path) == path else {
       return "write the path as a plain prefix such as /api, of at most \(Self.maximumPathBytes) bytes, "

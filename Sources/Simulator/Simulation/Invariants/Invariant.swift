@@ -117,6 +117,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case certificateOrderedOnce = "certificate-ordered-once"
   /// Neither the log nor a new task goes back to an earlier certificate, and a task's chain and key belong together.
   case certificatesMoveForward = "certificates-move-forward"
+  /// A route leads only to its own service, at the port of each task's version.
+  case routesServe = "routes-serve"
   /// In the log, no two nodes share a subnet and no two tasks or services an address.
   case addressesUnique = "addresses-unique"
   /// The address of a service or a task never changes.

@@ -103,6 +103,7 @@ extension ClusterSimulation {
 
   private var runsDesiredState: Bool {
     guard let state = newestState, eventShortfall == nil, updateCommandShortfall == nil else { return false }
+    guard hostShortfall == nil else { return false }
     // `volumeShortfall` judges the services that may have to wait for an operator.
     let skipsStore = isStoreRefused(in: state)
     let servers = state.services.filter { name, _ in
@@ -205,6 +206,7 @@ extension ClusterSimulation {
     case .onePrimary:
       (newestDatabases?.values ?? []).map(describe).joined(separator: "; ") + ", problems \(problems)"
     case .desiredIsActual where operationShortfall != nil: "\(operationShortfall ?? ""), problems \(problems)"
+    case .desiredIsActual where hostShortfall != nil: "\(hostShortfall ?? ""), problems \(problems)"
     case .desiredIsActual where eventShortfall != nil: eventShortfall ?? ""
     case .desiredIsActual where updateCommandShortfall != nil: updateCommandShortfall ?? ""
     case .desiredIsActual where newestState.flatMap(ingressShortfall) != nil:

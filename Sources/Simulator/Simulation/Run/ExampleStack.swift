@@ -57,6 +57,6 @@ public enum ExampleStack {
 extension ClusterSimulation {
   /// The example stack with the parts that the scenario's settings add.
   func addingExtras(to stack: Stack) -> Stack {
-    addingUpdateCommands(to: addingEventJob(to: addingIngress(to: stack)))
+    addingUpdateCommands(to: addingEventJob(to: addingIngress(to: addingRoutes(to: stack))))
   }
 }

@@ -45,6 +45,7 @@ public struct ScenarioRun: Sendable {
       (simulation.hasProxy, simulation.provider) = (true, ProviderModel(duration: duration))
     }
     if scenario.settings.contains(.commands) { simulation.updateCommands = UpdateCommandModel() }
+    if scenario.settings.contains(.routes) { simulation.addRoutes() }
     simulation.probesOutside = scenario.settings.contains(.probe)
     simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
       if case .operate(.database(let operation, _), _) = $0 {
@@ -142,7 +143,7 @@ public struct ScenarioRun: Sendable {
     simulation.run(within: limit) { simulation in
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
-    if scenario.settings.contains(.network) { enableNetwork(within: limit) }
+    if scenario.settings.contains(.network) || simulation.hasRoutes { enableNetwork(within: limit) }
     if simulation.eventJob != nil || simulation.updateCommands != nil {
       // The first machine takes the deployment, and refuses it until it has the level itself.
       simulation.run(within: limit) { $0.machines[0].process?.read { $0.state.featureLevel } == .current }
@@ -470,7 +471,7 @@ extension Manager.Configuration {
       case .noWitness:
         (node.runsContainers, node.runsDatabases, node.runsBalancer) = (true, true, true)
         node.cache = "varnish-\(node.name)"
-      case .certificate: break
+      case .certificate, .routes: break
       case .program(let program): featureLevel = program.featureLevel
       case .events, .commands: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,

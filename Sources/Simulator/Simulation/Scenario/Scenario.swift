@@ -98,6 +98,8 @@ extension Scenario {
     case noWitness
     /// A proxy in the stack `tls` has a certificate, which is valid for this long.
     case certificate(Duration)
+    /// The example's `web` has routes in place of its published port. It implies `network`.
+    case routes
     case relaxAfter(Duration?)
     case replicas(Int)
     /// A global service runs beside the replicated one.

@@ -35,6 +35,10 @@ struct IssuerModel: Sendable {
   var committedAtPlacement: [TaskID: Int] = [:]
   /// The serial that each container started with.
   var mounted: [TaskID: Int] = [:]
+  /// The example stack has routes, and no other certificate.
+  var servesRoutes = false
+  /// With routes, the port on which each container of `web` listens, as its server is named.
+  var listeners: Set<String> = []
 
   init(lifetime: Duration) { self.lifetime = lifetime }
 }
@@ -154,7 +158,8 @@ extension ClusterSimulation {
   }
 
   mutating func checkCertificates(in state: State) {
-    guard var model = issuer, let leaf = state.certificates.values.first?.leaf, let serial = Int(leaf.serial)
+    guard !hasRoutes, var model = issuer, let leaf = state.certificates.values.first?.leaf,
+      let serial = Int(leaf.serial)
     else { return }
     if serial < model.committed {
       violate(.certificatesMoveForward, "certificate \(serial) replaces certificate \(model.committed)")

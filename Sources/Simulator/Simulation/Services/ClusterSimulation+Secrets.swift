@@ -17,6 +17,7 @@ extension ClusterSimulation {
   }
 
   mutating func checkSecrets(of launch: TaskLaunch) {
+    noteListener(of: launch)
     // A certificate has two files.
     if issuer != nil, launch.template.secrets?.count == 2 { return checkCertificate(of: launch) }
     let expected: [String?] = (launch.template.secrets ?? []).map { _ in launch.template.image }

@@ -179,6 +179,7 @@ extension ClusterSimulation {
   }
 
   private mutating func balance(_ balancing: Balancing, on index: Int) -> ActionResult {
+    checkRoutes(of: balancing, on: index)
     let result = machines[index].balancer.take(balancing, at: now)
     // The load balancer's own check lets a new server take traffic.
     schedule(.notice(machine: index), after: .milliseconds(200))

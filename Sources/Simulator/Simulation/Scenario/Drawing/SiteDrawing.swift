@@ -64,6 +64,8 @@ struct SiteDrawing: Sendable {
     case .events: isCurrent ? (10, [.events]) : nil
     case .commands: isCurrent ? (10, [.commands]) : nil
     case .certificate: isCurrent ? (12, [.certificate(.seconds(30))]) : nil
+    // The certificate's proxy publishes port 443.
+    case .routes: has(.network) && !has(.certificate) ? (2, [.routes]) : nil
     case .stacks: isCurrent ? (4, [.stacks(stacks)]) : nil
     case .ingress: isCurrent ? (4, [.ingress]) : nil
     case .proxy: has(.ingress) ? (2, [.proxy]) : nil

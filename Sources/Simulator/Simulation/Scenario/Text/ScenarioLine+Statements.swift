@@ -73,6 +73,7 @@ extension ScenarioLine {
       case .replicas: .replicas(try count("a number of tasks", in: 0...1_000))
       case .noWitness: try flag(.noWitness, "none")
       case .certificate: .certificate(try duration())
+      case .routes: try flag(.routes, "web")
       case .agents: try flag(.agents, "everywhere")
       case .cron: .cron(try choice("a policy for overlapping runs"))
       case .events: try flag(.events, "job")
@@ -212,6 +213,7 @@ extension Scenario.ScenarioSetting {
     case provider
     case addressInUse = "address-in-use"
     case mortalGuards = "guards"
+    case routes
   }
 
   var key: Key {
@@ -226,6 +228,7 @@ extension Scenario.ScenarioSetting {
     case .inFlight: .inFlight
     case .noWitness: .noWitness
     case .certificate: .certificate
+    case .routes: .routes
     case .replicas: .replicas
     case .agents: .agents
     case .jobs: .jobs
@@ -257,6 +260,7 @@ extension Scenario.ScenarioSetting {
         .chunkBytes(let count), .uncommittedBytes(let count), .inFlight(let count):
         "\(count)"
       case .noWitness: "none"
+      case .routes: "web"
       case .agents: "everywhere"
       case .cron(let overlap): overlap.rawValue
       case .events: "job"

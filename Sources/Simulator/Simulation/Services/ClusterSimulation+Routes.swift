@@ -1,0 +1,78 @@
+import Cluster
+import Raft
+
+// MARK: Routes by host name
+
+extension ClusterSimulation {
+  static let routedHosts = ["shop.test", "www.shop.test"]
+  /// It never passes validation.
+  static let strayHost = "old.shop.test"
+
+  var hasRoutes: Bool { issuer?.servesRoutes == true }
+
+  mutating func addRoutes() {
+    var model = IssuerModel(lifetime: .seconds(30))
+    (model.servesRoutes, model.strayDomains) = (true, [Self.strayHost])
+    issuer = model
+  }
+
+  /// Consecutive releases listen on different ports.
+  private static func port(ofImage image: String) -> Int { 8_000 + Int(image.utf8.last ?? 0) % 3 }
+
+  func addingRoutes(to stack: Stack) -> Stack {
+    guard hasRoutes, let place = stack.services.firstIndex(where: { $0.name == ExampleStack.web.service })
+    else { return stack }
+    var (stack, settings) = (stack, RouteTLS())
+    settings.directory = "https://issuer.test/dir"
+    let port = Self.port(ofImage: stack.services[place].template.image)
+    stack.services[place].template.ports = []
+    stack.services[place].setRoutes((Self.routedHosts + [Self.strayHost]).map { .init(host: $0, port: port) })
+    stack.services[place].endpoint?.routeTLS = settings
+    return stack
+  }
+
+  mutating func noteListener(of launch: TaskLaunch) {
+    guard hasRoutes, launch.task.service == ExampleStack.web else { return }
+    issuer?.listeners.insert("\(launch.task.id)_\(Self.port(ofImage: launch.template.image))")
+  }
+
+  /// Called before a load balancer takes a configuration.
+  mutating func checkRoutes(of desired: Balancing, on index: Int) {
+    guard hasRoutes else { return }
+    let machine = machines[index].name
+    for server in desired.frontends.filter({ !$0.routes.isEmpty }).flatMap(\.servers) {
+      guard issuer?.listeners.contains(server.name) != true else { continue }
+      violate(.routesServe, "\(machine) routes to \(server.name), where no task of web listens")
+    }
+    for old in machines[index].balancer.balancing.certificates {
+      let new = desired.certificates.first { $0.name == old.name }?.serial ?? -1
+      if new < old.serial {
+        violate(
+          .certificatesMoveForward, "\(machine) replaces certificate \(old.serial) of \(old.name) by \(new)")
+      }
+    }
+  }
+
+  /// A host that some load balancer does not serve with the log's issued certificate.
+  var hostShortfall: String? {
+    guard hasRoutes, let state = newestState, state.services.has(ExampleStack.web) else { return nil }
+    for machine in machines where state.nodes[machine.name]?.description.runsBalancer == true {
+      guard machine.process != nil, !state.isRemovedNode(machine.name) else { continue }
+      let balancing = machine.balancer.balancing
+      for host in Self.routedHosts {
+        guard let issued = state.certificates["example/\(host)"]?.issued else {
+          return "\(host) has no issued certificate"
+        }
+        guard balancing.frontends.flatMap(\.routes).contains(where: { $0.host == host }),
+          balancing.certificates.contains(where: { $0.hosts == [host] && $0.serial == Int(issued.serial) })
+        else { return "\(machine.name) does not serve \(host) with certificate \(issued.serial)" }
+      }
+    }
+    return nil
+  }
+}
+
+extension Balancing.Certificate {
+  /// The model's chains hold nothing else.
+  var serial: Int { Int(String(decoding: chain, as: UTF8.self)) ?? -1 }
+}
