@@ -185,6 +185,10 @@ extension FeatureLevel {
   public static let releasesManagers = FeatureLevel(rawValue: 10)
   /// A database leaves a removed node, and a zone that its stack file no longer names: `State.relocation(of:)`.
   public static let relocatesDatabases = FeatureLevel(rawValue: 10)
+  /// A database has extensions, roles and a locale: `DatabaseSpecification.hasSetup`.
+  public static let setsUpDatabases = FeatureLevel(rawValue: 10)
+  /// The cluster chooses a database's port that the stack leaves open: `State.assigningDatabasePorts`.
+  public static let assignsDatabasePorts = FeatureLevel(rawValue: 10)
   /// A database's step may give a cut between its zones as its reason.
   public static let gathersSites = FeatureLevel(rawValue: 10)
   /// The log takes up a database's upgrade that a recovery has lost: `MaintenanceChange.adopted`.

@@ -42,6 +42,7 @@ extension Stack {
       (.backsUpDatabases, databases.contains { $0.backup != nil }),
       (.pinsImages, hasImageFields),
       (.maintainsDatabases, hasMaintenance),
+      (.setsUpDatabases, databases.contains(where: \.hasSetup)),
       (.storesSecrets, hasSecrets),
       (.rendersSecrets, secrets?.contains(where: \.isTemplate) == true),
       (.fullStackFormat, needsFullFormat),

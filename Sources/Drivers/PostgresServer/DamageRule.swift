@@ -33,10 +33,15 @@ package enum DamageRule {
       ServerFinding(
         .closed,
         "the database takes no connections; run `ALTER DATABASE \"\(database)\" ALLOW_CONNECTIONS true`")
+    case .open where isAboutLocale(message):
+      ServerFinding(.damaged, "it cannot open the database: \(quoting: printable(message))")
     case .open:
       ServerFinding(.damaged, "its data is damaged: \(quoting: printable(message)); check the node's disk")
     }
   }
+
+  /// Whether a connection was refused because the machine lacks the database's locale.
+  static func isAboutLocale(_ message: String) -> Bool { message.contains("database locale is incompatible") }
 
   package enum Answer: Sendable {
     /// The refusal has another cause, and a copy would lose nothing.

@@ -40,7 +40,8 @@ actor HealthProbe {
     var retention: [ServerFinding] = []
     /// They outlast a restart of the server until they are read again.
     var glibc: Setting?
-    var icu: Setting?
+    var dependencies: [Setting] = []
+    var lacksLocale = false
   }
 
   private let database: String
@@ -49,9 +50,8 @@ actor HealthProbe {
   private var probes = 0
   private let settingsRecord: SettingsRecord
   private var passwordAudit = PasswordAudit()
-  /// The servers for which `Results.glibc` and `icu` were read. Each keeps the libraries that it started with.
+  /// The server for which `Results.glibc` was read. It keeps the libraries that it started with.
   private var glibcReadFor: ServerProcess.Identity?
-  private var icuReadFor: ServerProcess.Identity?
   private let directory: DatabaseDirectory
   /// Read while the probe's own thread is blocked.
   private nonisolated let results = Mutex(Results())
@@ -82,7 +82,12 @@ actor HealthProbe {
     return found.isEmpty || results.server?.isAlive == true ? found : []
   }
 
-  nonisolated var collationVersions: [Setting] { results.withLock { [$0.glibc, $0.icu].compactMap(\.self) } }
+  nonisolated var dependencies: [Setting] {
+    results.withLock {
+      [$0.glibc, $0.lacksLocale ? DatabaseObservation.missingLocale : nil].compactMap(\.self)
+        + $0.dependencies
+    }
+  }
 
   nonisolated func tick() { results.withLock { $0.pendingTicks? += 1 } }
 
@@ -96,7 +101,7 @@ actor HealthProbe {
         results.withLock { ($0.pendingTicks, $0.isOutOfConnections) = (nil, isOutOfConnections) }
       }
       if let server = results.withLock({ $0.server?.identity }), server != glibcReadFor {
-        let version = await CollationVersions.glibc()
+        let version = await MachineAudit.glibc()
         results.withLock { $0.glibc = version }
         if version != nil { glibcReadFor = server }
       }
@@ -122,7 +127,10 @@ actor HealthProbe {
       let finding = DamageRule.finding(code: code, message: message, database: database) {
         (try? Connection(to: server)).flatMap { DamageRule.catalogEntry(of: database, $0) }
       }
-      if let finding {
+      let lacksLocale = DamageRule.isAboutLocale(message)
+      if lacksLocale { results.withLock { $0.lacksLocale = true } }
+      // A failover helps a primary without its locale, but a new copy does not help a standby.
+      if let finding, !lacksLocale || !directory.isMarkedAsStandby {
         results.withLock { $0.fault = (finding, ($0.fault?.count ?? 0) + 1) }
       }
     } catch {
@@ -159,6 +167,7 @@ actor HealthProbe {
       opening = connection
       throw PostgresError.timeout(message)
     }
+    results.withLock { $0.lacksLocale = false }
     var isPrimary = true
     do {
       isPrimary = try !connection.query(Self.commit, within: .seconds(3_600)).isEmpty
@@ -170,10 +179,11 @@ actor HealthProbe {
     }
     defer { probes += 1 }
     guard probes % Self.probesPerAudit == 0 else { return }
-    if icuReadFor != server.identity, let icu = try? CollationVersions.icu(connection) {
-      results.withLock { $0.icu = icu }
-      icuReadFor = server.identity
-    }
+    audit(connection, isPrimary: isPrimary)
+    if let found = try? MachineAudit.dependencies(connection) { results.withLock { $0.dependencies = found } }
+  }
+
+  private func audit(_ connection: Connection, isPrimary: Bool) {
     // After a failed audit the last findings stay.
     if let found = try? RetentionAudit.findings(connection, isPrimary: isPrimary) {
       results.withLock { $0.retention = found }
@@ -185,5 +195,8 @@ actor HealthProbe {
           + passwordAudit.findings(connection, against: settingsRecord)) : []
     else { return }
     results.withLock { $0.audit = audit }
+    if isPrimary, let applied = settingsRecord.setup, (try? applied.hasDrifted(connection)) == true {
+      settingsRecord.noteDrift(of: applied)
+    }
   }
 }

@@ -377,7 +377,10 @@ public final class PostgresServer: Sendable {
       (watched.seen, watched.number) = (observation, latest?.number ?? watched.number)
       observation.responsiveness = watched.health.responsiveness
       observation.findings += watched.health.findings
-      observation.collationVersions = watched.health.collationVersions
+      observation.dependencies = watched.health.dependencies
+      let setup = watched.steps.settingsRecord.setup
+      observation.setup = setup?.result
+      if setup?.isOutdated == true, observation.primary != nil { observation.needsConfiguration = true }
       observation.backup = backups.observation(of: database)
       // The probe's finding may be that of a server that has ended since.
       if observation.server == .stopped, observation.health != .diskFull {

@@ -22,6 +22,7 @@ extension Steps {
     let hasChanged = try configure(directory.data, for: action, role: role, owner: tools.owner)
     if try hasChanged || !hasLoadedConfiguration(connection) { reload(server) }
     try setPassword(action.specification, connection)
+    try setUp(action.specification, on: server, connection)
     // The observer reports parameters that wait for a restart.
     try checkParameters(connection)
   }
@@ -83,23 +84,17 @@ extension Steps {
 
   /// Sets each password once per process, unless the server has it already.
   func setPassword(_ specification: DatabaseSpecification, _ connection: Connection) throws {
-    let (password, earlier) = (OwnerPassword(specification), settingsRecord.password)
+    let (password, earlier) = (RolePassword(specification), settingsRecord.password)
     guard earlier != password else { return }
     if try !password.matches(password.storedVerifier(connection)) {
       let isOperators = earlier == nil && !hasUnknownPassword
       // The change may take effect even if its response is lost.
       (settingsRecord.password, hasUnknownPassword) = (nil, !isOperators)
-      let verifier =
-        password.text.isEmpty
-        ? "NULL"
-        : try connection.quoted(
-          literal: connection.scramVerifier(password: password.text, user: password.owner))
-      _ = try connection.query(
-        "ALTER ROLE \(connection.quoted(identifier: password.owner)) PASSWORD \(verifier)")
+      try password.set(connection)
       if isOperators {
         report(
           correction:
-            "gave the owner \(password.owner) the stack file's password in place of one "
+            "gave the owner \(password.role) the stack file's password in place of one "
             + "that was set with SQL or deployed earlier"
         )
       }

@@ -55,6 +55,7 @@ extension Steps {
     try check(standbyName: upstream.standbyName)
     // A standby's password is replicated from the primary, and may change there.
     (settingsRecord.password, hasUnknownPassword) = (nil, false)
+    settingsRecord.setup = nil
     let control = try await identifiedData(action, tools)
     let role = ServerSettings.Role.standby(upstream: upstream)
     if let server = try await startedStandby() {
@@ -225,7 +226,16 @@ extension Steps {
     guard let server = ServerProcess.running(in: target) else {
       throw PostgresError.notRunning(database: database)
     }
-    try makeRoles(action.specification, Connection(to: server, within: .seconds(5)))
+    do {
+      let connection = try Connection(to: server, within: .seconds(5))
+      try makeRoles(action.specification, connection)
+      try makeDatabase(action.specification, connection)
+      // The first client finds its extensions. After a failure, `configure` tries again and reports it.
+      try? setUp(action.specification, on: server, connection)
+    } catch {
+      try? await shutDown(server, in: target)
+      throw error
+    }
     try await shutDown(server, in: target)
     try DurableFile.write(
       "\(action.epoch)\n", to: target + "/tercet.initialized", mode: 0o600, owner: tools.owner)
@@ -239,9 +249,5 @@ extension Steps {
     _ = try connection.query("CREATE ROLE \(replicationRole) LOGIN REPLICATION")
     _ = try connection.query("CREATE ROLE \(owner) LOGIN")
     try setPassword(specification, connection)
-    let name = try connection.quoted(identifier: specification.name)
-    let verb =
-      specification.name == "postgres" ? "ALTER DATABASE \(name) OWNER TO" : "CREATE DATABASE \(name) OWNER"
-    _ = try connection.query("\(verb) \(owner)", within: .seconds(60))
   }
 }

@@ -98,6 +98,7 @@ actor Steps {
     let target = parent + "/" + name
     try Directory.move(directory.path, to: target)
     (settingsRecord.password, rejected, unsavedEpoch) = (nil, nil, 0)
+    settingsRecord.setup = nil
     logger.notice("database \(database): removed; its data is in \(target)")
     for old in CopyMark.superseded(by: name, prefix: prefix, of: database, in: parent) {
       do {

@@ -69,6 +69,7 @@ package struct DatabaseDiagnosis {
         case .slot: .databaseForeignSlot
         case .prepared: .databasePreparedTransaction
         case .drift: .databaseSettingsDiffer
+        case .machine: .databaseMachineDiffers
         default: .databaseUnsafe
         }
       found.append((code, finding.message))

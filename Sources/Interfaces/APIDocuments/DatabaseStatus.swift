@@ -17,6 +17,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var stack: String
   /// The zones that are to hold a copy, the preferred primary's first.
   public var zones: [String]
+  /// The port of its servers. Older managers omit it.
+  public var port: Int?
   public var mode: Mode
   /// The mode in words, with the nodes' names.
   public var summary: String
@@ -47,6 +49,10 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var vacuumFinishedMilliseconds: Int64?
   /// Deployed parameters that are not in force; missing when there are none.
   public var parameterChange: ParameterChange?
+  /// True until the primary has the deployed extensions, roles and locale; otherwise missing.
+  public var awaitsSetup: Bool?
+  /// Why the last attempt at that has failed.
+  public var setupFailure: String?
   /// The restart or reinitialization in progress; missing when there is none.
   public var request: Request?
   /// Missing for a database without `backup:`.
@@ -137,14 +143,14 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public struct Finding: Hashable, Codable, Sendable {
     public enum Kind: OpenEnum {
       case override, setting, tablespace, unlogged, damaged, version, closed, replay, collation
-      case wraparound, lag, slot, prepared, drift
+      case wraparound, lag, slot, prepared, drift, machine
       case unrecognized(String)
 
       public static let names: KeyValuePairs<Self, String> = [
         .override: "override", .setting: "setting", .tablespace: "tablespace", .unlogged: "unlogged",
         .damaged: "damaged", .version: "version", .closed: "closed", .replay: "replay",
         .collation: "collation", .wraparound: "wraparound", .lag: "lag", .slot: "slot",
-        .prepared: "prepared", .drift: "drift",
+        .prepared: "prepared", .drift: "drift", .machine: "machine",
       ]
     }
 

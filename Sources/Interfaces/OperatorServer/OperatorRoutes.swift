@@ -168,6 +168,7 @@ struct OperatorRoutes {
       var masked = deployed.specification
       masked.replaceSecretsByPlaceholders()
       if masked.backup == database.backup { stack.databases[place].backup = deployed.specification.backup }
+      if masked.roles == database.roles { stack.databases[place].roles = deployed.specification.roles }
     }
     for (place, volume) in (stack.volumes ?? []).enumerated() {
       guard let deployed = reader.state.volumes["\(stack.name)/\(volume.name)"]?.specification else {

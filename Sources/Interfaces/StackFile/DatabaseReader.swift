@@ -7,7 +7,7 @@ enum DatabaseReader {
     known: [
       "zones", "port", "owner", "password", "password_secret", "parameters", "clients", "relax_after",
       "service", "backup",
-    ] + DatabaseTuning.keys)
+    ] + DatabaseTuning.keys + DatabaseSetupReader.keys)
 
   /// The networks for private use: RFC 1918 and RFC 4193.
   static let privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"]
@@ -21,12 +21,13 @@ enum DatabaseReader {
       return nil
     }
     var database = DatabaseSpecification(
-      name: field.key, zones: readZones(zones), port: record["port"]?.port() ?? 5432,
+      name: field.key, zones: readZones(zones), port: record["port"]?.port() ?? 0,
       owner: readOwner(record, database: field), password: record["password"]?.text() ?? "",
       parameters: record["parameters"].map(DatabaseParameterReader.read) ?? [],
       clientNetworks: record["clients"].map(readClients) ?? privateNetworks,
       relaxAfter: record["relax_after"].map(readRelaxAfter) ?? .seconds(5))
     DatabaseTuning.read(record, into: &database)
+    DatabaseSetupReader.read(record, into: &database, secrets: secrets)
     database.service = record["service"].flatMap { readService($0, services) }
     if let element = record["password_secret"] {
       database.passwordSecret = secrets.resolve(element, kind: .secret)?.id.name

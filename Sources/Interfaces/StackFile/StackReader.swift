@@ -128,7 +128,7 @@ struct StackReader {
 
   private func checkPorts(_ databases: [Placed<DatabaseSpecification>]) {
     var owners: [Int: String] = [:]
-    for database in databases {
+    for database in databases where database.value.port != 0 {
       if let owner = owners[database.value.port] {
         database.field.keyElement.error(
           "port \(database.value.port) belongs to the database `\(owner)` already",

@@ -81,7 +81,7 @@ extension RandomValues {
     (seen.pendingRestart, seen.warnings) = (texts(), texts())
     seen.maintenance = maintenanceObservation()
     seen.completedRequest = uint()
-    seen.collationVersions = list { Setting($0.text(), $0.text()) }
+    seen.dependencies = list { Setting($0.text(), $0.text()) }
     seen.verdict = optional { $0.verdict() }
     return seen
   }

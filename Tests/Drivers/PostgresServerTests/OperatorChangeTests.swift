@@ -146,14 +146,14 @@ extension RealServers {
       "SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:"
       + "wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="
     #expect(
-      ["pencil", "pen", ""].map { OwnerPassword(owner: "a", text: $0).matches(verifier) } == [
+      ["pencil", "pen", ""].map { RolePassword(role: "a", text: $0).matches(verifier) } == [
         true, false, false,
       ])
     let others = [
       nil, "md5abc", verifier.replacing("4096", with: "2000000000"), verifier.replacing("4096", with: "0"),
     ]
-    #expect(!others.contains(where: OwnerPassword(owner: "a", text: "pencil").matches))
-    #expect(OwnerPassword(owner: "a", text: "").matches(nil))
+    #expect(!others.contains(where: RolePassword(role: "a", text: "pencil").matches))
+    #expect(RolePassword(role: "a", text: "").matches(nil))
   }
 
   @Test("the replay's delay is the age of the oldest waiting WAL, but not of a record that is incomplete")

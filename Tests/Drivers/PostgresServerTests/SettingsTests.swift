@@ -11,7 +11,7 @@ extension RealServers {
     func collations() async throws {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)
-        _ = try await lab.a.observation { $0.collationVersions.map(\.name) == ["glibc", "ICU"] }
+        _ = try await lab.a.observation { $0.dependencies.map(\.name).starts(with: ["glibc", "ICU"]) }
         let client = try lab.a.client()
         for name in ["used", "unused"] {
           _ = try client.query("CREATE COLLATION \(name) (provider = icu, locale = 'de', version = '1')")

@@ -91,12 +91,12 @@ struct DatabaseStatusTests {
   func collations() async {
     let manager = FakeManager.withDatabase()
     manager.updateServer(on: "a") {
-      $0.collationVersions = [Setting("glibc", "2.36"), Setting("ICU", "153.120")]
+      $0.dependencies = [Setting("glibc", "2.36"), Setting("ICU", "153.120")]
     }
-    manager.updateServer(on: "b") { $0.collationVersions = [Setting("glibc", "2.36")] }
+    manager.updateServer(on: "b") { $0.dependencies = [Setting("glibc", "2.36")] }
     #expect(await Self.problems(manager).isEmpty)
     manager.updateServer(on: "b") {
-      $0.collationVersions = [Setting("glibc", "2.41"), Setting("ICU", "153.128")]
+      $0.dependencies = [Setting("glibc", "2.41"), Setting("ICU", "153.128")]
     }
     let (database, problems) = (await Self.status(manager).databases[0], await Self.problems(manager))
     #expect(database.replicated && database.servers.map { $0.findings?.map(\.kind) } == [nil, [.collation]])

@@ -36,7 +36,7 @@ struct DatabaseTests {
     #expect(
       stack.databases == [
         DatabaseSpecification(
-          name: "plone-site", zones: ["a"], port: 5432, owner: "plone_site",
+          name: "plone-site", zones: ["a"], port: 0, owner: "plone_site",
           clientNetworks: ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"],
           relaxAfter: .seconds(5))
       ])
@@ -91,7 +91,7 @@ struct DatabaseTests {
 
   @Test("two databases of one file cannot have one port")
   func samePort() {
-    let found = diagnostics("x-databases:\n  a: {zones: [a]}\n  b: {zones: [b], port: 5432}")
+    let found = diagnostics("x-databases:\n  a: {zones: [a], port: 5432}\n  b: {zones: [b], port: 5432}")
     #expect(found.map { "\($0.line) \($0.message)" } == ["3 port 5432 belongs to the database `a` already"])
   }
 }

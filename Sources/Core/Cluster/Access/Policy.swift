@@ -239,6 +239,10 @@ public struct Policy {
     case .parameters(let database, let parameters):
       return privilege(
         "changing its parameters", unless: parameters.isEmpty && !before.databases.has(database))
+    case .databaseSetup(let database, let extensions, let roles):
+      return privilege(
+        "changing its extensions or roles",
+        unless: extensions.isEmpty && roles.isEmpty && !before.databases.has(database))
     case .backup(let database, let backup):
       return privilege(
         "changing its backup, or a secret of it,", unless: backup == nil && !before.databases.has(database))

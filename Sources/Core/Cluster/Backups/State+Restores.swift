@@ -62,11 +62,16 @@ extension State {
       return nil
     }
     let needed = DatabaseParameters.standbyLimits.map(\.name) + ["shared_preload_libraries"]
-    return DatabaseSpecification(
+    var copy = DatabaseSpecification(
       name: name, zones: [nodes[node]?.zone ?? ""], port: port, owner: source.owner,
       password: source.password,
       parameters: source.parameters.filter { needed.contains($0.name) }, clientNetworks: source.clientNetworks
     )
+    (copy.roles, copy.locale) = (
+      source.roles?.map { DatabaseRole(name: $0.name, access: $0.access, password: $0.password) },
+      source.locale
+    )
+    return copy
   }
 
   /// The node has restored the data.

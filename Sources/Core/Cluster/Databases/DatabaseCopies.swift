@@ -62,6 +62,7 @@ public struct DatabaseCopies: Sendable {
       return .wait(.foreignData(found: contents.systemIdentifier, expected: expected))
     }
     if role == .successor, seen.isDamaged { return .wait(.damaged) }
+    if role == .successor, seen.lacksLocale { return .wait(.missingLocale) }
     if role == .successor, seen.health == .hung { return .wait(.hung) }
     guard let acknowledged else { return .serve }
     guard let position = seen.position else { return seen.isUnproven ? .wait(.unknownPosition) : .serve }
@@ -177,6 +178,7 @@ public enum CopyObstacle: Hashable, Sendable, CustomStringConvertible {
   case behindCopy(on: String)
   case conflict(with: String)
   case sourceDamaged
+  case missingLocale
 
   /// Whether the copy is known to lack WAL, as after a return to a snapshot.
   public var isBehind: Bool {
@@ -194,6 +196,7 @@ public enum CopyObstacle: Hashable, Sendable, CustomStringConvertible {
     case .foreignData(let found, let expected):
       "its directory holds another database (its system identifier is \(found), expected is \(expected))"
     case .damaged: "its data is damaged"
+    case .missingLocale: "its machine lacks the database's locale"
     case .hung: "its server is hung"
     case .unknownPosition: "the end of its WAL cannot be read"
     case .behind(let position, let acknowledged):

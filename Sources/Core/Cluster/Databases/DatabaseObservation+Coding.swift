@@ -34,7 +34,8 @@ extension DatabaseObservation: WireRecord {
     if coder.value(24, primary?.hasSlot == true) { primary?.hasSlot = true }
     coder.field(58, &maintenance, unless: .blank)
     coder.field(52, &backup)
-    coder.field(63, &collationVersions)
+    coder.field(63, &dependencies)
+    coder.field(64, &setup)
     coder.skipUnknownFields()
     // It sets the responsiveness. A newer manager may know more states.
     if coder.isReading { health = Health(rawValue: reportedHealth) ?? .healthy }

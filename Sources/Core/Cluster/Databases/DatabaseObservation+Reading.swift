@@ -116,11 +116,24 @@ extension DatabaseObservation {
 
   private func latest(_ one: LSN?, _ other: LSN?) -> LSN? { one.map { max($0, other ?? $0) } ?? other }
 
+  // MARK: Dependencies
+
+  /// The entry of `dependencies` while the server cannot open the database for that reason.
+  public static let missingLocale = Setting("the database's locale", "")
+
+  public var lacksLocale: Bool { dependencies.contains(Self.missingLocale) }
+
+  /// The dependencies that this machine lacks, except those that another server's lacks too.
+  public func missingDependencies(unlike other: DatabaseObservation? = nil) -> [String] {
+    dependencies.filter { $0.value.isEmpty && other?.dependencies.contains($0) != true }.map(\.name)
+  }
+
   // MARK: Promotion
 
   /// Why a secondary does not count as in sync although it may have every commit; nil if it can be promoted.
   public var promotionObstacle: String? {
     if isDamaged { return "its data is damaged" }
+    if lacksLocale { return "its machine lacks the database's locale" }
     if isReplayPaused { return "its WAL replay is paused" }
     return lacks(version: maintenance.version) ? "Postgres \(maintenance.version) is not installed" : nil
   }

@@ -27,8 +27,11 @@ public struct DatabaseObservation: Hashable, Sendable {
   public var verdict: ParameterVerdict?
   /// The server's settings differ from those that the manager gave it, or have to change: `configure` corrects that.
   public var needsConfiguration = false
-  /// The versions of the libraries that compare text, by the names `glibc` and `ICU`; an unknown one is missing.
-  public var collationVersions: [Setting] = []
+  /// All that the database needs from this machine, each with its version or checksum; that is empty if the machine
+  /// lacks it. `glibc` and `ICU` are the libraries that compare text, and the other names are phrases for messages.
+  public var dependencies: [Setting] = []
+  /// Nil until the server has been given extensions, roles or a locale as the primary.
+  public var setup: SetupResult?
   /// The names that `ALTER SYSTEM` has set, each with a checksum of its value, which may be a secret. Nil if unknown.
   public var overrides: [Setting]?
 

@@ -25,6 +25,8 @@ public struct ServerFinding: Hashable, Sendable {
     case prepared
     /// `ALTER SYSTEM` has set a parameter on only one of the two servers.
     case drift
+    /// The machine lacks something that the database needs, or has another version of it than the primary's.
+    case machine
   }
 
   public var kind: Kind

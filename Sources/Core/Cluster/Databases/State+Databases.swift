@@ -15,6 +15,13 @@ extension State {
       guard known.stack == stack else { return "database \(name) belongs to stack \(known.stack)" }
       guard known.specification.port == specification.port, known.specification.owner == specification.owner
       else { return "database \(name): its port and owner cannot be changed" }
+      if known.specification.locale != specification.locale,
+        known.systemIdentifier != nil || known.backups.seed != nil
+      {
+        return
+          "database \(name): its locale stays \(known.specification.locale ?? "C.UTF-8"); for another, dump "
+          + "it, run `tercet db remove \(name)`, deploy it again and import the dump"
+      }
       if featureLevel < .lowersDatabaseLimits,
         let diagnostic = specification.diagnostic(asSuccessorOf: known.specification)
       {

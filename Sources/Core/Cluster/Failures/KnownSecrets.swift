@@ -14,6 +14,7 @@ package struct KnownSecrets: Equatable, Sendable {
     (stored, services) = (state.secrets, state.services)
     for database in state.databases.values {
       others.append(Value(stack: database.stack, text: database.specification.password))
+      others += (database.specification.roles ?? []).map { Value(stack: database.stack, text: $0.password) }
       addKeys([], database.specification.backup)
     }
     for volume in state.volumes.values { addKeys([], volume.specification.backup) }

@@ -79,6 +79,7 @@ public enum ProblemCode: OpenEnum {
   case databaseForeignSlot
   case databasePreparedTransaction
   case databaseSettingsDiffer
+  case databaseMachineDiffers
   case databaseWarning
   case databasePaused
   case databaseParametersRejected
@@ -203,6 +204,7 @@ public enum ProblemCode: OpenEnum {
     .databaseForeignSlot: "database_foreign_slot",
     .databasePreparedTransaction: "database_prepared_transaction",
     .databaseSettingsDiffer: "database_settings_differ",
+    .databaseMachineDiffers: "database_machine_differs",
     .databaseWarning: "database_warning",
     .databasePaused: "database_paused",
     .databaseParametersRejected: "database_parameters_rejected",

@@ -7,7 +7,7 @@ extension State {
   /// new revision and a rollout. A service that is no longer in the file is removed with its tasks. A
   /// database that is no longer in the file stays, to protect its data.
   mutating func deploy(_ stack: Stack, at index: Index) -> Outcome {
-    guard var stack = assigningPorts(in: stack) else {
+    guard var stack = assigningPorts(in: assigningDatabasePorts(in: stack)) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
     if featureLevel >= .balancesUDP, network?.isActive != true { stack = stack.withUDPOnHosts }

@@ -119,6 +119,7 @@ extension Controllers {
       input.silence(of: secondary) < settings.nodeLostAfter,
       input.state.nodes[secondary]?.availability == .active, copies[secondary]?.allowsSwitchover != false,
       copies[secondary]?.delaysSwitchover != true,
+      copies[secondary]?.missingDependencies(unlike: copies[primary]).isEmpty != false,
       isFollowed == true,
       // A machine that shuts down ends the other operation anyway.
       input.state.nodes[primary]?.isDrainedForShutdown == true

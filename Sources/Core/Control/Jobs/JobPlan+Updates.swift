@@ -28,9 +28,10 @@ extension JobPlan {
       if isRunning || input.hasOrphan(of: other, slot: 1) { return "it waits for job \(other)" }
     }
     let unready = input.state.databases.values.first { database in
-      let name = database.specification.name
-      return database.stack == owner.stack
-        && database.primary.flatMap { input.database(name, on: $0)?.primary } == nil
+      guard database.stack == owner.stack else { return false }
+      let seen = database.primary.flatMap { input.database(database.specification.name, on: $0) }
+      // A migration may need an extension of the same deploy.
+      return seen?.primary == nil || seen?.isSetUp(for: database.specification) != true && !database.isPaused
     }
     return unready.map { "it waits for database \($0.specification.name)" }
   }

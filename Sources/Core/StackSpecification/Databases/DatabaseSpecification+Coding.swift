@@ -19,7 +19,31 @@ extension DatabaseSpecification: WireRecord {
     coder.field(58, &profile)
     coder.field(59, &vacuumSchedule)
     coder.field(52, &backup)
+    coder.field(60, nonEmpty: &extensions)
+    coder.field(61, nonEmpty: &roles)
+    coder.field(62, &locale)
   }
 }
 
+extension DatabaseExtension: WireRecord {
+  public static let blank = Self(name: "")
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &schema)
+  }
+}
+
+extension DatabaseRole: WireRecord {
+  public static let blank = Self(name: "", access: .read)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &access)
+    coder.field(3, &password)
+    coder.field(4, &passwordSecret)
+  }
+}
+
+extension DatabaseRole.Access: WireRepresentable {}
 extension DatabaseProfile: WireRepresentable {}

@@ -19,7 +19,19 @@ extension DatabaseSpecification {
     if let relaxAfter, relaxAfter <= .zero || relaxAfter > .seconds(366 * 86_400) {
       return "the time after which its primary commits alone must be above 0 and at most a year"
     }
-    return nil
+    return setupDiagnostic
+  }
+
+  private var setupDiagnostic: String? {
+    for names in [extensions?.map(\.name), roles?.map(\.name)].compactMap(\.self)
+    where names.count > 100 || Set(names).count < names.count {
+      return "it may have 100 extensions and 100 roles, each named once"
+    }
+    if let reason = extensions?.compactMap(\.diagnostic).first { return reason }
+    if let reason = roles?.compactMap({ $0.diagnostic(besideOwner: owner) }).first { return reason }
+    guard let locale else { return nil }
+    if name == "postgres" { return "a database called postgres cannot have a locale" }
+    return DatabaseLocale(locale) == nil ? "`\(locale)` is not a valid locale" : nil
   }
 
   /// Why a role cannot own a database, as a sentence.

@@ -7,7 +7,7 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var name: String
   /// The zones that hold a copy, the preferred primary first: one or two.
   public var zones: [String]
-  /// The port of its server on each node: 1 to 65535.
+  /// The port of its server on each node: 1 to 65535. In a stack file, 0 leaves the choice to the cluster.
   public var port: Int
   /// The role that owns the database; made at the start.
   public var owner: String
@@ -29,9 +29,19 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var service: ProvidedService?
   /// Nil if Tercet makes no backups of it.
   public var backup: BackupSettings?
+  /// Sorted by name; nil if there are none. Likewise `roles`.
+  public var extensions: [DatabaseExtension]?
+  public var roles: [DatabaseRole]?
+  /// A `DatabaseLocale`; nil for `C.UTF-8`.
+  public var locale: String?
 }
 
 extension DatabaseSpecification {
+  public static let standardPort = 5432
+
+  /// Whether it has keys that the superuser carries out inside the server.
+  public var hasSetup: Bool { extensions != nil || roles != nil || locale != nil }
+
   public init(
     name: String, zones: [String], port: Int = 5432, owner: String, password: String = "",
     parameters: [Setting] = [], clientNetworks: [String] = [], relaxAfter: Duration? = .seconds(5)

@@ -108,15 +108,16 @@ extension DatabaseSpecification {
     _ =
       DatabaseSpecification.init(
         name:zones:port:owner:password:passwordSecret:parameters:clientNetworks:relaxAfter:profile:
-        vacuumSchedule:service:backup:)
-    let settings: [StackEffect] = [.parameters(database: name, parameters), .backup(database: name, backup)]
+        vacuumSchedule:service:backup:extensions:roles:locale:)
+    let settings: [StackEffect] = [
+      .parameters(database: name, parameters), .backup(database: name, backup),
+      .databaseSetup(database: name, extensions ?? [], roles ?? []),
+    ]
     return secretEffects + settings + (service?.effects ?? [])
   }
 
   fileprivate var secretEffects: [StackEffect] {
-    secretSettings.map {
-      $0.value == \DatabaseSpecification.password ? .readsSecret($0.id) : .usesSecret($0.id)
-    }
+    passwordSettings.map { .readsSecret($0.id) } + backupSecretSettings.map { .usesSecret($0.id) }
   }
 }
 

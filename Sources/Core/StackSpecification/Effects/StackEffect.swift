@@ -14,6 +14,8 @@ package enum StackEffect: Hashable, Sendable {
   case hostPrivilege(String)
   /// Postgres runs on the host, and its parameters can name commands.
   case parameters(database: String, [Setting])
+  /// The superuser runs an extension's script and makes the roles, which have their passwords here.
+  case databaseSetup(database: String, [DatabaseExtension], [DatabaseRole])
   /// With the values that come from secrets. A backup writes to a path of the host, or to any server.
   case backup(database: String, BackupSettings?)
   /// Likewise. It also reads the volume, whichever stack's that is.

@@ -10,10 +10,21 @@ public struct SecretSetting<Owner> {
 extension DatabaseSpecification {
   /// The state fills these in at each deploy, and again when an operator replaces the secret.
   public var secretSettings: [SecretSetting<DatabaseSpecification>] {
-    let password = passwordSecret.map {
-      [SecretSetting<Self>(id: SecretID(.secret, $0), value: \.password, name: \.passwordSecret)]
+    passwordSettings + backupSecretSettings
+  }
+
+  /// Those of the owner's and the roles' passwords.
+  var passwordSettings: [SecretSetting<DatabaseSpecification>] {
+    var paths: [(value: WritableKeyPath<Self, String>, name: WritableKeyPath<Self, String?>)] = [
+      (\.password, \.passwordSecret)
+    ]
+    // The loop runs only if there are roles.
+    for place in (roles ?? []).indices {
+      paths.append((\Self.roles![place].password, \Self.roles![place].passwordSecret))
     }
-    return (password ?? []) + backupSecretSettings
+    return paths.compactMap { value, name in
+      self[keyPath: name].map { SecretSetting(id: SecretID(.secret, $0), value: value, name: name) }
+    }
   }
 
   /// As its stack file has it: without the values that came from secrets.

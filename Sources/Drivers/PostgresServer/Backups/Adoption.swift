@@ -43,6 +43,7 @@ struct Adoption {
     try rollBackPreparedTransactions()
     var notes = try dropOtherDatabases()
     notes += try rename(to: target.name)
+    notes += try compareLocale(with: target)
     notes += try dropUserMappings(of: target.name)
     try handOver(to: target)
     try CopyMark(database: target.name, token: token).write(in: scratch.data, owner: scratch.owner)
@@ -50,6 +51,20 @@ struct Adoption {
     progress("running the SQL file")
     try runScript(as: target)
     return notes + ["the SQL file has run"]
+  }
+
+  /// Indexes depend on the locale, so the data keeps its own.
+  private func compareLocale(with target: DatabaseSpecification) throws -> [String] {
+    let row = try session.connect(to: server, database: target.name)
+      .query(DatabaseLocale.query, within: .seconds(30)).first
+    let found = DatabaseLocale(provider: row?[0] ?? "", name: row?[1] ?? "C")
+    guard let declared = target.locale else {
+      return found == .codePoints ? [] : ["it keeps the locale \(found)"]
+    }
+    guard DatabaseLocale(declared) != found else { return [] }
+    throw BackupError(
+      "the source has the locale \(found), and \(target.name) has \(declared); use `tercet db dump` and "
+        + "`tercet db import`")
   }
 
   /// They hold locks, and a server with a lower `max_prepared_transactions` would not start.

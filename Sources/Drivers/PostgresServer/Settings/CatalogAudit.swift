@@ -37,6 +37,9 @@ enum CatalogAudit {
       FROM pg_collation WHERE CASE WHEN oid IN (SELECT unnest(indcollation) FROM pg_index) AND collversion IS NOT NULL
         THEN collversion <> pg_collation_actual_version(oid) END
       ORDER BY 2 LIMIT \(limit))
+    UNION ALL (SELECT 'collation', 'of the database', format('ALTER DATABASE %I REFRESH COLLATION VERSION', datname)
+      FROM pg_database WHERE CASE WHEN datname = current_database()
+        THEN datcollversion <> pg_database_collation_actual_version(oid) END)
     UNION ALL (SELECT 'unlogged', oid::regclass::text, format('ALTER TABLE %s SET LOGGED', oid::regclass)
       FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' AND NOT EXISTS (
         SELECT FROM pg_description

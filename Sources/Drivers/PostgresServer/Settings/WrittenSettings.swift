@@ -78,7 +78,8 @@ final class SettingsRecord: Sendable {
   private struct Content {
     var written: WrittenSettings?
     var generation = 0
-    var password: OwnerPassword?
+    var password: RolePassword?
+    var setup: AppliedSetup?
     var corrections: [(message: String, at: ContinuousClock.Instant)] = []
   }
 
@@ -95,9 +96,20 @@ final class SettingsRecord: Sendable {
   }
 
   /// The password last set on this node's server; valid while it is the primary.
-  var password: OwnerPassword? {
+  var password: RolePassword? {
     get { content.withLock { $0.password } }
     set { content.withLock { $0.password = newValue } }
+  }
+
+  /// Valid while the server is the primary.
+  var setup: AppliedSetup? {
+    get { content.withLock { $0.setup } }
+    set { content.withLock { $0.setup = newValue } }
+  }
+
+  /// A step may have applied another meanwhile.
+  func noteDrift(of setup: AppliedSetup) {
+    content.withLock { if $0.setup == setup { $0.setup?.isOutdated = true } }
   }
 
   /// Keeps the ten newest.

@@ -117,7 +117,8 @@ struct ProblemCauses {
     case .databaseNotReplicated:
       candidates = [
         outage, sibling(.databaseCopyFailed, .databaseHeldBack),
-        server(.databaseDiskFull, .databaseHung, .databaseDamaged, .databaseStepFailed),
+        server(
+          .databaseDiskFull, .databaseHung, .databaseDamaged, .databaseMachineDiffers, .databaseStepFailed),
         problem.node == nil ? secondaryHosts(of: problem).lazy.compactMap(absence(of:)).first : nil,
         sibling(.databaseReplicationStalled),
         secondaryHosts(of: problem).lazy.compactMap(linkFault(of:)).first,

@@ -104,6 +104,7 @@ extension Problem {
       "Drop the slot with the statement in the message, or make its consumer catch up."
     case .databasePreparedTransaction:
       "Ask the application's transaction manager for its outcome, then commit it or roll it back."
+    case .databaseMachineDiffers: "Install the same packages, locales and text search files on both nodes."
     case .databaseSettingsDiffer:
       "Move the settings to `parameters` in the stack file, and reset them on \(node)."
     case .databaseWarning: "Follow the message. A warning about commits or requests ends after an hour."

@@ -38,6 +38,15 @@ extension ViewReader {
     if status.promotionObstacle != nil { status.replicated = false }
     if case .conflict = database.condition { status.replicated = false }
     if database.specification.zones.count > 1, state.hasOneManager { status.awaitsSecondMachine = true }
+    status.port = database.specification.port
+    if let seen = database.members.first.flatMap({ observation(of: name, on: $0) }),
+      !seen.isSetUp(for: database.specification)
+    {
+      status.awaitsSetup = true
+      status.setupFailure = seen.setupFailure(for: database.specification).map {
+        disclose($0, ofStack: database.stack)
+      }
+    }
     status.relocation = relocation(of: database)
     if let nodes = status.relocation?.nodes {
       status.summary += "; leaving " + nodes.joined(separator: " and ")
@@ -177,6 +186,10 @@ extension ViewReader {
   package func promotionObstacle(of database: Database, _ seen: DatabaseObservation, on node: String)
     -> String?
   {
+    let primary = database.primary.flatMap { observation(of: database.specification.name, on: $0) }
+    if let primary, let missing = seen.missingDependencies(unlike: primary).first {
+      return "its machine lacks \(missing)"
+    }
     guard seen.isUnproven, database.completeCopies.contains(node) else { return seen.promotionObstacle }
     // Only the log's record counts here: a report of the primary is often newer than the secondary's.
     var copies = DatabaseCopies(database)

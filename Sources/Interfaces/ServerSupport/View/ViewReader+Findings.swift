@@ -17,18 +17,7 @@ extension ViewReader {
     }
     findings += [lag(of: seen), drift(of: database, seen, on: node)].compactMap(\.self)
     let primary = database.primary.flatMap { observation(of: name, on: $0) }
-    let differences = seen.collationVersions.compactMap { own -> String? in
-      guard let other = primary?.collationVersions[own.name], other != own.value else { return nil }
-      return "\(own.name) \(own.value), not \(other)"
-    }
-    if !differences.isEmpty {
-      findings.append(
-        ServerFinding(
-          .collation,
-          "its collation version differs from the primary's (\(differences.joined(separator: "; "))), so after a "
-            + "failover indexes on text can miss rows; run the same system release on both nodes, and restart "
-            + "their servers"))
-    }
+    findings += machineFindings(of: seen, primary: primary)
     let version = primary?.maintenance.version ?? 0
     if seen.lacks(version: version) {
       findings.append(
@@ -47,6 +36,39 @@ extension ViewReader {
             + "the stack file"))
     }
     return findings
+  }
+
+  /// Compares all that the database needs from a server's machine with the primary's.
+  private func machineFindings(of seen: DatabaseObservation, primary: DatabaseObservation?) -> [ServerFinding]
+  {
+    var (collations, others) = ([String](), [String]())
+    for own in seen.dependencies where !own.value.isEmpty {
+      guard let other = primary?.dependencies[own.name], !other.isEmpty, other != own.value else { continue }
+      if ["glibc", "ICU"].contains(own.name) {
+        collations.append("\(own.name) \(own.value), not \(other)")
+      } else {
+        others.append("\(own.name): \(own.value), not \(other)")
+      }
+    }
+    func finding(_ kind: ServerFinding.Kind, _ items: [String], _ text: (String) -> String) -> ServerFinding?
+    {
+      let more = items.count > 6 ? ["\(items.count - 6) more"] : []
+      return items.isEmpty ? nil : ServerFinding(kind, text((items.prefix(6) + more).joined(separator: "; ")))
+    }
+    return [
+      finding(.collation, collations) {
+        "its collation version differs from the primary's (\($0)), so after a failover indexes on text can miss "
+          + "rows; run the same system release on both nodes, and restart their servers"
+      },
+      finding(.machine, seen.missingDependencies()) {
+        "its machine lacks something that the database needs (\($0)), so queries or the next start fail there; "
+          + "install it, and restart the server if this stays"
+      },
+      finding(.machine, others) {
+        "its machine differs from the primary's (\($0)), so queries can fail or give other results after a "
+          + "failover; install the same on both nodes"
+      },
+    ].compactMap(\.self)
   }
 
   private func lag(of seen: DatabaseObservation) -> ServerFinding? {

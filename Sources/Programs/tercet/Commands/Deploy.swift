@@ -110,9 +110,16 @@ struct Deploy: ClusterCommand {
 
   /// The deployment has succeeded, so a failed request here is ignored.
   private func printAssignedPorts(_ stack: Stack, _ client: OperatorClient) async {
-    guard stack.services.contains(where: { $0.template.ports.contains { $0.published == 0 } }),
+    let open = stack.databases.filter { $0.port == 0 }.map(\.name)
+    guard
+      !open.isEmpty || stack.services.contains(where: { $0.template.ports.contains { $0.published == 0 } }),
       let deployed = try? await client.stack(named: stack.name)
     else { return }
+    for database in deployed.databases
+    where open.contains(database.name) && database.port != DatabaseSpecification.standardPort {
+      StandardError.line(
+        "database \(database.name) has port \(database.port), which must be open between its nodes")
+    }
     for (desired, service) in zip(stack.services, stack.keepingAssignedPorts(of: deployed.services).services)
     {
       for (asked, port) in zip(desired.template.ports, service.template.ports) where asked != port {

@@ -8,6 +8,7 @@ extension DatabaseStatus {
     if paused == true { parts.append("paused") }
     if let upgradeProgress { parts.append(upgradeProgress) }
     if let parameterChange { parts.append("parameters \(parameterChange.state)") }
+    if awaitsSetup == true { parts.append(setupFailure == nil ? "being set up" : "setup failed") }
     if let request { parts.append("\(request.kind) of \(request.nodes.joined(separator: ", then "))") }
     return parts.joined(separator: ", ")
   }

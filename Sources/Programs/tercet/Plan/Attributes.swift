@@ -140,7 +140,8 @@ extension Service {
 extension DatabaseSpecification {
   var attributes: [Attribute] {
     [
-      Attribute("zones", zones.joined(separator: ", ")), Attribute("port", "\(port)"),
+      Attribute("zones", zones.joined(separator: ", ")),
+      Attribute("port", port == 0 ? "the first free one from 5432" : "\(port)"),
       Attribute("owner", owner),
       passwordSecret.map { Attribute("password_secret", $0) }
         ?? Attribute("password", password, isSecret: true),
@@ -151,7 +152,33 @@ extension DatabaseSpecification {
       + partAttributes
   }
 
-  private var partAttributes: [Attribute] { (service?.attributes ?? []) + (backup?.attributes ?? []) }
+  private var partAttributes: [Attribute] {
+    (service?.attributes ?? []) + (backup?.attributes ?? []) + setupAttributes
+  }
+
+  private var setupAttributes: [Attribute] {
+    var result = Attribute.optional("locale", locale)
+    result += Attribute.list(
+      "extensions", (extensions ?? []).map { $0.name + ($0.schema.map { " in " + $0 } ?? "") })
+    for role in roles ?? [] {
+      result.append(Attribute("roles.\(role.name).access", role.access.rawValue))
+      result.append(
+        role.passwordSecret.map { Attribute("roles.\(role.name).password_secret", $0) }
+          ?? Attribute("roles.\(role.name).password", role.password, isSecret: true))
+    }
+    return result
+  }
+
+  /// The consequences of removed keys; nil if there are none.
+  func effect(replacing old: DatabaseSpecification?) -> String? {
+    let (roleNames, extensionNames) = (roles?.map(\.name) ?? [], extensions?.map(\.name) ?? [])
+    let dropped = (old?.roles ?? []).filter { !roleNames.contains($0.name) }
+    let kept = (old?.extensions ?? []).filter { !extensionNames.contains($0.name) }
+    let parts =
+      dropped.map { "the role \($0.name) is dropped and its sessions end" }
+      + kept.map { "the extension \($0.name) stays in the database" }
+    return parts.isEmpty ? nil : parts.joined(separator: "; ")
+  }
 }
 
 extension ServiceEndpoint {

@@ -79,18 +79,21 @@ struct Plan: Encodable, Equatable {
   ) -> [Change] {
     names(old.map(\.name), new.map(\.name)).compactMap { name in
       let before = old.first { $0.name == name }?.withoutSecretValues
-      let after = new.first { $0.name == name }?.withoutSecretValues
+      var after = new.first { $0.name == name }?.withoutSecretValues
+      if after?.port == 0, let before { after?.port = before.port }
       if before == after { return nil }
       guard let after else {
         return Change(
           kind: .database, name: name, action: .keep, keys: [],
           effect: "it is no longer in the file and stays, with its data")
       }
-      let defaults = DatabaseSpecification(name: name, zones: [], owner: "").attributes
+      let defaults = [0, DatabaseSpecification.standardPort].flatMap {
+        DatabaseSpecification(name: name, zones: [], port: $0, owner: "").attributes
+      }
       return Change(
         kind: .database, name: name, action: action(before, after),
         keys: keys(from: before?.attributes, to: after.attributes, defaults: defaults, secrets),
-        effect: nil)
+        effect: after.effect(replacing: before))
     }
   }
 

@@ -6,7 +6,23 @@ import StandardStreams
 extension Stack {
   /// The stack as this cluster's network can run it. Warnings go to standard error.
   func fitted(toNetworkOf client: OperatorClient) async throws -> Stack {
-    try await fittingInternalNetworks(client).fittingPortsAndNameServers(client)
+    try await fittingInternalNetworks(client).fittingPortsAndNameServers(client).fittingDatabases(client)
+  }
+
+  /// Older managers choose no port, and would drop the keys that they do not know.
+  private func fittingDatabases(_ client: OperatorClient) async throws -> Stack {
+    guard databases.contains(where: { $0.port == 0 || $0.hasSetup }) else { return self }
+    let level = try await client.nodes()?.featureLevel ?? 0
+    if level < FeatureLevel.setsUpDatabases.rawValue, databases.contains(where: \.hasSetup) {
+      throw CommandFailure(
+        .error, "extensions, roles and locale in x-databases need newer managers; upgrade all of them")
+    }
+    guard level < FeatureLevel.assignsDatabasePorts.rawValue else { return self }
+    var stack = self
+    for place in databases.indices where databases[place].port == 0 {
+      stack.databases[place].port = DatabaseSpecification.standardPort
+    }
+    return stack
   }
 
   private func fittingInternalNetworks(_ client: OperatorClient) async throws -> Stack {

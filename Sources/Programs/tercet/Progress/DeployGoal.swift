@@ -19,6 +19,10 @@ struct DeployGoal: Goal {
     if let missing = databases.first(where: { name in !own.contains { $0.name == name } }) {
       return .failed("\(missing) was removed meanwhile")
     }
+    // The node tries again, and the cause may be gone by then.
+    for database in own {
+      if let failure = database.setupFailure { return .halted("database \(database.name): \(failure)") }
+    }
     // A failed command also pauses its rollout, and is the cause to report.
     let commands = commands.map { $0.progress(in: report) }
     if let failure = commands.first(where: { $0 != .done && $0 != .moving }) { return failure }
@@ -37,6 +41,7 @@ struct DeployGoal: Goal {
       return .halted("the ingress is not held: \(status.summary); \(status.obstacles)")
     }
     if let obstacle = own.compactMap(\.relocationObstacle).first { return .halted(obstacle) }
+    if own.contains(where: { $0.awaitsSetup == true && $0.paused != true }) { return .moving }
     return own.allSatisfy { $0.writable && $0.relocation == nil && $0.parameterChange == nil }
       ? .done : .moving
   }

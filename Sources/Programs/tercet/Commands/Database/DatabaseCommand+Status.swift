@@ -48,6 +48,7 @@ extension DatabaseCommand {
       let sections = databases.map { database in
         let title =
           "\(database.name) (stack \(database.stack), epoch \(database.epoch)): \(database.condition)"
+          + (database.port.flatMap { $0 == DatabaseSpecification.standardPort ? nil : "; port \($0)" } ?? "")
         let lines = problems(database).map { terminal.paint("! \($0)", .red) }
         return ([title] + database.memberTable.lines + database.maintenanceLines + lines).joined(
           separator: "\n")

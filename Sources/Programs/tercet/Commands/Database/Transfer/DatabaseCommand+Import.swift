@@ -12,7 +12,7 @@ extension DatabaseCommand {
         Large objects are included, and everything belongs to the database's owner afterwards. The import is one \
         transaction. This machine needs Postgres' client programs, which connect through the operator API. A source \
         server is first dumped into TMPDIR (/var/tmp); give its password in PGPASSWORD or ~/.pgpass, and stop its \
-        writers first.
+        writers first. It warns before it changes the order of text, and asks on a terminal.
 
         Examples:
           tercet db import plone plone.dump
@@ -36,6 +36,9 @@ extension DatabaseCommand {
         "For --replace: the database's name again; required without a terminal.", valueName: "name"))
     var confirm: String?
 
+    @Flag(name: .shortAndLong, help: "Do not ask if the order of text changes.")
+    var yes = false
+
     @OptionGroup var programs: ProgramOptions
     @OptionGroup var cluster: ClusterOptions
 
@@ -44,6 +47,8 @@ extension DatabaseCommand {
       let database: String
       let tables: Int
       let largeObjects: Int
+      /// Missing if there are none.
+      let warnings: [String]?
     }
 
     /// The owner's tables that are not part of an extension, all large objects, and the owner's other sessions.
@@ -74,15 +79,18 @@ extension DatabaseCommand {
     private func load(into postgres: PostgresClient) async throws {
       let progress = TransferProgress(isSilent: cluster.json)
       var isPlain = false
+      let warnings: [String]
       do {
         try await checkTarget(postgres, asks: true)
         let scratch = try await fetch(postgres, progress)
         let file = try await DumpFile(
           path: scratch?.path ?? dump ?? "", name: scratch == nil ? dump ?? "" : "the input", postgres)
+        let target = try await ImportTarget.read(postgres)
+        warnings = try compare(file.preamble, with: target, postgres)
         // The dump may have taken long.
         if scratch != nil { try await checkTarget(postgres, asks: false) }
         isPlain = file.isPlain
-        try await file.load(after: replace ? "DROP OWNED BY CURRENT_USER" : "SELECT", postgres) {
+        try await file.load(after: replace ? ImportTarget.clearing : "SELECT", into: target, postgres) {
           progress.show("importing \($0)")
         }
         withExtendedLifetime(scratch) {}
@@ -98,8 +106,25 @@ extension DatabaseCommand {
       let (tables, objects, _) = try await Self.count(postgres)
       Terminal.standardOutput.line(
         cluster.json
-          ? JSON.text(Document(database: database, tables: tables, largeObjects: objects))
+          ? JSON.text(
+            Document(
+              database: database, tables: tables, largeObjects: objects,
+              warnings: warnings.isEmpty ? nil : warnings))
           : "imported into \(database): tables: \(tables), large objects: \(objects)")
+    }
+
+    /// Prints and returns the ways in which the database will differ from the source.
+    private func compare(_ dump: DumpPreamble, with target: ImportTarget, _ postgres: PostgresClient) throws
+      -> [String]
+    {
+      let order = target.orderWarning(from: dump.locale, to: database)
+      let warnings =
+        try target.check(dump.extensions, for: postgres.specification) + [order].compactMap(\.self)
+      for warning in warnings { StandardError.line("tercet: warning: \(warning)") }
+      if order != nil, dump.locale != nil, !yes, !cluster.json, isatty(STDIN_FILENO) == 1 {
+        try Question.confirm("Import with another order?")
+      }
+      return warnings
     }
 
     private func checkTarget(_ postgres: PostgresClient, asks: Bool) async throws {

@@ -4,10 +4,11 @@ import SystemPackage
 /// A dump to import, and how it gets into a database.
 struct DumpFile: Sendable {
   private let path: String
-  /// The entries to restore; nil for a dump in plain SQL.
-  private let list: ScratchFile?
+  /// An archive's table of contents; nil for a dump in plain SQL.
+  private let entries: [Substring]?
+  let preamble: DumpPreamble
 
-  var isPlain: Bool { list == nil }
+  var isPlain: Bool { entries == nil }
 
   /// Checks that the file is a complete dump, as far as that can be told without reading it all.
   ///
@@ -19,28 +20,42 @@ struct DumpFile: Sendable {
       FileManager.default.isReadableFile(atPath: path)
     else { throw CommandFailure(.error, "\(name) cannot be read") }
     if try !isDirectory.boolValue && Self.isPlain(path, name: name) {
-      list = nil
+      let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
+      defer { try? file.close() }
+      (entries, preamble) = (nil, DumpPreamble(try file.read(upToCount: 16 << 20) ?? Data()))
       return
     }
-    let entries = try await postgres.output(of: "pg_restore", ["--list", path], logsIn: false)
-    let kept = entries.split(separator: "\n").filter { !Self.needsSuperuser($0) }
-    let list = try ScratchFile()
-    try Data((kept.joined(separator: "\n") + "\n").utf8).write(
-      to: URL(fileURLWithPath: list.path), options: [])
-    self.list = list
+    let all = try await postgres.output(of: "pg_restore", ["--list", "--create", path], logsIn: false)
+      .split(separator: "\n")
+    let list = try Self.list(all.filter { $0.contains(" DATABASE - ") || $0.contains(" EXTENSION - ") })
+    let text = try await postgres.output(
+      of: "pg_restore", ["--create", "--use-list", list.path, "--file", "-", path], logsIn: false)
+    withExtendedLifetime(list) {}
+    // Without `--create`, pg_restore passes over the database's own entries.
+    (entries, preamble) = (all, DumpPreamble(Data(text.utf8)))
   }
 
   /// Runs `first` and then the dump in one transaction. If anything fails, no COMMIT reaches the server.
-  func load(after first: String, _ postgres: PostgresClient, progress: @escaping @Sendable (String) -> Void)
+  func load(
+    after first: String, into target: ImportTarget, _ postgres: PostgresClient,
+    progress: @escaping @Sendable (String) -> Void
+  )
     async throws
   {
     // The dump's own BEGIN would get a warning.
     let begin = ["SET client_min_messages = error", "BEGIN", first].flatMap { ["--command", $0] }
-    let psql = PostgresClient.psql + begin + ["--file", "-"]
-    guard let list else {
+    let psql = PostgresClient.psql + begin
+    guard let entries else {
+      let (text, end) = preamble.omitting(target.omits)
+      let head = try ScratchFile(holding: text)
+      defer { withExtendedLifetime(head) {} }
       let input = try FileDescriptor.open(FilePath(path), .readOnly, options: .closeOnExec)
-      return try await postgres.run("psql", psql + ["--command", "COMMIT"], input: input)
+      try input.seek(offset: Int64(end), from: .start)
+      return try await postgres.run(
+        "psql", psql + ["--file", head.path, "--file", "-", "--command", "COMMIT"], input: input)
     }
+    let list = try Self.list(entries.filter { Self.subject(of: $0).map(target.omits) != true })
+    defer { withExtendedLifetime(list) {} }
     let (readEnd, writeEnd) = try FileDescriptor.pipe()
     let options = [
       "--single-transaction", "--no-owner", "--no-privileges", "--no-tablespaces", "--no-publications",
@@ -48,14 +63,23 @@ struct DumpFile: Sendable {
     ]
     async let restoring: Void = postgres.run(
       "pg_restore", options, logsIn: false, output: writeEnd, progress: progress)
-    try await postgres.run("psql", psql, input: readEnd)
+    try await postgres.run("psql", psql + ["--file", "-"], input: readEnd)
     try await restoring
   }
 
-  /// Entries such as `3402; 0 0 COMMENT - EXTENSION pg_trgm`. The database has its schema `public` already.
-  private static func needsSuperuser(_ entry: Substring) -> Bool {
-    let words = entry.split(separator: " ").dropFirst(3)
-    return words.starts(with: ["COMMENT", "-", "EXTENSION"]) || words.starts(with: ["SCHEMA", "-", "public"])
+  private static func list(_ entries: [Substring]) throws -> ScratchFile {
+    try ScratchFile(holding: Data((entries.joined(separator: "\n") + "\n").utf8))
+  }
+
+  /// Reads entries such as `3402; 0 0 COMMENT - EXTENSION pg_trgm ` and `6; 2615 16386 SCHEMA - gis OWNER`.
+  private static func subject(of entry: Substring) -> DumpPreamble.Subject? {
+    let words = entry.split(separator: " ", omittingEmptySubsequences: false).dropFirst(3).dropLast()
+    func name(after kind: [Substring]) -> String? {
+      words.starts(with: kind) ? words.dropFirst(kind.count).joined(separator: " ") : nil
+    }
+    if name(after: ["COMMENT", "-", "EXTENSION"]) != nil { return .extensionComment }
+    if let name = name(after: ["EXTENSION", "-"]) { return .extension(name) }
+    return (name(after: ["SCHEMA", "-"]) ?? name(after: ["COMMENT", "-", "SCHEMA"])).map { .schema($0) }
   }
 
   /// False for an archive.

@@ -7,7 +7,7 @@ import SystemPackage
 
 /// Postgres' client programs on this machine, and the owner's login at a database's primary.
 struct PostgresClient: Sendable {
-  let database: String
+  let specification: DatabaseSpecification
   /// Nil to search PATH.
   private let directory: String?
   private let login: [String: String]
@@ -43,7 +43,7 @@ struct PostgresClient: Sendable {
 
   private init(_ route: DatabaseRoute, version: Int?, binaries: String?) {
     let (specification, name) = (route.specification, route.specification.name)
-    database = name
+    self.specification = specification
     self.version = version
     let debian = version.map { "/usr/lib/postgresql/\($0)/bin" }
     directory =
@@ -156,6 +156,11 @@ final class ScratchFile: Sendable {
         .error,
         "cannot make a temporary file in \(directory): \(String(cString: strerror(errno))); set TMPDIR")
     }
+  }
+
+  convenience init(holding content: Data) throws {
+    try self.init()
+    try content.write(to: URL(fileURLWithPath: path), options: [])
   }
 
   deinit { close(descriptor) }

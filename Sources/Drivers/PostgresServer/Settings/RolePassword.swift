@@ -2,24 +2,31 @@ internal import Cluster
 internal import Crypto
 internal import Foundation
 
-/// The password that the stack file gives a database's owner.
-package struct OwnerPassword: Hashable, Sendable {
-  /// The owner can store any verifier, and must not be able to keep the manager busy. Postgres' default is 4,096.
+/// The password that the stack file gives a database's owner, or another role.
+package struct RolePassword: Hashable, Sendable {
+  /// A role can store any verifier, and must not be able to keep the manager busy. Postgres' default is 4,096.
   private static let mostIterations = 100_000
 
-  let owner: String
-  /// Empty if the owner has none.
+  let role: String
+  /// Empty if the role has none.
   let text: String
 
-  package init(owner: String, text: String) { (self.owner, self.text) = (owner, text) }
+  package init(role: String, text: String) { (self.role, self.text) = (role, text) }
 
   init(_ specification: DatabaseSpecification) {
-    self.init(owner: specification.owner, text: specification.password)
+    self.init(role: specification.owner, text: specification.password)
   }
 
   /// Nil for a role without a password.
   func storedVerifier(_ connection: Connection) throws -> String? {
-    try connection.query("SELECT rolpassword FROM pg_authid WHERE rolname = $1", [owner]).first?[0]
+    try connection.query("SELECT rolpassword FROM pg_authid WHERE rolname = $1", [role]).first?[0]
+  }
+
+  func set(_ connection: Connection) throws {
+    let verifier =
+      text.isEmpty
+      ? "NULL" : try connection.quoted(literal: connection.scramVerifier(password: text, user: role))
+    _ = try connection.query("ALTER ROLE \(connection.quoted(identifier: role)) PASSWORD \(verifier)")
   }
 
   /// Whether a verifier is this password's. It reads `SCRAM-SHA-256$ITERATIONS:SALT$STOREDKEY:SERVERKEY` (RFC 5803).
@@ -53,7 +60,7 @@ package struct OwnerPassword: Hashable, Sendable {
 
 /// Finds a password that was set with SQL. It is left in force until the manager next sets the stack file's.
 struct PasswordAudit {
-  private var last: (password: OwnerPassword, verifier: String?, matches: Bool)?
+  private var last: (password: RolePassword, verifier: String?, matches: Bool)?
 
   mutating func findings(_ connection: Connection, against record: SettingsRecord) throws -> [ServerFinding] {
     guard let password = record.password else { return [] }
@@ -66,7 +73,7 @@ struct PasswordAudit {
     return [
       ServerFinding(
         .override,
-        "the password of the owner \(password.owner) was changed with SQL, and returns to the stack file's at the next "
+        "the password of the owner \(password.role) was changed with SQL, and returns to the stack file's at the next "
           + "switchover or restart of tercetd; deploy the new one as `password`")
     ]
   }

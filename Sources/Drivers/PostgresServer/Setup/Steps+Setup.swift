@@ -1,0 +1,116 @@
+internal import Cluster
+
+/// The last attempt to give the primary a specification's extensions, roles and locale.
+struct AppliedSetup: Hashable, Sendable {
+  let specification: DatabaseSpecification
+  var failure: String?
+  /// `DeclaredRoles.snapshot` afterwards.
+  var roles: [Connection.Row] = []
+  /// An audit has found that it has to be applied again.
+  var isOutdated = false
+
+  var result: SetupResult? { SetupResult(of: specification, failure: failure) }
+
+  /// - Parameter connection: to the site's database.
+  func hasDrifted(_ connection: Connection) throws -> Bool {
+    guard failure == nil, specification.hasSetup else { return false }
+    let (extensions, roles) = (DeclaredExtensions(specification), DeclaredRoles(specification))
+    return try !extensions.missing(connection).isEmpty || !extensions.missingGrants(connection).isEmpty
+      || roles.snapshot(connection) != self.roles || !roles.missingGrants(connection).isEmpty
+  }
+}
+
+extension Steps {
+  /// Roles come first, so that nothing in the site's database can delay the end of a login.
+  ///
+  /// - Parameter connection: to the database `postgres`.
+  func setUp(_ specification: DatabaseSpecification, on server: ServerProcess, _ connection: Connection)
+    throws
+  {
+    let (extensions, roles) = (DeclaredExtensions(specification), DeclaredRoles(specification))
+    try recordingFailure(of: specification) {
+      try roles.apply(connection)
+      if specification.extensions != nil || specification.roles != nil {
+        let site = try connectToSite(of: server, searchPath: "pg_catalog")
+        try site.run(roles.missingGrants(site))
+        for entry in try extensions.missing(site) {
+          try extensions.create(entry, on: configuration.node) {
+            try connectToSite(of: server, searchPath: $0)
+          }
+        }
+        try site.run(extensions.missingGrants(site) + roles.missingGrants(site))
+      }
+      settingsRecord.setup = AppliedSetup(specification: specification, roles: try roles.snapshot(connection))
+    }
+  }
+
+  private nonisolated func connectToSite(of server: ServerProcess, searchPath: String) throws -> Connection {
+    // The server ends a statement whose step was cancelled. The replica role keeps event triggers from firing.
+    let options = [
+      "search_path=" + searchPath, "lock_timeout=2s", "client_connection_check_interval=500",
+      "session_replication_role=replica",
+    ]
+    let connection = try Connection(
+      opening: server, database: database, options: SessionOptions.writing + options)
+    try connection.finishConnecting(within: .seconds(5))
+    return connection
+  }
+
+  /// The server's other databases keep `C.UTF-8`, so the manager can connect on a machine that lacks the locale.
+  func makeDatabase(_ specification: DatabaseSpecification, _ connection: Connection) throws {
+    let name = try connection.quoted(identifier: specification.name)
+    let owner = try connection.quoted(identifier: specification.owner)
+    if specification.name == "postgres" {
+      return try connection.run(["ALTER DATABASE \(name) OWNER TO \(owner)"])
+    }
+    try recordingFailure(of: specification) {
+      let locale = try localeClause(
+        specification.locale.flatMap(DatabaseLocale.init) ?? .codePoints, connection)
+      try connection.run(["CREATE DATABASE \(name) OWNER \(owner) \(locale)"])
+    }
+  }
+
+  private func localeClause(_ locale: DatabaseLocale, _ connection: Connection) throws -> String {
+    let (name, field) = (try connection.quoted(literal: locale.description), "the locale \(locale)")
+    switch locale {
+    case .codePoints: return ""
+    case .system:
+      do {
+        _ = try connection.query("SELECT set_config('lc_time', \(name), true)")
+      } catch PostgresError.queryFailed(code: "22023", _) {
+        throw PostgresError.invalid(
+          field: field,
+          reason: "is not installed on \(configuration.node); add it with locale-gen on both nodes")
+      }
+      return "TEMPLATE template0 LOCALE \(name)"
+    case .icu(let tag):
+      // ICU takes any name, and falls back to its root locale.
+      let language = "\(tag.prefix { $0 != "-" })-x-icu"
+      guard try !connection.query("SELECT 1 FROM pg_collation WHERE collname = $1", [language]).isEmpty else {
+        throw PostgresError.invalid(field: field, reason: "names a language that ICU lacks; correct `locale`")
+      }
+      return "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE \(name)"
+    }
+  }
+
+  private func recordingFailure(of specification: DatabaseSpecification, _ body: () throws -> Void) throws {
+    do {
+      try body()
+    } catch let error as PostgresError where specification.hasSetup || settingsRecord.setup?.result != nil {
+      settingsRecord.setup = AppliedSetup(specification: specification, failure: "\(error)", isOutdated: true)
+      throw error
+    }
+  }
+}
+
+extension Connection {
+  /// Runs statements in one transaction.
+  func run(_ statements: [String]) throws {
+    if !statements.isEmpty { _ = try query(statements.joined(separator: ";\n"), within: .seconds(120)) }
+  }
+
+  /// The first column of a query's result.
+  func values(_ text: String, _ parameters: [String?] = []) throws -> [String] {
+    try query(text, parameters, within: .seconds(5)).compactMap { $0[0] }
+  }
+}
