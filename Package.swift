@@ -245,7 +245,7 @@ add(
   tests("DockerEngineTests", ["DockerEngine", "Eventually"]),
   tests("PostgresServerTests", ["PostgresServer", "Eventually", "FreePorts"]),
   tests("VarnishCacheTests", ["VarnishCache", "Eventually", "FreePorts", nioHTTP1]),
-  tests("LoadBalancerTests", ["LoadBalancer", "Eventually", "FreePorts", nioHTTP1]),
+  tests("LoadBalancerTests", ["LoadBalancer", "Eventually", "FreePorts", nioHTTP1, nioSSL]),
   tests("LegoClientTests", ["LegoClient", "Eventually", "FreePorts"]),
   tests("VolumeStoreTests", ["VolumeStore", "Eventually"]),
   tests("NodeNetworkTests", ["NodeNetwork", "Eventually"]))

@@ -47,6 +47,8 @@ start_haproxy() {
 global
   stats socket $folder/admin.sock mode 600 level admin expose-fd listeners
 END
+  # As deploy/systemd/tmpfiles.conf does at boot.
+  inside "$zone" sh -c 'umask 077 && mkdir -p /run/tercet-tls && touch /run/tercet-tls/list'
   daemon "$zone" haproxy.log haproxy -W -S "$folder/master.sock,mode,600" -f "$folder/haproxy.cfg"
 }
 

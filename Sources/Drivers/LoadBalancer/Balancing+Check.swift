@@ -5,21 +5,28 @@ extension Balancing {
   /// it.
   func check() throws(LoadBalancerError) {
     var names: Set<String> = []
-    var ports: Set<Int> = []
+    var ports: Set<Int> = routed.isEmpty ? [] : [Rendering.httpsPort]
     for frontend in frontends {
       try checkName(frontend.name)
-      try checkPort(frontend.port, of: frontend.name)
+      if frontend.routes.isEmpty { try checkPort(frontend.port, of: frontend.name) }
       guard names.insert(frontend.name).inserted else { throw .invalid("'\(frontend.name)' is there twice") }
-      guard ports.insert(frontend.port).inserted else {
+      guard frontend.port == 0 || ports.insert(frontend.port).inserted else {
         throw .invalid("port \(frontend.port) is published twice, by '\(frontend.name)' and another service")
       }
       for challenge in frontend.challenges {
         for name in challenge.domains + [challenge.thumbprint] { try checkName(name) }
       }
+      for route in frontend.routes {
+        try checkName(route.host)
+        guard route.path.isEmpty || route.path.hasPrefix("/"), !percentDecoded(route.path).contains(0) else {
+          throw .invalid("'\(route.path)' is not a path")
+        }
+      }
       try check(frontend.servers)
       try check(frontend.elsewhere)
       for address in frontend.ingressAddresses { try checkAddress(address) }
     }
+    for host in certificates.flatMap(\.hosts) { try checkName(host) }
     if let routing { try check(routing) }
   }
 
@@ -81,7 +88,7 @@ private func checkPort(_ port: Int, of name: String) throws(LoadBalancerError) {
   guard (1...65_535).contains(port) else { throw .invalid("'\(name)' has the port \(port)") }
 }
 
-private func isPlain(_ byte: UInt8) -> Bool {
+func isPlain(_ byte: UInt8) -> Bool {
   switch byte {
   case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F: true
   default: false

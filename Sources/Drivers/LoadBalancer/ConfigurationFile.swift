@@ -32,7 +32,7 @@ struct ConfigurationFile: Sendable {
     let file = AtomicFile(path)
     do {
       try await onDisk { try file.writeDraft(Array(text.utf8), mode: nil) }
-      if let program { try await check(file.draftPath, with: program) }
+      if let program { try await Self.check(file.draftPath, with: program) }
       return try await onDisk {
         let isKept = try keepForeign()
         try file.publish()
@@ -55,10 +55,12 @@ struct ConfigurationFile: Sendable {
     return false
   }
 
-  private func check(_ draft: String, with program: String) async throws {
+  static func check(_ draft: String, with program: String) async throws(LoadBalancerError) {
+    var check = Program([program, "-c", "-f", draft])
+    check.environment[CertificateStore.listVariable] = "/dev/null"
     let ending: Program.Ending
     do {
-      ending = try await Program([program, "-c", "-f", draft]).run(errorLimit: 1 << 16)
+      ending = try await check.run(errorLimit: 1 << 16)
     } catch {
       throw LoadBalancerError.programUnusable(program, reason: "\(error)")
     }

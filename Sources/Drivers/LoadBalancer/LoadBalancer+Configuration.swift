@@ -20,7 +20,9 @@ extension LoadBalancer {
     public var program = "haproxy"
     /// The socket at which tercetd accepts the requests for purgers' addresses.
     public var purgerSocket = "/run/tercet/purger.sock"
-    /// Networks in CIDR form whose `X-Forwarded-For` is passed on at published ports.
+    /// For the routes' certificates and keys, on a tmpfs. Other files in it are deleted.
+    public var certificateDirectory = "/run/tercet-tls"
+    /// Networks in CIDR form whose `X-Forwarded-For` is passed on at published ports and routes.
     public var trustedProxies: [String] = []
     /// Where traffic at published ports is logged: `stdout`, or a syslog server's socket path or `address:port`.
     public var accessLog: String?

@@ -19,6 +19,8 @@ public actor LoadBalancer {
   private let newToken = Int.random(in: 1 << 60 ... .max)
   /// The configuration that this process last applied.
   private var applied: Balancing?
+  private var certificates: CertificateStore
+  private var observedRefusals: [BalancerObservation.RefusedCertificate] = []
   /// Since when a replaced worker has had sessions to a former address of a database server.
   var reroutedSince: NIODeadline?
 
@@ -26,6 +28,8 @@ public actor LoadBalancer {
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {
     self.configuration = configuration
     self.logger = logger
+    certificates = CertificateStore(
+      directory: configuration.certificateDirectory, program: configuration.program)
     let worker = Worker(
       socket: RuntimeSocket(
         path: configuration.adminSocket, timeoutMilliseconds: configuration.timeoutMilliseconds, group: group)
@@ -41,9 +45,9 @@ public actor LoadBalancer {
 
   /// Makes HAProxy balance exactly this.
   ///
-  /// On return, a removed server gets no new requests; `finishRequests` waits for its last ones. Tasks and
-  /// database roles change in the running worker. Any other change takes a reload, during which the old
-  /// worker finishes its sessions. The file is updated in both cases, for HAProxy's next start. An unchanged
+  /// On return, a removed server gets no new requests; `finishRequests` waits for its last ones. Tasks,
+  /// certificates and database roles change in the running worker. Any other change takes a reload, during which the
+  /// old worker finishes its sessions. The file is updated in both cases, for HAProxy's next start. An unchanged
   /// configuration is a no-op.
   ///
   /// After an error HAProxy keeps its previous configuration, except for `portsTaken`: a port in use by
@@ -56,6 +60,10 @@ public actor LoadBalancer {
     let taken = await takenPorts(balancing)
     var rest = balancing
     rest.frontends.removeAll { taken.published.contains($0.port) }
+    if taken.published.contains(Rendering.httpsPort) {
+      // The tasks still serve the visitors of other nodes.
+      for index in rest.frontends.indices { rest.frontends[index].routes = [] }
+    }
     if !taken.gateway.isEmpty { rest.routing = nil }
     do throws(LoadBalancerError) {
       if await !isInForce(rest) { try await bring(rest) }
@@ -86,8 +94,11 @@ public actor LoadBalancer {
   /// The ports that HAProxy does not have yet and could not open.
   private func takenPorts(_ balancing: Balancing) async -> (published: [Int], gateway: [Int]) {
     let open = (try? await worker.frontendNames()) ?? []
-    let published = balancing.frontends.filter { !open.contains($0.name) }.map(\.port)
-      .filter { isTaken($0, at: configuration.bind ?? (kernelHasIPv6 ? "::" : "0.0.0.0")) }
+    var new = balancing.published.filter { !open.contains($0.name) }.map(\.port)
+    if !balancing.routed.isEmpty, !open.contains(Rendering.httpsFrontendName) {
+      new.append(Rendering.httpsPort)
+    }
+    let published = new.filter { isTaken($0, at: configuration.bind ?? (kernelHasIPv6 ? "::" : "0.0.0.0")) }
     guard let gateway = balancing.routing?.gateway, !open.contains(Rendering.serviceFrontendName) else {
       return (published, [])
     }
@@ -106,8 +117,18 @@ public actor LoadBalancer {
 
   /// The servers that pass their check and take traffic.
   public func observe() async throws(LoadBalancerError) -> BalancerObservation {
-    BalancerObservation(try await servers())
+    observation(of: try await servers())
   }
+
+  /// Adds the certificates that HAProxy does not accept.
+  package func observation(of servers: [ServerState]) -> BalancerObservation {
+    var observation = BalancerObservation(servers)
+    observation.refusedCertificates = certificates.refused
+    observedRefusals = certificates.refused
+    return observation
+  }
+
+  package var areRefusalsObserved: Bool { certificates.refused.allSatisfy(observedRefusals.contains) }
 
   /// All servers as HAProxy sees them now, sorted by frontend and name.
   public func servers() async throws(LoadBalancerError) -> [ServerState] {
@@ -122,10 +143,12 @@ extension LoadBalancer {
     // Roles are only numbers in the file, and held requests would wait for a check at each step of a
     // switchover.
     let changesOnlyRoles = applied?.withoutRoles == balancing.withoutRoles
+    let keepsCertificates = applied?.certificates == balancing.certificates
     applied = nil
     var rendering = await rendering(balancing)
     // A failover does not wait for the disk. The second call reports errors.
     try? await setDatabaseRoles(rendering)
+    if !changesOnlyRoles { try await storeCertificates(of: balancing) }
     let file = ConfigurationFile(path: configuration.file)
     let previous = await file.read()
     let text = rendering.text
@@ -137,7 +160,7 @@ extension LoadBalancer {
         rendering = latest
         try await replaceFile(with: rendering.text, isChecked: false)
       }
-      try await apply(rendering)
+      try await apply(rendering, keepsCertificates: keepsCertificates)
     } catch {
       // HAProxy may restart at any time, so restore the file that it runs with.
       if let previous { _ = try? await file.write(previous, checkedBy: configuration.program) }
@@ -162,13 +185,22 @@ extension LoadBalancer {
     return rendering
   }
 
-  private func apply(_ rendering: Rendering) async throws(LoadBalancerError) {
+  private func storeCertificates(of balancing: Balancing) async throws(LoadBalancerError) {
+    guard !balancing.routed.isEmpty || access(certificates.list, F_OK) == 0 else { return }
+    var store = certificates
+    try await store.store(balancing.certificates)
+    certificates = store
+  }
+
+  private func apply(_ rendering: Rendering, keepsCertificates: Bool) async throws(LoadBalancerError) {
     do throws(LoadBalancerError) {
       if try await worker.variable(Rendering.layoutVariable) == rendering.layout {
-        return try await worker.setTasks(of: rendering.balancing.taskRoutes)
+        try await worker.setTasks(of: rendering.balancing.taskRoutes)
+        if keepsCertificates || rendering.balancing.routed.isEmpty { return }
+        return try await worker.setCertificates(certificates)
       }
     } catch {
-      logger.info("a change of servers takes a reload", metadata: ["reason": "\(error)"])
+      logger.info("a change of servers or certificates takes a reload", metadata: ["reason": "\(error)"])
     }
     try await master.reload()
   }

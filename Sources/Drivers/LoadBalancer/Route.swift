@@ -1,6 +1,6 @@
 import Cluster
 
-/// A published port, service address or purger. Its backends are named `KIND:NAME:TIER:MODE`.
+/// A published or routed port, service address or purger. Its backends are named `KIND:NAME:TIER:MODE`.
 struct Route {
   enum Kind: String { case port, service, purger }
 
@@ -30,6 +30,7 @@ struct Route {
   /// Whether requests go to peers while the node's own servers are busy.
   private(set) var spills = true
   private(set) var isProxy = false
+  private(set) var hasHosts = false
 
   /// Idle connections are dropped early, before most servers close them. A server that is added at run time has
   /// no pool by default.
@@ -48,6 +49,7 @@ struct Route {
     }
     elsewhere = frontend.elsewhere
     isProxy = frontend.isProxy
+    hasHosts = !frontend.routes.isEmpty
   }
 
   /// A server without a port gets the port that the client asked for.

@@ -83,6 +83,13 @@ public struct Drivers: Sendable {
       defer { balancerPause.end() }
       do throws(LoadBalancerError) {
         try await balancer.carryOut(balancing)
+        if await !balancer.areRefusalsObserved {
+          // Otherwise the node would report for a moment that it serves a refused certificate.
+          balancerPause.end()
+          _ = try? await waitUntil(every: .milliseconds(20), within: .seconds(1)) {
+            await balancer.areRefusalsObserved
+          }
+        }
         return .done
       } catch .portsTaken(let ports) {
         return .partial("\(LoadBalancerError.portsTaken(ports))")
@@ -132,7 +139,7 @@ public struct Drivers: Sendable {
       var isSettled = true
       do {
         let servers = try await balancer.servers()
-        seen = .balancer(BalancerObservation(servers))
+        seen = .balancer(await balancer.observation(of: servers))
         // A port may stay closed for good.
         isSettled = servers.allSatisfy { $0.isServing || $0.secondsSinceChange > 60 }
       } catch {

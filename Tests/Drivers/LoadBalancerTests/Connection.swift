@@ -2,6 +2,7 @@ import Eventually
 import Foundation
 import NIOCore
 import NIOPosix
+import NIOSSL
 import Synchronization
 
 /// A client's TCP connection that collects all it receives. It is closed when released.
@@ -12,12 +13,27 @@ final class Connection: Sendable {
   private let channel: any Channel
   private let input: Input
 
-  init(_ host: String = "127.0.0.1", _ port: Int, from source: String = visitor) async throws {
+  /// - Parameter tls: the handshake's host name and protocol. Any certificate is accepted.
+  init(
+    _ host: String = "127.0.0.1", _ port: Int, from source: String = visitor,
+    tls: (name: String, protocol: String)? = nil
+  ) async throws {
     let input = Input()
     self.input = input
     channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .bind(to: SocketAddress(ipAddress: source, port: 0))
-      .channelInitializer { $0.pipeline.addHandler(input) }
+      .channelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          if let tls {
+            var settings = TLSConfiguration.makeClientConfiguration()
+            settings.certificateVerification = .none
+            (settings.trustRoots, settings.applicationProtocols) = (.certificates([]), [tls.protocol])
+            try channel.pipeline.syncOperations.addHandler(
+              NIOSSLClientHandler(context: NIOSSLContext(configuration: settings), serverHostname: tls.name))
+          }
+          try channel.pipeline.syncOperations.addHandler(input)
+        }
+      }
       .connect(to: SocketAddress(ipAddress: host, port: port)).get()
   }
 
@@ -26,6 +42,10 @@ final class Connection: Sendable {
   var isOpen: Bool { channel.isActive }
 
   func send(_ text: String) async throws { try await channel.writeAndFlush(ByteBuffer(string: text)) }
+
+  func send(bytes: [UInt8]) async throws { try await channel.writeAndFlush(ByteBuffer(bytes: bytes)) }
+
+  var unread: [UInt8] { input.bytes.withLock { $0 } }
 
   func endOutput() async throws { try await channel.close(mode: .output) }
 
@@ -46,9 +66,11 @@ final class Connection: Sendable {
     return String(try await read(until: "ping\n").prefix { $0 != "\0" })
   }
 
-  func request(_ line: String = "GET /", headers: [String] = []) async throws -> Response {
+  func request(_ line: String = "GET /", host: String = "example.org", headers: [String] = []) async throws
+    -> Response
+  {
     try await send(
-      (["\(line) HTTP/1.1", "host: example.org"] + headers + ["", ""]).joined(separator: "\r\n"))
+      (["\(line) HTTP/1.1", "host: \(host)"] + headers + ["", ""]).joined(separator: "\r\n"))
     return Response(text: try await read(until: "\n"))
   }
 

@@ -18,22 +18,29 @@ final class ProxyNode {
   let port = FreePorts.take()
   var routing: ServiceRouting
   var frontends: [Balancing.Frontend] = []
+  var certificates: [Balancing.Certificate] = []
   var isOnNetwork = true
   private let network: Int
   private let number: Int
   private var elsewhere: [Balancing.Server] = []
 
-  private init(_ haproxy: HAProxy, network: Int, number: Int) {
+  private init(_ haproxy: HAProxy, network: Int, number: Int, bindsGateway: Bool) {
     let gateway = "127.\(network).\(number).1"
     self.haproxy = haproxy
     // The nodes share one network namespace.
-    balancer = haproxy.balancer { $0.serviceBind = gateway }
+    balancer = haproxy.balancer {
+      $0.serviceBind = gateway
+      if bindsGateway { $0.bind = gateway }
+    }
     self.network = network
     self.number = number
     routing = ServiceRouting(gateway: gateway)
   }
 
-  static func run(_ count: Int, _ body: ([ProxyNode]) async throws -> Void) async throws {
+  /// - Parameter bindsGateway: opens a node's ports at its gateway's address, so that each can have port 443.
+  static func run(_ count: Int, bindsGateway: Bool = false, _ body: ([ProxyNode]) async throws -> Void)
+    async throws
+  {
     let network = nextNetwork.add(1, ordering: .relaxed).newValue
     let rules = (1...count).map {
       "ip saddr 127.\(network).\($0).2 ip daddr 127.\(network).0.0/24 meta l4proto tcp "
@@ -49,7 +56,10 @@ final class ProxyNode {
         return try await body(nodes)
       }
       try await HAProxy.run { haproxy, _ in
-        try await start(after: nodes + [ProxyNode(haproxy, network: network, number: nodes.count + 1)])
+        try await start(
+          after: nodes + [
+            ProxyNode(haproxy, network: network, number: nodes.count + 1, bindsGateway: bindsGateway)
+          ])
       }
     }
     try await start(after: [])
@@ -68,7 +78,11 @@ final class ProxyNode {
     elsewhere = others.map { .init(name: "n\($0.number)", address: "127.0.0.1", port: $0.port) }
   }
 
-  var balancing: Balancing { Balancing(frontends: frontends, routing: isOnNetwork ? routing : nil) }
+  var balancing: Balancing {
+    var balancing = Balancing(frontends: frontends, routing: isOnNetwork ? routing : nil)
+    balancing.certificates = certificates
+    return balancing
+  }
 
   func secondBalancer(_ change: (inout LoadBalancer.Configuration) -> Void) -> LoadBalancer {
     haproxy.balancer {

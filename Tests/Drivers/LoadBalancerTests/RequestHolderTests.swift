@@ -10,7 +10,7 @@ import Testing
   .timed(.proxies))
 struct RequestHolderTests {
   /// Runs a node's holder until it is released.
-  private final class Running: Sendable {
+  final class Running: Sendable {
     private final class Latest: Sendable { let seen = Mutex<HoldObservation?>(nil) }
 
     private let holder: RequestHolder

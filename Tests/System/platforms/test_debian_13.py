@@ -32,6 +32,7 @@ def test_varnish_driver():
 
 
 def test_haproxy_driver():
+    """Published ports, service addresses, and routes with their certificates."""
     roots.swift_tests("trixie", r"^LoadBalancerTests\.")
 
 

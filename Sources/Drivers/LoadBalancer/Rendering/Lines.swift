@@ -13,3 +13,10 @@ enum Lines {
 func section(_ title: String, @Lines _ body: () -> [String]) -> String {
   ([title] + body()).joined(separator: "\n  ")
 }
+
+/// An ACL with any number of patterns. A line has at most 64 words.
+func acl(_ head: String, _ patterns: [String]) -> [String] {
+  stride(from: 0, to: patterns.count, by: 50).map {
+    "acl \(head) -- \(patterns[$0...].prefix(50).joined(separator: " "))"
+  }
+}

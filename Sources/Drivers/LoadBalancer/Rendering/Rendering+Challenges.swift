@@ -8,11 +8,15 @@ extension Rendering {
       #"acl challenge path_reg '^/\.well-known/acme-challenge/[A-Za-z0-9_-]{1,128}\z'"#
       "http-request set-var(txn.challenge) path,field(-1,/) if challenge"
     }
-    for (number, challenge) in frontend.challenges.enumerated() {
-      for domain in challenge.domains { "acl challenge_\(number) req.hdr(host),field(1,:) -i \(domain)" }
+    let accounts = Dictionary(grouping: frontend.challenges, by: \.thumbprint).sorted { $0.key < $1.key }
+    for (number, account) in accounts.enumerated() {
+      acl("challenge_\(number) req.hdr(host),field(1,:) -i", account.value.flatMap(\.domains))
       "http-request return status 200 content-type text/plain hdr cache-control no-store "
-        + "lf-string '%[var(txn.challenge)].\(challenge.thumbprint)' if challenge challenge_\(number)"
+        + "lf-string '%[var(txn.challenge)].\(account.key)' if challenge challenge_\(number)"
     }
-    if frontend.name == Balancing.Frontend.challengesOnly { "http-request return status 404" }
+    if frontend.name == Balancing.Frontend.challengesOnly {
+      redirectToHTTPS
+      "http-request return status 404"
+    }
   }
 }

@@ -1,13 +1,17 @@
 import Cluster
 
 extension Rendering {
-  /// The ingress addresses that `configuration.bind` does not cover. `transparent` binds an address that the
-  /// node lacks.
+  /// `transparent` binds an address that the node lacks.
   func ingressBinds(_ frontend: Balancing.Frontend) -> [String] {
+    uncoveredIngressAddresses(frontend).map { "bind \(endpoint($0, frontend.port)) transparent" }
+  }
+
+  /// The ingress addresses that `configuration.bind` does not cover.
+  func uncoveredIngressAddresses(_ frontend: Balancing.Frontend) -> [String] {
     guard let bind = configuration.bind else { return [] }
     return frontend.ingressAddresses.filter { address in
       bind != "::" && (address.contains(":") ? kernelHasIPv6 : bind != "0.0.0.0")
-    }.map { "bind \(endpoint($0, frontend.port)) transparent" }
+    }
   }
 
   /// Clients open their next connection to the new holder.

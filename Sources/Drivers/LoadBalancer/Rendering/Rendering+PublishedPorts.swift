@@ -32,7 +32,7 @@ extension Rendering {
       "tcp-request content set-var(txn.hops) int(1) if from_node { var(sess.mode) -m str tcp }"
       switchMode
       "acl monitor path \(Self.monitorPath)"
-      accessLog
+      accessLog(name: "%f %[var(sess.mode)]", unless: "monitor")
       monitor(frontend)
       challenges(frontend)
       forwardedHeaders
@@ -41,7 +41,7 @@ extension Rendering {
     }
   }
 
-  @Lines private func sourceACL(_ name: String, _ networks: [String]) -> [String] {
+  @Lines func sourceACL(_ name: String, _ networks: [String]) -> [String] {
     if networks.isEmpty { "acl \(name) always_false" }
     for network in networks { "acl \(name) src \(network)" }
   }
@@ -67,12 +67,12 @@ extension Rendering {
   }
 
   /// The query string is left out because it may hold secrets.
-  @Lines private var accessLog: [String] {
+  @Lines func accessLog(name: String, unless condition: String) -> [String] {
     if let target = configuration.accessLog {
       "log \(target) len 4096 \(target == "stdout" ? "format raw " : "")local0 info info"
-      "log-format '%ci:%cp [%t] %f %[var(sess.mode)] %[var(txn.method)] %{+Q,+E}[var(txn.path)] "
+      "log-format '%ci:%cp [%t] \(name) %[var(txn.method)] %{+Q,+E}[var(txn.path)] "
         + "%[var(txn.status)] %B %Tt %ts'"
-      "http-request set-log-level silent if monitor"
+      "http-request set-log-level silent if \(condition)"
       "http-request set-var(txn.method) method"
       "http-request set-var(txn.path) path"
       "http-after-response set-var(txn.status) status"

@@ -28,6 +28,10 @@ extension Rendering {
   @Lines var switchMode: [String] {
     "acl is_http var(sess.mode) -m str http"
     "tcp-request content switch-mode http if is_http"
+    httpOptions
+  }
+
+  @Lines var httpOptions: [String] {
     // Closing idle connections at a reload would race with the clients' next requests.
     "option idle-close-on-response"
     "option http-ignore-probes"
@@ -88,7 +92,7 @@ extension Rendering {
   }
 
   /// Has no servers, so it answers 503.
-  var unavailable: String { backend("tercet:unavailable", .http) {} }
+  var unavailable: String { backend("tercet:unavailable", .http) { showUnavailablePage } }
 
   /// A task may have moved since the last checks. If there seems to be none, or the request has been forwarded
   /// in vain, the router decides after the next checks.

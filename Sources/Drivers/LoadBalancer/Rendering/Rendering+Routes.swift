@@ -29,6 +29,7 @@ extension Rendering {
     backend(route.backend(tier, mode), mode) {
       body()
       if mode == .http { "http-reuse always" }
+      if mode == .http, route.hasHosts { "http-error \(Self.unavailablePage)" }
       if mode == .http, tier != .published {
         // If the tier loses its last server between two attempts to connect, the router chooses another tier.
         "server tercet:reroute \(localSocket("router")) backup pool-max-conn 0 \(Self.sendRoute)"

@@ -6,6 +6,7 @@ let header = "# Written by tercetd, which overwrites it."
 /// HAProxy's configuration file: the same text for the same input.
 ///
 ///     published port ──┐                      ┌─▶ this node's tasks
+///     host on port 443 ┤                      │
 ///     service address ─┼─▶ relay ─▶ router ───┼─▶ a peer's gateway, own zone first
 ///     peer ────────────┘                      └─▶ a peer's published port
 ///
@@ -46,7 +47,7 @@ struct Rendering {
 
   private func text(variables: [String: Int]) -> String {
     var sections = [header, global(variables), defaults]
-    sections += balancing.frontends.map(frontend)
+    sections += balancing.published.map(frontend) + httpsSections
     if let routing = balancing.routing {
       sections += [
         serviceFrontend(routing), peerFrontend(routing), statusFrontend(routing), reachablePeers(routing),
@@ -131,6 +132,9 @@ func fingerprint(_ text: String) -> Int { Int(fnv1a(text.utf8, as: UInt64.self) 
 
 extension Balancing {
   var isEmpty: Bool { frontends.isEmpty && routing == nil }
+
+  /// The frontends with a port of their own.
+  var published: [Frontend] { frontends.filter { $0.port != 0 } }
 
   fileprivate var withoutTasks: Balancing {
     var result = self

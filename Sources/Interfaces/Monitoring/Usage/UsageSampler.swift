@@ -176,13 +176,16 @@ actor UsageSampler {
 }
 
 extension State {
-  /// The service behind each name that the reconciler gives a published port or service address.
+  /// The service behind each name that the reconciler gives a published port, routed port or service address.
   fileprivate var routeOwners: [String: String] {
     var owners: [String: String] = [:]
     for (name, service) in services {
       let ports = service.revisions.flatMap(\.template.ports).map { String($0.published) }
       for suffix in ports + [network?.serviceAddresses[name]?.description].compactMap(\.self) {
         owners["\(name.stack)_\(name.service)_\(suffix)"] = name.description
+      }
+      for route in service.specification.routes {
+        owners[HostRoute.frontendName(of: name, port: route.port)] = name.description
       }
     }
     return owners

@@ -1,0 +1,175 @@
+import Cluster
+
+// Port 443 for the services with `tercet.route`, and the redirect on port 80. From the relay on, their requests take
+// the path of a published port. The text does not depend on the certificates: see `CertificateStore`.
+//
+// The streams of an HTTP/2 connection share a session and may be for several hosts. So the request's host decides,
+// not the handshake's, and all variables belong to the transaction.
+
+extension Rendering {
+  static let httpsFrontendName = "tercet:https"
+  static let httpsPort = 443
+  private static let successor = "tercet:successor"
+
+  /// TLS 1.2 gets only ciphers like those of 1.3: with forward secrecy and authenticated encryption. There are no
+  /// session tickets, because their key would live as long as the worker.
+  static let tlsOptions =
+    "strict-sni ssl-min-ver TLSv1.2 no-tls-tickets ciphers ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20"
+
+  /// For `http-request return` and `http-error`.
+  static let unavailablePage =
+    page(503, "This site is temporarily unavailable. Please try again in a moment.") + " hdr retry-after 5"
+
+  private static func page(_ status: Int, _ text: String) -> String {
+    "status \(status) content-type text/plain string \"\(text)\\n\" hdr cache-control no-store"
+  }
+
+  var httpsSections: [String] {
+    guard !balancing.routed.isEmpty else { return [] }
+    let frontend = section("frontend \(Self.httpsFrontendName)") {
+      "mode http"
+      httpsBind
+      "bind \(localSocket("https")) accept-proxy"
+      httpOptions
+      // A new connection costs a handshake.
+      "timeout http-keep-alive \(configuration.timeouts.clientSeconds)s"
+      accessLog(name: "%[var(txn.site)] https", unless: "{ stopping }")
+      // A replaced worker's routes may be out of date.
+      "http-request allow if { stopping }"
+      findHost
+      // A browser that has reused another host's connection then opens a new one.
+      "http-request return \(Self.page(421, "There is no site with this name here.")) if !routed_host"
+      "http-request set-var(txn.site) var(txn.host)"
+      chooseRoute
+      visitorHeaders
+      Set(balancing.routed.flatMap(ingressHandover)).sorted()
+      "unique-id-format %[var(txn.route)]/http/0"
+      "use_backend tercet:relay:http if { var(txn.route) -m found }"
+      "default_backend \(Self.successor)"
+    }
+    let successor = backend(Self.successor, .http) {
+      "option http-server-close"
+      "http-reuse never"
+      "server tercet:https \(localSocket("https")) send-proxy-v2"
+    }
+    return [frontend, successor]
+  }
+
+  /// For port 80, after the challenges. Unlike 301, 308 keeps a request's method and body.
+  @Lines var redirectToHTTPS: [String] {
+    if !balancing.routed.isEmpty {
+      findHost
+      "http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if routed_host"
+    }
+  }
+
+  /// For the backend that gets the requests which no node has a task for.
+  @Lines var showUnavailablePage: [String] {
+    if !balancing.routed.isEmpty {
+      acl("routed var(sess.route) -m str", balancing.routed.map { Route($0).id })
+      "http-request return \(Self.unavailablePage) if routed"
+    }
+  }
+
+  /// One line for all addresses, because each line loads all certificates.
+  private var httpsBind: String {
+    let ingress = Set(balancing.routed.flatMap(uncoveredIngressAddresses)).sorted()
+    let own = configuration.bind.map { [$0] } ?? (kernelHasIPv6 ? ["0.0.0.0", "::"] : ["0.0.0.0"])
+    let addresses = (own + ingress).map { endpoint($0, Self.httpsPort) }.joined(separator: ",")
+    let sockets = configuration.bind == nil ? " v6only" : ingress.isEmpty ? "" : " transparent"
+    let list = CertificateStore.list(in: configuration.certificateDirectory)
+    // No response can end an HTTP/2 connection. The reload at the start of a handover ends the existing ones.
+    let protocols = balancing.routed.allSatisfy { ingressHandover($0).isEmpty } ? "h2,http/1.1" : "http/1.1"
+    return "bind \(addresses)\(sockets) ssl crt-list \"${\(CertificateStore.listVariable)-\(list)}\" "
+      + "\(Self.tlsOptions) alpn \(protocols)"
+  }
+
+  @Lines private var findHost: [String] {
+    #"http-request set-var(txn.host) 'req.fhdr(host),lower,regsub("\.?(:[0-9]*)?$","")'"#
+    acl("routed_host var(txn.host) -m str", Set(balancing.routed.flatMap(\.routes).map(\.host)).sorted())
+  }
+
+  /// The hosts that lead to one service under one path share a rule.
+  private struct Target: Hashable {
+    var path: [UInt8]
+    var route: String
+  }
+
+  /// Sets `txn.route`. Paths are compared as the service will read them: decoded.
+  @Lines private var chooseRoute: [String] {
+    let pairs = balancing.routed.flatMap { frontend in
+      let route = Route(frontend).id
+      return frontend.routes.map { (Target(path: percentDecoded($0.path), route: route), [$0.host]) }
+    }
+    let targets = Dictionary(pairs, uniquingKeysWith: +).sorted {
+      // A path sorts after its prefixes.
+      $0.key.path == $1.key.path
+        ? $0.key.route < $1.key.route : $1.key.path.lexicographicallyPrecedes($0.key.path)
+    }
+    if targets.contains(where: { !$0.key.path.isEmpty }) {
+      // The second rule does nothing if the path has a stray percent sign.
+      "http-request set-var(txn.place) path,concat(/)"
+      "http-request set-var(txn.place) path,url_dec,concat(/)"
+      for (number, target) in targets.enumerated() where !target.key.path.isEmpty {
+        choose(target.key, number, hosts: target.value)
+      }
+      // `/public/../private` would leave the part of the service that is routed.
+      "http-request deny deny_status 400 if { var(txn.route) -m found } "
+        + #"{ path -i -m reg '(/|\\|%2f|%5c)(\.|%2e){2}(/|\\|%2f|%5c|;|#|$)' }"#
+    }
+    for (number, target) in targets.enumerated() where target.key.path.isEmpty {
+      choose(target.key, number, hosts: target.value)
+    }
+    "http-request return \(Self.page(404, "There is no page at this address.")) if !{ var(txn.route) -m found }"
+  }
+
+  @Lines private func choose(_ target: Target, _ number: Int, hosts: [String]) -> [String] {
+    let prefix = target.path.isEmpty ? "" : " { var(txn.place) -m beg \(escaped(target.path))/ }"
+    acl("hosts_\(number) var(txn.host) -m str", hosts)
+    "http-request set-var(txn.route,ifnotset) str(\(target.route)) if hosts_\(number)\(prefix)"
+  }
+
+  /// Servers in the tradition of CGI read `_` in a header's name as `-`.
+  private static let forgeablePrefixes = ["x-forwarded", "x_forwarded"]
+  private static let forgeableHeaders = [
+    "forwarded", "x-real-ip", "x-real_ip", "x_real-ip", "x_real_ip", "client-ip", "x-client-ip",
+    "true-client-ip",
+  ]
+
+  @Lines private var visitorHeaders: [String] {
+    sourceACL("trusted", configuration.trustedProxies)
+    for prefix in Self.forgeablePrefixes { "http-request del-header \(prefix) -m beg if !trusted" }
+    for name in Self.forgeableHeaders { "http-request del-header \(name) if !trusted" }
+    "http-request add-header x-forwarded-for %[src] if !{ req.fhdr(x-forwarded-for) -m found }"
+    "http-request set-header x-real-ip %[req.hdr(x-forwarded-for)]"
+    "http-request set-header x-forwarded-proto https"
+    "http-request set-header x-forwarded-host %[var(txn.host)]"
+    "http-request set-header x-forwarded-port \(Self.httpsPort)"
+    // Drops a second `Host`, and replaces another host in an absolute URL.
+    "http-request set-header host %[req.fhdr(host)]"
+  }
+}
+
+extension Balancing {
+  /// The frontends that are reached by host name, and have no port of their own.
+  var routed: [Frontend] { frontends.filter { !$0.routes.isEmpty } }
+}
+
+func percentDecoded(_ text: String) -> [UInt8] {
+  var (rest, bytes) = (Array(text.utf8)[...], [UInt8]())
+  while let byte = rest.popFirst() {
+    let digits = rest.prefix(2).compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
+    let isEscape = byte == UInt8(ascii: "%") && digits.count == 2
+    bytes.append(isEscape ? UInt8(digits[0] * 16 + digits[1]) : byte)
+    if isEscape { rest.removeFirst(2) }
+  }
+  return bytes
+}
+
+/// One word of HAProxy's configuration, for any bytes but 0.
+private func escaped(_ bytes: [UInt8]) -> String {
+  bytes.map {
+    isPlain($0) || $0 == UInt8(ascii: "/")
+      ? String(Unicode.Scalar($0)) : "\\x\(String($0 / 16, radix: 16))\(String($0 % 16, radix: 16))"
+  }.joined()
+}
