@@ -243,8 +243,14 @@ class Cloudflare(NameService, StandIn):
             return self.apply(zone, json.loads(call.body))
         return self.listing([record for record in self.stored if record["zone"] == zone], call, 5000)
 
+    @staticmethod
+    def in_unicode(name):
+        """As Cloudflare lists zones, and has listed records (cloudflare-go #347, python-cloudflare #22)."""
+        return re.sub(r"xn--([a-z0-9-]+)", lambda label: label[1].encode().decode("punycode"), name)
+
     def listing(self, items, call, largest):
         items, page, pages = page_of(items, call.query, largest)
+        items = [{**item, "name": self.in_unicode(item["name"])} for item in items]
         return Reply(200, {"success": True, "result": items, "result_info": {"page": page, "total_pages": pages}})
 
     def apply(self, zone, batch):

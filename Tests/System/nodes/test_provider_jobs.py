@@ -298,7 +298,7 @@ def test_names_in_several_zones(job, provider):
 
 @on(*DNS)
 def test_bad_settings_change_nothing(job, provider):
-    for name in "a..test", "x.test</Name>", "x.test&page=2", "bücher.test", "a.*.test", "x" * 64 + ".test":
+    for name in "a..test", "x.test</Name>", "x.test&page=2", "ü<.test", "a.*.test", "x" * 64 + ".test":
         job.fails(provider, "is not a DNS name", INGRESS_NAMES=f"{SITE} {name}")
     job.fails(provider, "for www.unknown.test", INGRESS_NAMES=f"{SITE} www.unknown.test")
     job.fails(provider, "INGRESS_TTL is '1m'", INGRESS_TTL="1m")
@@ -336,6 +336,15 @@ def test_route53_refused_batch(job, provider):
     messages = "<Messages><Message>conflicts with a CNAME</Message><Message>and more</Message></Messages>"
     provider.fail(Reply(400, f"<InvalidChangeBatch {AMAZON}>{messages}</InvalidChangeBatch>".encode()), method="POST")
     job.fails(provider, "InvalidChangeBatch (conflicts with a CNAME; and more)")
+
+
+@on(Cloudflare)
+@pytest.mark.parametrize("written", ["www.xn--gre-6ka8i.test", "www.Größe.test"])
+def test_cloudflare_lists_names_in_unicode(job, provider, written):
+    zone = provider.zones["f" * 32] = "xn--gre-6ka8i.test"
+    provider.add(f"www.{zone}", "A", PUBLIC["a"], zone)
+    job.succeeds(provider, INGRESS_NAMES=f"{SITE} {written}")
+    assert provider.records(f"www.{zone}", "A", zone) == [(PUBLIC["b"], 60)]
 
 
 @on(Cloudflare)

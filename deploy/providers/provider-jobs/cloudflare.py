@@ -6,7 +6,17 @@ from itertools import count
 from typing import Any
 
 from provider_http import API
-from provider_job import Failure, bearer_token, dns_addresses, dns_names, dns_ttl, report_records, run, zones_of
+from provider_job import (
+    Failure,
+    bearer_token,
+    canonical,
+    dns_addresses,
+    dns_names,
+    dns_ttl,
+    report_records,
+    run,
+    zones_of,
+)
 
 # The TTL of every proxied record.
 AUTOMATIC = 1
@@ -40,10 +50,11 @@ class Cloudflare(API):
         return response
 
     def list_all(self, path: str, page_size: int) -> list[Any]:
+        """Zones or records. Cloudflare may list their names in Unicode."""
         found = []
         for page in count(1):
             response = self.request(f"{path}?per_page={page_size}&page={page}")
-            found += response["result"]
+            found += [{**each, "name": canonical(each["name"])} for each in response["result"]]
             if page >= response["result_info"]["total_pages"]:
                 break
         return found

@@ -5,6 +5,7 @@ import re
 import signal
 import sys
 import time
+import unicodedata
 from collections.abc import Callable, Iterable
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from pathlib import Path
@@ -145,12 +146,17 @@ def dns_addresses() -> dict[str, str | None]:
     return {"A": str(ipv4), "AAAA": None if ipv6 is None else str(ipv6)}
 
 
+def canonical(name: str) -> str:
+    """In lower case and Punycode, and without the final dot. Python's own codec for names would turn ß into ss."""
+    labels = unicodedata.normalize("NFC", name.lower()).removesuffix(".").split(".")
+    return ".".join(each if each.isascii() else "xn--" + each.encode("punycode").decode() for each in labels)
+
+
 def dns_names() -> list[str]:
-    """In lower case and without the final dot."""
-    names = [name.lower().removesuffix(".") for name in setting("INGRESS_NAMES").replace(",", " ").split()]
+    names = [canonical(name) for name in setting("INGRESS_NAMES").replace(",", " ").split()]
     for name in names or [""]:
         if len(name) > 253 or not re.fullmatch(r"(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}", name):
-            raise Failure(f"INGRESS_NAMES has {name!r}, which is not a DNS name; give international names in Punycode")
+            raise Failure(f"INGRESS_NAMES has {name!r}, which is not a DNS name")
     return list(dict.fromkeys(names))
 
 
@@ -171,7 +177,7 @@ def names_by_zone(names: list[str], zones: Iterable[tuple[str, str]]) -> dict[st
     """Groups the names by the ID of their closest zone. A zone is a pair of its name and its ID."""
     identifiers: dict[str, list[str]] = {}
     for zone, identifier in zones:
-        identifiers.setdefault(zone.lower().removesuffix("."), []).append(identifier)
+        identifiers.setdefault(canonical(zone), []).append(identifier)
     groups: dict[str, list[str]] = {}
     for name in names:
         found = next((identifiers[suffix] for suffix in suffixes(name) if suffix in identifiers), [])
