@@ -179,6 +179,8 @@ extension FeatureLevel {
 
   // MARK: Level 10
 
+  /// The secrets of a job that follows an ingress are withheld from deployers: `StackEffect.lendsSecret`.
+  public static let lendsSecrets = FeatureLevel(rawValue: 10)
   /// Of two managers only one votes. An older leader would never give the other its vote back.
   public static let avoidsTwoVoters = FeatureLevel(rawValue: 10)
   /// The state marks a removed manager's node: `ManagerStep.release`, `Node.isRemovedManager`.

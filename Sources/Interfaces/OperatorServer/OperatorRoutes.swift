@@ -142,8 +142,17 @@ struct OperatorRoutes {
     let name = try context.parameters.require("name")
     try context.require(stack: name)
     try await gateway.barrier()
-    guard var stack = await reader().stack(named: name) else {
+    let reader = await reader()
+    guard var stack = reader.stack(named: name) else {
       throw APIFailure(.notFound, .notFound, "there is no stack \(name)")
+    }
+    if let grant = context.caller?.grant, grant.role != .admin {
+      let ownership = Ownership(grant, in: reader.state)
+      for (place, service) in stack.services.enumerated() {
+        for mount in service.template.secrets ?? [] where !ownership.mayRead(mount.id) {
+          stack.services[place].template.setVersion(nil, of: mount.id)
+        }
+      }
     }
     for place in stack.databases.indices {
       stack.databases[place].backup = stack.databases[place].withoutSecretValues.backup

@@ -23,8 +23,63 @@ struct WithholdingTests {
     certified.certificates = [certificate]
     return [
       certified, deploy(label: Setting("tercet.uptime.home.push-secret", id.name)),
-      deploy("blog", mounts: true),
+      deploy("blog", mounts: true), withProviderJob(id),
     ]
+  }
+
+  /// As the files of `deploy/providers` make it.
+  private static func withProviderJob(_ token: SecretID, script: UInt8 = 1) -> Stack {
+    let code = SecretID(.config, "shop_main")
+    var job = Service(name: "provider", template: template())
+    job.job = Job()
+    job.job?.runsAfterIngressMove = true
+    job.template.secrets = [SecretMount(code, target: "/main.py"), SecretMount(token, target: "/token")]
+    job.template.imagePin = ImagePin(digest: digest("a"))
+    var stack = deploy()
+    stack.services.insert(job, at: 0)
+    stack.secrets = [SecretDefinition(code, version: "\(script)", content: SecretContent([script]))]
+    stack.ingress = Ingress()
+    return stack
+  }
+
+  private static func digest(_ digit: Character) -> String { "sha256:" + String(repeating: digit, count: 64) }
+
+  @Test("a provider's token reaches only the job that an admin deployed", arguments: ["cloudflare", id.name])
+  func providerToken(name: String) {
+    let token = SecretID(.secret, name)
+    func outcome(by author: String = "ci", at level: FeatureLevel = .current, _ edit: (inout Stack) -> Void)
+      -> Outcome
+    {
+      var (replica, stack) = (Replica(withRolesAt: level), Self.withProviderJob(token))
+      let secret = SecretDefinition(token, version: "1", content: SecretContent([120]))
+      replica.accept(.secret(.create(secret, replaces: false)), .deploy(stack))
+      let mayRead = Ownership(Grant(.deployer, stacks: ["shop"]), in: replica.state).mayRead(token)
+      #expect(mayRead == (level < .lendsSecrets))
+      edit(&stack)
+      return replica.apply(.deploy(stack), by: author)
+    }
+    let otherUses: [(inout Stack) -> Void] = [
+      { $0.services[1].template.secrets = [SecretMount(token, target: "/token")] },
+      { $0.services[0].job = nil },
+      { $0.services[0].template.secrets?[1].version = "1" },
+    ]
+    let otherJobs: [(inout Stack) -> Void] = [
+      { $0.services[0].template.command = ["cat", "/token"] },
+      { $0.services[0].template.environment = [Setting("INGRESS_API_URL", "http://web")] },
+      { $0.services[0].template.imagePin = ImagePin(ids: [Setting("a", Self.digest("c"))]) },
+      { $0 = Self.withProviderJob(token, script: 2) },
+    ]
+    for edit in otherUses + otherJobs {
+      #expect("\(outcome(edit))".contains("is only for the job that follows the ingress"))
+      #expect(!outcome(at: .remembersWithheldSecrets, edit).isRefused)
+    }
+    for edit in otherUses { #expect(outcome(by: "root", edit).isRefused) }
+    for edit in otherJobs { #expect(outcome(by: "root", edit) == .accepted) }
+    let release = outcome {
+      $0.services[0].template.imagePin = ImagePin(digest: Self.digest("b"))
+      $0.services[1].template.image = "web:2"
+    }
+    #expect(release == .accepted)
   }
 
   @Test("an admin's secret stays withheld when its use ends, also after a snapshot", arguments: uses)

@@ -13,7 +13,7 @@ package struct Ownership {
 
   package init(_ grant: Grant, in state: State) {
     func effects(of stacks: [String]) -> Set<StackEffect> {
-      Set(stacks.flatMap { Reach(of: $0, in: state).desired.map(\.effect) })
+      Set(stacks.flatMap { Reach(of: $0, in: state).uses })
     }
     (self.grant, self.state) = (grant, state)
     let known = state.knownStacks
@@ -89,7 +89,7 @@ extension State {
     guard featureLevel >= .remembersWithheldSecrets else { return }
     let candidates = secrets.values.filter { $0.stack == nil && $0.current != nil && !$0.isWithheld }
     guard !candidates.isEmpty else { return }
-    let uses = stacks.map { (stack: $0, effects: Set(Reach(of: $0, in: self).desired.map(\.effect))) }
+    let uses = stacks.map { (stack: $0, effects: Set(Reach(of: $0, in: self).uses)) }
     for id in candidates.map(\.id) {
       let users = uses.filter { !$0.effects.isDisjoint(with: [.readsSecret(id), .usesSecret(id)]) }
       let isReadByOwner = users.contains {

@@ -89,7 +89,7 @@ public struct Policy {
       isDeploy = true
       if let reason = templateRefusal(of: request) { return forbid(reason) }
       let held = Set(Reach(of: stack, in: before).desired.map(\.effect))
-      for effect in request.secretEffects where !held.contains(effect) {
+      for effect in withoutKeptLoans(request, held: held).secretEffects where !held.contains(effect) {
         if let reason = refusal(of: effect, in: stack, ownership, after: before) { return forbid(reason) }
       }
     }
@@ -105,6 +105,21 @@ public struct Policy {
       if let reason { return forbid(changed == stack ? reason : "in stack \(changed), \(reason)") }
     }
     return .allowed
+  }
+
+  /// The request without the mounts by which its jobs keep their lent secrets. The trial of a changed job, or of a
+  /// guessed version, could tell something of the content.
+  private func withoutKeptLoans(_ request: Stack, held: Set<StackEffect>) -> Stack {
+    var result = request
+    for (place, service) in request.services.enumerated() where service.job?.runsAfterIngressMove == true {
+      let resolved = request.resolvingSecretVersions { before.secrets[$0]?.current }.services[place].template
+      let deployed = before.services[ServiceName(stack: request.name, service: service.name)]?.specification
+      guard grant.isPrivileged || deployed?.template.isSameBesidesPin(as: resolved) == true else { continue }
+      result.services[place].template.secrets?.removeAll {
+        $0.version == nil && held.contains(.lendsSecret($0.id))
+      }
+    }
+    return result
   }
 
   /// A run stops and replaces the data of all that mount the volume, and a bound volume is a directory of the host.
@@ -172,7 +187,12 @@ public struct Policy {
   {
     let (old, new) = (Reach(of: stack, in: before), Reach(of: stack, in: after))
     let held = Set(old.desired.map(\.key))
-    let kept = isDeployed ? held.filter { $0.container == nil && $0.effect != .writesSwarmAPI } : held
+    let kept = held.filter {
+      switch $0.effect {
+      case .hostPrivilege, .writesSwarmAPI: !isDeployed
+      default: true
+      }
+    }
     func refusal(of items: [Reach.Item], besides known: Set<Reach.Key>) -> String? {
       for item in items where !known.contains(item.key) {
         if let reason = self.refusal(of: item.effect, in: stack, ownership, after: after) {
@@ -204,10 +224,19 @@ public struct Policy {
     func privilege(_ action: String, unless isHarmless: Bool = false) -> String? {
       grant.isPrivileged || isHarmless ? nil : "\(action) needs a privileged deployer"
     }
+    func holds(_ effect: StackEffect) -> Bool {
+      Reach(of: stack, in: before).desired.contains { $0.effect == effect }
+    }
     let isPrivileged = grant.isPrivileged
     switch effect {
     case .definesSecret(let id):
       return ownership.owns(id, as: stack) ? nil : "\(id) is not the stack's own; an admin has to create it"
+    case .lendsSecret(let id):
+      if holds(.readsSecret(id)) || isPrivileged && holds(effect) { return nil }
+      return refusal(of: .readsSecret(id), in: stack, ownership, after: after)
+    case .readsSecret(let id) where !ownership.mayRead(id) && holds(.lendsSecret(id)):
+      return "\(id) is only for the job that follows the ingress; changing that job or its configs needs a "
+        + "privileged deployer, and any other use an admin"
     // The history stores the reason, which must be the same on managers of an earlier release.
     case .readsSecret(let id)
     where ownership.isWithheld(id) && before.featureLevel < .remembersWithheldSecrets:

@@ -10,7 +10,8 @@ struct Reach {
 
   struct Key: Hashable {
     let effect: StackEffect
-    /// A host privilege belongs to the container that it was given to: with another image or command it is a new one.
+    /// A host privilege or a lent secret belongs to the container that it was given to: with another image or
+    /// command it is a new one.
     var container: TaskTemplate?
   }
 
@@ -24,10 +25,17 @@ struct Reach {
 
   private let stack: String
   private let record: StackRecord
+  private let lendsSecrets: Bool
+
+  /// The desired effects as they count for ownership, where a lent secret is a used one.
+  var uses: [StackEffect] {
+    desired.map { if case .lendsSecret(let id) = $0.effect { .usesSecret(id) } else { $0.effect } }
+  }
 
   init(of stack: String, in state: State) {
     self.stack = stack
     record = state.record(ofStack: stack)
+    lendsSecrets = state.featureLevel >= .lendsSecrets
     var running: [ServiceName: Set<UInt64>] = [:]
     for task in state.tasks.values where task.service.stack == stack && !task.isDone {
       running[task.service, default: []].insert(task.revision)
@@ -93,7 +101,14 @@ struct Reach {
         .hostPrivilege("the volume \(volume), which was created with a driver or `driver_opts`,"))
     }
     var container: TaskTemplate?
+    let lends = lendsSecrets && service.job?.runsAfterIngressMove == true
     return effects.map { effect in
+      if lends, case .readsSecret(let id) = effect, id.kind == .secret {
+        var job = template.filledForSample(of: name, labels: service.labels)
+        // Each deploy resolves the tag anew. Unlike an image ID, a digest stays within the named repository.
+        if job.imagePin?.digest != nil { job.imagePin = nil }
+        return Item(subject: "service \(service.name)", key: Key(effect: .lendsSecret(id), container: job))
+      }
       guard case .hostPrivilege = effect else {
         return Item(subject: "service \(service.name)", key: Key(effect: effect))
       }

@@ -133,7 +133,7 @@ extension State {
 }
 
 extension TaskTemplate {
-  mutating func setVersion(_ version: String?, of id: SecretID) {
+  package mutating func setVersion(_ version: String?, of id: SecretID) {
     for place in (secrets ?? []).indices where secrets?[place].id == id { secrets?[place].version = version }
   }
 }

@@ -8,6 +8,8 @@ package enum StackEffect: Hashable, Sendable {
   case readsSecret(SecretID)
   /// Tercet uses the content on the stack's behalf, and does not give it out.
   case usesSecret(SecretID)
+  /// One container gets the content, and the deployer does not: that of a job that follows the ingress.
+  case lendsSecret(SecretID)
   case definesSecret(SecretID)
   case startsBackup(database: String)
   /// A way from a container to its host, such as `cap_add`.
