@@ -1,6 +1,6 @@
 public import Cluster
 
-/// One certificate from `x-certificates`, in `GET /v1/status`. Property names are the JSON keys.
+/// One certificate from `x-certificates` or for a route, in `GET /v1/status`. Property names are the JSON keys.
 public struct CertificateStatus: Hashable, Codable, Sendable {
   public enum Phase: OpenEnum {
     /// Its secrets are missing, or still hold the files that the stack defined before.
@@ -38,6 +38,8 @@ public struct CertificateStatus: Hashable, Codable, Sendable {
   public var services: [String] = []
   /// Those with tasks that started before it was last replaced.
   public var outdatedServices: [String] = []
+  /// The routed hosts that it serves, sorted; missing if there are none.
+  public var hosts: [String]?
 
   package init(name: String, state: Phase, domains: [String]) {
     (self.name, self.state, self.domains) = (name, state, domains)

@@ -46,6 +46,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var ingresses: [IngressStatus]?
   /// Sorted by name. Older managers omit it.
   public var certificates: [CertificateStatus]?
+  /// Sorted by host and path. Older managers omit it.
+  public var routes: [RouteStatus]?
   /// Sorted by name. Older managers omit it.
   public var volumes: [VolumeStatus]?
   /// The moves that are running; missing if there are none.
@@ -58,7 +60,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var problems: [String]
   /// The same problems with their codes, each cause before its effects. Older managers omit it.
   public var problemDetails: [ProblemDetail]?
-  /// Missing if no service publishes a port or has an uptime check. Older managers omit it.
+  /// Missing if no service has a route, a published port or an uptime check. Older managers omit it.
   public var visitors: VisitorStatus?
   /// Older managers omit it.
   public var redundancy: Redundancy?

@@ -17,14 +17,26 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
   /// manager to order a certificate.
   package static func all(of stack: Stack, inZone zone: String?) -> [Self] {
     stack.databases.compactMap { of($0, inZone: zone) } + (stack.volumes ?? []).compactMap { of($0) }
-      + (stack.certificates ?? []).compactMap { of($0) }
+      + (stack.certificates ?? []).compactMap { of($0) } + ofRoutes(in: stack)
+  }
+
+  private static let ordersOfRoutes = Self(.lego, for: "the certificates of routes")
+
+  private static func ofRoutes(in stack: Stack) -> [Self] {
+    let orders = stack.services.contains { service in
+      let settings = service.routeTLS ?? RouteTLS()
+      return settings.pair.isEmpty && service.routes.contains { settings.certificate(for: $0.host).directory != nil }
+    }
+    return orders ? [ordersOfRoutes] : []
   }
 
   /// The needs of all that is deployed, on one node.
   package static func all(in state: State, on node: NodeDescription) -> [Self] {
     var needs = state.databases.values.compactMap { of($0.specification, inZone: node.zone) }
     needs += state.volumes.values.compactMap { of($0.specification) }
-    needs += state.certificates.values.compactMap { of($0.specification) }
+    for need in state.certificates.values.compactMap({ of($0.specification) }) where !needs.contains(need) {
+      needs.append(need)
+    }
     guard let network = state.network, node.runsContainers else { return needs }
     let programs: [HostProgram] = [.unbound, .nftables, .iptables, .conntrack]
     return needs
@@ -48,6 +60,7 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
 
   private static func of(_ certificate: CertificateSpecification) -> Self? {
     guard certificate.directory != nil else { return nil }
+    if certificate.isForRoute == true { return ordersOfRoutes }
     // Older versions call Hetzner's first DNS API, which is shut down.
     guard certificate.dns?.provider != "hetzner" else {
       return Self(.lego, from: "4.27", for: "the provider hetzner of certificate \(certificate.name)")

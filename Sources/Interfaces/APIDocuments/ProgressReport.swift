@@ -31,6 +31,8 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var ingresses: [IngressStatus]?
   /// Sorted by name, without the times of their next orders. Missing if there are none.
   public var certificates: [CertificateStatus]?
+  /// Sorted by host and path; missing if there are none.
+  public var routes: [RouteStatus]?
   /// Those with `x-backup`, sorted by name; missing if there are none.
   public var volumes: [VolumeStatus]?
   /// Those that run, and the last that have ended; missing if there are none, and in the report of one stack.

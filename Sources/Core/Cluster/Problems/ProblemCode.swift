@@ -105,6 +105,7 @@ public enum ProblemCode: OpenEnum {
   case certificateNotIssued
   case certificateOrderFailed
   case certificateExpiring
+  case certificateUnfit
   case certificateNotInUse
   case certificateRefused
 
@@ -226,6 +227,7 @@ public enum ProblemCode: OpenEnum {
     .certificateNotIssued: "certificate_not_issued",
     .certificateOrderFailed: "certificate_order_failed",
     .certificateExpiring: "certificate_expiring",
+    .certificateUnfit: "certificate_unfit",
     .certificateNotInUse: "certificate_not_in_use",
     .certificateRefused: "certificate_refused",
     .cacheUnreachable: "cache_unreachable",

@@ -232,6 +232,12 @@ function drawServices() {
 }
 
 function drawChecks() {
+  section("routes", "Routes", ["URL", "Service", "Certificate", "Expires"], (cluster.status.routes ?? []).map((route) => [
+    route.url, `${route.service}:${route.port}`,
+    [span(["issued", "own", "kept"].includes(route.certificateState) ? "good" : "bad", route.certificateState.replace("selfSigned", "self-signed")),
+      route.pendingNodes.length > 0 && span("warn", ` · not on ${route.pendingNodes.join(", ")}`)],
+    route.notAfterMilliseconds ? ago(route.notAfterMilliseconds) : "–",
+  ]));
   section("ingresses", "Ingress", ["Stack", "Addresses", "Holder", "Standby"], (cluster.status.ingresses ?? []).map((ingress) => [
     ingress.stack, ingress.addresses.join(", ") || "–", span(ingress.held ? "good" : ingress.holderUnheard ? "warn" : "bad", ingress.holder ?? "none"),
     ingress.nodes.filter((node) => !node.obstacle && node.name !== ingress.holder).map((node) => node.name).join(", ") || "–",

@@ -14,6 +14,7 @@ extension ProblemCode {
     case .backupWarning: ("backup_warning", 0)
     case .volumeMismatch: ("volume_mismatch", 5_000)
     case .volumesSplit: ("volumes_split", 30_000)
+    case .certificateRefused, .certificateUnfit: ("certificate_failing", 10_000)
     case .restoreOverdue: ("restore_overdue", 5_000)
     case .restoreAwaited: ("restore_awaited", 3_600_000)
     case .nodeCertificateInvalid, .nodeRejected: ("node_rejected", 10_000)

@@ -12,7 +12,7 @@ extension ClusterMetrics {
     }
     write(
       "tercet_stack_certificate_expiry_timestamp_seconds",
-      "When the certificate from x-certificates expires; 0 until one is issued."
+      "When the certificate of a stack or route expires; 0 until one is issued."
     ) { Double($0.notAfterMilliseconds ?? 0) / 1_000 }
     write("tercet_stack_certificate_order_failures", "Orders of the certificate that failed in a row.") {
       Double($0.failures)

@@ -22,7 +22,8 @@ struct Diagnosis {
     for node in status.nodes {
       nodes += condition(of: node) + reported(by: node.name, beyond: known + nodes.filter(\.isAboutRejection))
     }
-    let all = [derived, reader.ingressProblems, reader.certificateProblems, nodes, dataPaths, network]
+    let certificates = reader.certificateProblems + reader.problems(ofRoutes: status.routes ?? [])
+    let all = [derived, reader.ingressProblems, certificates, nodes, dataPaths, network]
       .flatMap(\.self)
     return (all.isEmpty ? visitors : all) + missingBackups
   }

@@ -129,7 +129,8 @@ extension Problem {
       "Mount its disk, restore it with `tercet backup restore --in-place`, or choose a copy with `tercet volume accept`."
     case .volumesSplit: "Bring its volumes to one node with `tercet move`."
     case .volumeFailed: "Remove that cause; the node tries again by itself."
-    case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
+    case .certificateNotIssued: "Watch `tercet certificate ls`. If it has no issuer, name one."
+    case .certificateUnfit: "Replace the secrets that `tercet.route.certificate` names, or remove that label."
     case .certificateOrderFailed:
       "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."
     case .certificateExpiring: "Read `tercet certificate ls`, then run `tercet certificate renew \(subject)`."

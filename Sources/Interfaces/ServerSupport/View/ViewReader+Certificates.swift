@@ -3,7 +3,16 @@ import Cluster
 import Manager
 
 extension ViewReader {
-  var certificates: [CertificateStatus] { state.certificates.values.map { certificateStatus($0) } }
+  var certificates: [CertificateStatus] {
+    let hosts = Dictionary(grouping: state.routedHosts) { certificate(of: $0)?.name }
+    return listedCertificates.map { certificate in
+      var status = certificateStatus(certificate)
+      status.hosts = hosts[certificate.name]?.map(\.host)
+      return status
+    }
+  }
+
+  private var listedCertificates: [CertificateState] { state.certificates.values.filter { !$0.isStandIn } }
 
   private func certificateStatus(_ certificate: CertificateState) -> CertificateStatus {
     let now = view.wallClockMilliseconds
@@ -33,7 +42,7 @@ extension ViewReader {
     state.tasks(of: service, predating: certificate).contains { state.nodes[$0.node]?.health == .ready }
   }
 
-  var certificateProblems: [Problem] { state.certificates.values.flatMap { certificateProblems(of: $0) } }
+  var certificateProblems: [Problem] { listedCertificates.flatMap { certificateProblems(of: $0) } }
 
   private func certificateProblems(of certificate: CertificateState) -> [Problem] {
     var problems: [Problem] = []
@@ -49,7 +58,8 @@ extension ViewReader {
       }
     }
     if desired.directory == nil {
-      add(.certificateNotIssued, " has no `directory`, so it is not ordered")
+      let key = certificate.isForRoute ? "tercet.route.directory" : "directory"
+      add(.certificateNotIssued, " has no `\(key)`, so it is not ordered")
     } else if certificate.issued == nil {
       add(
         .certificateNotIssued, " is not issued yet" + (certificate.leaf == nil ? "" : ", and is self-signed"))
@@ -69,8 +79,9 @@ extension ViewReader {
         ": \(count) failed, last on \(certificate.failedNode): \(certificate.failure)"
           + (wait > 0 ? "; the issuer asked for a pause of \(Self.roughTime(wait))" : ""))
     }
+    guard let chain = certificate.files.first else { return problems }
     // An update that never ends holds the restart up too.
-    let age = view.wallClockMilliseconds - (state.secrets[certificate.files[0]]?.updatedMilliseconds ?? 0)
+    let age = view.wallClockMilliseconds - (state.secrets[chain]?.updatedMilliseconds ?? 0)
     let isOverdue = age > min(max((certificate.leaf?.lifetimeMilliseconds ?? 0) / 12, 60_000), 3_600_000)
     for service in state.services(using: certificate) where isOutdated(service, certificate) {
       switch state.services[service]?.rollout?.phase {
@@ -86,7 +97,7 @@ extension ViewReader {
     domains.prefix(3).joined(separator: ", ") + (domains.count > 3 ? " and \(domains.count - 3) more" : "")
   }
 
-  private static func roughTime(_ milliseconds: Int64) -> String {
+  static func roughTime(_ milliseconds: Int64) -> String {
     let seconds = milliseconds / 1_000
     if seconds >= 172_800 { return "\(seconds / 86_400) days" }
     return seconds >= 7_200 ? "\(seconds / 3_600) hours" : "\(seconds) s"

@@ -27,6 +27,7 @@ extension ViewReader {
     status.jobs = jobs
     status.ingresses = ingresses
     status.certificates = certificates
+    status.routes = routes()
     status.volumes = volumes()
     status.operations = operations
     if case let running = moves.filter({ $0.succeeded == nil }), !running.isEmpty { status.moves = running }
@@ -58,11 +59,11 @@ extension ViewReader {
       lostNodes: nodes.filter { $0.health == .lost }.map(\.name),
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
     report.unheard = unheard
-    for var certificate in certificates {
-      // It may be the present time, which would make every report a change.
-      certificate.nextOrderMilliseconds = nil
-      report.certificates = (report.certificates ?? []) + [certificate]
-    }
+    var certificates = certificates
+    // It may be the present time, which would make every report a change.
+    for place in certificates.indices { certificates[place].nextOrderMilliseconds = nil }
+    if !certificates.isEmpty { report.certificates = certificates }
+    if case let routes = routes(ofStack: stack), !routes.isEmpty { report.routes = routes }
     let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
     if !state.ingresses.isEmpty { report.ingresses = ingresses }

@@ -30,6 +30,7 @@ struct VisitorOutlook {
     let advice = others.isEmpty || usable.isEmpty ? "" : " Send none to \(others.joined(separator: ", "))."
     var doubts = services.filter { $0.serving == 0 }.map { "\($0.name) has no ready task" }
     doubts += status.databases.compactMap(doubt(about:)) + failedProbes
+    doubts += (status.routes ?? []).hosts.compactMap(\.fault).prefix(3)
     doubts += (status.ingresses ?? []).filter { !$0.held }.map { "no node holds the ingress of \($0.stack)" }
     doubts += reader.state.ingresses.filter { stack, ingress in
       ingress.holder != nil && reader.state.rerouting(ofStack: stack) != .done
@@ -71,7 +72,7 @@ struct VisitorOutlook {
   }
 
   private func ports(of service: ClusterStatus.Service) -> [Port] {
-    specification(of: service)?.template.ports ?? []
+    specification(of: service)?.visitorPorts ?? []
   }
 
   private var silentHosts: [Node] {

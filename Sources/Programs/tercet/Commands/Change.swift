@@ -31,15 +31,18 @@ struct Change {
     }
     do {
       let awaited = goal(reply)
-      let report = try await Waiting(
+      var report = try await Waiting(
         client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp,
         patience: patience
       ).wait(for: awaited)
-      let warnings = awaited.warnings(in: report)
+      if let sequel = awaited.sequel, sequel.progress(in: report) != .done {
+        report = await linger(for: sequel) ?? report
+      }
+      let warnings = awaited.warnings(in: report) + (awaited.sequel?.warnings(in: report) ?? [])
       for warning in warnings { StandardError.line("tercet: warning: \(warning)") }
       printResult(
         reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done",
-        warnings: warnings)
+        warnings: warnings, urls: awaited.urls(in: report))
       return report
     } catch {
       let failure = Self.failure(error, after: reply.index)
@@ -49,6 +52,14 @@ struct Change {
       if cluster.json { printResult(reply, result: failure.code.word, "") }
       throw failure
     }
+  }
+
+  /// The report in which the goal is reached, or else the one after half a minute.
+  private func linger(for goal: some Goal) async -> ProgressReport? {
+    let limit = TimeLimit(duration: min(waiting.timeout.duration, .seconds(30)), description: "")
+    let brief = Waiting(client: client, options: .until(limit), isSilent: cluster.json, stack: stack)
+    if let report = try? await brief.wait(for: goal) { return report }
+    return try? await brief.wait(for: AppliedGoal(index: goal.index))
   }
 
   /// Ends a command that found nothing to change in the state at `index`.
@@ -90,11 +101,11 @@ struct Change {
       "accepted at index \(index); the cluster continues, but its progress is unknown: \(error)")
   }
 
-  private func printResult(_ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [])
+  private func printResult(_ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [], urls: [String]? = nil)
   {
     let report = ChangeReport(
-      index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings)
-    Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
+      index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings, urls: urls)
+    for line in cluster.json ? [JSON.text(report)] : [sentence] + (urls ?? []) { Terminal.standardOutput.line(line) }
   }
 }
 
@@ -106,6 +117,8 @@ private struct ChangeReport: Encodable {
   let result: String
   /// Missing if there are none.
   var warnings: [String]?
+  /// Those of a deployed stack's routes; missing if it has none.
+  var urls: [String]?
 }
 
 extension CommandFailure.Code {

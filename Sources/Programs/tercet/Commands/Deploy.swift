@@ -12,6 +12,9 @@ struct Deploy: ClusterCommand {
       validated its parameters. Exit codes: 1 if Postgres rejects a parameter or an update command fails, 3 if \
       a service was rolled back, 4 if the wait timed out, a rollout is paused or a service lacks its volumes.
 
+      Ends with the URLs of the stack's routes. It waits up to 30 s for their first certificates, and warns of any \
+      that is missing.
+
       Examples:
         tercet deploy shop/stack.yml
         tercet deploy stack.yml --stack shop --timeout 5m
@@ -60,6 +63,9 @@ struct Deploy: ClusterCommand {
     if stack.hasUpdateCommands, try await client.status(isCurrent: true).redundancy == nil {
       throw CommandFailure(
         .error, "nothing was changed: this manager's version lacks commands around updates; upgrade it")
+    }
+    if stack.hasRoutes, try await client.status(isCurrent: true).routes == nil {
+      throw CommandFailure(.error, "nothing was changed: this manager's version lacks routes; upgrade the managers")
     }
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     if stack.volumes != nil { _ = try await client.status(isCurrent: true).supportedVolumes() }

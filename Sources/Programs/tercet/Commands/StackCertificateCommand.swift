@@ -3,12 +3,13 @@ import APIDocuments
 import ArgumentParser
 import Cluster
 
-/// `tercet certificate`: the certificates from stacks' `x-certificates`.
+/// `tercet certificate`: the certificates from stacks' routes and `x-certificates`.
 struct StackCertificateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "certificate", abstract: "Lists and renews the stacks' TLS certificates.",
     discussion: """
-      `tercet deploy` creates them from `x-certificates`. The cluster renews each after two thirds of its lifetime.
+      `tercet deploy` creates them from routes and `x-certificates`. The cluster renews each after two thirds of its \
+      lifetime.
       """,
     subcommands: [List.self, Renew.self], defaultSubcommand: List.self)
 
@@ -35,7 +36,7 @@ struct StackCertificateCommand: ParsableCommand {
 
   struct Renew: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Orders a certificate now, and waits until its services run with it.",
+      abstract: "Orders a certificate now, and waits until it is served.",
       discussion: """
         It orders all domains, does not wait out the delay after a failure, and joins an order that is running. Issuers limit orders: \
         Let's Encrypt issues five certificates a week for the same domains.
@@ -45,7 +46,7 @@ struct StackCertificateCommand: ParsableCommand {
 
         Examples:
           tercet certificate renew plone/site
-          tercet certificate renew plone/site --detach
+          tercet certificate renew site/www.example.org --detach
         """)
 
     @Argument(help: ArgumentHelp("The certificate.", valueName: "stack/name"))
@@ -75,7 +76,8 @@ struct CertificateReport: Encodable {
     var table = TextTable(["name", "state", "expires", "next order", "used by", "domains"])
     var errors = ""
     for entry in certificates {
-      let users = entry.services.map { entry.outdatedServices.contains($0) ? "\($0) (outdated)" : $0 }
+      var users = entry.services.map { entry.outdatedServices.contains($0) ? "\($0) (outdated)" : $0 }
+      if entry.hosts != nil { users.append("routes") }
       let domains = entry.domains.map { entry.missingDomains?.contains($0) == true ? "\($0) (missing)" : $0 }
       table.add([
         entry.name, entry.state == .selfSigned ? "self-signed" : entry.state.description,

@@ -257,7 +257,10 @@ struct Checkup {
     let authority = problem(
       "the authority", nodes.compactMap(\.authorityExpiresMilliseconds).min(), within: 12 * month,
       "move to a new cluster with `tercet cluster export` and backups")
-    return (own + [authority]).compactMap(\.self)
+    let sites = (status?.routes ?? []).hosts.map { route -> Problem? in
+      route.fault.map { (.warning, $0, "`tercet status` has the cause") }
+    }
+    return (own + [authority] + sites).compactMap(\.self)
   }
 
   private func spread(of values: [Int64]) -> Int64 { (values.max() ?? 0) - (values.min() ?? 0) }

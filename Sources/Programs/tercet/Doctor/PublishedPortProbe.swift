@@ -19,6 +19,7 @@ enum PublishedPortProbe {
     for name in stacks {
       guard let stack = try? await client.stack(named: name) else { continue }
       ports.formUnion(stack.services.flatMap(\.template.ports).filter(\.isProxied).map(\.published))
+      if stack.hasRoutes { ports.formUnion(HostRoute.listeners) }
       if stack.certificates?.contains(where: \.usesHTTPChallenge) == true { ports.insert(HTTPChallenge.port) }
     }
     let serving = (try? await client.nodes())?.nodes.filter(\.runsContainers).map(\.name) ?? []

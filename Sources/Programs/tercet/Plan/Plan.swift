@@ -11,7 +11,7 @@ struct Plan: Encodable, Equatable {
 
   struct Change: Encodable, Equatable {
     enum Kind: String, Encodable {
-      case service, database, purger, secret, config, certificate, ingress, volume
+      case service, database, purger, secret, config, certificate, ingress, volume, route
     }
 
     let kind: Kind
@@ -52,6 +52,7 @@ struct Plan: Encodable, Equatable {
       + Self.databases(from: deployed?.databases ?? [], to: desired.databases, secrets)
       + Self.purger(from: deployed?.purger, to: desired.purger, secrets)
     changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, secrets)
+    changes += Self.routes(from: deployed?.hostAttributes ?? [:], to: desired.hostAttributes, secrets)
     changes += Self.certificates(from: deployed?.certificates ?? [], to: desired.certificates ?? [], secrets)
     changes += Self.volumes(from: deployed?.volumes ?? [], to: desired.volumes ?? [], secrets)
     if case let names = desired.unprotectedStorage, !names.isEmpty { withoutBackup = names }
@@ -111,6 +112,17 @@ struct Plan: Encodable, Equatable {
     guard before != after else { return [] }
     let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets)
     return [Change(kind: .ingress, name: stack, action: action(before, after), keys: keys, effect: nil)]
+  }
+
+  private static func routes(
+    from old: [String: [Attribute]], to new: [String: [Attribute]], _ secrets: SecretValues
+  ) -> [Change] {
+    names(Array(old.keys), Array(new.keys)).filter { old[$0] != new[$0] }.map { host in
+      Change(
+        kind: .route, name: host, action: action(old[host], new[host]),
+        keys: keys(from: old[host], to: new[host], defaults: [], secrets),
+        effect: old[host] == nil ? "the name must lead to a node's ports 80 and 443" : nil)
+    }
   }
 
   private static func certificates(

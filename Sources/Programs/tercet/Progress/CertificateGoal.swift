@@ -1,6 +1,6 @@
 import APIDocuments
 
-/// An order that has ended, and services that run with its certificate.
+/// An order that has ended, and services and routes that have its certificate.
 struct CertificateGoal: Goal {
   let index: UInt64
   /// `stack/name`.
@@ -17,6 +17,8 @@ struct CertificateGoal: Goal {
       if rollout.phase == .rolledBack, rollout.from > status.resultIndex { return .rolledBack(reason) }
     }
     guard status.outdatedServices.isEmpty else { return .moving }
+    let routes = (report.routes ?? []).filter { $0.certificate == name }
+    guard routes.loading == .done else { return routes.loading }
     return ServicesGoal(index: index, names: status.services).progress(in: report)
   }
 

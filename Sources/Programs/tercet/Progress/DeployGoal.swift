@@ -10,6 +10,9 @@ struct DeployGoal: Goal {
   var commands: [UpdateCommandGoal] = []
 
   var index: UInt64 { services.index }
+  var sequel: (any Goal)? { RoutesGoal(index: index) }
+
+  func urls(in report: ProgressReport) -> [String]? { report.routes?.map(\.url) }
 
   func progress(in report: ProgressReport) -> Progress {
     let own = report.databases.filter { databases.contains($0.name) }
@@ -39,6 +42,10 @@ struct DeployGoal: Goal {
     }
     if let status = ingress.flatMap({ report.ingress(of: $0) }), !status.held {
       return .halted("the ingress is not held: \(status.summary); \(status.obstacles)")
+    }
+    // Orders keep changing the certificates, so the sequel waits for those.
+    if let routes = report.routes, !routes.contains(where: \.awaitsOrder), routes.loading != .done {
+      return routes.loading
     }
     if let obstacle = own.compactMap(\.relocationObstacle).first { return .halted(obstacle) }
     if own.contains(where: { $0.awaitsSetup == true && $0.paused != true }) { return .moving }

@@ -23,8 +23,14 @@ protocol Goal: Sendable {
   func items(in report: ProgressReport) -> [ProgressDisplay.Item]
   /// The flaws of a goal that is reached.
   func warnings(in report: ProgressReport) -> [String]
+  /// A further goal that depends on others, such as an issuer. The command gives it some time, and succeeds anyway.
+  var sequel: (any Goal)? { get }
+  /// The command's last lines.
+  func urls(in report: ProgressReport) -> [String]?
 }
 
 extension Goal {
   func warnings(in report: ProgressReport) -> [String] { [] }
+  var sequel: (any Goal)? { nil }
+  func urls(in report: ProgressReport) -> [String]? { nil }
 }

@@ -1,0 +1,41 @@
+import APIDocuments
+
+/// The first orders of a stack's routes have ended, and every node serves the results.
+struct RoutesGoal: Goal {
+  let index: UInt64
+
+  func progress(in report: ProgressReport) -> Progress {
+    let routes = report.routes ?? []
+    return routes.contains(where: \.awaitsOrder) ? .moving : routes.loading
+  }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
+    (report.routes ?? []).hosts.filter(\.awaitsOrder).map { .init(name: $0.host, text: "ordering its certificate") }
+  }
+
+  func warnings(in report: ProgressReport) -> [String] {
+    let all = (report.routes ?? []).hosts.compactMap { route -> String? in
+      guard let fault = route.fault else { return route.delay }
+      let error = report.certificates?.first { $0.name == route.certificate }?.lastError
+      let reason = route.awaitsOrder ? "; its order has not ended" : error.map { "; its order failed \($0)" }
+      return "\(fault), so browsers refuse the site\(reason ?? ""); see `tercet status`"
+    }
+    return all.count <= 10 ? all : all.prefix(9) + ["and so on for \(all.count - 9) more hosts"]
+  }
+}
+
+extension [RouteStatus] {
+  /// Whether the nodes serve them with their present certificates.
+  var loading: Progress {
+    if contains(where: { $0.certificateState == .pending }) { return .moving }
+    return compactMap(\.delay).first.map { .halted($0) } ?? .done
+  }
+}
+
+extension RouteStatus {
+  fileprivate var delay: String? {
+    guard !pendingNodes.isEmpty else { return nil }
+    return "HAProxy on \(pendingNodes.joined(separator: ", ")) has not loaded the routes or the certificate of "
+      + "\(host); see `tercet status`"
+  }
+}
