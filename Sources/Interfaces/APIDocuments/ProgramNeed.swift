@@ -25,7 +25,8 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
   private static func ofRoutes(in stack: Stack) -> [Self] {
     let orders = stack.services.contains { service in
       let settings = service.routeTLS ?? RouteTLS()
-      return settings.pair.isEmpty && service.routes.contains { settings.certificate(for: $0.host).directory != nil }
+      return settings.pair.isEmpty
+        && service.routes.contains { settings.certificate(for: $0.host).directory != nil }
     }
     return orders ? [ordersOfRoutes] : []
   }

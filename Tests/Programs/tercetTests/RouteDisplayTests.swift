@@ -30,7 +30,9 @@ struct RouteDisplayTests {
     return Stack(name: "shop", services: [service])
   }
 
-  private func status(of host: String, at time: Int64, certificate: String = Self.certificate) -> ClusterStatus {
+  private func status(of host: String, at time: Int64, certificate: String = Self.certificate)
+    -> ClusterStatus
+  {
     var (stack, settings) = (stack(HostRoute(host: host, port: 80)), RouteTLS())
     settings.pair = ["shop_chain", "shop_key"]
     stack.services[0].endpoint?.routeTLS = settings

@@ -15,10 +15,10 @@ pytestmark = pytest.mark.full
 
 PAGE = (lab.ROOT / "deploy/docs/guide/tutorial.md").read_text()
 FENCED = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
-# It never repeats a request. The certificate is self-signed at first.
+# It never repeats a request.
 POLL = """
 while :; do
-  curl --insecure --silent --max-time 10 --output /dev/null --write-out '%{http_code}\\n' \\
+  curl --silent --max-time 10 --output /dev/null --write-out '%{http_code}\\n' \\
     https://www.example.org/healthcheck
   sleep 0.1
 done >/root/answers
@@ -48,10 +48,10 @@ def write_files(workstation):
     """The page's files, with the workstation's registry and issuer, and a shared directory in place of S3."""
     files = dict(FENCED.findall(PAGE))
     stack = files["yaml"] + "\nconfigs:\n  issuer: {file: /root/issuer.pem}\n"
-    issuer = f"directory: https://{workstation.address}:14000/dir\n    authority: issuer"
+    issuer = f"tercet.route.directory: https://{workstation.address}:14000/dir"
     for pattern, new in [
         (r"image: \S+", f"image: {workstation.address}:5000/miniflux:2"),
-        (r"email: \S+", rf"\g<0>\n    {issuer}"),
+        (r"(\s+)tercet.route: \S+", rf"\g<0>\1{issuer}\1tercet.route.authority: issuer"),
         (r"repository: s3:.*\n.*endpoint: .*\n.*access_key: .*\n.*secret_key: .*", "repository: /var/backups/tercet"),
     ]:
         stack, count = re.subn(pattern, new, stack)
@@ -75,8 +75,8 @@ def check_one_machine(machines):
     def has_backup():
         return machines.status()["databases"][0]["backup"].get("lastGoodBackup")
 
-    request = "curl --fail --silent https://www.example.org/healthcheck"
-    wait_until("the site has the issuer's certificate", lambda: machines.command(request), 180)
+    request = "curl --fail --silent --location http://www.example.org/healthcheck"
+    check(machines.command(request).strip() == "OK", "HTTP leads to the site, which has the issuer's certificate")
     wait_until("the database has a backup", has_backup, 180)
     wait_until("the status has no problem", lambda: machines.tercet("status", "--check"), 120)
     head = machines.tercet("status").split("\n\n")[0].splitlines()[1:]
@@ -114,13 +114,14 @@ def check_nothing_readable(machines):
 
     def visit(machine, url, token):
         """Miniflux looks the token up in its database."""
-        options = ["--silent", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code}"]
+        options = ["--silent", "--output", "/dev/null", "--write-out", "%{http_code}"]
+        options += ["--resolve", f"www.example.org:443:{b.address}"]
         check(machine.run("curl", *options, "--header", f"X-Auth-Token: {token}", url) == "401", f"{url} answers")
 
     # The witness leads, so a purge comes from there.
     others = f"({b.address} or {machines.c.address})"
     with captured("port-a", a.address, others, machines.into_switch()) as packets:
-        visit(machines.workstation, f"https://{b.address}/v1/me", markers["query"])
+        visit(machines.workstation, "https://www.example.org/v1/me", markers["query"])
         machines.command(f"tercet db psql site -- -c \"create table marks as select '{markers['query']}' as mark\"")
         machines.command(f"tercet purge https://www.example.org/{markers['purge']}")
         # Only b's firewall lets this port through, so one of the two requests is passed on to a.

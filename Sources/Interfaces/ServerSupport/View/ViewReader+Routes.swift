@@ -23,7 +23,8 @@ extension ViewReader {
         var status = RouteStatus(route, service: owners[route]?.description ?? "")
         status.certificate = certificate?.name
         if let certificate, certificate.specification.directory != nil, certificate.failures == 0 {
-          status.awaitsOrder = certificate.specification.covers(host.host) && !certificate.isIssued(for: host.host)
+          status.awaitsOrder =
+            certificate.specification.covers(host.host) && !certificate.isIssued(for: host.host)
         }
         if digest != nil { describe(certificate, outlines[host.source], in: &status) }
         status.pendingNodes = balancers.filter { digest.map($0.digests.contains) != true }.map(\.name)
@@ -41,10 +42,14 @@ extension ViewReader {
   }
 
   /// - Parameter outline: of a chain that the cluster has not made.
-  private func describe(_ certificate: CertificateState?, _ outline: CertificateOutline?, in status: inout RouteStatus) {
+  private func describe(
+    _ certificate: CertificateState?, _ outline: CertificateOutline?, in status: inout RouteStatus
+  ) {
     let issued = certificate?.issued
     status.notAfterMilliseconds = issued?.notAfterMilliseconds ?? outline?.notAfterMilliseconds
-    if let domains = issued?.domains ?? outline?.domains, !CertificateRules.domains(domains, cover: status.host) {
+    if let domains = issued?.domains ?? outline?.domains,
+      !CertificateRules.domains(domains, cover: status.host)
+    {
       status.certificateState = .mismatched
     } else if status.notAfterMilliseconds ?? .max <= view.wallClockMilliseconds {
       status.certificateState = .expired
@@ -61,8 +66,12 @@ extension ViewReader {
       let managed = route.certificate.flatMap { state.certificates[$0] }
       guard managed?.specification.covers(route.host) != true else { return nil }
       var text = route.fault
-      if let end = route.notAfterMilliseconds, end < view.wallClockMilliseconds + Self.expiryWarningMilliseconds {
-        text = text ?? "the certificate of \(route.host) expires in \(Self.roughTime(end - view.wallClockMilliseconds))"
+      if let end = route.notAfterMilliseconds,
+        end < view.wallClockMilliseconds + Self.expiryWarningMilliseconds
+      {
+        text =
+          text
+          ?? "the certificate of \(route.host) expires in \(Self.roughTime(end - view.wallClockMilliseconds))"
       }
       return text.map { Problem(.certificateUnfit, $0, subject: route.host) }
     }

@@ -101,11 +101,15 @@ struct Change {
       "accepted at index \(index); the cluster continues, but its progress is unknown: \(error)")
   }
 
-  private func printResult(_ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [], urls: [String]? = nil)
-  {
+  private func printResult(
+    _ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [], urls: [String]? = nil
+  ) {
     let report = ChangeReport(
-      index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings, urls: urls)
-    for line in cluster.json ? [JSON.text(report)] : [sentence] + (urls ?? []) { Terminal.standardOutput.line(line) }
+      index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings,
+      urls: urls)
+    for line in cluster.json ? [JSON.text(report)] : [sentence] + (urls ?? []) {
+      Terminal.standardOutput.line(line)
+    }
   }
 }
 

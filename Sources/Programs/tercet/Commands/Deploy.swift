@@ -65,7 +65,8 @@ struct Deploy: ClusterCommand {
         .error, "nothing was changed: this manager's version lacks commands around updates; upgrade it")
     }
     if stack.hasRoutes, try await client.status(isCurrent: true).routes == nil {
-      throw CommandFailure(.error, "nothing was changed: this manager's version lacks routes; upgrade the managers")
+      throw CommandFailure(
+        .error, "nothing was changed: this manager's version lacks routes; upgrade the managers")
     }
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     if stack.volumes != nil { _ = try await client.status(isCurrent: true).supportedVolumes() }

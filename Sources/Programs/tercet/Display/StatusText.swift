@@ -9,7 +9,8 @@ struct StatusText {
   var text: String {
     ([head]
       + [
-        managers, workers, (status.ingresses ?? []).table, routes, services, JobText.overview(status.jobs ?? []),
+        managers, workers, (status.ingresses ?? []).table, routes, services,
+        JobText.overview(status.jobs ?? []),
         databases,
         status.databases.backupTable(with: status.volumes ?? []), moves, operations,
         caches,
@@ -62,14 +63,17 @@ struct StatusText {
   /// Of many routes, those with a fault come first.
   private var routes: String {
     guard let all = status.routes, !all.isEmpty else { return "" }
-    let shown = all.count <= 20 ? all[...] : (all.filter { $0.fault != nil } + all.filter { $0.fault == nil }).prefix(19)
+    let shown =
+      all.count <= 20
+      ? all[...] : (all.filter { $0.fault != nil } + all.filter { $0.fault == nil }).prefix(19)
     var table = TextTable(["route", "service", "certificate"])
     for route in shown {
       let state = route.certificateState == .selfSigned ? "self-signed" : route.certificateState.description
       let nodes = route.pendingNodes.isEmpty ? "" : ", not on " + route.pendingNodes.joined(separator: ", ")
       table.add([route.url, "\(route.service):\(route.port)", state + nodes])
     }
-    return table.text + "\n" + (shown.count < all.count ? "… and \(all.count - shown.count) more; see --json\n" : "")
+    return table.text + "\n"
+      + (shown.count < all.count ? "… and \(all.count - shown.count) more; see --json\n" : "")
   }
 
   private var services: String {

@@ -10,7 +10,9 @@ struct RoutesGoal: Goal {
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    (report.routes ?? []).hosts.filter(\.awaitsOrder).map { .init(name: $0.host, text: "ordering its certificate") }
+    (report.routes ?? []).hosts.filter(\.awaitsOrder).map {
+      .init(name: $0.host, text: "ordering its certificate")
+    }
   }
 
   func warnings(in report: ProgressReport) -> [String] {
@@ -35,7 +37,8 @@ extension [RouteStatus] {
 extension RouteStatus {
   fileprivate var delay: String? {
     guard !pendingNodes.isEmpty else { return nil }
-    return "HAProxy on \(pendingNodes.joined(separator: ", ")) has not loaded the routes or the certificate of "
+    return
+      "HAProxy on \(pendingNodes.joined(separator: ", ")) has not loaded the routes or the certificate of "
       + "\(host); see `tercet status`"
   }
 }
