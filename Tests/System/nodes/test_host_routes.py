@@ -162,8 +162,8 @@ def wait_for_answers(visitors):
 
 @pytest.mark.full
 def test_miniflux_fails_no_request():
-    """Five switchovers, a rollout, a renewal and a drain, under keep-alive and HTTP/2 clients in both zones."""
-    with visiting(SITE, read_and_write) as visitors:
+    """Five switchovers, a rollout, a renewal and a drain, under keep-alive and HTTP/2 clients at each address."""
+    with visiting(SITE, read_and_write, places=["a", "b", INGRESS[0]], pause=0.1) as visitors:
         for number in range(1, 6):
             step(f"Switchover {number}")
             wait_for_answers(visitors)
@@ -185,8 +185,9 @@ def test_miniflux_fails_no_request():
         check([each.connections for each in visitors] == connections, "no connection was closed")
         check(containers("a", "site_web") + containers("b", "site_web") == tasks, "no task was restarted")
 
-        step("A drain of the primary's node")
+        step("A drain of the node with the primary and the ingress")
         node = lab.status()["databases"][0]["primary"]
+        lab.tercet("ingress", "move", "site", node)
         lab.tercet("node", "drain", node)
         check(fetch(node, 7480, "/serving")[0] == 503, "it fails /serving")
         wait_for_answers(visitors)

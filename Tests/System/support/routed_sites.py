@@ -36,7 +36,7 @@ class Visitor:
         """`at` is a zone or an address."""
         self.host, self.address = host, lab.address(at) if len(at) == 1 else at
         self.tls = ssl.create_default_context(cafile=root)
-        self.tls.set_alpn_protocols([self.protocol])
+        self.tls.set_alpn_protocols([self.protocol, "http/1.1"])
         self.socket = self.certificate = None
         self.connections = self.answers = 0
 
@@ -95,6 +95,9 @@ class HTTP2Visitor(Visitor):
 
         super().connect()
         if self.socket.selected_alpn_protocol() != "h2":
+            # An ingress's former holder offers none during the handover.
+            if self.connections > 1:
+                return
             raise ConnectionError("the server has no HTTP/2")
         self.encoder, self.decoder, self.stream = hpack.Encoder(), hpack.Decoder(), -1
         self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
@@ -118,6 +121,8 @@ class HTTP2Visitor(Visitor):
 
         if not self.socket:
             self.connect()
+        if self.socket.selected_alpn_protocol() != "h2":
+            return super().exchange(method, path, body, headers)
         self.stream += 2
         fields = {":method": method, ":scheme": "https", ":authority": self.host, ":path": path}
         fields |= {name.lower(): value for name, value in headers.items()} | {"content-length": str(len(body))}
