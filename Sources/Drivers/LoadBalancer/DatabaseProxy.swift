@@ -42,7 +42,8 @@ struct DatabaseProxy {
   var effectiveVariable: String { "proc.\(id).effective" }
   func variable(of peer: ServiceRouting.Peer) -> String { "proc.\(id).peer\(fingerprint(peer.name))" }
 
-  func backend(_ address: Address) -> String { "\(Self.backendPrefix)\(route.name):\(address)" }
+  func backend(_ address: Address) -> String { Self.backend(address, of: route.name) }
+  static func backend(_ address: Address, of route: String) -> String { "\(backendPrefix)\(route):\(address)" }
 
   /// Has a server for each position, which is up while that position's role fits the address.
   func roleBackend(_ address: Address) -> String { "roles:\(route.name):\(address)" }
@@ -62,6 +63,10 @@ struct DatabaseProxy {
     let newest = Roles(rawValue: peers.compactMap { variables[variable(of: $0)] }.max() ?? 0)
     return newest.epoch > committed.epoch ? newest : committed
   }
+}
+
+extension HoldPlan.DatabaseAddress {
+  var backend: String { DatabaseProxy.backend(isReplica ? .replica : .primary, of: database) }
 }
 
 extension Balancing {

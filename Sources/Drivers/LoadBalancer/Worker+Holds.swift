@@ -26,9 +26,12 @@ extension Worker {
       if count > 0 { seen.running[route] = (seen.running[route] ?? 0) + count }
       if row.isTCP, try await hasStreams(at: row.proxy) { seen.connected.insert(route) }
     }
+    for address in seen.plan.closed where !seen.withNewSessions.contains(address) {
+      if try await countSessions(at: address.backend) > 0 { seen.withNewSessions.append(address) }
+    }
     for database in seen.plan.databases {
       for address in DatabaseProxy.Address.allCases {
-        for key in try await keys(in: "\(DatabaseProxy.backendPrefix)\(database):\(address)") {
+        for key in try await keys(in: DatabaseProxy.backend(address, of: database)) {
           guard let client = IPAddress(ipv4: String(key)) else { continue }
           seen.clients.append(.init(database: database, address: client, usesReplica: address == .replica))
         }

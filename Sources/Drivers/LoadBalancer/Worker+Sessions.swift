@@ -21,7 +21,7 @@ extension Worker {
   func keys(in table: String, where filter: String = "") async throws(LoadBalancerError) -> [Substring] {
     let command = "show table \(table) \(filter)"
     let answer = try await ask(command)
-    if answer.hasPrefix("No such table") { return [] }
+    if answer.hasPrefix("No such table") || answer.hasPrefix("Data type not stored") { return [] }
     let entries = answer.split(separator: "\n").dropFirst()
     let keys = entries.compactMap { $0.split(separator: " ").first { $0.hasPrefix("key=") }?.dropFirst(4) }
     guard answer.hasPrefix("# table:"), keys.count == entries.count else {

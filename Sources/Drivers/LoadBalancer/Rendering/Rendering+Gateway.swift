@@ -24,10 +24,13 @@ extension Rendering {
       destinations(routing)
       "acl database var(sess.database) -m found"
       "tcp-request session reject unless database || { var(sess.route) -m found }"
+      // During a hold, the router decides on database connections too.
+      "tcp-request session set-var(sess.route) var(sess.database) if database"
+      "tcp-request session set-var(sess.mode) str(tcp) if database"
       "tcp-request content accept if database"
       detection(withinMilliseconds: 100, expectsHTTP: "{ dst_port \(usualPorts) }")
       switchMode
-      "use_backend %[var(sess.database)] if database"
+      "use_backend %[var(sess.database)] if database !{ \(Self.isHolding) }"
       useRelay
     }
   }

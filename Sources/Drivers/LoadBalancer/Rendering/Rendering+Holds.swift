@@ -5,7 +5,7 @@ import Cluster
 // HAProxy 2.6 cannot suspend a request until a condition holds, but it can retry a connection, which keeps a
 // body of any size unread. So a held request connects to port 0, which always refuses, and each retry chooses
 // its server anew, by a hash of whether the hold has expired or changed. The other server is the router,
-// which then decides again. A new TCP connection is held in the same way.
+// which then decides again. A new TCP or database connection is held in the same way.
 
 /// The state of a hold in HAProxy.
 struct HoldSettings: Hashable, Sendable {
@@ -48,7 +48,8 @@ extension Rendering {
     "acl holding \(Self.isHolding)"
     "acl held_route var(sess.route) -m str -u \(HoldSettings.routesList) \(routes)"
     "acl exempt_client src -u \(HoldSettings.exemptList) \(exempt)"
-    "use_backend \(Self.holdBackendPrefix)%[var(sess.mode)] if holding held_route !exempt_client"
+    "use_backend \(Self.holdBackendPrefix)%[var(sess.mode)] "
+      + "if holding held_route !exempt_client || holding held_route database"
   }
 
   /// HAProxy pauses between retries, for `timeout connect`, only if the backend has at most one active
@@ -75,9 +76,10 @@ extension Rendering {
   }
 
   /// For a database's backend: records its clients' addresses. An entry with an open connection never
-  /// expires.
+  /// expires. A client counts for `Worker.countSessions` for one to two seconds after it has connected.
   @Lines var recordClients: [String] {
-    "stick-table type ip size 64k expire 10m"
+    "stick-table type ip size 64k expire 10m store conn_cur,gpt0"
     "tcp-request content track-sc0 src"
+    "tcp-request content sc-set-gpt0(0) date(2)"
   }
 }

@@ -71,6 +71,8 @@ extension Rendering {
       restoreHeldPort
       for tier in Route.Tier.allCases { "acl \(tier) \(hasServers(tier))" }
       "acl exhausted var(txn.hops) -m int ge \(Self.hopLimit)"
+      "acl database var(sess.route) -m beg \(DatabaseProxy.backendPrefix)"
+      "tcp-request content accept if database"
       waitForChecks
       switchMode
       denyAmbiguousHeaders
@@ -81,6 +83,7 @@ extension Rendering {
       "unique-id-format %[var(sess.route)]/%[var(sess.mode)]/%[var(txn.hops),add(1)]"
       "use_backend tercet:relay:%[var(sess.mode)] if { stopping } !exhausted"
       useHold
+      "use_backend %[var(sess.route)] if database"
       useSpillTier
       use(.local, if: "local { var(txn.hops) -m int le \(Self.hopLimit) }")
       use(.zone, if: "zone !exhausted")

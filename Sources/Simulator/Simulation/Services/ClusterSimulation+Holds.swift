@@ -90,6 +90,10 @@ extension ClusterSimulation {
       violate(
         .plannedStopsAreHeld,
         "\(machines[index].name) stops the primary of \(name) while requests run on \(machines[busy].name)")
+    } else if !isDrawn, let open = serving.first(where: { machines[$0].process?.hold.plan?.closed == [] }) {
+      violate(
+        .plannedStopsAreHeld,
+        "\(machines[index].name) stops the primary of \(name) while \(machines[open].name) still connects to it")
     } else if !serving.isEmpty {
       counters[.holds] += 1
     }

@@ -2,6 +2,15 @@ public import Raft
 
 /// The requests that a node's load balancer holds.
 public struct HoldPlan: Hashable, Sendable {
+  /// One of a database's two service addresses.
+  public struct DatabaseAddress: Hashable, Sendable {
+    /// The name of the database's route.
+    public var database: String
+    public var isReplica: Bool
+
+    public init(database: String, isReplica: Bool) { (self.database, self.isReplica) = (database, isReplica) }
+  }
+
   /// The load balancer ends a hold this long after the manager last renewed it.
   public static let lease = Duration.seconds(3)
 
@@ -12,11 +21,13 @@ public struct HoldPlan: Hashable, Sendable {
   public var routes: [String] = []
   /// Clients whose requests pass, because they may be part of a running request; sorted.
   public var exempt: [IPAddress] = []
+  /// The addresses whose new connections are held, for every client.
+  public var closed: [DatabaseAddress] = []
 
   public init() {}
 
   /// Whether a stop waits for the load balancer's observations.
-  public var isDraining: Bool { stops.contains { $0.phase == .draining } }
+  public var isDraining: Bool { stops.contains { $0.phase == .draining || $0.phase == .closing } }
 }
 
 /// The load balancer's traffic while a hold is in force.
@@ -42,6 +53,8 @@ public struct HoldObservation: Hashable, Sendable {
   public var running: SortedMap<String, Int>
   /// The held routes with older TCP connections, on which requests can neither be seen nor held. Looked up only.
   public var connected: Set<String> = []
+  /// The closed addresses with a session that has just begun.
+  public var withNewSessions: [HoldPlan.DatabaseAddress] = []
 
   public init(plan: HoldPlan, clients: [Client], running: SortedMap<String, Int>) {
     self.plan = plan

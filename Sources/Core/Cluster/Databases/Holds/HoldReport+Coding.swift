@@ -19,6 +19,7 @@ extension HoldReport.Hold: WireRecord {
     coder.field(2, &services)
     coder.field(3, &running)
     coder.field(4, &partlyHeld)
+    coder.field(5, &isClosed)
     coder.skipUnknownFields()
   }
 }

@@ -3,8 +3,8 @@ public import Raft
 /// A node's announcement that it will stop a working database server, for a switchover or a restart.
 ///
 /// Every node then holds new requests and connections to the services that use the database, and reports when their
-/// running requests have finished. Nothing of this is in the log: a lost announcement or acknowledgement
-/// costs requests or time, never a commit.
+/// running requests have finished. Those may need new database connections, which are therefore held last.
+/// Nothing of this is in the log: a lost announcement or acknowledgement costs requests or time, never a commit.
 public struct PlannedStop: Hashable, Sendable {
   public struct ID: Hashable, Sendable {
     public var database: String
@@ -29,6 +29,8 @@ public struct PlannedStop: Hashable, Sendable {
     case preparing = 0
     /// New requests are held, and running ones finish.
     case draining = 1
+    /// New database connections are held too, and short sessions finish.
+    case closing = 3
     case stopping = 2
   }
 
@@ -36,6 +38,8 @@ public struct PlannedStop: Hashable, Sendable {
   public static let prepareWithin = Duration.seconds(5)
   /// The longest that a stop waits for running requests and for the nodes' acknowledgements.
   public static let drainWithin = Duration.seconds(10)
+  /// The longest that it then waits for the hold of database connections, and for sessions that have just begun.
+  public static let closeWithin = Duration.seconds(1)
   /// The longest that a node holds requests for one stop.
   public static let holdLimit = Duration.seconds(30)
 
@@ -60,6 +64,8 @@ public struct HoldReport: Hashable, Sendable {
     /// The held services that requests still reach on this node, on open TCP connections or past the load balancer;
     /// sorted.
     public var partlyHeld: [ServiceName] = []
+    /// Whether new connections to the server are held, and none has just begun.
+    public var isClosed = false
 
     public init(stop: PlannedStop.ID, services: [ServiceName], running: Int?) {
       self.stop = stop

@@ -14,7 +14,7 @@ struct StopWarning: Hashable, Sendable {
   var until: Instant
 }
 
-// A working server stops only once the nodes hold its clients' requests, or after `PlannedStop.drainWithin`.
+// A working server stops only once the nodes hold its clients' requests and connections, or its patience ends.
 
 extension DatabaseReconciler {
   private static let warnsFor = Duration.seconds(3_600)
@@ -101,6 +101,12 @@ extension DatabaseReconciler {
     // Nodes that are silent are not waited for.
     var reports = pass.others.map { ($0.description.name, $0.holds, $0.outside) }
     reports.append((node, pass.facts.holds, pass.facts.outside))
+    if progress.stop.phase == .closing {
+      let isClosed = reports.allSatisfy { name, report, _ in
+        state.nodes[name]?.description.runsBalancer != true || report.hold(for: id)?.isClosed == true
+      }
+      return isClosed || elapsed >= PlannedStop.closeWithin ? entering(.stopping) : progress
+    }
     var obstacles: [String] = []
     var services: Set<ServiceName> = []
     for (name, report, outside) in reports where state.nodes[name]?.description.runsBalancer == true {
@@ -140,7 +146,7 @@ extension DatabaseReconciler {
       events.append(
         ClusterEvent(.holdTimedOut, .database(id.database), reason: "database \(id.database): \(message)"))
     }
-    return entering(.stopping)
+    return entering(state.databases[id.database]?.serviceName == nil ? .stopping : .closing)
   }
 }
 

@@ -104,13 +104,17 @@ struct RequestHolds: Sendable {
   private mutating func makePlan(_ pass: Pass, _ state: State, _ balancing: Balancing?) {
     var next = HoldPlan()
     var routes: [[String]] = []
+    // Nil for a stop that still lets connections pass.
+    var closed: [[HoldPlan.DatabaseAddress]?] = []
     var exempt: Set<IPAddress> = []
     let attachments = state.network?.attachments.values ?? []
     let local = attachments.filter { $0.node == node }
     report.holds = []
     for (name, hold) in holds where pass.now - hold.since < PlannedStop.holdLimit {
       let id = hold.stop.id
-      let database = state.databases[name].flatMap { route(of: $0, state, balancing) }?.name
+      let databaseRoute = state.databases[name].flatMap { route(of: $0, state, balancing) }
+      let database = databaseRoute?.name
+      closed.append(hold.stop.phase == .draining ? nil : databaseRoute?.addresses(ofPrimary: id.isPrimary) ?? [])
       // Addresses are reused, so an observation for an earlier stop says nothing.
       let isRecent = observation?.plan.stops.contains { $0.id == id } == true
       let clients = (isRecent ? observation?.clients ?? [] : []).filter {
@@ -142,12 +146,14 @@ struct RequestHolds: Sendable {
       report.holds.append(own)
     }
     (next.routes, next.exempt) = (Set(routes.joined()).sorted(), exempt.sorted())
+    next.closed = closed.flatMap { $0 ?? [] }
     plan = next.stops.isEmpty ? nil : next
     for (place, names) in routes.enumerated() {
       if pass.facts.isBalancerDown {
-        report.holds[place].running = 0
+        (report.holds[place].running, report.holds[place].isClosed) = (0, true)
       } else if let observation, observation.plan == next {
         report.holds[place].running = names.reduce(0) { $0 + (observation.running[$1] ?? 0) }
+        report.holds[place].isClosed = closed[place]?.contains(where: observation.withNewSessions.contains) == false
       }
     }
   }
@@ -172,6 +178,14 @@ struct RequestHolds: Sendable {
     }
     return (balancing.routing?.services ?? []).filter { $0.address == address }.map(\.name)
       + balancing.frontends.filter { ports.contains($0.port) || routed.contains($0.name) }.map(\.name)
+  }
+}
+
+extension ServiceRouting.DatabaseRoute {
+  /// The addresses that lead to one of the two servers. Without a secondary, both lead to the primary.
+  fileprivate func addresses(ofPrimary isPrimary: Bool) -> [HoldPlan.DatabaseAddress] {
+    [false, true].filter { isReplica in (isReplica && secondary != nil) != isPrimary }
+      .map { HoldPlan.DatabaseAddress(database: name, isReplica: $0) }
   }
 }
 
