@@ -40,6 +40,8 @@ public struct PrimaryGuard {
     // Neither a new guard nor a restart of the server lifts a fence.
     var own = PrimaryGuard(
       directory: layout, fence: FenceFile.isClosed(in: layout.data) ? .lapsed : PrimaryFence(at: now))
+    // On a thread of its own, so that it never delays the fence.
+    QueueExecutor.detach(label: "postgres.clients") { SilentClients.watch(serverIn: layout.data) }
     var idleSteps = 0
     // The directory of a removed database is renamed, and a new one needs a guard with its own lock.
     while idleSteps < idleStepLimit, GuardProcess.isOwn(directory) {

@@ -77,10 +77,8 @@ package struct ServerSettings: Hashable, Sendable {
       // A query on the standby delays replay, and a promotion has to catch up.
       ("max_standby_streaming_delay", "1s"), ("max_standby_archive_delay", "1s"),
       ("log_line_prefix", "%m [%p] %q%u@%d "), ("log_checkpoints", "on"),
-      ("tcp_keepalives_idle", "5"), ("tcp_keepalives_interval", "1"), ("tcp_keepalives_count", "3"),
-      // This also disconnects a live client that stops reading: `pg_dump` into a slow pipe, a copy onto a
-      // slow disk.
-      ("tcp_user_timeout", "30s"),
+      // `SilentClients` takes the place of `tcp_user_timeout`.
+      ("tcp_keepalives_idle", "5"), ("tcp_keepalives_interval", "1"), ("tcp_keepalives_count", "20"),
     ]
   }
 

@@ -37,6 +37,10 @@ extension Rendering {
       "balance first"
       "timeout connect 200ms"
       "retries 50"
+      // They tell the primary's guard that a client which has stopped reading is still there.
+      "srvtcpka-idle 5s"
+      "srvtcpka-intvl 5s"
+      "srvtcpka-cnt 11"
       recordClients
       "tcp-request content set-dst-port int(0)"
       for (position, server) in database.servers where address == .replica {
