@@ -19,16 +19,40 @@ extension SwarmView {
   func documents(ofEnded tasks: [EndedTask], _ request: APIRequest) throws(APIError) -> [JSON] {
     let filters = try Filters(request, allowed: Self.taskFilters)
     let services = try filters["service"].map(service).map(\.name)
-    let current = Set(state.tasks.keys.map(\.description))
-    return EndedTask.latest(tasks).compactMap { task -> JSON? in
-      guard let name = ServiceName(task.service), state.services.has(name),
-        state.updatedService(of: name) == nil,
-        !current.contains(task.id),
-        services.isEmpty || services.contains(name), filters.accepts("id", prefixOf: task.id),
+    return listed(tasks).compactMap { task, name -> JSON? in
+      guard services.isEmpty || services.contains(name), filters.accepts("id", prefixOf: task.id),
         filters.accepts("name", prefixOf: "\(name.swarmName).\(task.slot).\(task.id)"),
         filters.accepts("label", labels: labels(of: name))
       else { return nil }
       return document(ofEnded: task.withoutOutput, of: name)
+    }
+  }
+
+  /// None for a task that the state has.
+  func nodes(toAskForTask text: String) -> [String] {
+    if state.tasks.values.contains(where: { $0.id.description == text || $0.containerName == text }) { return [] }
+    return state.nodes.values.filter { $0.health == .ready }.map(\.name)
+  }
+
+  /// Finds one by its ID, its name, or a prefix that no current task's ID has.
+  func document(ofEnded text: String, among tasks: [EndedTask]) throws(APIError) -> JSON? {
+    let isPrefixFree = !state.tasks.keys.contains { $0.description.hasPrefix(text) }
+    let matches = listed(tasks).filter { task, service in
+      task.id == text || "\(service.swarmName).\(task.slot).\(task.id)" == text
+        || isPrefixFree && task.id.hasPrefix(text)
+    }
+    guard !matches.isEmpty else { return nil }
+    let found = try find(text, in: .tasks, matches) { ($0.task.id, text) }
+    return document(ofEnded: found.task.withoutOutput, of: found.service)
+  }
+
+  private func listed(_ tasks: [EndedTask]) -> [(task: EndedTask, service: ServiceName)] {
+    let current = Set(state.tasks.keys.map(\.description))
+    return EndedTask.latest(tasks).compactMap { task in
+      guard let name = ServiceName(task.service), state.services.has(name),
+        state.updatedService(of: name) == nil, !current.contains(task.id)
+      else { return nil }
+      return (task, name)
     }
   }
 

@@ -74,7 +74,7 @@ struct ClientSession: Sendable {
         deployment = StackDeployment(stack: stack, start: Int64(clamping: swarm.state.appliedIndex))
       }
       swarm.deployment = deployment
-      if case .inspect(.tasks, let id) = route { swarm.endedTask = loggedTasks.document(of: id) }
+      if case .inspect(.tasks, let id) = route { swarm.endedTask = try await endedTask(id, in: swarm) }
       switch try swarm.answer(route, request, body: json) {
       case .document(let current) where route == .list(.tasks):
         let ended = try await endedTasks(for: request, in: swarm)
