@@ -47,6 +47,7 @@ extension Stack {
       (.rendersSecrets, secrets?.contains(where: \.isTemplate) == true),
       (.fullStackFormat, needsFullFormat),
       (.runsJobs, hasJobs),
+      (.holdsDependents, services.contains { $0.dependencies != nil }),
       (.runsIngresses, ingress != nil),
       (.pacesIngresses, ingress?.hasMoveSettings == true),
       (.obtainsCertificates, certificates != nil),

@@ -97,6 +97,9 @@ extension Intent: WireRecord {
       $0.add(175, at: 1, 2, Self.elapsed) {
         if case .elapsed(let key, let time) = $0 { (key, time) } else { nil }
       }
+      $0.add(190, at: 1, 2, Self.endDeployment) {
+        if case .endDeployment(let deployment, let stack) = $0 { (deployment, stack) } else { nil }
+      }
     }
   }
 }

@@ -58,6 +58,10 @@ extension Intent {
       IntentRule("restart \(service)", in: .stack(service.stack), needs: .restartsServices) {
         $0.restart(service, at: $1.index)
       }
+    case .endDeployment(let deployment, let stack):
+      IntentRule("all services of \(stack) have arrived", in: .stack(stack), needs: .holdsDependents) { state, _ in
+        state.end(deployment: deployment, of: stack)
+      }
     case .release(let service, let node):
       IntentRule("release \(service) from its data on \(node)", needs: .pinsVolumes) { state, _ in
         state.release(service, from: node)

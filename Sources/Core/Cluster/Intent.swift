@@ -9,6 +9,8 @@ public indirect enum Intent: Hashable, Sendable {
   case scale(ServiceName, replicas: Int)
   case rollBack(ServiceName)
   case restart(ServiceName)
+  /// A run of `docker stack deploy` has written its last service: see `Edit.deployment`.
+  case endDeployment(UInt64, stack: String)
   case oneOff(OneOffChange)
   case label(LabelChange)
   /// From the Swarm API.

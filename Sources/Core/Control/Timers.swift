@@ -18,6 +18,8 @@ enum Condition: Hashable, Comparable, Sendable {
   /// A node does not reach any task of a service that a job observes.
   case unreached(ServiceName, from: String)
 
+  /// A run of `docker stack deploy` has written nothing since this entry.
+  case deploymentSilent(UInt64, since: UInt64)
   /// The rollout is stalled at this number of updated places.
   case rolloutStalled(ServiceName, to: UInt64, updated: Int)
   /// The next places could be updated.

@@ -49,6 +49,8 @@ public struct Service: Hashable, Codable, Sendable {
   public var job: Job?
   /// Nil if it has none.
   public var updateCommands: UpdateCommands?
+  /// The stack's services in its `depends_on`, sorted; nil if there are none.
+  public var dependencies: [String]?
 
   public enum Mode: Hashable, Codable, Sendable {
     /// This many tasks, on any eligible nodes.

@@ -194,7 +194,7 @@ extension Service {
 
 extension Element {
   /// The value of a key that an earlier reader has checked.
-  fileprivate func child(_ key: String) -> Element? {
+  func child(_ key: String) -> Element? {
     guard isMapping, let value = fields()?.first(where: { $0.key == key })?.value else { return nil }
     return value.isNull ? nil : value
   }

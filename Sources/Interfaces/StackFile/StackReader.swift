@@ -67,6 +67,7 @@ struct StackReader {
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
     RouteReader.check(services.map(\.field), in: stack)
+    UpdateCommandReader.readDependencies(of: services.map(\.field), into: &stack)
     for service in services where reading.surroundings.isWholeStack {
       JobReader.checkEvents(of: service.field, in: stack)
       ServiceReader.checkFailover(of: service.field, in: stack)

@@ -25,6 +25,8 @@ public struct Edit: Hashable, Sendable {
   public var isRollback = false
   /// The network that it creates is internal, whatever its services declare.
   public var isInternal = false
+  /// Identifies the run of `docker stack deploy` that writes this service, and may write others after it.
+  public var deployment: UInt64?
 
   public init(_ change: Change, version: UInt64? = nil, document: String? = nil) {
     self.change = change
@@ -58,6 +60,8 @@ public struct Edit: Hashable, Sendable {
 
   var requiredLevel: FeatureLevel {
     if case .service(let service, _, _, _) = change, service.hasRouteFields { return .routesHosts }
+    if deployment != nil { return .holdsDependents }
+    if case .service(let service, _, _, _) = change, service.dependencies != nil { return .holdsDependents }
     if case .secret(let secret, _, _) = change, secret.isTemplate { return .rendersSecrets }
     if case .service(let service, _, _, _) = change, service.updateCommands != nil {
       return .runsUpdateCommands
@@ -107,6 +111,7 @@ extension Edit: WireRecord {
     coder.field(28, &document)
     coder.field(29, &isRollback)
     coder.field(30, &isInternal)
+    coder.field(80, &deployment)
     change.describe(to: &coder)
   }
 }

@@ -120,7 +120,7 @@ extension State {
     if edit.isRollback, let known, known.rollbackTarget.flatMap(known.template(of:)) == service.template {
       _ = rollBack(name)
     }
-    let outcome = deployAlone(service, as: name, login: login, keepsPin: false, at: index)
+    let outcome = deployAlone(service, as: name, login: login, keepsPin: false, in: edit.deployment, at: index)
     guard !outcome.isRefused, let known else { return outcome }
     if restarts, service.job?.runsOnDeploy == false {
       return isJob(name) ? change(job: name, .run, proposedAt: time, at: index) : outcome
@@ -141,7 +141,7 @@ extension State {
   ///
   /// - Parameter keepsPin: whether a template that is unchanged but for a missing pin keeps the deployed one.
   private mutating func deployAlone(
-    _ service: Service, as name: ServiceName, login: RegistryLogin?, keepsPin: Bool = true, at index: Index
+    _ service: Service, as name: ServiceName, login: RegistryLogin?, keepsPin: Bool = true, in deployment: UInt64? = nil, at index: Index
   ) -> Outcome {
     let others = declaredServices(ofStack: name.stack).filter { $0.name != name.service }
     var draft = Stack(name: name.stack, services: others + [service])
@@ -156,9 +156,11 @@ extension State {
     }
     let known = (services[name], registryLogins, jobs)
     let pinned = takeImages(of: stack)
+    let former = services
     for own in (keepsPin ? pinned : stack).services where own.name == name.service {
       deploy(own, as: name, at: index)
     }
+    holdDependents(among: [name.service], of: name.stack, after: former, in: deployment)
     // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.
     if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
     if serviceBlockingChallenges == name,

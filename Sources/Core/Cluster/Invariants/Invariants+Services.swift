@@ -93,9 +93,10 @@ extension State {
   func checkJobs(_ check: InvariantCheck) {
     let declared = services.keys.filter { services[$0]?.isJob == true }
     check(jobs.keys == declared, "exactly the services that are jobs have a job's state")
-    for name in services.keys where services[name]?.gate != .open {
+    for name in services.keys where services[name]?.gate != .open || services[name]?.wait != nil {
       let run = latestRun(.before, of: name)
-      check(run?.phase.isActive == true || run?.hasFailed == true, "a closed gate has a command to wait for")
+      let waits = services[name]?.wait.map { !$0.isOver && services[name]?.gate != .open }
+      check(waits ?? (run?.phase.isActive == true || run?.hasFailed == true), "a closed gate has a command to wait for")
     }
     for job in jobs.values {
       check(

@@ -57,6 +57,12 @@ public struct JobState: Hashable, Sendable {
     runs[runs.count - 1].index = index
   }
 
+  /// The earlier revision has had its run.
+  mutating func withdrawDeploy(returningTo earlier: UInt64) {
+    if revision != 0 { revision = earlier }
+    if runs.last?.trigger == .deploy { skipWaitingRuns(because: "the update was rolled back") }
+  }
+
   mutating func skipWaitingRuns(because reason: JobRun.Reason) {
     for index in runs.indices where runs[index].phase == .waiting {
       (runs[index].phase, runs[index].reason) = (.skipped, reason)

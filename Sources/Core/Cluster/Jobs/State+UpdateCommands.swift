@@ -7,7 +7,8 @@ import Raft
 //   service: held ───────────────────────→ rollout → completed
 //   after:  waiting ───────────────────────────────────────────→ running → succeeded
 
-/// Keeps a service from starting tasks of a version for which `tercet.before-update` has not succeeded.
+/// Keeps a service from starting tasks of a version for which a `tercet.before-update` has not succeeded: its own,
+/// or those of its `UpdateWait`.
 public enum UpdateGate: UInt64, Hashable, Sendable {
   case open = 0
   /// No version of the service has run yet.
@@ -147,7 +148,8 @@ extension State {
 }
 
 extension ServiceState {
-  fileprivate mutating func openGate() {
+  mutating func openGate() {
+    guard wait == nil else { return }
     if gate == .beforeFirstVersion { (rollout, previousRevision, rollbackRevision) = (nil, nil, nil) }
     gate = .open
   }

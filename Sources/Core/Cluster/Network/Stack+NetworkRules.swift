@@ -21,10 +21,12 @@ extension Stack {
 }
 
 extension Intent {
-  /// Older programs accept `app_protocol`, `endpoint_mode` and `internal` and ignore them, and so does a cluster that
-  /// still has one.
+  /// Older programs accept `app_protocol`, `endpoint_mode`, `internal` and `depends_on` and ignore them, and so does
+  /// a cluster that still has one.
   public func adapted(to level: FeatureLevel) -> Intent {
-    guard level < .isolatesNetworks, case .deploy(var stack) = self else { return self }
+    guard level < .holdsDependents, case .deploy(var stack) = self else { return self }
+    for index in stack.services.indices { stack.services[index].dependencies = nil }
+    guard level < .isolatesNetworks else { return .deploy(stack) }
     stack = stack.withoutInternalNetworks
     guard level < .balancesUDP else { return .deploy(stack) }
     // Older nodes would open a balanced UDP port for TCP.

@@ -15,7 +15,8 @@ extension ServiceState {
 }
 
 extension State {
-  /// Returns to the previous template under the rollback policy. Tasks that still run it stay.
+  /// Returns to the previous template under the rollback policy. Tasks that still run it stay. The services that wait
+  /// for its command return too.
   mutating func rollBack(_ name: ServiceName) -> Outcome {
     guard var service = services[name] else { return .refused(reason: "there is no service \(name)") }
     if case .rollingBack? = service.rollout?.phase { return .unchanged }
@@ -26,12 +27,19 @@ extension State {
       return .refused(reason: "\(name) cannot roll back: \(holder)")
     }
     // As in Docker, a second rollback undoes the first; but never to a version that did not finish rolling out.
-    service.rollbackRevision = service.rollout?.phase ?? .completed == .completed ? service.revision : nil
+    let hasFinished = service.wait == nil && service.rollout?.phase ?? .completed == .completed
+    service.rollbackRevision = hasFinished ? service.revision : nil
     service.rollout = Rollout(
       from: service.revision, to: target, phase: .rollingBack(.requested))
     (service.previousRevision, service.gate) = (target, .open)
     service.restore(target, template)
+    if service.wait.take() != nil { jobs.update(name) { $0.withdrawDeploy(returningTo: target) } }
     services[name] = service
+    for (other, state) in services
+    where other.stack == name.stack && state.wait?.services.contains(name.service) == true {
+      // One without an earlier version goes on waiting.
+      _ = rollBack(other)
+    }
     return .accepted
   }
 

@@ -29,6 +29,7 @@ extension State {
     for service in stack.services {
       deploy(service, as: ServiceName(stack: stack.name, service: service.name), at: index)
     }
+    holdDependents(among: desired, of: stack.name, after: before.0)
     for specification in stack.databases {
       deploy(specification, of: stack.name, at: index)
     }
@@ -242,7 +243,7 @@ extension ServiceState {
   mutating func begin(_ template: TaskTemplate, at index: Index) {
     let settled =
       switch rollout?.phase {
-      case .completed?, .rolledBack?, nil: true
+      case .completed?, .rolledBack?, nil: wait == nil
       case .updating?, .paused?, .rollingBack?: false
       }
     let from = settled ? revision : (previousRevision ?? revision)

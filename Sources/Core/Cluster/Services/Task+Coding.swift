@@ -40,11 +40,21 @@ extension ServiceState: WireRecord {
     coder.field(45, &stoppedAt)
     coder.field(50, &gate)
     coder.field(51, &updatedService)
+    coder.field(80, &wait)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
   }
 }
 
 extension UpdateGate: WireRepresentable {}
+
+extension UpdateWait: WireRecord {
+  public static let blank = Self()
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &services)
+    coder.field(2, &deployment)
+  }
+}
 
 extension ServiceState.Revision: WireRecord {
   public static let blank = Self(number: 0, template: .blank)

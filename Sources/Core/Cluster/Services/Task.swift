@@ -67,6 +67,8 @@ public struct ServiceState: Hashable, Sendable {
   public var stoppedAt: UInt64 = 0
   /// While it is closed, `assign` refuses tasks of `revision`.
   public var gate = UpdateGate.open
+  /// Keeps the gate closed, whatever the service's own command does. Invariant: it is nil while the gate is open.
+  public var wait: UpdateWait?
   /// For the job of an update command: its service, in the same stack. No stack file lists such a job.
   public var updatedService: String?
 

@@ -170,7 +170,7 @@ extension ServiceState {
   fileprivate func routingPart(withImage: Bool) -> ServiceState {
     var result = self
     result.specification.template = specification.template.routingPart(withImage: withImage)
-    result.specification.updateCommands = nil
+    (result.specification.updateCommands, result.specification.dependencies, result.wait) = (nil, nil, nil)
     result.specification.labels = specification.labelsForWorkers.filter {
       let name = $0.name.lowercased()
       return name.hasPrefix("tercet.") || name.hasSuffix(".loadbalancer.server.port")

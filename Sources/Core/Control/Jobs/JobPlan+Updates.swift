@@ -1,11 +1,29 @@
 import Cluster
+import Raft
 
 // MARK: Commands around an update
 
+extension Controllers {
+  /// Ends a run of `docker stack deploy` whose manager has not: it may have died.
+  mutating func endSilentDeployments(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    let services = input.state.services
+    var seen: [UInt64] = []
+    for place in services.values.indices {
+      guard let deployment = services.values[place].wait?.deployment, !seen.contains(deployment) else { continue }
+      seen.append(deployment)
+      let stack = services.keys[place].stack
+      let written = services.keys.filter { $0.stack == stack }.compactMap(input.state.version(ofService:)).max()
+      if timers.hasHeld(.deploymentSilent(deployment, since: written ?? 0), for: UpdateWait.deploymentSilence, &pass) {
+        pass.propose(.endDeployment(deployment, stack: stack))
+      }
+    }
+  }
+}
+
 extension ControllerInput {
-  /// A job's service. An update command is confined to the node that has its service's data.
+  /// A job's service, in the version that may run. An update command is confined to the node that has its service's data.
   func service(ofJob name: ServiceName) -> ServiceState? {
-    var service = state.services[name]
+    var service = state.services[name].map { $0.admitted ?? $0 }
     if let owner = state.updatedService(of: name), let node = state.pinnedNode(of: owner) {
       service?.specification.placement.constraints.append(
         Constraint(attribute: .id, isEqual: true, value: node))
@@ -15,9 +33,16 @@ extension ControllerInput {
 }
 
 extension JobPlan {
-  /// Why the run of an update command must wait; nil if it need not, and for any other job.
+  /// Why a run must wait for an update, or an update command for anything else; nil if it need not.
   func updateHold(of run: JobRun) -> JobRun.Reason? {
-    guard let owner = input.state.updatedService(of: name) else { return nil }
+    guard let owner = input.state.updatedService(of: name) else {
+      // Other runs take the previous version meanwhile.
+      guard run.trigger == .deploy || service.gate == .beforeFirstVersion else { return nil }
+      return input.state.updateWait(of: name).map { .other($0.reason) }
+    }
+    if name == UpdateCommands.Stage.before.job(of: owner), input.state.awaitsEarlierCommand(owner) {
+      return input.state.updateWait(of: owner).map { .other($0.reason) }
+    }
     if run.trigger == .deploy, name == UpdateCommands.Stage.after.job(of: owner), !isRolledOut(owner) {
       return .awaitsRollout
     }

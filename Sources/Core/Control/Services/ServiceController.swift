@@ -25,6 +25,7 @@ extension Controllers {
       scheduler = plan.finish(&pass)
     }
     failingPlacements.report(input, settings, &pass)
+    endSilentDeployments(input, &pass)
     decideJobs(input, &scheduler, &pass)
     scheduler.checkCounts(&pass)
     decideOneOffs(input, &pass)

@@ -16,6 +16,7 @@ extension Service: WireRecord {
     coder.field(9, &endpoint)
     coder.field(34, &job)
     coder.field(44, &updateCommands)
+    coder.field(80, nonEmpty: &dependencies)
   }
 }
 

@@ -64,8 +64,9 @@ extension ViewReader {
     if let last = status.last, [.failed, .replaced, .missed].contains(last.state) {
       add(.jobFailed, last.summary)
     }
+    let wait = ServiceName(status.name).flatMap { state.updateWait(of: state.updatedService(of: $0) ?? $0) }
     for run in record.activeRuns {
-      if run.phase == .waiting, run.reason != .unstated, run.reason != .awaitsRollout,
+      if run.phase == .waiting, run.reason != .unstated, run.reason != .awaitsRollout, wait?.isStuck != false,
         now - run.due >= Self.noticeableWaitSeconds
       {
         add(.jobWaiting, document(run, in: ServiceName(status.name)?.stack ?? "").summary)

@@ -82,6 +82,16 @@ extension ClientSession {
     return write
   }
 
+  /// Lets the services go on that wait for the rest of a run of `docker stack deploy`. If this fails, the leader
+  /// does it later.
+  func end(_ deployment: StackDeployment?) async {
+    guard let deployment, case let swarm = await peersView(), swarm.state.awaits(deployment: deployment.id)
+    else { return }
+    // A client in a container may be gone, and with it the proof of its name.
+    let origin = (try? await author(in: swarm).get()) ?? "docker/\(swarm.view.node)"
+    _ = try? await submit(.endDeployment(deployment.id, stack: deployment.stack), by: origin)
+  }
+
   /// - Returns: the networks that were removed. One that has come into use meanwhile stays.
   func remove(networks: [String], in swarm: SwarmView) async throws(APIError) -> [String] {
     var removed: [String] = []

@@ -19,9 +19,9 @@ struct ClientSession: Sendable {
 
   func run() async {
     defer { client.close() }
+    var deployment: StackDeployment?
     do {
       try await withTaskCancellationHandler {
-        var deployment: StackDeployment?
         while try await serve(client.readHead(), &deployment) {}
       } onCancel: {
         client.close()
@@ -31,6 +31,7 @@ struct ClientSession: Sendable {
     } catch {
       // The client or the engine has closed its connection.
     }
+    if !_Concurrency.Task.isCancelled { await end(deployment) }
   }
 
   /// Sends an error and closes the connection.
@@ -68,9 +69,10 @@ struct ClientSession: Sendable {
     var response: (head: MessageHead, body: ByteBuffer)
     do {
       let json = JSON(parsing: body)
+      if StackDeployment.isEnded(by: route) { await end(deployment.take()) }
       var swarm = try await swarmView(for: route, body: json)
-      if StackDeployment.isEnded(by: route) { deployment = nil }
       if let stack = StackDeployment.stack(listedBy: request, route), deployment?.stack != stack {
+        await end(deployment)
         deployment = StackDeployment(stack: stack, start: Int64(clamping: swarm.state.appliedIndex))
       }
       swarm.deployment = deployment

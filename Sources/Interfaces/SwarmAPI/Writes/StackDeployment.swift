@@ -14,6 +14,9 @@ struct StackDeployment: Equatable, Sendable {
   /// Orders those that began at the same index.
   var draw = Int64.random(in: 0..<1 << 53)
 
+  /// See `Edit.deployment`.
+  var id: UInt64 { draw.magnitude }
+
   /// The stack whose services or networks Docker's client lists, as it does before it deploys them.
   static func stack(listedBy request: APIRequest, _ route: Route) -> String? {
     guard route == .list(.services) || route == .list(.networks),
@@ -27,7 +30,7 @@ struct StackDeployment: Equatable, Sendable {
   /// Whether a client is about to do something else. A proxy may give a connection to one client after another.
   static func isEnded(by route: Route) -> Bool {
     switch route {
-    case .ping, .inspect(.services, _): true
+    case .ping, .inspect(.services, _), .list(.tasks): true
     default: false
     }
   }
@@ -36,6 +39,11 @@ struct StackDeployment: Equatable, Sendable {
 extension SwarmView {
   /// The client's run of `docker stack deploy`, if it is one of this stack.
   func deployment(of stack: String?) -> StackDeployment? { deployment?.stack == stack ? deployment : nil }
+
+  /// The value of `Edit.deployment` for a service of the stack.
+  func deploymentID(of stack: String) -> UInt64? {
+    state.featureLevel >= .holdsDependents ? deployment(of: stack)?.id : nil
+  }
 
   /// Whether the object's last change is by an earlier run than the client's, so that its version does not matter.
   ///

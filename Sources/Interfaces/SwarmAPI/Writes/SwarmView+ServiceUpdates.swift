@@ -97,6 +97,7 @@ extension SwarmView {
       .service(service, stack: name.stack, login: login, restarts: restarts),
       version: state.version(ofService: name), document: stored(document))
     write.edit?.isRollback = update.isRollback
+    write.edit?.deployment = deploymentID(of: name.stack)
   }
 
   /// Swarm's nodes pull a tag whenever they start a task, and Tercet's keep a pin. So the tag is resolved again if the

@@ -26,6 +26,7 @@ extension SwarmView {
         .service(service, stack: name.stack, login: login, restarts: false),
         document: stored(
           WrittenDocument(specification: specification, deployment: deployment(of: name.stack))))
+      write.edit?.deployment = deploymentID(of: name.stack)
     } else {
       identifier = schedulerID
     }

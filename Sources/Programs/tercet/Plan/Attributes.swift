@@ -80,6 +80,7 @@ extension Service {
     [Attribute("image", template.image)] + (job?.attributes(mode) ?? []) + modeAttributes
       + template.attributes + placementAttributes
       + restartAttributes + policy("update_config", update) + policy("rollback_config", rollback)
+      + Attribute.list("depends_on", dependencies ?? [])
       + Attribute.settings("deploy.labels", labels) + (endpoint?.attributes ?? [])
   }
 

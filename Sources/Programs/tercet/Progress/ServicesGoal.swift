@@ -48,7 +48,8 @@ struct ServicesGoal: Goal {
 
   static func items(_ service: ServiceStatus) -> [ProgressDisplay.Item] {
     if let job = service.job { return job.progressItems }
-    let rollout = service.rollout.map { $0.phase == .completed ? "" : ", \($0.phase.words)" } ?? ""
+    var rollout = service.rollout.map { $0.phase == .completed ? "" : ", \($0.phase.words)" } ?? ""
+    if service.rollout?.phase == .updating, let reason = service.rollout?.reason { rollout += ": \(reason)" }
     let wait = service.pin.map { $0.waiting == nil ? "" : ", \($0.summary)" } ?? ""
     let head = ProgressDisplay.Item(
       name: service.name, text: "\(service.serving) of \(service.desired) ready\(rollout)\(wait)")

@@ -46,6 +46,7 @@ public struct ScenarioRun: Sendable {
     }
     if scenario.settings.contains(.commands) { simulation.updateCommands = UpdateCommandModel() }
     if scenario.settings.contains(.routes) { simulation.addRoutes() }
+    simulation.updateCommands?.hasDependent = scenario.settings.contains(.dependent)
     simulation.probesOutside = scenario.settings.contains(.probe)
     simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
       if case .operate(.database(let operation, _), _) = $0 {
@@ -473,7 +474,7 @@ extension Manager.Configuration {
         node.cache = "varnish-\(node.name)"
       case .certificate, .routes: break
       case .program(let program): featureLevel = program.featureLevel
-      case .events, .commands: break
+      case .events, .commands, .dependent: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
         .provider, .addressInUse, .stacks, .mortalGuards:
         break

@@ -112,6 +112,8 @@ extension Scenario {
     case events
     /// The replicated service has a command before each update, and one after it.
     case commands
+    /// A service with another image names the one of `commands` in `depends_on`.
+    case dependent
     /// A single replica with a local volume runs beside the replicated service.
     case volume
     /// The site has further stacks, each with a database.

@@ -10,6 +10,7 @@ struct UpdateCommandModel: Sendable {
     var image: String
   }
 
+  var hasDependent = false
   /// All three are looked up only.
   fileprivate var started: [TaskID: Work] = [:]
   fileprivate var succeeded: Set<Work> = []
@@ -36,6 +37,8 @@ struct UpdateCommandModel: Sendable {
 }
 
 extension ClusterSimulation {
+  /// Makes the image of `ExampleStack.dependent` from that of `web`.
+  private static let dependentPrefix = "mail-"
   private static let commandTime = Duration.seconds(4)
 
   var updateCommandShortfall: String? {
@@ -48,7 +51,15 @@ extension ClusterSimulation {
     var stack = stack
     for place in stack.services.indices where stack.services[place].name == ExampleStack.web.service {
       stack.services[place].updateCommands = UpdateCommands(before: ["migrate"], after: ["upgrade"])
+      guard updateCommands?.hasDependent == true else { continue }
+      var dependent = stack.services[place]
+      (dependent.name, dependent.mode, dependent.updateCommands) = (ExampleStack.dependent.service, .global, nil)
+      dependent.template.image = Self.dependentPrefix + dependent.template.image
+      dependent.template.ports = [Port(target: 6060, published: 6060)]
+      (dependent.endpoint, dependent.labels, dependent.dependencies) = (nil, [], [ExampleStack.web.service])
+      stack.services.append(dependent)
     }
+    stack.services.sort { $0.name < $1.name }
     return stack
   }
 
@@ -56,8 +67,9 @@ extension ClusterSimulation {
   mutating func noteForUpdateCommands(_ launch: TaskLaunch, on index: Int) {
     let (task, image) = (launch.task, launch.template.image)
     guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
-    if task.service == ExampleStack.web,
-      updateCommands?.succeeded.contains(.init(stage: .before, image: image)) == false
+    let release = task.service == ExampleStack.dependent ? String(image.dropFirst(Self.dependentPrefix.count)) : image
+    if ExampleStack.releasedTogether.contains(task.service),
+      updateCommands?.succeeded.contains(.init(stage: .before, image: release)) == false
     {
       violate(
         .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
@@ -92,6 +104,12 @@ extension ClusterSimulation {
     updateCommands?.started[task.id] = .init(stage: stage, image: image)
     schedule(.workEnds(machine: index, task.id, succeeded: true), after: Self.commandTime)
   }
+}
+
+extension ExampleStack {
+  static let dependent = ServiceName(stack: "example", service: "mail")
+  /// The services that wait for the command of `web`.
+  fileprivate static let releasedTogether = [web, agent, work, store, dependent]
 }
 
 extension ServiceName {

@@ -20,7 +20,7 @@ extension State {
     case .raise: adoptServicePins()
     case .forget(let node) where !nodes.has(node): localVolumes.updateAll { $0.forget(node: node) }
     case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .rollBack, .volume, .oneOff,
-      .label:
+      .label, .endDeployment:
       break
     default: return
     }

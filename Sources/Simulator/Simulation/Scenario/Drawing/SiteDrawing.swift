@@ -63,6 +63,7 @@ struct SiteDrawing: Sendable {
     case .cron: isCurrent ? (6, CronOverlap.allCases.map { .cron($0) }) : nil
     case .events: isCurrent ? (10, [.events]) : nil
     case .commands: isCurrent ? (10, [.commands]) : nil
+    case .dependent: has(.commands) ? (2, [.dependent]) : nil
     case .certificate: isCurrent ? (12, [.certificate(.seconds(30))]) : nil
     // The certificate's proxy publishes port 443.
     case .routes: has(.network) && !has(.certificate) ? (2, [.routes]) : nil

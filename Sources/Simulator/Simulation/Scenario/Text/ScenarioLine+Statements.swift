@@ -78,6 +78,7 @@ extension ScenarioLine {
       case .cron: .cron(try choice("a policy for overlapping runs"))
       case .events: try flag(.events, "job")
       case .commands: try flag(.commands, "update")
+      case .dependent: try flag(.dependent, "service")
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")
@@ -204,6 +205,7 @@ extension Scenario.ScenarioSetting {
     case cron
     case events
     case commands
+    case dependent
     case volume
     case network
     case probe
@@ -235,6 +237,7 @@ extension Scenario.ScenarioSetting {
     case .cron: .cron
     case .events: .events
     case .commands: .commands
+    case .dependent: .dependent
     case .volume: .volume
     case .network: .network
     case .probe: .probe
@@ -265,6 +268,7 @@ extension Scenario.ScenarioSetting {
       case .cron(let overlap): overlap.rawValue
       case .events: "job"
       case .commands: "update"
+      case .dependent: "service"
       case .volume: "local"
       case .network: "enabled"
       case .probe: "outside"

@@ -1,0 +1,151 @@
+public import Raft
+
+/// The reasons besides its own command for which a service's new version stays behind its `UpdateGate`.
+///
+/// Tasks wait for commands, and never for other tasks, so services that name each other cannot block each other.
+public struct UpdateWait: Hashable, Sendable {
+  /// The services of its stack whose `tercet.before-update` has to succeed first; sorted.
+  public var services: [String] = []
+  /// An `Edit.deployment` that may still bring such a service. Docker's client writes them in a random order.
+  public var deployment: UInt64?
+
+  /// A deployment that writes nothing for this long is taken to have ended.
+  public static let deploymentSilence = Duration.seconds(30)
+
+  var isOver: Bool { services.isEmpty && deployment == nil }
+}
+
+// MARK: Reading
+
+extension State {
+  /// Describes a service's wait; nil if it has none. One that is stuck needs an operator.
+  public func updateWait(of name: ServiceName) -> (reason: String, isStuck: Bool)? {
+    guard let wait = services[name]?.wait else { return nil }
+    guard wait.deployment == nil else { return ("it waits for the stack's other services", false) }
+    let (stage, awaited) = (UpdateCommands.Stage.before, wait.services.map(name.sibling))
+    for other in awaited {
+      guard owesCommand(other), follows(name, other) else {
+        return ("it waits for an update of \(other) that was taken back; deploy again, or roll back", true)
+      }
+      if latestRun(stage, of: other)?.hasFailed == true {
+        return ("`\(stage.label)` of \(other) did not succeed; see `tercet job logs \(stage.job(of: other))`", true)
+      }
+    }
+    return ("it waits for `\(stage.label)` of \(awaited.list(\.description))", false)
+  }
+
+  /// Whether a service's own command has to wait: commands run in the order of `depends_on`, except in a cycle.
+  public func awaitsEarlierCommand(_ name: ServiceName) -> Bool {
+    guard let wait = services[name]?.wait, services[name]?.specification.dependencies != nil else { return false }
+    return wait.deployment != nil
+      || wait.services.map(name.sibling).contains { depends(name, on: $0) && !depends($0, on: name) }
+  }
+
+  /// Whether any service waits for the end of a run of `docker stack deploy`.
+  public func awaits(deployment: UInt64) -> Bool { services.values.contains { $0.wait?.deployment == deployment } }
+
+  private func owesCommand(_ name: ServiceName) -> Bool {
+    services[name]?.gate != .open && latestRun(.before, of: name).map { $0.phase.isActive || $0.hasFailed } == true
+  }
+
+  /// Whether the other's command, as it is deployed now, prepares this service's version.
+  private func follows(_ name: ServiceName, _ other: ServiceName) -> Bool {
+    services[name]?.imageName == services[other]?.imageName || depends(name, on: other)
+  }
+
+  /// Directly, or through other services.
+  private func depends(_ name: ServiceName, on other: ServiceName) -> Bool {
+    var (reached, open) = (Set<String>(), [name.service])
+    while let next = open.popLast() {
+      open += (services[name.sibling(next)]?.specification.dependencies ?? []).filter { reached.insert($0).inserted }
+    }
+    return reached.contains(other.service)
+  }
+}
+
+// MARK: Applying intents
+
+extension State {
+  /// Closes the gates of the services that have to wait for others, after some of a stack have been deployed.
+  ///
+  /// - Parameter former: the services before this entry.
+  mutating func holdDependents(
+    among deployed: Set<String>, of stack: String, after former: SortedMap<ServiceName, ServiceState>,
+    in deployment: UInt64? = nil
+  ) {
+    guard featureLevel >= .holdsDependents else { return }
+    let names = services.keys.filter { $0.stack == stack && updatedService(of: $0) == nil }
+    let owing = names.filter(owesCommand)
+    for name in names {
+      guard var service = services[name] else { continue }
+      let old = former[name]
+      guard old?.gate != .open || old?.specification.template != service.specification.template else { continue }
+      let isFirst = old?.isJob != service.isJob || old?.gate == .beforeFirstVersion
+      let serving = service.previousRevision.flatMap(service.template(of:))
+      var wait = service.wait ?? UpdateWait()
+      if deployed.contains(name.service) {
+        wait = UpdateWait(deployment: isFirst || mayFollow(name, among: names, in: former) ? deployment : nil)
+      }
+      let awaited = owing.filter { other in
+        guard other != name, follows(name, other) else { return false }
+        if depends(name, on: other) { return true }
+        // The command may need a service that its own depends on, and no earlier version serves it.
+        return isFirst ? !depends(other, on: name) : serving?.imageKey != service.specification.template.imageKey
+      }
+      wait.services = Set(wait.services + awaited.map(\.service)).sorted()
+      // `recordUpdateWaits` ends a wait that is over.
+      guard !wait.isOver || service.wait != nil else { continue }
+      (service.wait, service.gate) = (wait, isFirst ? .beforeFirstVersion : .beforeUpdate)
+      // As with a command of its own, a first version shows a failure as a paused rollout.
+      if service.rollout == nil, !service.isJob, !wait.services.isEmpty {
+        service.rollout = Rollout(from: service.revision, to: service.revision)
+      }
+      services[name] = service
+    }
+  }
+
+  /// Whether a later service of a deployment may bring a command for this one's update. The label may be new.
+  private func mayFollow(
+    _ name: ServiceName, among names: [ServiceName], in former: SortedMap<ServiceName, ServiceState>
+  ) -> Bool {
+    names.contains {
+      $0 != name
+        && (former[$0]?.specification.updateCommands?.before != nil || former[$0]?.imageName == former[name]?.imageName)
+    }
+  }
+
+  mutating func end(deployment: UInt64, of stack: String) -> Outcome {
+    let waiting = services.keys.filter { $0.stack == stack && services[$0]?.wait?.deployment == deployment }
+    for name in waiting { services.update(name) { $0.wait?.deployment = nil } }
+    return waiting.isEmpty ? .unchanged : .accepted
+  }
+
+  /// Opens gates and pauses rollouts by the results of the awaited commands, whichever intent ended those.
+  mutating func recordUpdateWaits() {
+    for place in services.values.indices {
+      guard var wait = services.values[place].wait else { continue }
+      let name = services.keys[place]
+      wait.services.removeAll {
+        let other = name.sibling($0)
+        // Without a run, its label was removed.
+        return services.has(other) && follows(name, other) && latestRun(.before, of: other)?.phase ?? .succeeded == .succeeded
+      }
+      services.update(name) { $0.wait = wait.isOver ? nil : wait }
+      // The failure of its own command has paused it.
+      guard latestRun(.before, of: name)?.hasFailed != true else { continue }
+      let (standing, owesOwn) = (updateWait(of: name), owesCommand(name))
+      services.update(name) { service in
+        service.rollout?.phase = standing.flatMap { $0.isStuck ? .paused(reason: $0.reason) : nil } ?? .updating
+        if !owesOwn { service.openGate() }
+      }
+    }
+  }
+}
+
+extension ServiceName {
+  fileprivate func sibling(_ service: String) -> ServiceName { ServiceName(stack: stack, service: service) }
+}
+
+extension ServiceState {
+  fileprivate var imageName: String { ImageName(specification.template.image).canonical }
+}
