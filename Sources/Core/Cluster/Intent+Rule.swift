@@ -59,7 +59,8 @@ extension Intent {
         $0.restart(service, at: $1.index)
       }
     case .endDeployment(let deployment, let stack):
-      IntentRule("all services of \(stack) have arrived", in: .stack(stack), needs: .holdsDependents) { state, _ in
+      IntentRule("all services of \(stack) have arrived", in: .stack(stack), needs: .holdsDependents) {
+        state, _ in
         state.end(deployment: deployment, of: stack)
       }
     case .release(let service, let node):

@@ -43,7 +43,9 @@ struct DatabaseProxy {
   func variable(of peer: ServiceRouting.Peer) -> String { "proc.\(id).peer\(fingerprint(peer.name))" }
 
   func backend(_ address: Address) -> String { Self.backend(address, of: route.name) }
-  static func backend(_ address: Address, of route: String) -> String { "\(backendPrefix)\(route):\(address)" }
+  static func backend(_ address: Address, of route: String) -> String {
+    "\(backendPrefix)\(route):\(address)"
+  }
 
   /// Has a server for each position, which is up while that position's role fits the address.
   func roleBackend(_ address: Address) -> String { "roles:\(route.name):\(address)" }

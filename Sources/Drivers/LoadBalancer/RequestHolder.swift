@@ -118,7 +118,8 @@ extension HoldSettings {
   fileprivate init(_ plan: HoldPlan) {
     self.init(
       until: Int(Date().timeIntervalSince1970 * 1_000) + HoldPlan.lease.milliseconds,
-      routes: plan.routes.flatMap { ["\(Route.Kind.service):\($0)", "\(Route.Kind.port):\($0)"] } + plan.closed.map(\.backend),
+      routes: plan.routes.flatMap { ["\(Route.Kind.service):\($0)", "\(Route.Kind.port):\($0)"] }
+        + plan.closed.map(\.backend),
       exempt: plan.exempt.map(\.description))
   }
 }

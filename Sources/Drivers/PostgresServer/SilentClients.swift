@@ -30,7 +30,9 @@ struct SilentClients {
         (client.segments, client.heardAt) = (socket.segments, now)
         // A keepalive counts as a segment, but not as an acknowledgement.
         if socket.sinceAcknowledgement > sinceLastLook + .milliseconds(100) {
-          client.keepaliveInterval = client.lastKeepalive.map { max(now - $0, client.keepaliveInterval ?? .zero) }
+          client.keepaliveInterval = client.lastKeepalive.map {
+            max(now - $0, client.keepaliveInterval ?? .zero)
+          }
           client.lastKeepalive = now
         }
       }
@@ -59,7 +61,8 @@ struct SilentClients {
       // The next round tries again.
       guard !overdue.isEmpty, let connection = try? Connection(to: server) else { continue }
       for (peer, silence) in overdue {
-        _ = try? connection.query(termination, [peer.address, "\(peer.port)", "\(silence.components.seconds)"])
+        _ = try? connection.query(
+          termination, [peer.address, "\(peer.port)", "\(silence.components.seconds)"])
       }
     }
   }

@@ -44,7 +44,9 @@ enum UpdateCommandReader {
       guard let place = deployed.firstIndex(of: field.key), let element = field.value.child("depends_on")
       else { continue }
       let names = Set(
-        element.layers.flatMap { $0.isMapping ? ($0.fields() ?? []).map(\.key) : $0.oneOrMore.compactMap(\.quietText) })
+        element.layers.flatMap {
+          $0.isMapping ? ($0.fields() ?? []).map(\.key) : $0.oneOrMore.compactMap(\.quietText)
+        })
       for name in names.subtracting(known).sorted() {
         element.warning(
           "there is no service `\(name)` to wait for",

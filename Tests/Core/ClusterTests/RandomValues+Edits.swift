@@ -19,6 +19,7 @@ extension RandomValues {
     }
     var edit = Edit(change, version: optional { $0.uint() }, document: optional { $0.text() })
     (edit.isRollback, edit.isInternal) = (bool(), bool())
+    edit.deployment = optional { $0.uint() }
     return edit
   }
 }

@@ -32,7 +32,7 @@ extension RandomValues {
     case 14:
       .recovery(
         Recovery(survivor: NodeID(uint()), excluded: list { NodeID($0.uint()) }, reason: text()))
-    case 15: .forget(node: text())
+    case 15: bool() ? .forget(node: text()) : .endDeployment(uint(), stack: text())
     case 16: bool() ? .raise(FeatureLevel(rawValue: uint())) : .elapsed(deadline: text(), duration())
     case 17: .done(list { $0.taskID() })
     case 18: .failed(list { $0.taskID() })

@@ -26,6 +26,7 @@ extension RandomValues {
       var hold = HoldReport.Hold(
         stop: stop, services: [ServiceName(stack: "a", service: "b")], running: $0.optional { $0.int() })
       if $0.bool() { hold.partlyHeld = hold.services }
+      hold.isClosed = $0.bool()
       return hold
     }
     report.isShuttingDown = bool()

@@ -21,6 +21,7 @@ extension RandomValues {
       restart: restartPolicy(), update: updatePolicy(), rollback: updatePolicy(), labels: settings())
     service.endpoint = optional { $0.serviceEndpoint() }
     service.job = optional { $0.job() }
+    service.dependencies = optional { [$0.text()] }
     service.updateCommands = optional {
       UpdateCommands(
         before: $0.optional { [$0.text()] }, after: $0.optional { [$0.text(), $0.text()] },

@@ -16,6 +16,11 @@ extension RandomValues {
     state.previousRevision = optional { $0.uint() }
     state.rollbackRevision = optional { $0.uint() }
     state.gate = raw(3)
+    state.wait = optional {
+      var wait = UpdateWait.blank
+      (wait.services, wait.deployment) = ($0.texts(), $0.optional { $0.uint() })
+      return wait
+    }
     state.updatedService = optional { $0.text() }
     state.revisions = list { $0.revision() }.sorted { $0.number < $1.number }
     state.rollout = optional { $0.rollout() }

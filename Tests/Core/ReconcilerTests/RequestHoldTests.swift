@@ -15,6 +15,9 @@ struct RequestHoldTests {
     /// Changes of the load balancer do not end while this is set.
     var delaysBalancing = false
     var delayed: [UInt64] = []
+    /// Both are for the hold of database connections, which the load balancer confirms by itself.
+    var hasNewSessions = false
+    var connected: Set<String> = []
   }
 
   private var state = State(cluster: "c1")
@@ -102,12 +105,13 @@ struct RequestHoldTests {
   private mutating func confirm(on host: Int, running: Int = 0, isConnected: Bool = false) {
     let web = state.network?.attachments.values.filter { $0.service.service == "web" } ?? []
     for _ in 0..<2 {
-      guard let plan = hosts[host].settings.hold else { return }
+      guard let plan = hosts[host].settings.hold, plan.closed.isEmpty else { return }
       var requests = SortedMap<String, Int>()
       for route in plan.routes { requests[route] = running }
       let clients = web.map { HoldObservation.Client(database: plan.databases[0], address: $0.address) }
       var seen = HoldObservation(plan: plan, clients: clients, running: requests)
       if isConnected { seen.connected = Set(plan.routes) }
+      hosts[host].connected = seen.connected
       _ = hosts[host].reconciler.observe(.hold(seen), at: now)
       settle()
     }
@@ -115,9 +119,14 @@ struct RequestHoldTests {
 
   private mutating func settle(after delay: Duration = .zero) {
     now = now + delay
-    for _ in 0..<4 {
+    for _ in 0..<8 {
       for place in hosts.indices where place != silent {
         var host = hosts[place]
+        if let plan = host.settings.hold, !plan.closed.isEmpty {
+          var seen = HoldObservation(plan: plan, clients: [], running: SortedMap())
+          (seen.connected, seen.withNewSessions) = (host.connected, host.hasNewSessions ? plan.closed : [])
+          _ = host.reconciler.observe(.hold(seen), at: now)
+        }
         let others = silent == nil ? [hosts[1 - place].report] : []
         for (id, action) in host.reconciler.reconcile(
           state, others: others, wasAway: false, isCatchingUp: false, at: now)
@@ -190,6 +199,23 @@ struct RequestHoldTests {
     for id in hosts[0].delayed { _ = hosts[0].reconciler.finish(id, .done, at: now) }
     settle()
     #expect(held == [nil, nil])
+  }
+
+  @Test(
+    "connections are held after the running requests, and new sessions get a second",
+    arguments: [false, true])
+  mutating func connections(sessionEnds: Bool) throws {
+    try start()
+    try commit(.promote(database: "shop"))
+    hosts[1].hasNewSessions = true
+    confirm(on: 0)
+    #expect(hosts.allSatisfy { $0.settings.hold?.closed == [] })
+    confirm(on: 1)
+    settle(after: .milliseconds(999))
+    #expect(hosts.allSatisfy { $0.settings.hold?.closed.map(\.isReplica) == [false] } && !hasStopped)
+    hosts[1].hasNewSessions = !sessionEnds
+    settle(after: .milliseconds(sessionEnds ? 0 : 1))
+    #expect(hasStopped && hosts.allSatisfy { $0.settings.hold?.closed.count == 1 })
   }
 
   @Test("a node that does not confirm delays the stop until the limit, and a warning names it")
@@ -283,6 +309,7 @@ struct RequestHoldTests {
     try commit(.databaseChange("shop", .restart(nodes: ["b"])))
     for host in 0...1 { confirm(on: host) }
     #expect(hosts[1].steps.contains(.stop) && held == [[], []])
+    #expect(hosts[0].settings.hold?.closed.map(\.isReplica) == [true])
   }
 
   @Test("the label overrides the observed connections")

@@ -120,6 +120,20 @@ struct JobTests {
     #expect(diagnostics(file(keys)).contains { $0.description.contains(text) })
   }
 
+  @Test(
+    "beside an update command, `depends_on` is read in both forms, and a misspelled name is reported",
+    arguments: ["[web, wep, mail]", "{web: {condition: service_healthy}, wep: {}}"])
+  func dependencies(value: String) throws {
+    let (stack, warnings) = try parse(
+      """
+      services:
+        mail: {image: mail, depends_on: \(value)}
+        web: {image: web, deploy: {labels: [tercet.before-update=migrate]}}
+      """)
+    #expect(stack.services.map(\.dependencies) == [["web"], nil])
+    #expect(warnings.map { $0.description.contains("did you mean `web`?") } == [true])
+  }
+
   private static let scheduler = """
       cron:
         image: ghcr.io/crazy-max/swarm-cronjob:1.14@sha256:\(String(repeating: "ab", count: 32))

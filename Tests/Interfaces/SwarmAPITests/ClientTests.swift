@@ -76,6 +76,15 @@ private struct OneLineGateway: SwarmGateway {
     }
   }
 
+  @Test("an ended task is inspected by its ID or its name", arguments: ["z", "shop_web.7.z", "zz"])
+  func inspectEnded(text: String) async throws {
+    try await Sockets.with(gateway: OneLineGateway()) { sockets in
+      let response = try await sockets.client("GET /tasks/\(text) HTTP/1.0\r\n\r\n").read()
+      #expect(response.contains(text == "zz" ? "task zz not found" : #""ExitCode":137"#))
+      #expect(!response.contains("probe output"))
+    }
+  }
+
   @Test("logs come from all nodes, name a node that is missing, and their ended tasks can be inspected")
   func logs() async throws {
     try await Sockets.with(gateway: OneLineGateway()) { sockets in

@@ -130,6 +130,9 @@ def test_ended_tasks():
         check("no route to db" in table and "out of memory" in table, f"ps --all has the reasons:\n{table}")
         table = lab.docker("b", *SWARM, "service", "ps", "--no-trunc", "ended_crash")
         check(table.count("exit code 3") >= 5, f"docker service ps has them:\n{table}")
+        listed = lab.docker("b", *SWARM, "service", "ps", "--quiet", "ended_crash").split()
+        found = lab.docker("b", *SWARM, "inspect", "--type", "task", "--format", "{{.ID}}", *listed).split()
+        check(found == listed, "docker inspect finds each")
 
     check_history()
     step("a prune and a restart")

@@ -120,7 +120,8 @@ extension State {
     if edit.isRollback, let known, known.rollbackTarget.flatMap(known.template(of:)) == service.template {
       _ = rollBack(name)
     }
-    let outcome = deployAlone(service, as: name, login: login, keepsPin: false, in: edit.deployment, at: index)
+    let outcome = deployAlone(
+      service, as: name, login: login, keepsPin: false, in: edit.deployment, at: index)
     guard !outcome.isRefused, let known else { return outcome }
     if restarts, service.job?.runsOnDeploy == false {
       return isJob(name) ? change(job: name, .run, proposedAt: time, at: index) : outcome
@@ -141,7 +142,8 @@ extension State {
   ///
   /// - Parameter keepsPin: whether a template that is unchanged but for a missing pin keeps the deployed one.
   private mutating func deployAlone(
-    _ service: Service, as name: ServiceName, login: RegistryLogin?, keepsPin: Bool = true, in deployment: UInt64? = nil, at index: Index
+    _ service: Service, as name: ServiceName, login: RegistryLogin?, keepsPin: Bool = true,
+    in deployment: UInt64? = nil, at index: Index
   ) -> Outcome {
     let others = declaredServices(ofStack: name.stack).filter { $0.name != name.service }
     var draft = Stack(name: name.stack, services: others + [service])

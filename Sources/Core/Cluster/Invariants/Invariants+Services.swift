@@ -96,7 +96,9 @@ extension State {
     for name in services.keys where services[name]?.gate != .open || services[name]?.wait != nil {
       let run = latestRun(.before, of: name)
       let waits = services[name]?.wait.map { !$0.isOver && services[name]?.gate != .open }
-      check(waits ?? (run?.phase.isActive == true || run?.hasFailed == true), "a closed gate has a command to wait for")
+      check(
+        waits ?? (run?.phase.isActive == true || run?.hasFailed == true),
+        "a closed gate has a command to wait for")
     }
     for job in jobs.values {
       check(

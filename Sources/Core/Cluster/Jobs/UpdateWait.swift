@@ -28,7 +28,9 @@ extension State {
         return ("it waits for an update of \(other) that was taken back; deploy again, or roll back", true)
       }
       if latestRun(stage, of: other)?.hasFailed == true {
-        return ("`\(stage.label)` of \(other) did not succeed; see `tercet job logs \(stage.job(of: other))`", true)
+        return (
+          "`\(stage.label)` of \(other) did not succeed; see `tercet job logs \(stage.job(of: other))`", true
+        )
       }
     }
     return ("it waits for `\(stage.label)` of \(awaited.list(\.description))", false)
@@ -36,16 +38,21 @@ extension State {
 
   /// Whether a service's own command has to wait: commands run in the order of `depends_on`, except in a cycle.
   public func awaitsEarlierCommand(_ name: ServiceName) -> Bool {
-    guard let wait = services[name]?.wait, services[name]?.specification.dependencies != nil else { return false }
+    guard let wait = services[name]?.wait, services[name]?.specification.dependencies != nil else {
+      return false
+    }
     return wait.deployment != nil
       || wait.services.map(name.sibling).contains { depends(name, on: $0) && !depends($0, on: name) }
   }
 
   /// Whether any service waits for the end of a run of `docker stack deploy`.
-  public func awaits(deployment: UInt64) -> Bool { services.values.contains { $0.wait?.deployment == deployment } }
+  public func awaits(deployment: UInt64) -> Bool {
+    services.values.contains { $0.wait?.deployment == deployment }
+  }
 
   private func owesCommand(_ name: ServiceName) -> Bool {
-    services[name]?.gate != .open && latestRun(.before, of: name).map { $0.phase.isActive || $0.hasFailed } == true
+    services[name]?.gate != .open
+      && latestRun(.before, of: name).map { $0.phase.isActive || $0.hasFailed } == true
   }
 
   /// Whether the other's command, as it is deployed now, prepares this service's version.
@@ -57,7 +64,9 @@ extension State {
   private func depends(_ name: ServiceName, on other: ServiceName) -> Bool {
     var (reached, open) = (Set<String>(), [name.service])
     while let next = open.popLast() {
-      open += (services[name.sibling(next)]?.specification.dependencies ?? []).filter { reached.insert($0).inserted }
+      open += (services[name.sibling(next)]?.specification.dependencies ?? []).filter {
+        reached.insert($0).inserted
+      }
     }
     return reached.contains(other.service)
   }
@@ -79,7 +88,9 @@ extension State {
     for name in names {
       guard var service = services[name] else { continue }
       let old = former[name]
-      guard old?.gate != .open || old?.specification.template != service.specification.template else { continue }
+      guard old?.gate != .open || old?.specification.template != service.specification.template else {
+        continue
+      }
       let isFirst = old?.isJob != service.isJob || old?.gate == .beforeFirstVersion
       let serving = service.previousRevision.flatMap(service.template(of:))
       var wait = service.wait ?? UpdateWait()
@@ -90,7 +101,8 @@ extension State {
         guard other != name, follows(name, other) else { return false }
         if depends(name, on: other) { return true }
         // The command may need a service that its own depends on, and no earlier version serves it.
-        return isFirst ? !depends(other, on: name) : serving?.imageKey != service.specification.template.imageKey
+        return isFirst
+          ? !depends(other, on: name) : serving?.imageKey != service.specification.template.imageKey
       }
       wait.services = Set(wait.services + awaited.map(\.service)).sorted()
       // `recordUpdateWaits` ends a wait that is over.
@@ -110,7 +122,8 @@ extension State {
   ) -> Bool {
     names.contains {
       $0 != name
-        && (former[$0]?.specification.updateCommands?.before != nil || former[$0]?.imageName == former[name]?.imageName)
+        && (former[$0]?.specification.updateCommands?.before != nil
+          || former[$0]?.imageName == former[name]?.imageName)
     }
   }
 
@@ -128,14 +141,16 @@ extension State {
       wait.services.removeAll {
         let other = name.sibling($0)
         // Without a run, its label was removed.
-        return services.has(other) && follows(name, other) && latestRun(.before, of: other)?.phase ?? .succeeded == .succeeded
+        return services.has(other) && follows(name, other)
+          && latestRun(.before, of: other)?.phase ?? .succeeded == .succeeded
       }
       services.update(name) { $0.wait = wait.isOver ? nil : wait }
       // The failure of its own command has paused it.
       guard latestRun(.before, of: name)?.hasFailed != true else { continue }
       let (standing, owesOwn) = (updateWait(of: name), owesCommand(name))
       services.update(name) { service in
-        service.rollout?.phase = standing.flatMap { $0.isStuck ? .paused(reason: $0.reason) : nil } ?? .updating
+        service.rollout?.phase =
+          standing.flatMap { $0.isStuck ? .paused(reason: $0.reason) : nil } ?? .updating
         if !owesOwn { service.openGate() }
       }
     }

@@ -9,11 +9,16 @@ extension Controllers {
     let services = input.state.services
     var seen: [UInt64] = []
     for place in services.values.indices {
-      guard let deployment = services.values[place].wait?.deployment, !seen.contains(deployment) else { continue }
+      guard let deployment = services.values[place].wait?.deployment, !seen.contains(deployment) else {
+        continue
+      }
       seen.append(deployment)
       let stack = services.keys[place].stack
-      let written = services.keys.filter { $0.stack == stack }.compactMap(input.state.version(ofService:)).max()
-      if timers.hasHeld(.deploymentSilent(deployment, since: written ?? 0), for: UpdateWait.deploymentSilence, &pass) {
+      let written = services.keys.filter { $0.stack == stack }.compactMap(input.state.version(ofService:))
+        .max()
+      if timers.hasHeld(
+        .deploymentSilent(deployment, since: written ?? 0), for: UpdateWait.deploymentSilence, &pass)
+      {
         pass.propose(.endDeployment(deployment, stack: stack))
       }
     }

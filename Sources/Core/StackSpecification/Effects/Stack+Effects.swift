@@ -36,7 +36,9 @@ extension Service {
   /// Excludes the effects of its template, and its hosts.
   package var effects: [StackEffect] {
     // An update command reaches what the template does.
-    _ = Service.init(name:template:mode:placement:restart:update:rollback:labels:endpoint:job:updateCommands:dependencies:)
+    _ =
+      Service.init(
+        name:template:mode:placement:restart:update:rollback:labels:endpoint:job:updateCommands:dependencies:)
     return labels.compactMap { ServiceLabel.effect(of: $0, on: self) } + routeSecretEffects
       + (endpoint?.aliases ?? []).map { .network($0.network) }
       + internalNetworks.map { StackEffect.isolatesNetwork($0) }

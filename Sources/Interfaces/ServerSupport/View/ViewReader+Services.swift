@@ -17,7 +17,9 @@ extension ViewReader {
       desired: state.desiredTasks(of: service), serving: tasks.count { isReady($0, service) },
       converged: isConverged(name, service), rollout: service.rollout.map(RolloutStatus.init),
       tasks: tasks.map { self.status(of: $0, service) }, pin: pin(of: name, service))
-    if let reason = status.rollout?.reason ?? state.updateWait(of: name)?.reason { status.rollout?.reason = disclose(reason, ofStack: name.stack) }
+    if let reason = status.rollout?.reason ?? state.updateWait(of: name)?.reason {
+      status.rollout?.reason = disclose(reason, ofStack: name.stack)
+    }
     status.volumeObstacle = volumeObstacle(of: name, in: state)
     if let job = job(name) {
       (status.job, status.serving) = (job, 0)

@@ -30,7 +30,9 @@ extension SwarmView {
 
   /// None for a task that the state has.
   func nodes(toAskForTask text: String) -> [String] {
-    if state.tasks.values.contains(where: { $0.id.description == text || $0.containerName == text }) { return [] }
+    if state.tasks.values.contains(where: { $0.id.description == text || $0.containerName == text }) {
+      return []
+    }
     return state.nodes.values.filter { $0.health == .ready }.map(\.name)
   }
 

@@ -21,7 +21,9 @@ extension SwarmView {
     guard job.runsOnDeploy, let run = currentRun(of: name) else {
       return JSON(["State": "completed", "Message": "the job runs on its schedule or events"])
     }
-    if let wait = state.updateWait(of: name), wait.isStuck { return ["State": "paused", "Message": wait.reason] }
+    if let wait = state.updateWait(of: name), wait.isStuck {
+      return ["State": "paused", "Message": wait.reason]
+    }
     if run.phase.isActive { return nil }
     let message = "run \(run.number): \(run.phase); see `tercet job history \(name)`"
     return JSON(["State": run.phase == .succeeded ? "completed" : "paused", "Message": message])

@@ -93,7 +93,8 @@ extension ClusterSimulation {
     } else if !isDrawn, let open = serving.first(where: { machines[$0].process?.hold.plan?.closed == [] }) {
       violate(
         .plannedStopsAreHeld,
-        "\(machines[index].name) stops the primary of \(name) while \(machines[open].name) still connects to it")
+        "\(machines[index].name) stops the primary of \(name) while \(machines[open].name) still connects to it"
+      )
     } else if !serving.isEmpty {
       counters[.holds] += 1
     }

@@ -53,7 +53,9 @@ extension ClusterSimulation {
       stack.services[place].updateCommands = UpdateCommands(before: ["migrate"], after: ["upgrade"])
       guard updateCommands?.hasDependent == true else { continue }
       var dependent = stack.services[place]
-      (dependent.name, dependent.mode, dependent.updateCommands) = (ExampleStack.dependent.service, .global, nil)
+      (dependent.name, dependent.mode, dependent.updateCommands) = (
+        ExampleStack.dependent.service, .global, nil
+      )
       dependent.template.image = Self.dependentPrefix + dependent.template.image
       dependent.template.ports = [Port(target: 6060, published: 6060)]
       (dependent.endpoint, dependent.labels, dependent.dependencies) = (nil, [], [ExampleStack.web.service])
@@ -67,7 +69,8 @@ extension ClusterSimulation {
   mutating func noteForUpdateCommands(_ launch: TaskLaunch, on index: Int) {
     let (task, image) = (launch.task, launch.template.image)
     guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
-    let release = task.service == ExampleStack.dependent ? String(image.dropFirst(Self.dependentPrefix.count)) : image
+    let release =
+      task.service == ExampleStack.dependent ? String(image.dropFirst(Self.dependentPrefix.count)) : image
     if ExampleStack.releasedTogether.contains(task.service),
       updateCommands?.succeeded.contains(.init(stage: .before, image: release)) == false
     {

@@ -114,7 +114,8 @@ struct RequestHolds: Sendable {
       let id = hold.stop.id
       let databaseRoute = state.databases[name].flatMap { route(of: $0, state, balancing) }
       let database = databaseRoute?.name
-      closed.append(hold.stop.phase == .draining ? nil : databaseRoute?.addresses(ofPrimary: id.isPrimary) ?? [])
+      closed.append(
+        hold.stop.phase == .draining ? nil : databaseRoute?.addresses(ofPrimary: id.isPrimary) ?? [])
       // Addresses are reused, so an observation for an earlier stop says nothing.
       let isRecent = observation?.plan.stops.contains { $0.id == id } == true
       let clients = (isRecent ? observation?.clients ?? [] : []).filter {
@@ -153,7 +154,8 @@ struct RequestHolds: Sendable {
         (report.holds[place].running, report.holds[place].isClosed) = (0, true)
       } else if let observation, observation.plan == next {
         report.holds[place].running = names.reduce(0) { $0 + (observation.running[$1] ?? 0) }
-        report.holds[place].isClosed = closed[place]?.contains(where: observation.withNewSessions.contains) == false
+        report.holds[place].isClosed =
+          closed[place]?.contains(where: observation.withNewSessions.contains) == false
       }
     }
   }

@@ -1,0 +1,206 @@
+import Cluster
+import Control
+import Raft
+import Testing
+
+@Suite("Services that wait for another one's command")
+struct UpdateWaitTests {
+  private var scene = Scene(nodes: ["a1", "b1"])
+
+  init() { scene.accept(.raise(.current)) }
+
+  private func name(_ service: String) -> ServiceName { ServiceName(stack: "shop", service: service) }
+
+  private func service(_ name: String, _ image: String, migrates: Bool = false, after: [String]? = nil)
+    -> Service
+  {
+    let policy = UpdatePolicy(monitor: .seconds(1), order: .startFirst)
+    var service = Service(name: name, template: TaskTemplate(image: image), update: policy, rollback: policy)
+    (service.updateCommands, service.dependencies) = (
+      migrates ? UpdateCommands(before: ["migrate"]) : nil, after
+    )
+    return service
+  }
+
+  private func web(_ version: Int) -> Service { service("web", "app:\(version)", migrates: true) }
+  private func worker(_ version: Int) -> Service { service("worker", "app:\(version)") }
+
+  /// Such as `web=1 worker=1`: each running task with its image's tag. A command is `web!`.
+  private var running: String {
+    let state = scene.state
+    let tasks = state.tasks.values.filter { !$0.isDone }.map { task -> String in
+      let image = state.services[task.service]?.template(of: task.revision)?.image ?? ""
+      let name = state.updatedService(of: task.service).map { $0.service + "!" } ?? task.service.service
+      return "\(name)=\(image.suffix(1))"
+    }
+    return tasks.sorted().joined(separator: " ")
+  }
+
+  private func isPaused(_ service: String) -> Bool {
+    scene.state.services[name(service)]?.rollout?.isPaused == true
+  }
+
+  /// Lets the controllers act second by second, while every task serves. No decision may be refused.
+  private mutating func pass(_ seconds: Int = 3) {
+    for _ in 0..<seconds {
+      scene.pass(.seconds(1))
+      for _ in 0..<10 {
+        for task in scene.state.tasks.keys where scene.phases[task] == nil { scene.phases[task] = .serving }
+        for intent in scene.reconcile() { #expect(!scene.apply(intent).isRefused, "\(intent.summary)") }
+      }
+    }
+  }
+
+  private mutating func submit(_ intent: Intent) {
+    scene.accept(intent)
+    pass()
+  }
+
+  private mutating func deploy(_ services: Service...) {
+    submit(.deploy(Stack(name: "shop", services: services)))
+  }
+
+  /// As Docker's client does.
+  private mutating func write(_ service: Service, in deployment: UInt64? = nil) {
+    var edit = Edit(
+      .service(service, stack: "shop", login: nil, restarts: false),
+      version: scene.state.version(ofService: name(service.name)), document: "{}")
+    edit.deployment = deployment
+    submit(.edit(edit))
+  }
+
+  private mutating func end(_ job: String = "web-before-update", succeeded: Bool = true) {
+    for task in scene.state.tasks(of: name(job)) where !task.isDone {
+      scene.phases[task.id] = .ended(succeeded: succeeded, message: "code 3")
+    }
+    pass()
+  }
+
+  private mutating func failSecondVersion() {
+    deploy(web(1), worker(1))
+    end()
+    deploy(web(2), worker(2))
+    end(succeeded: false)
+  }
+
+  @Test("the same image waits, and so does `depends_on`, also through another service; the rest does not")
+  mutating func selection() {
+    for (version, meanwhile) in [(1, "cache=1 web!=1"), (2, "cache=2 far=1 mail=1 web!=2 web=1 worker=1")] {
+      deploy(
+        web(version), service("worker", "docker.io/library/app:\(version)"),
+        service("cache", "cache:\(version)"),
+        service("mail", "mail:\(version)", after: ["web"]), service("far", "far:\(version)", after: ["mail"]))
+      #expect(running == meanwhile)
+      end()
+    }
+    #expect(running == "cache=2 far=2 mail=2 web=2 worker=2")
+  }
+
+  @Test(
+    "after a failure the old version is kept up, until the command is repeated", arguments: [true, false])
+  mutating func failure(deploysAgain: Bool) {
+    failSecondVersion()
+    submit(.restart(name("worker")))
+    write(worker(2))
+    submit(.scale(name("worker"), replicas: 2))
+    #expect(running == "web=1 worker=1 worker=1" && isPaused("worker"))
+    submit(.scale(name("worker"), replicas: 1))
+    if deploysAgain { deploy(web(2), worker(2)) } else { submit(.job(name("web-before-update"), .run)) }
+    #expect(running == "web!=2 web=1 worker=1" && !isPaused("worker"))
+    end()
+    #expect(running == "web=2 worker=2")
+  }
+
+  @Test("a rollback takes the waiting services along, and a new one does not start")
+  mutating func rollback() {
+    failSecondVersion()
+    deploy(web(2), worker(2), service("new", "app:2"))
+    end(succeeded: false)
+    submit(.rollBack(.web))
+    #expect(running == "web=1 worker=1" && !isPaused("worker") && isPaused("new"))
+    #expect(scene.apply(.rollBack(name("worker"))).isRefused)
+  }
+
+  @Test(
+    "neither another image's command nor the removal of its service ends a wait", arguments: [true, false])
+  mutating func takenBack(isRemoved: Bool) {
+    failSecondVersion()
+    if isRemoved { submit(.edit(Edit(.removeService(.web)))) } else { write(web(1)) }
+    end()
+    #expect(running.hasSuffix("worker=1") && isPaused("worker"))
+    deploy(service("web", "app:2"), worker(2))
+    #expect(running == "web=2 worker=2")
+  }
+
+  @Test("commands run in the order of `depends_on`, and together in a cycle", arguments: [true, false])
+  mutating func order(isCycle: Bool) {
+    deploy(
+      service("api", "app:1", migrates: true, after: ["web"]),
+      service("web", "app:1", migrates: true, after: isCycle ? ["api"] : nil))
+    #expect(running == (isCycle ? "api!=1 web!=1" : "web!=1"))
+    end()
+    #expect(running == "api!=1")
+    end("api-before-update")
+    #expect(running == "api=1 web=1")
+  }
+
+  @Test("a service that the command may need starts at the first deploy, and waits at later ones")
+  mutating func needed() {
+    for (version, meanwhile) in [(1, "web!=1 worker=1"), (2, "web!=2 web=1 worker=1")] {
+      deploy(service("web", "app:\(version)", migrates: true, after: ["worker"]), worker(version))
+      #expect(running == meanwhile)
+      end()
+    }
+  }
+
+  @Test("a job's deploy waits and is rolled back without a run, and other runs take the old version")
+  mutating func jobs() {
+    for version in 1...3 {
+      var (once, report) = (service("once", "app:\(version)"), service("report", "app:\(version)"))
+      (once.job, report.job) = (Job(runsOnDeploy: true), Job())
+      deploy(web(version), once, report)
+      submit(.job(name("report"), .run))
+      #expect(running == (version == 1 ? "web!=1" : "report=1 web!=\(version) web=1"))
+      end(succeeded: version == 1)
+      #expect(running == (version == 1 ? "once=1 report=1 web=1" : "report=1 web=1"))
+      end("once")
+      end("report")
+    }
+    submit(.rollBack(.web))
+    #expect(running == "web=1" && scene.state.jobs[name("once")]?.activeRuns.isEmpty == true)
+  }
+
+  @Test("`docker stack deploy` may write the services in either order", arguments: [true, false])
+  mutating func docker(isWebFirst: Bool) {
+    for (version, meanwhile) in [(1, "web!=1"), (2, "web!=2 web=1 worker=1")] {
+      for service in isWebFirst ? [web(version), worker(version)] : [worker(version), web(version)] {
+        write(service, in: 7)
+      }
+      submit(.endDeployment(7, stack: "shop"))
+      #expect(running == meanwhile)
+      end()
+    }
+    #expect(running == "web=2 worker=2")
+  }
+
+  @Test("the leader ends a `docker stack deploy` that has fallen silent")
+  mutating func silence() {
+    write(worker(1), in: 7)
+    pass(20)
+    write(service("cache", "cache:1"), in: 7)
+    pass(20)
+    #expect(scene.apply(.endDeployment(8, stack: "shop")) == .unchanged && running == "")
+    pass(10)
+    #expect(running == "cache=1 worker=1")
+  }
+
+  @Test("beside an older manager, `depends_on` is accepted and nothing waits")
+  mutating func olderLevel() {
+    scene = Scene(nodes: ["a1", "b1"])
+    scene.accept(.raise(.runsUpdateCommands))
+    let stack = Stack(name: "shop", services: [web(1), service("worker", "app:1", after: ["web"])])
+    let intent = Intent.deploy(stack).adapted(to: .runsUpdateCommands)
+    submit(intent)
+    #expect(intent.requiredLevel == .runsUpdateCommands && running == "web!=1 worker=1")
+  }
+}
