@@ -68,7 +68,8 @@ def arguments(stack, *files):
 
 def site(*overrides):
     """The tutorial's stack without its backup, and with an ingress."""
-    text = TUTORIAL.partition("    backup:")[0].replace("www.example.org", SITE).replace("${DB_PASSWORD:?}", "change-me")
+    text = TUTORIAL.partition("    backup:")[0].replace("www.example.org", SITE)
+    text = text.replace("${DB_PASSWORD:?}", "change-me")
     text += f"x-ingress: {{address: [{INGRESS[0]}/24, '{INGRESS[1]}/64']}}\n"
     return arguments("site", stack_file(text), issuer_override("web"), *map(stack_file, overrides))
 
