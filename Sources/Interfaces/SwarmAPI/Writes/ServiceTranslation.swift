@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import Manager
 internal import NIOHTTP1
 internal import StackFile
 
