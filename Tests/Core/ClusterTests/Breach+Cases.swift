@@ -33,6 +33,9 @@ extension Breach {
     Breach("a port has one owner, unless all its owners have it as a host port") {
       $0.databases["db"]?.specification.port = 80
     },
+    Breach("a route shares its ports and its host with no other owner") {
+      $0.services[shopWeb]?.specification.setRoutes([HostRoute(host: "a.test", port: 80)])
+    },
     Breach("a service is stored under its name") { $0.services[shopWeb]?.specification.name = "www" },
     Breach("a service's replicas stay within their limit") {
       $0.services[shopWeb]?.specification.mode = .replicated(-1)

@@ -7,7 +7,17 @@ extension RandomValues {
     certificate.authority = optional { $0.text() }
     certificate.dns = optional { $0.dnsChallenge() }
     certificate.keys = optional { $0.certificateKeys() }
+    certificate.isForRoute = bool() ? true : nil
     return certificate
+  }
+
+  mutating func hostRoute() -> HostRoute { HostRoute(host: text(), path: text(), port: int()) }
+
+  mutating func routeTLS() -> RouteTLS {
+    var settings = RouteTLS()
+    (settings.pair, settings.email) = (texts(), text())
+    (settings.directory, settings.authority) = (optional { $0.text() }, optional { $0.text() })
+    return settings
   }
 
   private mutating func dnsChallenge() -> DNSChallenge {
@@ -45,6 +55,8 @@ extension RandomValues {
     state.order?.omittedDomains = omitted
     (state.isAccountRetired, state.advisedMilliseconds) = (bool(), optional { $0.int64() })
     (state.failedDomains, state.lapsedDomains, state.issuerDelayMilliseconds) = (texts(), texts(), int64())
+    state.pair = optional { CertificatePair(chain: $0.secretContent(), key: $0.secretContent()) }
+    state.isStandIn = bool()
     return state
   }
 

@@ -47,6 +47,8 @@ extension RandomValues {
     endpoint.resolvesToTasks = bool()
     endpoint.httpPorts = list { $0.int() }
     endpoint.tcpPorts = list { $0.int() }
+    endpoint.routes = optional { [$0.hostRoute()] + $0.list { $0.hostRoute() } }
+    endpoint.routeTLS = optional { $0.routeTLS() }
     endpoint.internalNetworks = optional { [$0.text()] + $0.texts() }
     return endpoint
   }

@@ -16,6 +16,7 @@ extension RandomValues {
     (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
     report.ingresses = list { $0.ingressReport() }
     report.guardKey = octets()
+    report.routes = list { $0.uint() }
     (report.lacksEngine, report.challenges) = (bool(), list { $0.uint() })
     report.unheard = optional { $0.texts() }
     report.markedVolumes = list { $0.volumeConfirmation() }

@@ -29,7 +29,9 @@ extension RandomValues {
   }
 
   mutating func revision() -> ServiceState.Revision {
-    ServiceState.Revision(number: uint(), template: template())
+    var revision = ServiceState.Revision(number: uint(), template: template())
+    revision.routes = list { $0.hostRoute() }
+    return revision
   }
 
   mutating func rollout() -> Rollout {

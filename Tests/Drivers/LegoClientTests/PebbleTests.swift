@@ -24,6 +24,15 @@ struct PebbleTests {
     }
   }
 
+  @Test("a route's certificate needs no email address")
+  func withoutContact() async throws {
+    try await TestIssuer.with { issuer in
+      var certificate = try issuer.certificate(["a.test"])
+      (certificate.specification.isForRoute, certificate.specification.email) = (true, "")
+      #expect(try await issuer.order(certificate, with: issuer.lego()).leaf.domains == ["a.test"])
+    }
+  }
+
   @Test("a failure names the domains at fault, and an order without them succeeds")
   func failingDomain() async throws {
     try await TestIssuer.with { issuer in

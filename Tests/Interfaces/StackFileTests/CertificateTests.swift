@@ -20,11 +20,11 @@ struct CertificateTests {
   func reads() throws {
     let (stack, warnings) = try parse(
       yaml(
-        "domains: [WWW.a.test., '*.b.test', www.a.test], email: a@a.test, directory: 'https://issuer.test:14000/dir', "
+        "domains: [WWW.a.test., '*.bücher.test', www.a.test], email: a@a.test, directory: 'https://issuer.test:14000/dir', "
           + "dns: {provider: pdns, environment: [PDNS_TTL=60], secrets: {PDNS_API_KEY: token}, resolvers: 10.0.0.1}"
       ))
     let site = try #require(stack.certificates?.first)
-    #expect(warnings.isEmpty && site.domains == ["www.a.test", "*.b.test"])
+    #expect(warnings.isEmpty && site.domains == ["www.a.test", "*.xn--bcher-kva.test"])
     #expect(
       site.dns?.secrets == [Setting("PDNS_API_KEY", "shop_token")] && site.dns?.resolvers == ["10.0.0.1"])
     #expect(stack.services[0].template.secrets?.map(\.id.name) == ["shop_site.crt", "shop_site.key"])
@@ -39,7 +39,7 @@ struct CertificateTests {
       ("domains: ['https://a.test'], email: a@a.test", "without scheme"),
       ("domains: 'a.test, b.test', email: a@a.test", "in each item"),
       ("domains: ['*.a.test'], email: a@a.test", "needs the DNS challenge"),
-      ("domains: [bücher.test], email: a@a.test", "Punycode"),
+      ("domains: [☃.test], email: a@a.test", "Punycode"),
       ("domains: [10.0.0.1], email: a@a.test", "address"),
       ("domains: [a.test], email: 'A <a@a.test>'", "plain address"),
       ("domains: [a.test], email: a@a.test, directory: 'http://issuer.test'", "https URL"),

@@ -133,6 +133,9 @@ struct ScenarioParser {
       throw line.error(at: column, "`\(setting.key.rawValue)` is set twice")
     }
     scenario.settings.append(setting)
+    if Set(scenario.settings.map(\.key)).isSuperset(of: [.routes, .certificate]) {
+      throw line.error(at: column, "`routes` and `certificate` both need port 443", remedy: "set only one")
+    }
   }
 
   private mutating func readStep(

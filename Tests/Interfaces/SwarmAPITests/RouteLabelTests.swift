@@ -1,0 +1,26 @@
+import Cluster
+import Manager
+import Testing
+
+@testable import SwarmAPI
+
+@Suite("Routes from Docker's clients")
+struct RouteLabelTests {
+  @Test("a client changes routes by their labels, and a scale keeps them")
+  func labels() throws {
+    var scene = Scene.writable
+    let file = """
+      services: {web: {image: web, deploy: {labels: {tercet.route: "a.test:80", note: "crt,key"}}}}
+      secrets: {crt: {content: chain}, key: {content: key, name: key}}
+      """
+    for (name, _) in scene.view.state.publishers(ofStack: nil) { scene.apply(.edit(Edit(.removeService(name)))) }
+    try scene.deploy(file: file, as: "site")
+    try scene.update("/services/site_web") { $0.replacing("a.test", with: "b.test") }
+    #expect(scene.view.state.certificates.keys == ["site/b.test"])
+    try scene.update("/services/site_web") { $0.replacing("note", with: "tercet.route.certificate") }
+    try scene.update("/services/site_web") { $0.replacing(#""Replicas":1"#, with: #""Replicas":2"#) }
+    let service = try scene.service("site/web")
+    #expect(service.routes.map(\.host) == ["b.test"] && service.routeTLS?.pair == ["site_crt", "key"])
+    #expect(service.mode == .replicated(2) && scene.view.state.certificates.isEmpty)
+  }
+}
