@@ -159,8 +159,7 @@ struct RouteReader {
 
   private static func checkListeners(in stack: Stack, at place: Element) {
     for service in stack.services {
-      for port in service.template.ports
-      where port.transport == .tcp && HostRoute.listeners.contains(port.published) {
+      for port in service.template.ports where port.isNeededByRoutes {
         place.error(
           "routes need port \(port.published), which `\(service.name)` publishes",
           remedy: "remove it from `ports`; a route needs no published port")

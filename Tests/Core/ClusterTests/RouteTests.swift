@@ -28,7 +28,9 @@ struct RouteTests {
     stack.services[0].setRoutes(hosts.map { HostRoute(host: $0, port: port) })
     stack.services[0].endpoint?.routeTLS = settings
     if let domain {
-      stack.certificates = [.init(name: "all", domains: [domain], email: "a@a.test", directory: Self.directory)]
+      stack.certificates = [
+        .init(name: "all", domains: [domain], email: "a@a.test", directory: Self.directory)
+      ]
       stack.certificates?[0].dns = DNSChallenge(provider: "pdns")
     }
     return stack
@@ -70,7 +72,8 @@ struct RouteTests {
   /// Empty if the intent would be accepted.
   private func refusal(_ intent: Intent, by name: String = "ana") -> String {
     var copy = replica
-    let proposal = Proposal(request: nil, origin: "operator/\(name)", wallClockMilliseconds: 1, intent: intent)
+    let proposal = Proposal(
+      request: nil, origin: "operator/\(name)", wallClockMilliseconds: 1, intent: intent)
     guard case .refused(let reason) = copy.apply(proposal).outcome else { return "" }
     #expect(copy.state.services == state.services && copy.state.certificates == state.certificates)
     return reason
@@ -80,7 +83,7 @@ struct RouteTests {
     .edit(Edit(.service(stack.services[0], stack: stack.name, login: nil, restarts: false), document: "{}"))
   }
 
-  @Test("each host gets a certificate of its own, which is no secret and goes with its route")
+  @Test("each host gets a certificate of its own, which is no secret and goes with its stack")
   mutating func ordered() {
     replica.accept(.deploy(site(hosts: ["a.test", "www.a.test"])))
     issue(1)
@@ -89,11 +92,25 @@ struct RouteTests {
     #expect(served == ["chain 1"] && state.certificates.keys == ["shop/www.a.test"])
     #expect(replica.apply(.deploy(site())) == .unchanged)
     #expect(state.services[shopWeb]?.revisions.count == 1)
-    for removal in [Intent.deploy(shop()), .remove(stack: "shop"), .edit(Edit(.removeService(shopWeb)))] {
+    for removal in [Intent.remove(stack: "shop"), .edit(Edit(.removeService(shopWeb)))] {
       var copy = replica
       copy.accept(removal)
       #expect(copy.state.certificates.isEmpty)
     }
+  }
+
+  @Test("a route that returns needs no order, unless another stack has had the host")
+  mutating func returning() {
+    replica.accept(.deploy(site()))
+    issue(1)
+    #expect(refusal(.deploy(shop()), by: "ci") == "")
+    replica.accept(.deploy(shop()))
+    #expect(
+      state.httpChallenges.isEmpty && state.certificates.values[0].nextOrderMilliseconds(at: 8_000) == nil)
+    replica.accept(.deploy(site()))
+    #expect(served == ["chain 1"] && state.certificates.values[0].nextOrderMilliseconds(at: 1_000) == 6_000)
+    replica.accept(.deploy(shop()), .deploy(site("blog")))
+    #expect(served == [nil] && state.certificates.keys == ["blog/www.a.test"])
   }
 
   @Test("visitors never get a self-signed certificate while its origin changes")
@@ -172,9 +189,27 @@ struct RouteTests {
     replica.accept(.deploy(site(hosts: ["a.test", "b.test"])))
     let old = state.appliedIndex
     replica.accept(.deploy(site(hosts: ["b.test", "c.test"], port: 90, image: "web:2")))
-    #expect(WorkerProjection(state).state(for: "a").services[shopWeb]?.balancedPorts(of: old).map(\.target) == [80])
+    #expect(
+      WorkerProjection(state).state(for: "a").services[shopWeb]?.balancedPorts(of: old).map(\.target) == [80])
     replica.accept(.deploy(site("blog", hosts: ["a.test"])), .rollBack(shopWeb))
     #expect(state.services[shopWeb]?.specification == site(hosts: ["b.test", "c.test"]).services[0])
+  }
+
+  @Test("a change of a port alone is rolled out, and each route can return to its own")
+  mutating func portChange() {
+    var first = site()
+    first.services[0].setRoutes([.init(host: "a.test", port: 80), .init(host: "b.test", port: 90)])
+    replica.accept(.deploy(first), .deploy(site(hosts: ["a.test", "b.test"])), .rollBack(shopWeb))
+    #expect(state.services[shopWeb]?.specification == first.services[0])
+  }
+
+  @Test("a service that has replaced port 80 by a route can roll back")
+  mutating func migration() {
+    let published = shop(template(published: 80))
+    replica.accept(.deploy(published), .deploy(site()))
+    #expect(state.services[shopWeb]?.balancedPorts(of: state.appliedIndex - 1).map(\.target) == [80])
+    replica.accept(.rollBack(shopWeb))
+    #expect(state.services[shopWeb]?.specification == published.services[0] && state.certificates.isEmpty)
   }
 
   @Test("a rollback does not take port 443 from the routes")
@@ -229,7 +264,8 @@ struct RouteTests {
     var stack = shop(template(published: 443))
     stack.services[0].labels = [Setting("tercet.route", "a.test:80")]
     #expect(
-      refusal(.deploy(stack), by: "ci").hasSuffix("the unknown label tercet.route needs a privileged deployer"))
+      refusal(.deploy(stack), by: "ci").hasSuffix(
+        "the unknown label tercet.route needs a privileged deployer"))
     replica.accept(.deploy(stack), .raise(.current))
     #expect(state.routedHosts.isEmpty && state.certificates.isEmpty)
     #expect([Intent.deploy(site()), edit(site())].allSatisfy { $0.requiredLevel == .routesHosts })

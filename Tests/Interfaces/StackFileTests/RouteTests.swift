@@ -30,7 +30,8 @@ struct RouteTests {
     "a bad route is one error at its label, with a remedy",
     arguments: [
       ("a.org", "port last"), ("a.org:80/api", "port last"), ("https://a.org:80", "scheme"),
-      ("a.org:443:80", "only the container's port"), ("a.org:80;b.org:80", "commas"), ("a.org:0", "1 to 65535"),
+      ("a.org:443:80", "only the container's port"), ("a.org:80;b.org:80", "commas"),
+      ("a.org:0", "1 to 65535"),
       ("*.a.org:80", "wildcard"), ("10.0.0.1:80", "not an address"), ("[::1]:80", "not an address"),
       (":80", "full host"), ("localhost:80", "full host"), ("a_b.org:80", "full host"),
       ("a\u{200b}.org:80", "full host"), (String(repeating: "ü", count: 70) + ".org:80", "full host"),
@@ -55,7 +56,9 @@ struct RouteTests {
       (file(labels("a.org:80", "tercet.route.authority: none")), "not defined"),
       (file(labels((0...1_000).map { "h\($0).org:80" }.joined(separator: ","))), "at most 1000"),
     ]
-    for (text, message) in cases { #expect(errors(text).contains { $0.contains(message) }, "\(errors(text))") }
+    for (text, message) in cases {
+      #expect(errors(text).contains { $0.contains(message) }, "\(errors(text))")
+    }
   }
 
   @Test("Let's Encrypt is the issuer only where it can be meant")

@@ -13,7 +13,9 @@ struct RouteLabelTests {
       services: {web: {image: web, deploy: {labels: {tercet.route: "a.test:80", note: "crt,key"}}}}
       secrets: {crt: {content: chain}, key: {content: key, name: key}}
       """
-    for (name, _) in scene.view.state.publishers(ofStack: nil) { scene.apply(.edit(Edit(.removeService(name)))) }
+    for (name, _) in scene.view.state.publishers(ofStack: nil) {
+      scene.apply(.edit(Edit(.removeService(name))))
+    }
     try scene.deploy(file: file, as: "site")
     try scene.update("/services/site_web") { $0.replacing("a.test", with: "b.test") }
     #expect(scene.view.state.certificates.keys == ["site/b.test"])

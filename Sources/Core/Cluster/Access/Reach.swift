@@ -59,7 +59,9 @@ struct Reach {
     for host in state.routedHosts(ofStack: stack) {
       desired += Self.items([.route(host: host.host, host.settings)], of: "route \(host.host)")
     }
-    for certificate in state.certificates.values.filter({ $0.stack == stack }).map(\.specification) {
+    for certificate in state.certificates.values.filter({ $0.stack == stack && !$0.isStandIn }).map(
+      \.specification)
+    {
       let effects = certificate.effects { state.secrets[$0]?.current }
       desired += Self.items(effects, of: "certificate \(certificate.name)")
     }

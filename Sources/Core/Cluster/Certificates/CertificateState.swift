@@ -47,7 +47,8 @@ public struct CertificateState: Hashable, Sendable {
   public var issuerDelayMilliseconds: Int64 = 0
   /// A route's certificate has its chain and key here, where no service can mount them.
   public var pair: CertificatePair?
-  /// It is not ordered, and only keeps a host's former pair until an entry of `x-certificates` is issued for it.
+  /// It is not ordered, and only keeps a host's former pair: until an entry of `x-certificates` is issued for the
+  /// host, or in case its route returns.
   public var isStandIn = false
 
   package init(_ specification: CertificateSpecification, stack: String) {

@@ -89,7 +89,7 @@ package struct NetworkPlanner: Equatable, Sendable {
       databasePorts: state.databasePorts, confinesTraffic: state.confinesTraffic)
   }
 
-  /// As in Swarm, where a published port puts the task on `ingress`, which is not internal.
+  /// As in Swarm, where a published port puts the task on `ingress`, which is not internal. A route counts as one.
   private func isIsolated(_ id: TaskID, _ attachment: NetworkAttachment) -> Bool {
     guard attachment.networks.allSatisfy(network.internalNetworks.contains), !attachment.networks.isEmpty
     else {
@@ -98,6 +98,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     let ports =
       template(of: id)?.ports ?? state.services[attachment.service]?.specification.template.ports
     return ports?.contains { $0.mode == .balanced } != true
+      && state.services[attachment.service]?.specification.routes.isEmpty != false
   }
 
   private func attachments(thatAre condition: Health) -> SortedMap<ServiceName, [NetworkAttachment]> {

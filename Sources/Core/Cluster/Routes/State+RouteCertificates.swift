@@ -12,7 +12,9 @@ extension State {
     let declared = declaredCertificates
     var trusted = SortedMap<String, CertificatePair>()
     for host in old.routedHosts(ofStack: stack) { trusted[host.host] = old.trustedPair(of: host) }
-    var kept: Set<String> = []
+    certificates.removeAll {
+      $1.stack == stack && $1.isStandIn && $1.issued?.notAfterMilliseconds ?? .max < time
+    }
     for host in routedHosts(ofStack: stack) where host.settings.pair.isEmpty {
       let (name, entry) = (host.certificateName, declared.best(for: host))
       let isNameTaken = certificates[name]?.isForRoute == false
@@ -20,7 +22,10 @@ extension State {
       if let entry {
         guard entry.specification.directory != nil, !entry.isIssued(for: host.host), trusted.has(host.host),
           !isNameTaken
-        else { continue }
+        else {
+          if !isNameTaken { certificates[name] = nil }
+          continue
+        }
         specification.directory = nil
       }
       guard !isNameTaken else { return "certificate \(name) does not cover the host of that name; rename it" }
@@ -32,10 +37,26 @@ extension State {
         certificate.pair = trusted[host.host]
       }
       declare(specification, as: certificate, at: index, time: time)
-      kept.insert(name)
     }
-    certificates.removeAll { $1.stack == stack && $1.isForRoute && !kept.contains($0) }
+    retireUnusedCertificates()
     return nil
+  }
+
+  /// An issued certificate outlasts its route, without renewals, unless another stack takes the host. Docker's client
+  /// moves a host between services in two steps, and issuers allow few orders for one name.
+  mutating func retireUnusedCertificates() {
+    // Looked up only, never iterated.
+    let hosts = Dictionary(routedHosts.map { ($0.host, $0) }) { $1 }
+    for var certificate in certificates.values where certificate.isForRoute {
+      let host = hosts[certificate.specification.name]
+      guard host?.source != .certificate(certificate.name) else { continue }
+      (certificate.isStandIn, certificate.isRequested) = (true, false)
+      (certificate.specification.directory, certificate.specification.authority) = (nil, nil)
+      certificate.order = nil
+      certificate.forgetFailures()
+      let isKept = certificate.issued != nil && host?.stack ?? certificate.stack == certificate.stack
+      certificates[certificate.name] = isKept ? certificate : nil
+    }
   }
 
   /// Nil if it is known to be self-signed, or to lack the host.

@@ -3,12 +3,12 @@ import Raft
 // MARK: Rollback and restart by an operator
 
 extension ServiceState {
-  /// The revision that `tercet rollback` returns to; nil if there is none with another template.
+  /// The revision that `tercet rollback` returns to; nil if there is none with another template or routed port.
   public var rollbackTarget: UInt64? {
     guard gate != .beforeFirstVersion, updatedService == nil,
       let target = rollbackRevision ?? previousRevision,
       let old = template(of: target),
-      old != template(of: revision)
+      old != template(of: revision) || specification.routes.changesPorts(of: routes(of: target))
     else { return nil }
     return target
   }
@@ -35,6 +35,7 @@ extension State {
     service.restore(target, template)
     if service.wait.take() != nil { jobs.update(name) { $0.withdrawDeploy(returningTo: target) } }
     services[name] = service
+    retireUnusedCertificates()
     for (other, state) in services
     where other.stack == name.stack && state.wait?.services.contains(name.service) == true {
       // One without an earlier version goes on waiting.

@@ -93,8 +93,10 @@ extension State {
   /// nil if there is none.
   public func holder(ofPortsOf revision: UInt64, of name: ServiceName) -> String? {
     for port in services[name]?.template(of: revision)?.ports ?? [] {
-      if port.transport == .tcp, HostRoute.listeners.contains(port.published), let routedService {
-        return "port \(port.published) is used by the routes of \(routedService)"
+      if port.isNeededByRoutes,
+        let other = services.first(where: { $0.0 != name && !$0.1.specification.routes.isEmpty })
+      {
+        return "port \(port.published) is used by the routes of \(other.0)"
       }
       let service = services.first { other, service in
         other != name && service.specification.template.ports.contains { conflicts(port, with: $0) }
@@ -133,7 +135,9 @@ extension State {
       return
     }
     let isRetry = featureLevel >= .retriesRollouts && state.rollout?.isPaused == true
-    let changed = isRetry || state.specification.template != service.template
+    let changed =
+      isRetry || state.specification.template != service.template
+      || service.routes.changesPorts(of: state.specification.routes)
     state.specification = service
     if changed { state.begin(service.template, at: index) } else { state.recordRoutes() }
     services[name] = state
@@ -247,7 +251,8 @@ extension ServiceState {
       case .updating?, .paused?, .rollingBack?: false
       }
     let from = settled ? revision : (previousRevision ?? revision)
-    if template != self.template(of: revision) {
+    if template != self.template(of: revision) || specification.routes.changesPorts(of: routes(of: revision))
+    {
       rollbackRevision = nil
     } else if settled {
       rollbackRevision = rollbackTarget
@@ -352,6 +357,7 @@ extension State {
     }
     service.rollout = rollout
     services[name] = service
+    if case .rollBack = event { retireUnusedCertificates() }
     return .accepted
   }
 }

@@ -107,6 +107,23 @@ extension Service {
   }
 }
 
+extension [HostRoute] {
+  /// With the ports that `former` has for the same hosts and paths.
+  public func withPorts(of former: [HostRoute]) -> [HostRoute] {
+    guard !isEmpty, self != former else { return self }
+    // Looked up only, never iterated.
+    let ports = Dictionary(former.map { ($0.location, $0.port) }) { $1 }
+    return map { HostRoute(host: $0.host, path: $0.path, port: ports[$0.location] ?? $0.port) }
+  }
+
+  /// Such a change is rolled out like that of a published port, because nothing may listen at the new one.
+  public func changesPorts(of former: [HostRoute]) -> Bool { withPorts(of: former) != self }
+}
+
+extension Port {
+  public var isNeededByRoutes: Bool { transport == .tcp && HostRoute.listeners.contains(published) }
+}
+
 extension Stack {
   public var hasRoutes: Bool { services.contains { $0.endpoint?.routes != nil } }
 }

@@ -16,7 +16,8 @@ extension ViewReader {
       let logins = state.logins(ofStack: stack.name)
       stack.images = logins.isEmpty ? nil : StackImages(logins: logins)
       stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }
-      let certificates = state.certificates.values.filter { $0.stack == stack.name }.map { certificate in
+      let certificates = state.certificates.values.filter { $0.stack == stack.name && !$0.isStandIn }.map {
+        certificate in
         var specification = certificate.specification
         specification.keys = state.keys(of: certificate)
         return specification

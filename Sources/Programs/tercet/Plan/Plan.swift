@@ -187,7 +187,9 @@ struct Plan: Encodable, Equatable {
 
   private static func effect(_ before: Service?, _ after: Service?) -> String? {
     if let before, let after, after.job != nil { return Job.effect(from: before, to: after) }
-    guard let before, let after, before.template != after.template else { return nil }
+    guard let before, let after,
+      before.template != after.template || after.routes.changesPorts(of: before.routes)
+    else { return nil }
     let policy = after.update
     let pace = policy.parallelism == 0 ? "all at once" : "\(policy.parallelism) at a time"
     let labels = after.updateCommands?.stages.map(\.label) ?? []
