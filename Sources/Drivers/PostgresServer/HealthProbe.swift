@@ -192,7 +192,8 @@ actor HealthProbe {
     guard
       let audit = isPrimary
         ? (try? CatalogAudit.findings(connection)
-          + passwordAudit.findings(connection, against: settingsRecord)) : []
+          + passwordAudit.findings(connection, against: settingsRecord)
+          + (settingsRecord.setup?.findings(connection) ?? [])) : []
     else { return }
     results.withLock { $0.audit = audit }
     if isPrimary, let applied = settingsRecord.setup, (try? applied.hasDrifted(connection)) == true {

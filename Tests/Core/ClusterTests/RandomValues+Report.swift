@@ -84,6 +84,7 @@ extension RandomValues {
     seen.maintenance = maintenanceObservation()
     seen.completedRequest = uint()
     seen.dependencies = list { Setting($0.text(), $0.text()) }
+    seen.setup = SetupResult(of: databaseSpecification(), failure: optional { $0.text() })
     seen.verdict = optional { $0.verdict() }
     return seen
   }

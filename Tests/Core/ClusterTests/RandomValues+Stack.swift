@@ -159,6 +159,13 @@ extension RandomValues {
     database.service = optional { $0.providedService() }
     database.backup = backupSettings()
     database.passwordSecret = optional { $0.text() }
+    database.extensions = optional { [DatabaseExtension(name: $0.text(), schema: $0.optional { $0.text() })] }
+    database.roles = optional {
+      var role = DatabaseRole(name: $0.text(), access: $0.bool() ? .read : .write, password: $0.text())
+      role.passwordSecret = $0.optional { $0.text() }
+      return [role]
+    }
+    database.locale = optional { $0.text() }
     return database
   }
 }

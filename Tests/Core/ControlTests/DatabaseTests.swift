@@ -541,6 +541,16 @@ struct DatabaseTests {
     #expect(scene.reconcile() == [])
   }
 
+  @Test("a drain does not hand the database to a machine that lacks more than the primary's")
+  func drainedWithoutLibrary() {
+    var scene = synchronous()
+    scene.accept(.drain(node: "a"))
+    for (node, modes) in [("b", []), ("a", [Self.switching])] {
+      scene.databases[node]?.dependencies = [Setting("the library postgis-3", "")]
+      #expect(scene.reconcile().modes == modes)
+    }
+  }
+
   @Test("a drained secondary takes over as any other, and is not waited for when it is switched off")
   func drainedSecondary() {
     for (relaxAfter, modes) in [(Duration.seconds(5), [Self.solo]), (nil, [])] {

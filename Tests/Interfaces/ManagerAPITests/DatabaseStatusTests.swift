@@ -103,6 +103,17 @@ struct DatabaseStatusTests {
     #expect(problems.map { $0.contains("glibc 2.41, not 2.36; ICU 153.128, not 153.120") } == [true])
   }
 
+  @Test("a missing dependency is a problem, and hinders a switchover unless the primary lacks it too")
+  func missingDependency() async {
+    let manager = FakeManager.withDatabase()
+    for node in ["b", "a"] {
+      manager.updateServer(on: node) { $0.dependencies = [Setting("the library postgis-3", "")] }
+      let problems = await Self.problems(manager)
+      #expect(problems.contains { $0.contains("on \(node): its machine lacks") && $0.contains("postgis-3") })
+      #expect(await Self.status(manager).databases[0].replicated == (node == "a"))
+    }
+  }
+
   @Test("a fence, a pause, a pending restart and each warning are problems")
   func severalProblems() async throws {
     let manager = FakeManager.withDatabase()

@@ -55,9 +55,7 @@ struct Adoption {
 
   /// Indexes depend on the locale, so the data keeps its own.
   private func compareLocale(with target: DatabaseSpecification) throws -> [String] {
-    let row = try session.connect(to: server, database: target.name)
-      .query(DatabaseLocale.query, within: .seconds(30)).first
-    let found = DatabaseLocale(provider: row?[0] ?? "", name: row?[1] ?? "C")
+    let found = try session.connect(to: server, database: target.name).locale()
     guard let declared = target.locale else {
       return found == .codePoints ? [] : ["it keeps the locale \(found)"]
     }

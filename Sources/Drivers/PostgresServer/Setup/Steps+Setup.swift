@@ -11,6 +11,19 @@ struct AppliedSetup: Hashable, Sendable {
 
   var result: SetupResult? { SetupResult(of: specification, failure: failure) }
 
+  /// Data from the backups of an earlier database of this name keeps its locale.
+  func findings(_ connection: Connection) throws -> [ServerFinding] {
+    guard let declared = specification.locale, case let found = try connection.locale(),
+      found != DatabaseLocale(declared)
+    else { return [] }
+    return [
+      ServerFinding(
+        .setting,
+        "its data has the locale \(found), not \(declared); dump it, remove it, deploy it again and import the dump"
+      )
+    ]
+  }
+
   /// - Parameter connection: to the site's database.
   func hasDrifted(_ connection: Connection) throws -> Bool {
     guard failure == nil, specification.hasSetup else { return false }
@@ -107,6 +120,11 @@ extension Connection {
   /// Runs statements in one transaction.
   func run(_ statements: [String]) throws {
     if !statements.isEmpty { _ = try query(statements.joined(separator: ";\n"), within: .seconds(120)) }
+  }
+
+  func locale() throws -> DatabaseLocale {
+    let row = try query(DatabaseLocale.query, within: .seconds(5)).first
+    return DatabaseLocale(provider: row?[0] ?? "", name: row?[1] ?? "C")
   }
 
   /// The first column of a query's result.
