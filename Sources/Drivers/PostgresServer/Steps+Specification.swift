@@ -22,9 +22,11 @@ extension Steps {
     let hasChanged = try configure(directory.data, for: action, role: role, owner: tools.owner)
     if try hasChanged || !hasLoadedConfiguration(connection) { reload(server) }
     try setPassword(action.specification, connection)
-    try setUp(action.specification, on: server, connection)
+    let setup = Result { try setUp(action.specification, on: server, connection) }
     // The observer reports parameters that wait for a restart.
     try checkParameters(connection)
+    // The caller reports rejected parameters, and the observation has a failed setup.
+    if rejected == nil { try setup.get() }
   }
 
   /// A standby is restarted for a parameter that needs it, and for limits that its primary has raised or lowered.

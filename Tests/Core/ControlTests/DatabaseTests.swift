@@ -551,6 +551,14 @@ struct DatabaseTests {
     }
   }
 
+  @Test("…but a shutdown does, since a failover would follow")
+  func shutdownWithoutLibrary() {
+    var scene = synchronous()
+    scene.accept(.raise(.current), .shutdown(node: "a"))
+    scene.databases["b"]?.dependencies = [Setting("the library postgis-3", "")]
+    #expect(scene.reconcile().modes == [Self.switching])
+  }
+
   @Test("a drained secondary takes over as any other, and is not waited for when it is switched off")
   func drainedSecondary() {
     for (relaxAfter, modes) in [(Duration.seconds(5), [Self.solo]), (nil, [])] {

@@ -56,6 +56,21 @@ struct UpdateCommandTests {
     end(Self.after)
   }
 
+  @Test("a migration waits for the extensions of its deploy")
+  mutating func awaitsExtensions() {
+    guard case .deploy(var stack) = Self.deploy("web:1") else { preconditionFailure("it is a deploy") }
+    stack.databases = [DatabaseSpecification(name: "db", zones: ["a"], owner: "db")]
+    stack.databases[0].extensions = [DatabaseExtension(name: "postgis")]
+    scene.accept(.deploy(stack))
+    scene.take(.initializing(primary: "a1"), .solo(primary: "a1"))
+    scene.report(.primary(position: LSN(5), synchronousStandby: nil, standbys: []), on: "a1")
+    pass()
+    #expect(running(Self.before).isEmpty)
+    scene.databases["a1"]?.setup = SetupResult(of: stack.databases[0])
+    pass()
+    #expect(running(Self.before).count == 1)
+  }
+
   @Test("the first deploy runs one command before any task, and the other when all serve")
   mutating func first() throws {
     scene.accept(Self.deploy("web:1"))

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import time
 from contextlib import contextmanager
 
 import cluster
@@ -334,6 +335,21 @@ def test_extensions():
             "on",
             "by hand, the same extension falls into the trap",
         )
+
+
+def test_extension_behind_a_transaction():
+    """A long transaction delays an extension, without failing the deploy or blocking other clients."""
+    deploy("busy", zones=["a"])
+    with login("busy") as long, login("busy") as other:
+        long.query("BEGIN; SELECT pg_current_xact_id()")
+        other.query("SET lock_timeout = 1")
+        tercet("deploy", "--detach", "--stack", "busy", stack_file("busy", None, zones=["a"], extensions=["amcheck"]))
+        deadline = time.monotonic() + 30
+        while f"process {long.value('SELECT pg_backend_pid()')}" not in problem("database_step_failed"):
+            other.query("BEGIN; CREATE TEMP TABLE t (); ROLLBACK")
+            assert time.monotonic() < deadline, "the status does not name the transaction"
+        check(state("busy").keys() & {"awaitsSetup", "setupFailure"} == {"awaitsSetup"}, "that is no failure")
+    deploy("busy", zones=["a"], extensions=["amcheck"])
 
 
 def test_imports_with_extensions():

@@ -119,11 +119,11 @@ extension Controllers {
       input.silence(of: secondary) < settings.nodeLostAfter,
       input.state.nodes[secondary]?.availability == .active, copies[secondary]?.allowsSwitchover != false,
       copies[secondary]?.delaysSwitchover != true,
-      copies[secondary]?.missingDependencies(unlike: copies[primary]).isEmpty != false,
       isFollowed == true,
-      // A machine that shuts down ends the other operation anyway.
+      // A machine that shuts down ends the other operation, and hands the database over, anyway.
       input.state.nodes[primary]?.isDrainedForShutdown == true
         || input.state.obstacle(to: .promote(database: name), isScheduled: true) == nil
+          && copies[secondary]?.missingDependencies(unlike: copies[primary]).isEmpty != false
     {
       return .switching(from: primary, to: secondary)
     }

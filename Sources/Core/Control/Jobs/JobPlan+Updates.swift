@@ -57,13 +57,16 @@ extension JobPlan {
       let isRunning = input.state.jobs[other]?.runs.contains { $0.phase == .running } == true
       if isRunning || input.hasOrphan(of: other, slot: 1) { return "it waits for job \(other)" }
     }
-    let unready = input.state.databases.values.first { database in
-      guard database.stack == owner.stack else { return false }
-      let seen = database.primary.flatMap { input.database(database.specification.name, on: $0) }
+    for (name, database) in input.state.databases where database.stack == owner.stack {
+      guard let seen = database.primary.flatMap({ input.database(name, on: $0) }), seen.primary != nil else {
+        return "it waits for database \(name)"
+      }
       // A migration may need an extension of the same deploy.
-      return seen?.primary == nil || seen?.isSetUp(for: database.specification) != true && !database.isPaused
+      if !seen.isSetUp(for: database.specification), !database.isPaused {
+        return "it waits for the extensions and roles of database \(name); see `tercet status`"
+      }
     }
-    return unready.map { "it waits for database \($0.specification.name)" }
+    return nil
   }
 
   /// Whether this is an update command before any service has run on the volume. A backup's commands would need one.

@@ -141,6 +141,7 @@ extension Steps {
       logger.notice("database \(database): the data of Postgres \(version) is kept in \(target)")
     }
     (settingsRecord.password, hasUnknownPassword, rejected) = (nil, true, nil)
+    settingsRecord.setup = nil
     await trial.reset()
     let seen = directory.maintenance
     if let copy = seen.kept.first(where: { $0.systemIdentifier == action.systemIdentifier }) {

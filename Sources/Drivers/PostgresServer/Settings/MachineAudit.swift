@@ -38,7 +38,7 @@ enum MachineAudit {
           format('SELECT ''checksum '' || left(encode(sha256(string_agg(pg_read_binary_file(path), NULL)), ''hex''), 8) '
             'FROM unnest(%L::text[]) AS path', array_agg(setting || '/tsearch_data/' || file ORDER BY file))
         FROM search, pg_config WHERE name = 'SHAREDIR' GROUP BY 2
-    ) SELECT name, proof FROM need ORDER BY rank, name LIMIT 100
+    ) SELECT name, proof FROM need ORDER BY rank, name LIMIT 500
     """#
 
   /// A file that is missing or unreadable, and a locale or a time zone that the machine does not know.

@@ -15,16 +15,25 @@ struct DeclaredExtensions {
       target text := current_setting('tercet.schema');
       site oid := (SELECT oid FROM pg_database WHERE datname = current_database());
       aside text := gen_random_uuid();
-      writers text[]; undo text[] := '{}'; settings pg_db_role_setting[];
+      writers text[]; writer text; undo text[] := '{}'; settings pg_db_role_setting[];
       home record; item record; statement text; path text;
     BEGIN
-      LOCK pg_namespace, pg_proc, pg_operator, pg_type, pg_extension, pg_db_role_setting IN SHARE ROW EXCLUSIVE MODE;
-      FOR attempt IN 0..100 LOOP
-        writers := ARRAY(SELECT transactionid FROM pg_locks WHERE granted AND pid IS DISTINCT FROM pg_backend_pid()
-          AND locktype = 'transactionid' AND (attempt = 0 OR transactionid::text = ANY (writers)));
-        EXIT WHEN writers = '{}';
-        IF attempt = 100 THEN RAISE 'it waits for the end of transaction %', writers[1]; END IF;
-        PERFORM pg_sleep(0.02);
+      FOR round IN 1..2 LOOP
+        -- A long transaction ends the attempt in the first round, in which no client waits for a lock.
+        IF round = 2 THEN
+          LOCK pg_namespace, pg_proc, pg_operator, pg_type, pg_extension, pg_db_role_setting IN SHARE ROW EXCLUSIVE MODE;
+        END IF;
+        FOR attempt IN 0..100 LOOP
+          SELECT array_agg(transactionid), min('process ' || pid) INTO writers, writer FROM pg_locks
+          WHERE granted AND pid IS DISTINCT FROM pg_backend_pid() AND locktype = 'transactionid'
+            AND (attempt = 0 OR transactionid::text = ANY (writers));
+          EXIT WHEN writers IS NULL;
+          IF attempt = 100 THEN
+            RAISE lock_not_available USING MESSAGE = format('the extension %s waits for the transaction of %s',
+              wanted, coalesce(writer, 'pg_prepared_xacts'));
+          END IF;
+          PERFORM pg_sleep(0.02);
+        END LOOP;
       END LOOP;
       IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = target) THEN
         EXECUTE format('CREATE SCHEMA %I AUTHORIZATION pg_database_owner', target);
@@ -139,8 +148,9 @@ struct DeclaredExtensions {
     }
     do {
       try connection.run(["SET search_path = pg_catalog"] + arguments + [Self.creation])
-    } catch PostgresError.queryFailed(_, let message) {
+    } catch PostgresError.queryFailed(let code, let message) {
       let brief = String(message.split(separator: " CONTEXT:  ").first ?? "")
+      if code == "55P03" { throw PostgresError.queryFailed(code: code, message: brief) }
       throw PostgresError.invalid(field: field, reason: "cannot be created: \(quoting: printable(brief))")
     }
   }

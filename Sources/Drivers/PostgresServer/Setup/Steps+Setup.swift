@@ -46,12 +46,16 @@ extension Steps {
       if specification.extensions != nil || specification.roles != nil {
         let site = try connectToSite(of: server, searchPath: "pg_catalog")
         try site.run(roles.missingGrants(site))
-        for entry in try extensions.missing(site) {
-          try extensions.create(entry, on: configuration.node) {
-            try connectToSite(of: server, searchPath: $0)
+        // One that fails must not keep the others from working.
+        let results = try extensions.missing(site).map { entry in
+          Result {
+            try extensions.create(entry, on: configuration.node) {
+              try connectToSite(of: server, searchPath: $0)
+            }
           }
         }
         try site.run(extensions.missingGrants(site) + roles.missingGrants(site))
+        for result in results { try result.get() }
       }
       settingsRecord.setup = AppliedSetup(specification: specification, roles: try roles.snapshot(connection))
     }
@@ -109,6 +113,10 @@ extension Steps {
   private func recordingFailure(of specification: DatabaseSpecification, _ body: () throws -> Void) throws {
     do {
       try body()
+    } catch PostgresError.queryFailed(code: "55P03", let message) where specification.hasSetup {
+      // A deploy goes on waiting for a lock.
+      if settingsRecord.setup?.failure != nil { settingsRecord.setup = nil }
+      throw PostgresError.queryFailed(code: "55P03", message: message)
     } catch let error as PostgresError where specification.hasSetup || settingsRecord.setup?.result != nil {
       settingsRecord.setup = AppliedSetup(specification: specification, failure: "\(error)", isOutdated: true)
       throw error
@@ -119,7 +127,7 @@ extension Steps {
 extension Connection {
   /// Runs statements in one transaction.
   func run(_ statements: [String]) throws {
-    if !statements.isEmpty { _ = try query(statements.joined(separator: ";\n"), within: .seconds(120)) }
+    if !statements.isEmpty { _ = try query(statements.joined(separator: ";\n"), within: .seconds(60)) }
   }
 
   func locale() throws -> DatabaseLocale {

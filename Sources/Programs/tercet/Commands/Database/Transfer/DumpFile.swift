@@ -51,8 +51,14 @@ struct DumpFile: Sendable {
       defer { withExtendedLifetime(head) {} }
       let input = try FileDescriptor.open(FilePath(path), .readOnly, options: .closeOnExec)
       try input.seek(offset: Int64(end), from: .start)
-      return try await postgres.run(
-        "psql", psql + ["--file", head.path, "--file", "-", "--command", "COMMIT"], input: input)
+      do {
+        return try await postgres.run(
+          "psql", psql + ["--file", head.path, "--file", "-", "--command", "COMMIT"], input: input)
+      } catch let failure as CommandFailure where end > 0 {
+        let lines = preamble.text[..<end].count { $0 == 10 }
+        throw CommandFailure(
+          failure.code, "\(failure.message ?? "") (add \(lines) to a line number of <stdin>)")
+      }
     }
     let list = try Self.list(entries.filter { Self.subject(of: $0).map(target.omits) != true })
     defer { withExtendedLifetime(list) {} }

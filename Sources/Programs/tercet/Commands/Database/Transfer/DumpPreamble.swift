@@ -20,7 +20,7 @@ struct DumpPreamble: Sendable {
   /// Nil if the dump does not tell it.
   private(set) var locale: DatabaseLocale?
   private var statements: [(subject: Subject, bytes: Range<Int>)] = []
-  private let text: Data
+  let text: Data
 
   init(_ text: Data) {
     self.text = text
