@@ -11,7 +11,8 @@ from volume_stacks import tercet
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Ledger())]
 
-PSQL = "psql -X postgresql://ledger:ledger@db/ledger -c"
+HOSTS = ",".join(f"{lab.address(zone)}:5434" for zone in lab.DATA_ZONES)
+PSQL = f"psql -X postgresql://ledger:ledger@{HOSTS}/ledger?target_session_attrs=primary -c"
 
 
 def docker(*arguments):
@@ -32,10 +33,9 @@ def stack_file(stack, version, exit_code=0):
     mail = worker | ({"image": "example/ledger:1", "depends_on": ["web"]} if stack == "tercet" else {})
     for zone in NODES:
         lab.docker(zone, "tag", "example/ledger:1", worker["image"])
-    networks = {"default": {"name": "ledger_default", "external": True}}
     services = {"mail": mail, "web": web, "worker": worker}
     file = lab.DIRECTORY / f"{stack}.yml"
-    file.write_text(json.dumps({"version": "3.8", "services": services, "networks": networks}))
+    file.write_text(json.dumps({"version": "3.8", "services": services}))
     return str(file)
 
 
