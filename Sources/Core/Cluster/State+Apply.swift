@@ -38,7 +38,6 @@ extension State {
     if !outcome.isRefused { recordWithheldSecrets(after: proposal.intent) }
     recordJobs(after: proposal)
     recordUpdateCommands(after: proposal)
-    if !proposal.intent.isPurge { recordUpdateWaits() }
     recordVolumes(after: proposal.intent, at: index)
     if case .accepted = outcome { recordBackups(after: proposal) }
     if case .accepted = outcome { recordVolumeData(after: proposal) }

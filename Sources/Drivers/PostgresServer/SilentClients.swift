@@ -61,8 +61,12 @@ struct SilentClients {
       // The next round tries again.
       guard !overdue.isEmpty, let connection = try? Connection(to: server) else { continue }
       for (peer, silence) in overdue {
-        _ = try? connection.query(
-          termination, [peer.address, "\(peer.port)", "\(silence.components.seconds)"])
+        let seconds = "\(silence.components.seconds)"
+        let ended = try? connection.query(termination, [peer.address, "\(peer.port)", seconds])
+        guard ended?.isEmpty == false else { continue }
+        // The guard has no log of its own.
+        let line = "Tercet ended the session of \(peer.address), port \(peer.port): silent for \(seconds) s"
+        _ = try? connection.query("DO $$ BEGIN RAISE LOG '\(line)'; END $$")
       }
     }
   }

@@ -173,14 +173,43 @@ struct UpdateWaitTests {
   @Test("`docker stack deploy` may write the services in either order", arguments: [true, false])
   mutating func docker(isWebFirst: Bool) {
     for (version, meanwhile) in [(1, "web!=1"), (2, "web!=2 web=1 worker=1")] {
+      let run = scene.state.appliedIndex
       for service in isWebFirst ? [web(version), worker(version)] : [worker(version), web(version)] {
-        write(service, in: 7)
+        write(service, in: run)
       }
-      submit(.endDeployment(7, stack: "shop"))
+      submit(.endDeployment(run, stack: "shop"))
       #expect(running == meanwhile)
       end()
     }
     #expect(running == "web=2 worker=2")
+  }
+
+  @Test(
+    "after a `docker stack deploy` that broke off, a worker waits for the next", arguments: [nil, ["web"]],
+    [1, 2])
+  mutating func brokenOff(dependencies: [String]?, nextVersion: Int) {
+    deploy(web(1), worker(1))
+    end()
+    let second = service("worker", "app:2", after: dependencies)
+    write(second, in: scene.state.appliedIndex)
+    pass(30)
+    write(second)
+    #expect(running == "web=1 worker=1" && isPaused("worker"))
+    let run = scene.state.appliedIndex
+    for service in [web(nextVersion), second] { write(service, in: run) }
+    submit(.endDeployment(run, stack: "shop"))
+    end()
+    #expect(running == "web=\(nextVersion) worker=2")
+  }
+
+  @Test("a service whose host name the command gets starts at the first deploy")
+  mutating func named() {
+    var first = web(1)
+    first.template.environment = [
+      Setting("FLAGS", "--worker-class sync"), Setting("STORE", "tcp://zeo:8100"),
+    ]
+    deploy(first, worker(1), service("zeo", "app:1"))
+    #expect(running == "web!=1 zeo=1")
   }
 
   @Test("the leader ends a `docker stack deploy` that has fallen silent")

@@ -25,7 +25,7 @@ public struct Edit: Hashable, Sendable {
   public var isRollback = false
   /// The network that it creates is internal, whatever its services declare.
   public var isInternal = false
-  /// Identifies the run of `docker stack deploy` that writes this service, and may write others after it.
+  /// The run of `docker stack deploy` that writes this service and may write others, by the applied index at its start.
   public var deployment: UInt64?
 
   public init(_ change: Change, version: UInt64? = nil, document: String? = nil) {

@@ -162,7 +162,10 @@ extension State {
     for own in (keepsPin ? pinned : stack).services where own.name == name.service {
       deploy(own, as: name, at: index)
     }
-    holdDependents(among: [name.service], of: name.stack, after: former, in: deployment)
+    // A scale or a new label ends no wait.
+    let isDeployed =
+      deployment != nil || former[name]?.specification.template != services[name]?.specification.template
+    holdDependents(among: isDeployed ? [name.service] : [], of: name.stack, after: former, in: deployment)
     // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.
     if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
     if serviceBlockingChallenges == name,

@@ -109,6 +109,8 @@ extension State {
   /// Opens gates and pauses rollouts by the results of their commands, whichever intent ended those.
   mutating func recordUpdateCommands(after proposal: Proposal) {
     guard !proposal.intent.isPurge else { return }
+    let gated = services
+    defer { recordUpdateWaits(since: gated) }
     for job in jobs.keys {
       guard let name = updatedService(of: job), let run = jobs[job]?.runs.last else { continue }
       if run.due == 0 {

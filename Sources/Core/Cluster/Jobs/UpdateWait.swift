@@ -25,12 +25,19 @@ extension State {
     let (stage, awaited) = (UpdateCommands.Stage.before, wait.services.map(name.sibling))
     for other in awaited {
       guard owesCommand(other), follows(name, other) else {
-        return ("it waits for an update of \(other) that was taken back; deploy again, or roll back", true)
+        return (
+          "it waits for an update of \(other) that has not come or was taken back; deploy both, or roll back",
+          true
+        )
       }
       if latestRun(stage, of: other)?.hasFailed == true {
-        return (
-          "`\(stage.label)` of \(other) did not succeed; see `tercet job logs \(stage.job(of: other))`", true
-        )
+        var reason =
+          "`\(stage.label)` of \(other) did not succeed; see `tercet job logs \(stage.job(of: other))`"
+        if services[name]?.gate == .beforeFirstVersion, !depends(name, on: other) {
+          reason +=
+            ". If it needs \(name.service), name that in `depends_on` or in a variable of \(other.service)"
+        }
+        return (reason, true)
       }
     }
     return ("it waits for `\(stage.label)` of \(awaited.list(\.description))", false)
@@ -46,8 +53,8 @@ extension State {
   }
 
   /// Whether any service waits for the end of a run of `docker stack deploy`.
-  public func awaits(deployment: UInt64) -> Bool {
-    services.values.contains { $0.wait?.deployment == deployment }
+  public func awaits(deployment: UInt64, of stack: String) -> Bool {
+    services.contains { $0.stack == stack && $1.wait?.deployment == deployment }
   }
 
   private func owesCommand(_ name: ServiceName) -> Bool {
@@ -58,6 +65,19 @@ extension State {
   /// Whether the other's command, as it is deployed now, prepares this service's version.
   private func follows(_ name: ServiceName, _ other: ServiceName) -> Bool {
     services[name]?.imageName == services[other]?.imageName || depends(name, on: other)
+  }
+
+  /// Whether a service's command may connect to the other. Docker's client and older stacks have no `depends_on`, so a
+  /// host name in a variable or an argument counts too.
+  private func mayUse(_ name: ServiceName, _ other: ServiceName) -> Bool {
+    guard !depends(name, on: other), let service = services[name]?.specification else { return true }
+    let hosts = [other.service, "\(other.stack)_\(other.service)"]
+    return (service.template.environment.map(\.value) + (service.updateCommands?.before ?? [])).contains {
+      text in
+      text.utf8.split(whereSeparator: " \"',/:;=@".utf8.contains).contains { word in
+        hosts.contains { $0.utf8.elementsEqual(word) }
+      }
+    }
   }
 
   /// Directly, or through other services.
@@ -92,7 +112,6 @@ extension State {
         continue
       }
       let isFirst = old?.isJob != service.isJob || old?.gate == .beforeFirstVersion
-      let serving = service.previousRevision.flatMap(service.template(of:))
       var wait = service.wait ?? UpdateWait()
       if deployed.contains(name.service) {
         wait = UpdateWait(deployment: isFirst || mayFollow(name, among: names, in: former) ? deployment : nil)
@@ -100,18 +119,13 @@ extension State {
       let awaited = owing.filter { other in
         guard other != name, follows(name, other) else { return false }
         if depends(name, on: other) { return true }
-        // The command may need a service that its own depends on, and no earlier version serves it.
-        return isFirst
-          ? !depends(other, on: name) : serving?.imageKey != service.specification.template.imageKey
+        // No earlier version would serve the command.
+        return isFirst ? !mayUse(other, name) : service.hasNewImage
       }
       wait.services = Set(wait.services + awaited.map(\.service)).sorted()
       // `recordUpdateWaits` ends a wait that is over.
       guard !wait.isOver || service.wait != nil else { continue }
       (service.wait, service.gate) = (wait, isFirst ? .beforeFirstVersion : .beforeUpdate)
-      // As with a command of its own, a first version shows a failure as a paused rollout.
-      if service.rollout == nil, !service.isJob, !wait.services.isEmpty {
-        service.rollout = Rollout(from: service.revision, to: service.revision)
-      }
       services[name] = service
     }
   }
@@ -127,28 +141,53 @@ extension State {
     }
   }
 
+  /// A run that was refused or cancelled halfway may not have reached a service with a command. Another version of that
+  /// service's image then goes on waiting.
   mutating func end(deployment: UInt64, of stack: String) -> Outcome {
     let waiting = services.keys.filter { $0.stack == stack && services[$0]?.wait?.deployment == deployment }
-    for name in waiting { services.update(name) { $0.wait?.deployment = nil } }
+    let unwritten = declaredServices(ofStack: stack).filter {
+      let record = record(of: .service(ServiceName(stack: stack, service: $0.name)))
+      return $0.updateCommands?.before != nil
+        && (record?.version ?? 0 <= deployment || record?.awaitsWrite == true)
+    }
+    for name in waiting {
+      services.update(name) { service in
+        let (own, isNew) = (
+          service.specification.template, service.gate == .beforeFirstVersion || service.hasNewImage
+        )
+        let missed = unwritten.filter {
+          isNew && $0.template.imageKey != own.imageKey
+            && ImageName($0.template.image).repository == ImageName(own.image).repository
+        }
+        service.wait = UpdateWait(services: Set((service.wait?.services ?? []) + missed.map(\.name)).sorted())
+      }
+    }
     return waiting.isEmpty ? .unchanged : .accepted
   }
 
   /// Opens gates and pauses rollouts by the results of the awaited commands, whichever intent ended those.
-  mutating func recordUpdateWaits() {
+  ///
+  /// - Parameter gated: the services before their own commands have opened any gate.
+  mutating func recordUpdateWaits(since gated: SortedMap<ServiceName, ServiceState>) {
     for place in services.values.indices {
       guard var wait = services.values[place].wait else { continue }
       let name = services.keys[place]
       wait.services.removeAll {
         let other = name.sibling($0)
-        // Without a run, its label was removed.
-        return services.has(other) && follows(name, other)
-          && latestRun(.before, of: other)?.phase ?? .succeeded == .succeeded
+        guard let awaited = gated[other], follows(name, other) else { return false }
+        // Behind an open gate, a success is that of an earlier update.
+        return awaited.specification.updateCommands?.before == nil
+          || awaited.gate != .open && latestRun(.before, of: other)?.phase == .succeeded
       }
       services.update(name) { $0.wait = wait.isOver ? nil : wait }
       // The failure of its own command has paused it.
       guard latestRun(.before, of: name)?.hasFailed != true else { continue }
       let (standing, owesOwn) = (updateWait(of: name), owesCommand(name))
       services.update(name) { service in
+        // As with a command of its own, a first version shows a failure as a paused rollout.
+        if service.rollout == nil, !service.isJob, !wait.services.isEmpty {
+          service.rollout = Rollout(from: service.revision, to: service.revision)
+        }
         service.rollout?.phase =
           standing.flatMap { $0.isStuck ? .paused(reason: $0.reason) : nil } ?? .updating
         if !owesOwn { service.openGate() }
@@ -162,5 +201,9 @@ extension ServiceName {
 }
 
 extension ServiceState {
+  fileprivate var hasNewImage: Bool {
+    previousRevision.flatMap(template(of:))?.imageKey != specification.template.imageKey
+  }
+
   fileprivate var imageName: String { ImageName(specification.template.image).canonical }
 }

@@ -7,19 +7,19 @@ extension Controllers {
   /// Ends a run of `docker stack deploy` whose manager has not: it may have died.
   mutating func endSilentDeployments(_ input: ControllerInput, _ pass: inout ControllerPass) {
     let services = input.state.services
-    var seen: [UInt64] = []
+    var seen: [Intent] = []
     for place in services.values.indices {
-      guard let deployment = services.values[place].wait?.deployment, !seen.contains(deployment) else {
-        continue
-      }
-      seen.append(deployment)
+      guard let deployment = services.values[place].wait?.deployment else { continue }
       let stack = services.keys[place].stack
+      let end = Intent.endDeployment(deployment, stack: stack)
+      guard !seen.contains(end) else { continue }
+      seen.append(end)
       let written = services.keys.filter { $0.stack == stack }.compactMap(input.state.version(ofService:))
         .max()
       if timers.hasHeld(
         .deploymentSilent(deployment, since: written ?? 0), for: UpdateWait.deploymentSilence, &pass)
       {
-        pass.propose(.endDeployment(deployment, stack: stack))
+        pass.propose(end)
       }
     }
   }

@@ -85,7 +85,8 @@ extension ClientSession {
   /// Lets the services go on that wait for the rest of a run of `docker stack deploy`. If this fails, the leader
   /// does it later.
   func end(_ deployment: StackDeployment?) async {
-    guard let deployment, case let swarm = await peersView(), swarm.state.awaits(deployment: deployment.id)
+    guard let deployment, case let swarm = await peersView(),
+      swarm.state.awaits(deployment: deployment.id, of: deployment.stack)
     else { return }
     // A client in a container may be gone, and with it the proof of its name.
     let origin = (try? await author(in: swarm).get()) ?? "docker/\(swarm.view.node)"

@@ -15,7 +15,7 @@ struct StackDeployment: Equatable, Sendable {
   var draw = Int64.random(in: 0..<1 << 53)
 
   /// See `Edit.deployment`.
-  var id: UInt64 { draw.magnitude }
+  var id: UInt64 { start.magnitude }
 
   /// The stack whose services or networks Docker's client lists, as it does before it deploys them.
   static func stack(listedBy request: APIRequest, _ route: Route) -> String? {
