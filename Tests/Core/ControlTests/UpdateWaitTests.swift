@@ -46,13 +46,15 @@ struct UpdateWaitTests {
       scene.pass(.seconds(1))
       for _ in 0..<10 {
         for task in scene.state.tasks.keys where scene.phases[task] == nil { scene.phases[task] = .serving }
-        for intent in scene.reconcile() { #expect(!scene.apply(intent).isRefused, "\(intent.summary)") }
+        let intents = scene.reconcile()
+        for intent in intents { #expect(!scene.apply(intent).isRefused, "\(intent.summary)") }
+        if intents.isEmpty { break }
       }
     }
   }
 
   private mutating func submit(_ intent: Intent) {
-    scene.accept(intent)
+    #expect(!scene.apply(intent).isRefused)
     pass()
   }
 
@@ -139,7 +141,7 @@ struct UpdateWaitTests {
       service("web", "app:1", migrates: true, after: isCycle ? ["api"] : nil))
     #expect(running == (isCycle ? "api!=1 web!=1" : "web!=1"))
     end()
-    #expect(running == "api!=1")
+    #expect(running == (isCycle ? "api!=1" : "api!=1 web=1"))
     end("api-before-update")
     #expect(running == "api=1 web=1")
   }
