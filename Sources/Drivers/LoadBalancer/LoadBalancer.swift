@@ -20,6 +20,8 @@ public actor LoadBalancer {
   /// The configuration that this process last applied.
   private var applied: Balancing?
   private var certificates: CertificateStore
+  /// The certificates that are not served because another program has the port.
+  private var blocked: [BalancerObservation.RefusedCertificate] = []
   private var observedRefusals: [BalancerObservation.RefusedCertificate] = []
   /// Since when a replaced worker has had sessions to a former address of a database server.
   var reroutedSince: NIODeadline?
@@ -60,7 +62,9 @@ public actor LoadBalancer {
     let taken = await takenPorts(balancing)
     var rest = balancing
     rest.frontends.removeAll { taken.published.contains($0.port) }
+    blocked = []
     if taken.published.contains(Rendering.httpsPort) {
+      blocked = balancing.certificates.map { .init(name: $0.name, reason: "another program has port 443") }
       // The tasks still serve the visitors of other nodes.
       for index in rest.frontends.indices { rest.frontends[index].routes = [] }
     }
@@ -123,12 +127,14 @@ public actor LoadBalancer {
   /// Adds the certificates that HAProxy does not accept.
   package func observation(of servers: [ServerState]) -> BalancerObservation {
     var observation = BalancerObservation(servers)
-    observation.refusedCertificates = certificates.refused
-    observedRefusals = certificates.refused
+    observation.refusedCertificates = refusals
+    observedRefusals = refusals
     return observation
   }
 
-  package var areRefusalsObserved: Bool { certificates.refused.allSatisfy(observedRefusals.contains) }
+  package var areRefusalsObserved: Bool { refusals.allSatisfy(observedRefusals.contains) }
+
+  private var refusals: [BalancerObservation.RefusedCertificate] { blocked.isEmpty ? certificates.refused : blocked }
 
   /// All servers as HAProxy sees them now, sorted by frontend and name.
   public func servers() async throws(LoadBalancerError) -> [ServerState] {
@@ -148,7 +154,7 @@ extension LoadBalancer {
     var rendering = await rendering(balancing)
     // A failover does not wait for the disk. The second call reports errors.
     try? await setDatabaseRoles(rendering)
-    if !changesOnlyRoles { try await storeCertificates(of: balancing) }
+    try await storeCertificates(of: balancing, areUnchanged: keepsCertificates)
     let file = ConfigurationFile(path: configuration.file)
     let previous = await file.read()
     let text = rendering.text
@@ -185,8 +191,9 @@ extension LoadBalancer {
     return rendering
   }
 
-  private func storeCertificates(of balancing: Balancing) async throws(LoadBalancerError) {
-    guard !balancing.routed.isEmpty || access(certificates.list, F_OK) == 0 else { return }
+  private func storeCertificates(of balancing: Balancing, areUnchanged: Bool) async throws(LoadBalancerError) {
+    let hasList = access(certificates.list, F_OK) == 0
+    guard hasList ? !areUnchanged : !balancing.routed.isEmpty else { return }
     var store = certificates
     try await store.store(balancing.certificates)
     certificates = store

@@ -31,11 +31,13 @@ struct HostRouteTests {
         ["example.org/api", "xn--bcher-kva.test/%C3%BCber", "example.org\(odd)"], to: [api], as: "api")
       let cases = [
         ("example.org", "/", "1_80"), ("EXAMPLE.org.:8443", "/api", "2_80"), ("h120.test", "/api", "1_80"),
-        ("example.org", "/api?a", "2_80"), ("example.org", "/api/100%", "2_80"),
+        ("example.org", "/api?a", "2_80"), ("example.org", "/%61pi/100%", "400"),
+        ("h1.test", "/../100%", "1_80"), ("example.org", "//api//a", "2_80"), ("example.org", "/./api", "400"),
+        ("example.org", "/api/%00/../../a", "400"),
         ("example.org", "/%61pi/", "2_80"), ("example.org", "/apis", "1_80"), ("example.org", "/API", "1_80"),
         ("example.org", "/api/docs/a", "1_80"), ("example.org", "/api/docsa", "2_80"),
         ("example.org", odd, "2_80"), ("example.org", "/api/../a", "400"),
-        ("example.org", "/api/%2E.%2fa%", "400"), ("example.org", "/api/a..b", "2_80"),
+        ("example.org", "/api/%2E.%2fa", "400"), ("example.org", "/api/a..b", "2_80"),
         ("xn--bcher-kva.test", "/%c3%bcber/a", "2_80"), ("xn--bcher-kva.test", "/über", "2_80"),
         ("xn--bcher-kva.test", "/", "404"), ("www.example.org", "/", "421"), ("127.0.0.1", "/", "421"),
       ]
@@ -58,7 +60,7 @@ struct HostRouteTests {
     try await withSite { node, _ in
       let claims = [
         "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Prefix", "X_Forwarded_For",
-        "X-Real-IP", "X_Real_IP", "Forwarded", "True-Client-IP",
+        "X-Real-IP", "X_Real_IP", "Forwarded", "True-Client-IP", "X-Real-IP ", "Client_IP", "X-Client_IP",
       ].map { "\($0): 192.0.2.1" }
       let client = try await node.visit(site: "example.org")
       let seen = try await client.request(headers: claims)
@@ -67,7 +69,7 @@ struct HostRouteTests {
         ["for", "proto", "host", "port"].map { seen["seen-x-forwarded-\($0)"] }
           == [Connection.visitor, "https", "example.org", "443"])
       #expect(seen["seen-x-real-ip"] == Connection.visitor)
-      #expect(try await client.request(headers: ["X-Real-IP : 192.0.2.1"]).status == 400)
+      #expect(try await client.request(headers: ["Transfer-Encoding : chunked"]).status == 400)
       let proxied = try await node.visit(site: "example.org", from: HAProxy.trustedProxy).request(
         headers: claims)
       #expect(proxied["seen-x-forwarded-for"] == "192.0.2.1")
@@ -75,13 +77,17 @@ struct HostRouteTests {
     }
   }
 
-  @Test("port 80 answers challenges, and redirects only routed hosts")
+  @Test("port 80 answers challenges, and redirects routed hosts unless a trusted proxy has ended TLS")
   func redirect() async throws {
     try await withSite { node, _ in
       node.frontends[0].challenges = [HTTPChallenge(domains: ["example.org"], thumbprint: "print")]
       try await node.apply()
       let client = try await Connection(node.routing.gateway, 80)
-      let moved = try await client.request("GET /a?b=c", host: "Example.org:80")
+      let claims = ["x-forwarded-proto: https", "x-forwarded-for: 192.0.2.1"]
+      let proxy = try await Connection(node.routing.gateway, 80, from: HAProxy.trustedProxy)
+      #expect(try await proxy.request(headers: claims)["seen-x-forwarded-for"] == "192.0.2.1")
+      #expect(try await proxy.request().status == 308)
+      let moved = try await client.request("GET /a?b=c", host: "Example.org:80", headers: claims)
       #expect(moved.status == 308)
       #expect(moved["location"] == "https://example.org/a?b=c")
       #expect(try await client.request(host: "a.test").status == 404)
@@ -172,8 +178,10 @@ struct HostRouteTests {
       var balancing = Balancing(frontends: [.init("web", routes: ["example.org"], to: [task])])
       balancing.certificates = [try await .make("web", for: ["example.org"])]
       await #expect(throws: LoadBalancerError.portsTaken([443])) { try await balancer.carryOut(balancing) }
+      #expect(try await balancer.observe().refusedCertificates.map(\.name) == ["example.org"])
       try await squatter.stop()
       try await balancer.carryOut(balancing)
+      #expect(try await balancer.observe().refusedCertificates.isEmpty)
       for address in ["127.0.0.1", "::1"] {
         let client = try await Connection(address, 443, from: address, tls: ("example.org", "http/1.1"))
         #expect(try await client.request("GET /a?secret")["seen-x-forwarded-for"] == address)

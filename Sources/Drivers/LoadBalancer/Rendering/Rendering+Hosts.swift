@@ -9,7 +9,8 @@ import Cluster
 extension Rendering {
   static let httpsFrontendName = "tercet:https"
   static let httpsPort = 443
-  private static let successor = "tercet:successor"
+  /// Leads to the current worker's HTTPS frontend, without TLS.
+  private static let reentry = "tercet:reentry"
 
   /// TLS 1.2 gets only ciphers like those of 1.3: with forward secrecy and authenticated encryption. There are no
   /// session tickets, because their key would live as long as the worker.
@@ -45,21 +46,31 @@ extension Rendering {
       Set(balancing.routed.flatMap(ingressHandover)).sorted()
       "unique-id-format %[var(txn.route)]/http/0"
       "use_backend tercet:relay:http if { var(txn.route) -m found }"
-      "default_backend \(Self.successor)"
+      "default_backend \(Self.reentry)"
     }
-    let successor = backend(Self.successor, .http) {
+    let reentry = backend(Self.reentry, .http) {
       "option http-server-close"
       "http-reuse never"
       "server tercet:https \(localSocket("https")) send-proxy-v2"
     }
-    return [frontend, successor]
+    return [frontend, reentry]
   }
 
   /// For port 80, after the challenges. Unlike 301, 308 keeps a request's method and body.
   @Lines var redirectToHTTPS: [String] {
     if !balancing.routed.isEmpty {
+      sourceACL("from_proxy", configuration.trustedProxies)
+      "http-request set-var(txn.was_https) bool(1) if from_proxy { req.hdr(x-forwarded-proto) -i https }"
+      "http-request allow if { var(txn.was_https) -m found }"
       findHost
       "http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if routed_host"
+    }
+  }
+
+  /// A trusted proxy that has ended TLS itself would be redirected for ever.
+  @Lines func useHTTPSFrontend(from frontend: Balancing.Frontend) -> [String] {
+    if frontend.name == Balancing.Frontend.challengesOnly, !balancing.routed.isEmpty {
+      "use_backend \(Self.reentry) if { var(txn.was_https) -m found }"
     }
   }
 
@@ -95,7 +106,7 @@ extension Rendering {
     var route: String
   }
 
-  /// Sets `txn.route`. Paths are compared as the service will read them: decoded.
+  /// Sets `txn.route`.
   @Lines private var chooseRoute: [String] {
     let pairs = balancing.routed.flatMap { frontend in
       let route = Route(frontend).id
@@ -106,21 +117,20 @@ extension Rendering {
       $0.key.path == $1.key.path
         ? $0.key.route < $1.key.route : $1.key.path.lexicographicallyPrecedes($0.key.path)
     }
-    if targets.contains(where: { !$0.key.path.isEmpty }) {
-      // The second rule does nothing if the path has a stray percent sign.
-      "http-request set-var(txn.place) path,concat(/)"
-      "http-request set-var(txn.place) path,url_dec,concat(/)"
-      for (number, target) in targets.enumerated() where !target.key.path.isEmpty {
-        choose(target.key, number, hosts: target.value)
-      }
-      // `/public/../private` would leave the part of the service that is routed.
-      "http-request deny deny_status 400 if { var(txn.route) -m found } "
-        + #"{ path -i -m reg '(/|\\|%2f|%5c)(\.|%2e){2}(/|\\|%2f|%5c|;|#|$)' }"#
-    }
-    for (number, target) in targets.enumerated() where target.key.path.isEmpty {
-      choose(target.key, number, hosts: target.value)
-    }
+    findPlace(on: Set(targets.filter { !$0.key.path.isEmpty }.flatMap(\.value)).sorted())
+    for (number, target) in targets.enumerated() { choose(target.key, number, hosts: target.value) }
     "http-request return \(Self.page(404, "There is no page at this address.")) if !{ var(txn.route) -m found }"
+  }
+
+  /// Sets `txn.place` to the path as a service will read it. Refuses those that services read differently, such as
+  /// `/public/../private` or one with a stray percent sign.
+  @Lines private func findPlace(on hosts: [String]) -> [String] {
+    if !hosts.isEmpty {
+      acl("has_paths var(txn.host) -m str", hosts)
+      "http-request set-var(txn.place) path,url_dec,concat(/),regsub(//+,/,g) if has_paths"
+      "http-request deny deny_status 400 if has_paths !{ var(txn.place) -m found } "
+        + #"|| { var(txn.place) -m reg '[/\\]\.\.?[/\\;#]' }"#
+    }
   }
 
   @Lines private func choose(_ target: Target, _ number: Int, hosts: [String]) -> [String] {
@@ -129,17 +139,19 @@ extension Rendering {
     "http-request set-var(txn.route,ifnotset) str(\(target.route)) if hosts_\(number)\(prefix)"
   }
 
-  /// Servers in the tradition of CGI read `_` in a header's name as `-`.
-  private static let forgeablePrefixes = ["x-forwarded", "x_forwarded"]
+  /// The beginnings of their names. Servers in the tradition of CGI read `_` as `-`.
   private static let forgeableHeaders = [
-    "forwarded", "x-real-ip", "x-real_ip", "x_real-ip", "x_real_ip", "client-ip", "x-client-ip",
-    "true-client-ip",
-  ]
+    "x-forwarded", "forwarded", "x-real-ip", "client-ip", "x-client-ip", "true-client-ip",
+  ].flatMap { name -> [String] in
+    let words = name.split(separator: "-")
+    return words.dropFirst().reduce([String(words[0])]) { heads, word in
+      heads.flatMap { ["\($0)-\(word)", "\($0)_\(word)"] }
+    }
+  }
 
   @Lines private var visitorHeaders: [String] {
     sourceACL("trusted", configuration.trustedProxies)
-    for prefix in Self.forgeablePrefixes { "http-request del-header \(prefix) -m beg if !trusted" }
-    for name in Self.forgeableHeaders { "http-request del-header \(name) if !trusted" }
+    for name in Self.forgeableHeaders { "http-request del-header \(name) -m beg if !trusted" }
     "http-request add-header x-forwarded-for %[src] if !{ req.fhdr(x-forwarded-for) -m found }"
     "http-request set-header x-real-ip %[req.hdr(x-forwarded-for)]"
     "http-request set-header x-forwarded-proto https"

@@ -37,6 +37,7 @@ extension Rendering {
       challenges(frontend)
       forwardedHeaders
       ingressHandover(frontend)
+      useHTTPSFrontend(from: frontend)
       useRelay
     }
   }
