@@ -134,7 +134,9 @@ public actor LoadBalancer {
 
   package var areRefusalsObserved: Bool { refusals.allSatisfy(observedRefusals.contains) }
 
-  private var refusals: [BalancerObservation.RefusedCertificate] { blocked.isEmpty ? certificates.refused : blocked }
+  private var refusals: [BalancerObservation.RefusedCertificate] {
+    blocked.isEmpty ? certificates.refused : blocked
+  }
 
   /// All servers as HAProxy sees them now, sorted by frontend and name.
   public func servers() async throws(LoadBalancerError) -> [ServerState] {
@@ -160,9 +162,9 @@ extension LoadBalancer {
     let text = rendering.text
     if text != previous { try await replaceFile(with: text, isChecked: !changesOnlyRoles) }
     do throws(LoadBalancerError) {
-      // The check can take seconds, and a reload must not forget what the peers have said meanwhile.
+      // The check can take seconds, and a reload must not forget what the peers have said meanwhile, nor a hold.
       let latest = await self.rendering(balancing)
-      if latest.variables != rendering.variables {
+      if latest.variables != rendering.variables || latest.hold != rendering.hold {
         rendering = latest
         try await replaceFile(with: rendering.text, isChecked: false)
       }
@@ -191,7 +193,8 @@ extension LoadBalancer {
     return rendering
   }
 
-  private func storeCertificates(of balancing: Balancing, areUnchanged: Bool) async throws(LoadBalancerError) {
+  private func storeCertificates(of balancing: Balancing, areUnchanged: Bool) async throws(LoadBalancerError)
+  {
     let hasList = access(certificates.list, F_OK) == 0
     guard hasList ? !areUnchanged : !balancing.routed.isEmpty else { return }
     var store = certificates

@@ -32,7 +32,8 @@ struct HostRouteTests {
       let cases = [
         ("example.org", "/", "1_80"), ("EXAMPLE.org.:8443", "/api", "2_80"), ("h120.test", "/api", "1_80"),
         ("example.org", "/api?a", "2_80"), ("example.org", "/%61pi/100%", "400"),
-        ("h1.test", "/../100%", "1_80"), ("example.org", "//api//a", "2_80"), ("example.org", "/./api", "400"),
+        ("h1.test", "/../100%", "1_80"), ("example.org", "//api//a", "2_80"),
+        ("example.org", "/./api", "400"),
         ("example.org", "/api/%00/../../a", "400"),
         ("example.org", "/%61pi/", "2_80"), ("example.org", "/apis", "1_80"), ("example.org", "/API", "1_80"),
         ("example.org", "/api/docs/a", "1_80"), ("example.org", "/api/docsa", "2_80"),
@@ -60,10 +61,10 @@ struct HostRouteTests {
     try await withSite { node, _ in
       let claims = [
         "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Prefix", "X_Forwarded_For",
-        "X-Real-IP", "X_Real_IP", "Forwarded", "True-Client-IP", "X-Real-IP ", "Client_IP", "X-Client_IP",
+        "X-Real-IP", "X_Real_IP", "Forwarded", "True-Client-IP", "Client_IP", "X-Client_IP",
       ].map { "\($0): 192.0.2.1" }
       let client = try await node.visit(site: "example.org")
-      let seen = try await client.request(headers: claims)
+      let seen = try await client.request(headers: claims + ["X-Real-IP : 192.0.2.1"])
       #expect(!seen.text.contains("192.0.2.1"))
       #expect(
         ["for", "proto", "host", "port"].map { seen["seen-x-forwarded-\($0)"] }
