@@ -102,10 +102,7 @@ extension ClusterSimulation {
   private func isMeantToServe(_ state: State) -> Bool {
     guard state.featureLevel >= .gathersSites, images.values.allSatisfy({ $0 == .healthy }),
       probesOutside || machines.indices.allSatisfy({ machines[$0].uplink.isUp }), now >= ingress.inUseUntil,
-      !isStoreRefused(in: state),
-      state.ingresses.values.allSatisfy({
-        $0.rateLimitDelay(isUrgent: false, at: wallMilliseconds(of: 0)) == nil
-      })
+      !isStoreRefused(in: state), !isRateLimited
     else { return false }
     return siteServices(in: state).allSatisfy {
       !state.isStoppedForRestore(stack: $0.stack) && state.volumeStop(of: $0) == nil

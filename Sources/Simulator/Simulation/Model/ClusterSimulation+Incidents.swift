@@ -91,7 +91,10 @@ extension ClusterSimulation {
       return each(eligible(target) { $0.node.runsContainers }) { $0.injectEngineFault($1, fault) }
     case .container(let target, let fault):
       let affected = machines(target).filter { machines[$0].containers.inject(fault) }
-      for index in affected { changed(index) }
+      for index in affected {
+        if isDrawn { provider?.noteFault(of: index, at: now) }
+        changed(index)
+      }
       guard !affected.isEmpty else { return false }
       disturbedAt = now
       counters[.crashes] += 1

@@ -35,15 +35,18 @@ extension ClusterSimulation {
     return true
   }
 
-  /// Only the lost managers knew of some acknowledged requests, purges, rollouts, runs and moves, and the
+  /// Only the lost managers knew of some acknowledged requests, purges, rollouts and database moves, and the
   /// log may not know some running containers. The cluster must still converge, but these invariants cannot
   /// hold.
   private mutating func excuseLosses() {
     let excused: [Invariant] = [
       .linearizable, .noStalePage, .noLostRow, .oneWriter, .promoteOnce, .rolloutKeepsMinimum,
-      .addressHeldWhileUsed, .dueTimeStartsOnce, .updateCommandsRunOnce, .certificateOrderedOnce,
-      .certificatesMoveForward, .providerRateLimit, .routedNodeServes,
+      .addressHeldWhileUsed, .dueTimeStartsOnce,
     ]
     watched = (watched.isEmpty ? Invariant.allCases : watched).filter { !excused.contains($0) }
+    // These hold again from here on.
+    provider?.forgetCalls()
+    issuer?.forgetOrders()
+    updateCommands?.forgetRuns()
   }
 }

@@ -80,15 +80,20 @@ extension ClusterSimulation {
   }
 
   /// Acts as an operator once all faults have ended, and ends whatever waits for a decision.
-  mutating func finishOperations() {
+  ///
+  /// - Returns: the time of the last decision, or else of the call.
+  mutating func finishOperations() -> Instant {
     desk.commands = []
+    var decidedAt = now
     for _ in 0..<30 where isGoingOn {
-      guard let state = newestState else { return }
+      guard let state = newestState else { break }
       let intents = decisions(in: state)
-      guard !intents.isEmpty || operationShortfall != nil || !state.runningBatches.isEmpty else { return }
+      guard !intents.isEmpty || operationShortfall != nil || !state.runningBatches.isEmpty else { break }
       if let leader { for intent in intents { submit(intent, to: leader) } }
+      if !intents.isEmpty { decidedAt = now }
       run(for: .seconds(2))
     }
+    return decidedAt
   }
 
   /// A revert has taken the only copy of data that was made after the snapshot.

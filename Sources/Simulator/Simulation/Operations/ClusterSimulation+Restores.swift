@@ -105,7 +105,8 @@ extension ClusterSimulation {
     guard let state = newestState, let database = state.databases[name],
       database.backups.seed?.isInPlace == true
     else { return }
-    // The leader cannot wait for a node that is lost, or whose engine does not answer.
+    // The leader waits for no node that is lost, or whose engine has not answered for `engineAwayWithin`. Only the model
+    // starts a container unseen after its manager's death.
     for index in machines.indices
     where operations.unobservedAt[index, default: 0] < database.backups.stoppedAt {
       for old in machines[index].containers.running

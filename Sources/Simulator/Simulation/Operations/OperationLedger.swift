@@ -1,4 +1,5 @@
 import Cluster
+import Control
 import Manager
 import Raft
 
@@ -33,8 +34,10 @@ struct OperationLedger: Sendable {
   var tasks = SortedMap<TaskID, Task>()
   /// The services that operations have stopped, and since when nothing has kept each from getting a task.
   var stopped = SmallMap<ServiceName, Instant>()
-  /// By machine, the last entry at which the leader could not see its containers.
+  /// By machine, the last entry at which the leader had no need to wait for its containers.
   var unobservedAt: [Int: Index] = [:]
+  /// By machine, the last sample at which the leader knew of no fault of its engine.
+  var engineSeenAt: [Int: Instant] = [:]
   /// The database of the cron job's `tercet.backup-first`, and an entry at which it had that label.
   var backupFirst: (database: String, since: Index)?
   /// The last entry that was read.
@@ -77,13 +80,26 @@ extension ClusterSimulation {
     for task in operations.tasks.values where !task.isDone && !state.isJob(task.service) {
       if isStoppedOnPurpose(task.service, in: state) { operations.stopped[task.service] = now }
     }
-    let reports = leader.flatMap { machines[$0].process?.read { $0.reporting.reports } }
+    let isReplacing = state.databases.values.contains { $0.backups.seed?.isInPlace == true }
     for index in machines.indices {
-      let node = machines[index].name
-      if state.nodes[node]?.health != .ready || reports?[node]?.lacksEngine == true {
+      if state.nodes[machines[index].name]?.health != .ready || isEngineGivenUp(index) {
         operations.unobservedAt[index] = state.appliedIndex
+      } else if !isReplacing {
+        operations.unobservedAt[index] = nil
       }
     }
+  }
+
+  private func lacksEngine(_ index: Int) -> Bool {
+    let name = machines[index].name
+    return leader.flatMap { machines[$0].process?.read { $0.reporting.reports[name]?.lacksEngine } } == true
+  }
+
+  /// A jump of the leader's clock shortens its wait.
+  private func isEngineGivenUp(_ index: Int) -> Bool {
+    let patience =
+      faults["clock jump"] == nil ? machines[index].configuration.control.engineAwayWithin : .zero
+    return lacksEngine(index) && now - operations.engineSeenAt[index, default: .origin] >= patience
   }
 
   /// Lost entries take their operations along, and their numbers are used again.
@@ -94,6 +110,7 @@ extension ClusterSimulation {
 
   mutating func sampleOperations() {
     operations.nextSample = now + .seconds(1)
+    for index in machines.indices where !lacksEngine(index) { operations.engineSeenAt[index] = now }
     archiveAll()
     continueCommands()
     if !operations.stopped.isEmpty { checkStoppedServices() }

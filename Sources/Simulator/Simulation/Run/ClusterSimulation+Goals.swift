@@ -20,6 +20,17 @@ extension ClusterSimulation {
     }
   }
 
+  /// For how long a node is avoided after it could not start a task, according to `services.md`.
+  private static let nodeAvoidedFor = Duration.seconds(120)
+
+  /// Whether one of two documented waits holds the cluster up, and has not exceeded its length: a provider's rate limit,
+  /// or the avoidance of a node.
+  func waitsByDesign(since start: Instant) -> Bool {
+    if now - start < rateLimitWait, isRateLimited { return true }
+    return now - start < Self.nodeAvoidedFor && faults["docker full"] != nil
+      && reportedProblems.contains { $0.code == .nodeFailing }
+  }
+
   private var hasAllApplied: Bool {
     let applied = taken.map { machines[$0].process?.read { $0.state.appliedIndex } }
     return applied.allSatisfy { $0 != nil && $0 == applied[0] }

@@ -270,15 +270,20 @@ public struct ScenarioRun: Sendable {
   // MARK: The end
 
   private mutating func converge(_ eventually: Scenario.Eventually) {
+    var lastRequest: Instant?
     if scenario.allowsMisses {
-      actAsOperator()
+      lastRequest = actAsOperator()
     } else if scenario.load.mix.contains(where: { $0.kind == .drain }) {
       simulation.run(for: Self.requestLifetime)
       activateAll()
     }
-    let end = simulation.now + eventually.within
+    let start = lastRequest ?? simulation.now
+    var end = start + eventually.within
     let goals = eventually.goals
     while !goals.allSatisfy({ simulation.meets($0) }), simulation.isGoingOn {
+      if simulation.isDrawn, simulation.waitsByDesign(since: start) {
+        end = simulation.now + eventually.within
+      }
       guard simulation.now < end else {
         let missing = goals.filter { !simulation.meets($0) }.map { simulation.shortfall(of: $0) }
         fail(
@@ -320,7 +325,9 @@ public struct ScenarioRun: Sendable {
   private static let requestLifetime = Duration.seconds(6)
 
   /// Does what the design leaves to an operator, once the last requests and faults have had their effects.
-  private mutating func actAsOperator() {
+  ///
+  /// - Returns: the time of the last request.
+  private mutating func actAsOperator() -> Instant {
     let unanswered = simulation.calls.values.filter { $0.intent != nil && $0.answer == nil }.map(\.called)
       .max()
     let calm = max(lastStep + .seconds(2), (unanswered ?? .origin) + Self.requestLifetime)
@@ -331,9 +338,11 @@ public struct ScenarioRun: Sendable {
     if simulation.now > before { simulation.run(within: .seconds(6)) { $0.meets(.onePrimary) } }
     if simulation.hasDrained { activateAll() }
     simulation.followAdvice()
-    simulation.finishOperations()
+    let lastDecision = simulation.finishOperations()
     // A drain that moves volumes takes effect at its end.
-    if simulation.hasDrained { activateAll() }
+    guard simulation.checksDrains else { return lastDecision }
+    activateAll()
+    return simulation.now
   }
 
   /// Ends all drains, retrying as an operator would.

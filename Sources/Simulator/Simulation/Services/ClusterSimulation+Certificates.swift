@@ -41,6 +41,9 @@ struct IssuerModel: Sendable {
   var listeners: Set<String> = []
 
   init(lifetime: Duration) { self.lifetime = lifetime }
+
+  /// A recovery may have lost the account's key, orders and certificates.
+  mutating func forgetOrders() { (accounts, placed, committed, committedAtPlacement) = ([], [:], 0, [:]) }
 }
 
 extension ExampleStack {

@@ -30,12 +30,12 @@ struct ProviderModel: Sendable {
   let duration: Duration
   /// Where visitors arrive.
   fileprivate var target: String?
-  /// The target was lost or has lost the address by a fault, so the cluster owes its visitors nothing.
+  /// The target was lost or has lost the address by a fault, and has not served as the holder since.
   fileprivate var isExcused = false
   fileprivate var changes: [(at: Instant, target: String?)] = []
   /// The holder that each task was told of. Looked up only.
   fileprivate var calls: [TaskID: String] = [:]
-  fileprivate var callTimes: [Instant] = []
+  fileprivate var callMilliseconds: [Int64] = []
 
   /// When each machine last had a fault, in a random run. Looked up only.
   fileprivate var troubledAt: [Int: Instant] = [:]
@@ -45,6 +45,11 @@ struct ProviderModel: Sendable {
   mutating func succeed(_ task: TaskID, at now: Instant) {
     if let holder = calls[task] { changes.append((now + Self.lag, holder)) }
   }
+
+  mutating func noteFault(of machine: Int, at now: Instant) { troubledAt[machine] = now }
+
+  /// The cluster counts its attempts in the log and by its leader's wall clock, so it loses count with either.
+  mutating func forgetCalls() { callMilliseconds = [] }
 
   func routes(to machine: String) -> Bool { target == machine && !isExcused }
 }
@@ -72,19 +77,26 @@ extension ClusterSimulation {
     return attempts * 2 >= Self.rateLimit.count ? Self.rateLimit.period : .zero
   }
 
+  /// Whether a planned move or its job would have to wait now.
+  var isRateLimited: Bool {
+    newest { $0.state.ingresses }?.values.contains {
+      $0.rateLimitDelay(isUrgent: false, at: wallMilliseconds(of: leader ?? 0)) != nil
+    } == true
+  }
+
   /// An engine starts a task of the job.
   mutating func callProvider(_ launch: TaskLaunch, on index: Int) {
     let task = launch.task.id
     guard var model = provider, model.calls[task] == nil else { return }
     model.calls[task] = launch.template.environment["TERCET_INGRESS_NODE"]
-    // A task starts a moment after the leader has counted it, or when the faults in its way have ended. The leader
-    // counts by its wall clock.
-    let (period, delay) = (Self.rateLimit.period, Duration.seconds(isDrawn ? 45 : 1))
-    let isClockWrong = machines.contains { $0.clock.wallOffset != .zero }
-    model.callTimes = model.callTimes.filter { !isClockWrong && now - $0 + delay < period } + [now]
+    // The limit counts tasks as the leader starts them. The call follows within a second, unless faults hold it up.
+    let logged = isDrawn ? newestState?.run(of: launch.task)?.tasks.first { $0.id == task } : nil
+    let time = logged?.startedMilliseconds ?? wallMilliseconds(of: leader ?? index)
+    let period = Int64(Self.rateLimit.period.milliseconds)
+    model.callMilliseconds = model.callMilliseconds.filter { abs(time - $0) + 1_000 < period } + [time]
     provider = model
-    if model.callTimes.count > Self.rateLimit.count {
-      violate(.providerRateLimit, "the provider got \(model.callTimes.count) calls within its period")
+    if model.callMilliseconds.count > Self.rateLimit.count {
+      violate(.providerRateLimit, "the provider got \(model.callMilliseconds.count) calls within its period")
     }
     schedule(.workEnds(machine: index, task, succeeded: true), after: model.duration)
   }
@@ -94,7 +106,7 @@ extension ClusterSimulation {
   /// Whether a fault may cost the machine its proxy, or the ingress without a handover.
   private func isTroubled(_ index: Int) -> Bool {
     let engine = machines[index].containers
-    return leader.map { isSound(index, withLeader: $0) } != true || now - disturbedAt < .seconds(1)
+    return leader.map { isSound(index, withLeader: $0) } != true
       || machines[index].balancer.isDown || !machines[index].uplink.isUp
       || engine.isDown || engine.isFailing || engine.isFull
       || machines.indices.contains { $0 != index && !network.connects($0, index) }
@@ -109,12 +121,18 @@ extension ClusterSimulation {
       model.changes.removeFirst()
     }
     for index in machines.indices where isDrawn && isTroubled(index) { model.troubledAt[index] = now }
+    if let leader, machines[leader].clock.wallOffset != .zero { model.forgetCalls() }
     guard let index = machine(named: model.target) else { return }
+    let name = machines[index].name
+    let hasProxy = machines[index].containers.running.contains { $0.isOfProxy && $0.condition == .running }
     // A fault may have moved the ingress on while the call was under way.
     if let time = model.troubledAt[index], now - time < model.duration + ProviderModel.lag * 3 {
       model.isExcused = true
+    } else if model.isExcused, hasProxy, machines[index].ingress.isHeld,
+      let logged = newest({ $0.state.ingresses })?.values.first, logged.holder == name, logged.handover == nil
+    {
+      model.isExcused = false
     }
-    let name = machines[index].name
     if machines[index].process == nil || newestNodes?[name]?.health != .ready {
       model.isExcused = true
     }
@@ -122,7 +140,7 @@ extension ClusterSimulation {
     if role == .standby {
       violate(.routedNodeServes, "\(name) has given the address up while visitors arrive there")
     }
-    if !machines[index].containers.running.contains(where: { $0.isOfProxy && $0.condition == .running }) {
+    if !hasProxy {
       violate(.routedNodeServes, "\(name) has stopped its proxy while visitors arrive there")
     }
   }

@@ -11,11 +11,15 @@ struct UpdateCommandModel: Sendable {
   }
 
   var hasDependent = false
-  /// All three are looked up only.
+  /// All four are looked up only.
   fileprivate var started: [TaskID: Work] = [:]
   fileprivate var succeeded: Set<Work> = []
   /// The first task of each run, by job and number.
   fileprivate var firstTasks: [String: TaskID] = [:]
+  fileprivate var startedBeforeRecovery: Set<TaskID> = []
+
+  /// A recovery may have lost the start or the end of any run.
+  mutating func forgetRuns() { (firstTasks, startedBeforeRecovery) = ([:], Set(started.keys)) }
 
   mutating func succeed(_ task: TaskID) {
     if let work = started[task] { succeeded.insert(work) }
@@ -65,6 +69,14 @@ extension ClusterSimulation {
     return stack
   }
 
+  /// Whether the log has dropped the task and cannot know of its container: an operator has forgotten its node, a recovery
+  /// has lost it, or the model has started it after its manager's death.
+  private func isWrittenOff(_ task: TaskID, on index: Int) -> Bool {
+    newestState?.tasks.has(task) != true
+      && (forgottenNodes.contains(machines[index].name) || orphanedStarts.contains(task)
+        || updateCommands?.startedBeforeRecovery.contains(task) == true)
+  }
+
   /// An engine starts a task.
   mutating func noteForUpdateCommands(_ launch: TaskLaunch, on index: Int) {
     let (task, image) = (launch.task, launch.template.image)
@@ -78,13 +90,12 @@ extension ClusterSimulation {
         .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
     }
     guard let stage = task.service.updateStage else { return }
-    // An operator who forgets a node says that nothing runs there.
-    let known = machines.indices.filter { !forgottenNodes.contains(machines[$0].name) }
-    if known.contains(index), !orphanedStarts.contains(task.id),
-      let other = known.flatMap({ machines[$0].containers.running }).first(where: {
-        $0.isOfUpdateCommand && $0.isRunning && !orphanedStarts.contains($0.task)
-      })
-    {
+    let others = machines.indices.flatMap { host in
+      machines[host].containers.running.filter {
+        $0.isOfUpdateCommand && $0.isRunning && !isWrittenOff($0.task, on: host)
+      }
+    }
+    if let other = others.first, !isWrittenOff(task.id, on: index) {
       violate(.updateCommandsRunOnce, "\(task.containerName) starts beside \(other.name)")
     }
     if let state = newestState, let run = state.run(of: task) {

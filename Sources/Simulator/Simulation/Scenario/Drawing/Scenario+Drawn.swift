@@ -37,10 +37,7 @@ extension Scenario {
     scenario.links = site.links
     scenario.load = site.load(until: schedule.length)
     scenario.steps = schedule.steps(after: featured?.episode)
-    // A provider's rate limit can hold a move up for two minutes, and a node with a full disk is avoided as long.
-    let isSlow =
-      site.has(.provider) || scenario.steps.flatMap(\.incidents).contains { $0.kind == "docker full" }
-    scenario.eventually = Eventually(within: .seconds(isSlow ? 210 : 90), goals: Goal.allCases)
+    scenario.eventually = Eventually(within: .seconds(60), goals: Goal.allCases)
     scenario.expect = [.linearizable]
     return scenario
   }
