@@ -82,6 +82,20 @@ struct OperationCheckTests {
     #expect(simulation.violation?.invariant == .operationsEnd)
   }
 
+  @Test("a stopped service that gets no new task is found", arguments: [true, false])
+  func strandedService(nodesTakeTasks: Bool) throws {
+    var simulation = try simulation(after: "at 0s cluster hold\nat 3s kill m1; kill m2")
+    for index in 0..<2 {
+      simulation.machines[index].configuration.node.runsContainers = nodesTakeTasks
+      simulation.start(index)
+    }
+    simulation.run(for: .seconds(12))
+    try #require(simulation.violation == nil)
+    simulation.inject(try scenario("at 0s cluster resume").steps[0].incidents[0])
+    simulation.run(for: .seconds(13))
+    #expect(simulation.violation?.invariant == (nodesTakeTasks ? nil : .stoppedServicesReturn))
+  }
+
   @Test("a restore to a time has the rows until then, and no later ones")
   func restoredRows() throws {
     var simulation = try simulation(after: "at 0s database protect\nat 1s database backup\nat 5s heal all")
