@@ -1,4 +1,5 @@
 import Cluster
+import Manager
 import Raft
 import Testing
 
@@ -86,7 +87,12 @@ struct OperationCheckTests {
   func strandedService(nodesTakeTasks: Bool) throws {
     var simulation = try simulation(after: "at 0s cluster hold\nat 3s kill m1; kill m2")
     for index in 0..<2 {
-      simulation.machines[index].configuration.node.runsContainers = nodesTakeTasks
+      let old = simulation.machines[index]
+      var configuration = old.configuration
+      configuration.node.runsContainers = nodesTakeTasks
+      var new = Machine(configuration, place: index, clock: old.clock)
+      (new.disk, new.life, new.databases) = (old.disk, old.life, old.databases)
+      simulation.machines[index] = new
       simulation.start(index)
     }
     simulation.run(for: .seconds(12))
