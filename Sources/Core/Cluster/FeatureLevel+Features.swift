@@ -191,6 +191,8 @@ extension FeatureLevel {
   public static let setsUpDatabases = FeatureLevel(rawValue: 10)
   /// The cluster chooses a database's port that the stack leaves open: `State.assigningDatabasePorts`.
   public static let assignsDatabasePorts = FeatureLevel(rawValue: 10)
+  /// A planned stop waits until the nodes hold new database connections, which an older one would never confirm.
+  public static let holdsConnections = FeatureLevel(rawValue: 10)
   /// Services wait for another one's `tercet.before-update`: `UpdateWait`, `Service.dependencies`.
   public static let holdsDependents = FeatureLevel(rawValue: 10)
   /// A database's step may give a cut between its zones as its reason.

@@ -202,7 +202,7 @@ struct RequestHoldTests {
   }
 
   @Test(
-    "connections are held after the running requests, and new sessions get a second",
+    "connections are held after the running requests, and the stop waits for that within a limit",
     arguments: [false, true])
   mutating func connections(sessionEnds: Bool) throws {
     try start()
@@ -211,7 +211,7 @@ struct RequestHoldTests {
     confirm(on: 0)
     #expect(hosts.allSatisfy { $0.settings.hold?.closed == [] })
     confirm(on: 1)
-    settle(after: .milliseconds(999))
+    settle(after: .milliseconds(10_999))
     #expect(hosts.allSatisfy { $0.settings.hold?.closed.map(\.isReplica) == [false] } && !hasStopped)
     hosts[1].hasNewSessions = !sessionEnds
     settle(after: .milliseconds(sessionEnds ? 0 : 1))

@@ -90,7 +90,9 @@ extension ClusterSimulation {
       violate(
         .plannedStopsAreHeld,
         "\(machines[index].name) stops the primary of \(name) while requests run on \(machines[busy].name)")
-    } else if !isDrawn, let open = serving.first(where: { machines[$0].process?.hold.plan?.closed == [] }) {
+    } else if !isDrawn, state.featureLevel >= .holdsConnections,
+      let open = serving.first(where: { machines[$0].process?.hold.plan?.closed == [] })
+    {
       violate(
         .plannedStopsAreHeld,
         "\(machines[index].name) stops the primary of \(name) while \(machines[open].name) still connects to it"

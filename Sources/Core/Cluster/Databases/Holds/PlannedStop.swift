@@ -38,7 +38,7 @@ public struct PlannedStop: Hashable, Sendable {
   public static let prepareWithin = Duration.seconds(5)
   /// The longest that a stop waits for running requests and for the nodes' acknowledgements.
   public static let drainWithin = Duration.seconds(10)
-  /// The longest that it then waits for the hold of database connections, and for sessions that have just begun.
+  /// The hold of database connections gets the rest of `drainWithin`, and this much more.
   public static let closeWithin = Duration.seconds(1)
   /// The longest that a node holds requests for one stop.
   public static let holdLimit = Duration.seconds(30)

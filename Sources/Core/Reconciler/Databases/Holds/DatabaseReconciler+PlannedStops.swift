@@ -4,7 +4,7 @@ import Raft
 /// The planned stop of one of this node's servers.
 struct StopProgress: Hashable, Sendable {
   var stop: PlannedStop
-  /// When the phase began.
+  /// When the phase began; `closing` keeps the time of `draining`.
   var since: Instant
   var hasCheckpoint = false
 }
@@ -105,7 +105,8 @@ extension DatabaseReconciler {
       let isClosed = reports.allSatisfy { name, report, _ in
         state.nodes[name]?.description.runsBalancer != true || report.hold(for: id)?.isClosed == true
       }
-      return isClosed || elapsed >= PlannedStop.closeWithin ? entering(.stopping) : progress
+      return isClosed || elapsed >= PlannedStop.drainWithin + PlannedStop.closeWithin
+        ? entering(.stopping) : progress
     }
     var obstacles: [String] = []
     var services: Set<ServiceName> = []
@@ -146,7 +147,10 @@ extension DatabaseReconciler {
       events.append(
         ClusterEvent(.holdTimedOut, .database(id.database), reason: "database \(id.database): \(message)"))
     }
-    return entering(state.databases[id.database]?.serviceName == nil ? .stopping : .closing)
+    guard state.featureLevel >= .holdsConnections, state.databases[id.database]?.serviceName != nil else {
+      return entering(.stopping)
+    }
+    return StopProgress(stop: PlannedStop(id: id, phase: .closing), since: progress.since)
   }
 }
 
