@@ -26,10 +26,12 @@ enum RunDirectory {
       let target = "\(directory)/logs/\(zone)"
       try files.createDirectory(atPath: target, withIntermediateDirectories: true)
       let databases = (try? files.contentsOfDirectory(atPath: lab.layout.path(zone, "postgres"))) ?? []
-      for source in (["log"] + databases.map { "postgres/\($0)/log" }).map({ lab.layout.path(zone, $0) }) {
+      // Servers that start in the same second give their logs the same name.
+      for (prefix, path) in [("", "log")] + databases.map({ ("\($0)-", "postgres/\($0)/log") }) {
+        let source = lab.layout.path(zone, path)
         // A lab that did not start lacks some of them.
         for log in (try? files.contentsOfDirectory(atPath: source)) ?? [] {
-          try? files.copyItem(atPath: "\(source)/\(log)", toPath: "\(target)/\(log)")
+          try? files.copyItem(atPath: "\(source)/\(log)", toPath: "\(target)/\(prefix)\(log)")
         }
       }
     }
