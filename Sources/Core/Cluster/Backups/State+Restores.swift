@@ -18,7 +18,7 @@ extension State {
 
   /// Whether a task was placed before an in-place restore stopped its stack.
   public func predatesRestore(_ task: TaskID, ofStack stack: String) -> Bool {
-    databases.values.contains { $0.stack == stack && task.placedAt < $0.backups.stoppedAt }
+    databases.values.contains { $0.stack == stack && mayPredate(task, $0.backups.stoppedAt) }
   }
 
   /// Why the restored data on a node cannot replace the database's or become a new one; nil if it can.

@@ -12,4 +12,16 @@ extension TaskID {
 
   /// The index of the entry that assigned it.
   public var placedAt: Index { rawValue >> 20 }
+
+  fileprivate var recoveries: UInt64 { (rawValue >> 14) % 64 }
+}
+
+extension State {
+  /// Whether a container's task may have been placed before the entry at `index`; false for index 0.
+  public func mayPredate(_ task: TaskID, _ index: Index) -> Bool {
+    if task.placedAt < index { return true }
+    guard index > 0, task.recoveries != recoveries % 64 else { return false }
+    // A recovery may have lost its entry and used the index again, unless the log of that time survives beyond it.
+    return !tasks.keys.contains { $0.recoveries == task.recoveries && $0.placedAt >= index }
+  }
 }

@@ -135,7 +135,7 @@ extension ServiceReconciler {
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
       !state.predatesRestore(container.task, ofStack: name.stack),
-      container.task.placedAt >= state.services[name]?.stoppedAt ?? 0
+      !state.mayPredate(container.task, state.services[name]?.stoppedAt ?? 0)
     else { return false }
     guard !ports.contains(where: { $0.mode == .host }) else { return false }
     let balanced = ports.filter(\.isProxied)
