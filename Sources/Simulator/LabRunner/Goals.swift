@@ -65,7 +65,7 @@ final class Goals {
     switch goal {
     // A current status has passed a read barrier, so its manager has applied all that was committed before.
     case .allApplied:
-      members.first { self.status(at: $0)?.isCurrent != true }.map { "\($0) is not up to date" }
+      members.lazy.compactMap(lag).first { _ in true }
     case .oneLeader:
       members.first { zone in
         faults.map { !$0.runsManager(zone) || $0.observer.manager(zone).leader != status.leader?.name }
@@ -85,6 +85,11 @@ final class Goals {
       }
     case .freshIntent, .freshRow: nil
     }
+  }
+
+  private func lag(of zone: Zone) -> String? {
+    guard let status = status(at: zone) else { return "\(zone) does not answer in time" }
+    return status.isCurrent ? nil : "\(zone) is not up to date"
   }
 
   // MARK: The database
