@@ -80,6 +80,8 @@ extension ClusterSimulation {
     // After a recovery or a forced takeover, the log may name another primary than the one that last ran.
     for (name, database) in state.databases
     where !hasRecovered && database.lineage.completeness == .complete && database.primary != nil {
+      // A rollback gives up the new version's rows, also those of a server that has not heard of it.
+      guard machines[index].databases[name]?.identifier != database.replacedIdentifier else { continue }
       if takesWrites(name, on: index) { return "its server of \(name) takes writes" }
     }
     return nil

@@ -34,7 +34,8 @@ extension ClusterSimulation {
     let stoppedAt =
       volumes.restores.isEmpty && !desk.hasHeld ? nil : state.services[ExampleStack.web]?.stoppedAt
     taken.removeAll {
-      state.predatesRestore($0.task, ofStack: ExampleStack.web.stack) || state.mayPredate($0.task, stoppedAt ?? 0)
+      state.predatesRestore($0.task, ofStack: ExampleStack.web.stack)
+        || state.mayPredate($0.task, stoppedAt ?? 0)
     }
     guard !taken.isEmpty else { return }
     var left = 0

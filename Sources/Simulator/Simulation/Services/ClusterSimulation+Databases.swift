@@ -48,7 +48,7 @@ extension ClusterSimulation {
     guard let model = machines[index].databases[database], model.server == .standby, !model.isFrozen,
       let source = machines.indices.first(where: { machines[$0].address == model.upstream }),
       let primary = machines[source].databases[database], primary.isServing,
-      primary.identifier == model.identifier,
+      primary.identifier == model.identifier, !primary.hasBegunAlone,
       network.silence(source, index, at: now) < Self.replicationTimeout
     else { return nil }
     return primary.wal.begins(with: model.wal.mark) || seemsToLead(model, to: primary) ? source : nil
@@ -125,6 +125,7 @@ extension ClusterSimulation {
       violate(.validParameters, "\(machines[index].name) was given a parameter that Postgres rejects")
     }
     model.isAlone = action.members.count < 2
+    model.hasBegunAlone = model.isAlone && (model.server == .stopped || model.hasBegunAlone)
     switch action.step {
     case .startPrimary, .follow, .promote:
       guard let own = model.identifier, action.systemIdentifier ?? own == own else {

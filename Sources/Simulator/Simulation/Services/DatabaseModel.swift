@@ -78,6 +78,8 @@ public struct DatabaseModel: Sendable {
   var isSynchronousProven = true
   /// Its last step named no other member, so its `pg_hba.conf` lets no standby connect anew.
   var isAlone = false
+  /// It has been so since its start, so no standby has an older connection either.
+  var hasBegunAlone = false
   /// It keeps WAL for a standby or a former primary.
   var hasSlot = false
   var standbyName = ""
