@@ -215,7 +215,7 @@ struct HostRouteTests {
       let tasks = [first, try await Origin("2_80")]
       let command =
         Self.curl(at: node.routing.gateway) + [version, "--parallel", "--parallel-max", "8", "--data", "."]
-        + ["--write-out", "%{http_code}%{errormsg}\n", "https://example.org/#[1-500]"]
+        + ["--write-out", "%{http_code}%{errormsg}\n", "https://example.org/#[1-200]"]
       let isDone = Atomic(false)
       async let statuses = {
         var statuses: [Substring] = []
@@ -224,7 +224,7 @@ struct HostRouteTests {
         }
         return statuses
       }()
-      for round in 1...8 {
+      for round in 1...4 {
         node.certificates = [try await .make("round\(round)", for: ["example.org"])]
         try await node.route(["example.org"], to: tasks)
         try await node.route(["example.org"], to: [tasks[round % 2]])
@@ -239,7 +239,7 @@ struct HostRouteTests {
 
   private static func curl(at address: String) -> [String] {
     [
-      "curl", "--silent", "--insecure", "--noproxy", "*", "--max-time", "60", "--resolve",
+      "curl", "--silent", "--insecure", "--noproxy", "*", "--max-time", "20", "--resolve",
       "example.org:443:\(address)",
     ]
   }

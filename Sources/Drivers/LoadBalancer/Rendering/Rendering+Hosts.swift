@@ -63,7 +63,8 @@ extension Rendering {
       "http-request set-var(txn.was_https) bool(1) if from_proxy { req.hdr(x-forwarded-proto) -i https }"
       "http-request allow if { var(txn.was_https) -m found }"
       findHost
-      "http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if routed_host"
+      "http-request set-var(txn.target) pathq"
+      "http-request redirect code 308 location https://%[var(txn.host)]%[var(txn.target)] if routed_host"
     }
   }
 
