@@ -36,6 +36,7 @@ struct WithholdingTests {
     job.template.secrets = [SecretMount(code, target: "/main.py"), SecretMount(token, target: "/token")]
     job.template.imagePin = ImagePin(digest: digest("a"))
     var stack = deploy()
+    stack.services[0].template.ports = [Port(target: 80, published: 8080)]
     stack.services.insert(job, at: 0)
     stack.secrets = [SecretDefinition(code, version: "\(script)", content: SecretContent([script]))]
     stack.ingress = Ingress()

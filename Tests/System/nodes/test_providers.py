@@ -14,7 +14,7 @@ from labs import Flavour
 from provider_apis import IPV4, PUBLIC, SERVER_IDS, TOKEN, Cloudflare, HetznerCloud, HetznerRobot
 from provider_runs import DIRECTORY
 from provider_servers import Knot, Route53, moto
-from shop_cluster import logs, new_path, refused, stack_file
+from shop_cluster import add_operator, logs, new_path, refused, stack_file
 
 IMAGE = "python:3.13-alpine"
 # The address of the lab's bridge.
@@ -100,8 +100,10 @@ def deploy(provider):
     files = "--env-file", variables, "-c", stack_file(stack), "-c", str(DIRECTORY / f"{provider.name}.yml")
     output = lab.tercet("plan", *files, "--resolve-image", "never", "site", exit_codes=(2,))
     check(re.search(r"propagation_delay|rate_limit", output), f"the file's ingress settings apply:\n{output}")
-    lab.tercet("deploy", *files, "-c", stack_file(SHORT_DELAY), "--resolve-image", "never", "site")
+    arguments = *files, "-c", stack_file(SHORT_DELAY), "--resolve-image", "never", "site"
+    lab.tercet("deploy", *arguments)
     wait_until_settled(provider)
+    return arguments
 
 
 def remove(provider):
@@ -122,6 +124,21 @@ def test_provider_follows_a_move(provider):
     output = lab.tercet("job", "logs", "site/ingress-provider")
     check("confirmed: " in output, f"the job reports the change:\n{output}")
     check(TOKEN not in output + logs(), "no log has the token")
+    remove(provider)
+
+
+@on(Cloudflare)
+def test_token_is_withheld(provider):
+    """A plain deployer deploys the stack with its job, and cannot get at the token."""
+    arguments = deploy(provider)
+    lab.tercet("authority", "import", str(lab.DIRECTORY / "cluster/authority"))
+    home = add_operator("ci", "deployer", "--stack", "site")
+    check("is as the file says" in lab.tercet("plan", *arguments, "--home", str(home)), "its plan is empty")
+    release = stack_file("services: {web: {deploy: {labels: {version: '2'}}}}")
+    lab.tercet("deploy", *arguments, "-c", release, "--home", str(home))
+    for change in "web: {secrets: [provider-credentials]}", "ingress-provider: {command: [python3, -V]}":
+        override = stack_file(f"services: {{{change}}}")
+        refused("is only for the job that follows the ingress", "deploy", *arguments, "-c", override, home=home)
     remove(provider)
 
 
