@@ -28,10 +28,12 @@ struct RequestHolderTests {
 
     var seen: HoldObservation? { latest.seen.withLock { $0 } }
 
-    func hold(_ routes: [String], exempt: [String] = []) async throws {
+    func hold(_ routes: [String], exempt: [String] = [], closed: [HoldPlan.DatabaseAddress] = []) async throws
+    {
       var plan = HoldPlan()
       plan.stops = [PlannedStop(id: .init(database: "shop", epoch: 1), phase: .draining)]
       (plan.databases, plan.routes, plan.exempt) = (["db"], routes, exempt.compactMap { IPAddress(ipv4: $0) })
+      plan.closed = closed
       holder.hold(plan)
       try await eventually("the hold is in force") { [plan] in seen?.plan == plan }
     }
@@ -119,6 +121,39 @@ struct RequestHolderTests {
       try await running.hold(["web"], exempt: [address])
       #expect(try await status(on: nested) == 200)
       withExtendedLifetime((task, published, server, pooled, running)) {}
+    }
+  }
+
+  @Test("a new database connection waits for the next primary, also across a reload, while open ones go on")
+  func databaseConnections() async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let servers = [try await Origin("a"), try await Origin("b")]
+      node.routing.databases = [
+        .init(
+          name: "db", address: node.serviceAddress(1), replicaAddress: node.serviceAddress(2),
+          servers: servers.map(\.server), epoch: 1, primary: "a", secondary: "b")
+      ]
+      try await node.apply()
+      let (running, address) = (Running(node), HoldPlan.DatabaseAddress(database: "db", isReplica: false))
+      try await running.hold([])
+      let open = try await node.connect(5432)
+      #expect(try await open.ping() == "a")
+      try await running.hold([], closed: [address])
+      #expect(running.seen?.withNewSessions == [address])
+      let held = try await node.connect(5432)
+      try await node.reload()
+      try await eventually("the open session is no longer new") { running.seen?.withNewSessions == [] }
+      #expect(try await open.ping() == "a")
+      #expect(try await node.connect(5432, address: 2).ping() == "b")
+
+      node.routing.databases[0].epoch = 2
+      (node.routing.databases[0].primary, node.routing.databases[0].secondary) = ("b", nil)
+      try await node.apply()
+      running.release()
+      #expect(try await held.ping() == "b")
+      #expect(try await open.ping() == "")
+      withExtendedLifetime((servers, running)) {}
     }
   }
 

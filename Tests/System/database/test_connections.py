@@ -61,7 +61,7 @@ KEEPS_SENDING = "DO $$ BEGIN FOR i IN 1..600 LOOP RAISE NOTICE 'more'; PERFORM p
 
 @contextmanager
 def client(zone, script, *arguments):
-    """Runs in the zone's task of `app`. Yields a function that tells it to go on, and returns the rest of its output."""
+    """Runs in the zone's task of `app`. Yields a function that lets it go on, and returns its output."""
     container = lab.docker(zone, "ps", "--quiet", "--filter", "name=ledger_app").split()[0]
     command = [lab.SCRIPT, "exec", zone, "docker", "exec", "-i", container, "timeout", "300", "/usr/bin/python3"]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
