@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Foundation
 import Spelling
 
 /// Reads the label `tercet.route`, and those below it.
@@ -58,8 +59,10 @@ struct RouteReader {
     if host.count(where: { $0 == ":" }) == 1 {
       return refuse("name only the container's port, and separate routes by commas; visitors use port 443")
     }
+    // Some editors save an umlaut as two characters, while links have one.
+    let composed = path.precomposedStringWithCanonicalMapping
     let route = HostRoute(
-      host: Punycode.host(String(host)), path: HostRoute.canonicalPath(path) ?? path, port: port)
+      host: Punycode.host(String(host)), path: HostRoute.canonicalPath(composed) ?? path, port: port)
     guard let remedy = route.remedy else { return route }
     return refuse(remedy)
   }

@@ -18,6 +18,7 @@ struct RouteTests {
       ("WWW.A.org.:80", "www.a.org:80"), ("a.org/:80", "a.org:80"),
       (" a.org:80 ,a.org/API/v1/:90,\\n a.org:80,", "a.org:80 a.org/API/v1:90"),
       ("BÜCHER.org:80", "xn--bcher-kva.org:80"), ("bu\u{308}cher.org:80", "xn--bcher-kva.org:80"),
+      ("a.org/u\u{308}ber:80", "a.org/%C3%BCber:80"),
       ("straße.de:80", "xn--strae-oqa.de:80"), ("пример.рф:80", "xn--e1afmkfd.xn--p1ai:80"),
       ("例え.テスト:80", "xn--r8jz45g.xn--zckzah:80"), ("a.org/++api++:80", "a.org/++api++:80"),
       ("a.org/über:80, a.org/%c3%bc%62er:80", "a.org/%C3%BCber:80"), ("a.org/it's:80", "a.org/it%27s:80"),
