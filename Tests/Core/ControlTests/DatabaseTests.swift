@@ -554,7 +554,7 @@ struct DatabaseTests {
   @Test("…but a shutdown does, since a failover would follow")
   func shutdownWithoutLibrary() {
     var scene = synchronous()
-    scene.accept(.raise(.current), .shutdown(node: "a"))
+    scene.accept(.raise(.current), .shutdown(node: "a", isShuttingDown: true))
     scene.databases["b"]?.dependencies = [Setting("the library postgis-3", "")]
     #expect(scene.reconcile().modes == [Self.switching])
   }
