@@ -145,6 +145,7 @@ struct Scene {
     report.ingresses = ingresses[node.name].map { [$0] } ?? []
     report.lacksEngine = engineless.contains(node.name)
     report.volumeSteps = volumeSteps
+    report.isShuttingDown = node.isDrainedForShutdown == true
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {
       guard let phase = phases[task.id] else { continue }

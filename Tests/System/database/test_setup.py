@@ -24,6 +24,7 @@ SHARE, LIBRARIES = (
 DIFFERS = "database_machine_differs"
 ORDER = "SELECT string_agg(w, ' ' ORDER BY w) FROM unnest(ARRAY['Zebra', 'Ärger', 'apple', 'Birne']) AS w"
 GERMAN = "apple Ärger Birne Zebra"
+IS_SUPERUSER = "SELECT current_setting('is_superuser')::boolean"
 REPORTS = {"reports": {"password": PASSWORD}}
 
 
@@ -317,7 +318,7 @@ def test_extensions():
             lambda: "awaitsSetup" not in state("maps"),
             interval=0.5,
         )
-        expect(ask("maps", "SHOW is_superuser"), "off", "the owner is no superuser")
+        expect(ask("maps", IS_SUPERUSER), False, "the owner is no superuser")
         expect(
             ask("maps", "SHOW search_path"),
             "public, pg_catalog, topology",
@@ -343,12 +344,25 @@ def test_extension_behind_a_transaction():
     with login("busy") as long, login("busy") as other:
         long.query("BEGIN; SELECT pg_current_xact_id()")
         other.query("SET lock_timeout = 1")
-        tercet("deploy", "--detach", "--stack", "busy", stack_file("busy", None, zones=["a"], extensions=["amcheck"]))
+        tercet(
+            "deploy",
+            "--detach",
+            "--stack",
+            "busy",
+            stack_file("busy", None, zones=["a"], extensions=["amcheck"]),
+        )
         deadline = time.monotonic() + 30
-        while f"process {long.value('SELECT pg_backend_pid()')}" not in problem("database_step_failed"):
+        while f"process {long.value('SELECT pg_backend_pid()')}" not in problem(
+            "database_step_failed"
+        ):
             other.query("BEGIN; CREATE TEMP TABLE t (); ROLLBACK")
-            assert time.monotonic() < deadline, "the status does not name the transaction"
-        check(state("busy").keys() & {"awaitsSetup", "setupFailure"} == {"awaitsSetup"}, "that is no failure")
+            assert time.monotonic() < deadline, (
+                "the status does not name the transaction"
+            )
+        check(
+            state("busy").keys() & {"awaitsSetup", "setupFailure"} == {"awaitsSetup"},
+            "that is no failure",
+        )
     deploy("busy", zones=["a"], extensions=["amcheck"])
 
 
@@ -402,7 +416,7 @@ def test_imports_with_extensions():
         + own.read_text()
     )
     load("geo", own, 1)
-    expect(ask("geo", "SHOW is_superuser"), "off", "a dump gains no rights")
+    expect(ask("geo", IS_SUPERUSER), False, "a dump gains no rights")
 
 
 def test_locale():
