@@ -56,6 +56,7 @@ def service(*command, volumes=(), **environment):
         "ADMIN_PASSWORD": PASSWORD,
         "ZEO_ADDRESS": "zeo:8100",
         "ZODB_CACHE_SIZE": "5000",
+        "RELSTORAGE_KEEP_HISTORY": "false",
         "RELSTORAGE_CACHE_LOCAL_MB": "10",
         "RELSTORAGE_BLOB_CACHE_SIZE": "100mb",
     }

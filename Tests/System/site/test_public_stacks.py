@@ -25,7 +25,7 @@ class PublicImages(Flavour):
         os.environ.update(
             DB_PASSWORD=secrets.token_hex(16),
             ADMIN_PASSWORD=secrets.token_hex(16),
-            ZODBPACK_CONF=str(lab.EXAMPLES / "plone/zodbpack.conf"),
+            ZODBPACK_CONF=str(public_images.FILES / "zodbpack.conf"),
         )
         lab.show("up")
         label_nodes()

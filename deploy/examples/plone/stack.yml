@@ -102,6 +102,7 @@ services:
     volumes:
       - backend-cache:/data
     networks: [web, search, database]
+    # Without the database: a failover must not restart the backends.
     healthcheck:
       test: [CMD, wget, -qO/dev/null, "http://127.0.0.1:8080/ok"]
       <<: *checks
@@ -123,11 +124,11 @@ services:
   # Removes the objects that nothing refers to any more, every Sunday at 04:00 UTC.
   pack:
     image: example/plone-backend:${PLONE_VERSION:-1}
-    command: [/opt/tercet-site/bin/zodbpack, --days, "7", /zodbpack.conf]
+    command: [/opt/tercet-site/bin/python, /pack_site.py, "7"]
     environment:
       RELSTORAGE_DSN: *dsn
     configs:
-      - {source: zodbpack, target: /zodbpack.conf}
+      - {source: pack-site, target: /pack_site.py}
     secrets: [*pgpass]
     networks: [database]
     deploy:
@@ -225,7 +226,7 @@ secrets:
   backup-passphrase: {environment: PLONE_BACKUP_PASSPHRASE}
 
 configs:
-  zodbpack: {file: ./zodbpack.conf}
+  pack-site: {file: ./scripts/pack_site.py}
   repair-search: {file: ./scripts/repair_search.py}
   upgrade-site: {file: ./scripts/upgrade_site.py}
 
@@ -246,9 +247,10 @@ x-databases:
     service: db
     password_secret: db-password
     profile: relstorage
-    # Saves wait this long for a lost secondary. The default is 5s.
+    # Saves wait this long for a lost secondary, and are then on one disk until it is back. The default is 5s.
     relax_after: 1s
     # A backend that vanishes in the middle of a commit holds RelStorage's commit lock until its session ends.
+    # `tercet db dump` turns the timeout off.
     parameters: {tcp_keepalives_idle: 1, tcp_keepalives_count: 1, tcp_user_timeout: 2s}
     # Nightly backups and a weekly restore drill. Both nodes mount this directory from a third machine.
     backup:
