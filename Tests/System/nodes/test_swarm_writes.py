@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import cluster
+import deploy_action
 import docker_clients
 import lab
 import pytest
@@ -313,3 +314,45 @@ def test_same_services(public_stacks):
         lab.tercet("remove", "--yes", stack)
         compared += 1
     check(compared and not differences, f"{compared} files give the same services {differences or ''}")
+
+
+@pytest.mark.full
+@docker_29
+def test_named_deployer():
+    """cookieplone's deploy action works with the guide's key, and its user gets no more than the operator's role."""
+    user, docker = deploy_action.USER, deploy_action.docker
+
+    def is_refused(reason, *arguments):
+        result = docker.attempt(*arguments)
+        check(result.returncode != 0 and reason in result.stderr, f"{arguments[:2]}: {result.stderr.strip()}")
+
+    web = {
+        "image": "pipeline/web:${STACK_PARAM:-latest}",
+        "command": ["sh", "-c", "echo $$TAG | cat - /note >/www/index.html; echo up; exec httpd -f -h /www"],
+        "ports": ["8092:80"],
+        "configs": ["note"],
+        "stop_signal": "SIGKILL",
+        "deploy": {"update_config": {"monitor": "200ms"}},
+    }
+    (WORK / "note").write_text("note")
+    file = WORK / "named.yml"
+    file.write_text(json.dumps({"version": "3.8", "services": {"web": web}, "configs": {"note": {"file": "note"}}}))
+    deploy_action.add_user()
+    is_refused("may only read", "stack", "deploy", "--resolve-image=never", "-c", file, "named")
+    lab.tercet("operator", "role", user, "deployer", "--stack", "named")
+    for tag in "latest", "2":
+        deploy_action.run("named", file, STACK_PARAM=tag)
+        wait_until(f"version {tag} serves", lambda tag=tag: fetch("a", port=8092) == f"{tag}\nnote")
+    check(f"operator/{user}" in lab.tercet("log", "--json"), "the history names the user")
+    docker("service", "scale", "named_web=2")
+    check("| up" in docker("service", "logs", "named_web"), "the user reads the stack's logs")
+    check("Server" in docker("version"), "the engine tells its version")
+    is_refused("none of its stacks", "stack", "deploy", "--resolve-image=never", "-c", file, "other")
+    is_refused("privileged", "service", "update", "--mount-add", f"type=bind,src={WORK},dst=/host", "named_web")
+    is_refused("privileged", "create", "pipeline/web", "sh")
+    is_refused("privileged", "events", "--until", "0s")
+    docker("stack", "rm", "named")
+    check(not services("named"), "the user has removed the stack")
+    lab.tercet("operator", "revoke", user)
+    is_refused("revoked", "stack", "deploy", "--resolve-image=never", "-c", file, "named")
+    is_refused("revoked", "ps")

@@ -1,6 +1,7 @@
 """Docker's own clients as a CI job uses them: from zone c, over ssh to a manager. Needs 'deploy/install swarm'."""
 
 import json
+import re
 import subprocess
 import threading
 from contextlib import contextmanager
@@ -19,7 +20,7 @@ def start_sshd():
     (WORK / "bin").mkdir(parents=True)
     for key in "host", "client":
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", WORK / key], check=True)
-    forced = f'restrict,command="/usr/bin/docker --host {SOCKET} system dial-stdio"'
+    forced = re.search(r'restrict,command=".*"', (lab.ROOT / "deploy/docs/guide/access.md").read_text())[0]
     (WORK / "authorized_keys").write_text(f"{forced} {(WORK / 'client.pub').read_text()}")
     (WORK / "known_hosts").write_text(f"* {(WORK / 'host.pub').read_text()}")
     (WORK / "ssh_config").write_text(
@@ -43,10 +44,11 @@ def start_sshd():
 class Client:
     version: str
     manager: str = "a"
+    user: str = "root"
 
     def attempt(self, *arguments, variables=None, seconds=300):
         settings = {
-            "DOCKER_HOST": f"ssh://root@{lab.address(self.manager)}",
+            "DOCKER_HOST": f"ssh://{self.user}@{lab.address(self.manager)}",
             "DOCKER_CONFIG": WORK / "docker",
             "PATH": f"{WORK}/bin:/usr/bin:/bin",
             **(variables or {}),
