@@ -17,7 +17,7 @@ RELEASED_PAGES = ["certificates.md", "chaos.md", "commands.md", "install.md", "p
 # The packages have these directories of deploy beside the manual.
 SHIPPED = [ROOT / "deploy" / name for name in ("docs", "examples", "prometheus", "varnish")]
 # The other programs that the guide runs. Only the shell's syntax of their commands is checked.
-OTHER_PROGRAMS = {"apt", "cd", "cp", "curl", "docker", "done", "export", "pg_ctl", "psql", "sleep"}
+OTHER_PROGRAMS = {"apt", "cd", "cp", "curl", "docker", "done", "export", "pg_ctl", "psql", "sed", "sleep"}
 
 
 def name(path):

@@ -108,30 +108,25 @@ struct CertificateTests {
     #expect(diagnostics(file(keys)).contains { $0.message.contains("own ACME") } == warns)
   }
 
-  @Test("the manual's override file converts a Traefik stack like cookieplone's")
+  @Test("the override for cookieplone frees Traefik from its volume and its own ACME")
   func overrideFile() throws {
-    let manual = try String(
-      contentsOf: Repository.root.appending(path: "deploy/docs/guide/migrating.md"), encoding: .utf8)
-    let blocks = manual.components(separatedBy: "```").filter { $0.hasPrefix("yaml\n# certificates.yml") }
-    let converting = String(try #require(blocks.first).dropFirst("yaml\n".count))
-    let base = """
-      services:
-        traefik:
-          image: traefik:v2.11
-          ports: ["80:80", "443:443"]
-          deploy: {replicas: 1, update_config: {order: start-first}}
-          volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "vol-traefik-certs:/certificates"]
-          command: [--certificatesresolvers.le.acme.tlschallenge=true]
-      volumes: {vol-traefik-certs: {}}
-      """
+    let variables = [
+      "STACK_NAME": "site", "BACKEND_IMAGE": "backend", "DB_PASSWORD": "secret", "PLONE_HOST": "a.test",
+      "PLONE_ADDRESS": "203.0.113.10/24", "PLONE_EMAIL": "a@a.test", "ACME_DIRECTORY": "https://ca.test/dir",
+      "PLONE_BACKUP_PASSPHRASE": "a passphrase of some length",
+    ]
     let surroundings = StackFile.Surroundings(
-      variables: { $0 == "TRAEFIK_EMAIL" ? "a@a.test" : nil }, readFile: { _ in nil }, directory: nil)
-    let sources = [base, converting].map {
-      StackFile.Source(bytes: Array($0.utf8), fileName: "traefik.yml", surroundings: surroundings)
+      variables: { variables[$0] }, readFile: { $0.hasSuffix(".py") ? Array("pass".utf8) : nil },
+      directory: "/stacks")
+    let files = ["Tests/System/site/public/generated.yml", "deploy/examples/plone/cookieplone.yml"]
+    let sources = try files.map {
+      StackFile.Source(
+        bytes: Array(try Data(contentsOf: Repository.url($0))), fileName: $0, surroundings: surroundings)
     }
-    let (stack, warnings) = try StackFile.parse(sources, stackName: "traefik")
+    let (stack, warnings) = try StackFile.parse(sources, stackName: "site")
     #expect(warnings.map(\.description) == [])
-    #expect(stack.services[0].mode == .replicated(2) && stack.services[0].template.mounts.isEmpty)
+    let traefik = try #require(stack.services.first { $0.name == "traefik" })
+    #expect(traefik.mode == .replicated(2) && !traefik.template.mounts.contains { $0.source == "site_acme" })
     #expect(
       stack.certificateFiles.allSatisfy { stack.usedSecrets.contains($0) } && stack.certificates?.count == 1)
   }

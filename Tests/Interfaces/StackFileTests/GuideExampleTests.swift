@@ -18,8 +18,8 @@ struct GuideExampleTests {
     for page in try FileManager.default.contentsOfDirectory(atPath: guide.path) {
       let blocks = try String(contentsOf: guide.appending(path: page), encoding: .utf8)
         .components(separatedBy: "```").filter { $0.hasPrefix("yaml\n") }.map { $0.dropFirst("yaml\n".count) }
-      // The first is a part of tercetd.yaml. `CertificateTests` merges the second with the file that it overrides.
-      for block in blocks where !block.hasPrefix("monitoring:") && !block.hasPrefix("# certificates.yml") {
+      // That one is a part of tercetd.yaml.
+      for block in blocks where !block.hasPrefix("monitoring:") {
         let source = StackFile.Source(bytes: Array(block.utf8), fileName: page, surroundings: surroundings)
         #expect(throws: Never.self) { try StackFile.parse([source], stackName: "shop") }
         count += 1

@@ -250,7 +250,7 @@ x-databases:
     # Saves wait this long for a lost secondary, and are then on one disk until it is back. The default is 5s.
     relax_after: 1s
     # A backend that vanishes in the middle of a commit holds RelStorage's commit lock until its session ends.
-    # `tercet db dump` turns the timeout off.
+    # The timeout also ends a paused reader; `tercet db dump` turns it off.
     parameters: {tcp_keepalives_idle: 1, tcp_keepalives_count: 1, tcp_user_timeout: 2s}
     # Nightly backups and a weekly restore drill. Both nodes mount this directory from a third machine.
     backup:

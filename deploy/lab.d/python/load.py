@@ -57,7 +57,7 @@ class Load:
         self.acknowledged: set[str] = set()
         # Editors take turns. Simultaneous saves conflict in ZODB, and Zope waits for seconds before it retries.
         self.turn = threading.Lock()
-        wait_until_served()
+        self.wait_for_site()
         editor = Editor("a")
         self.folder = editor.create("", "Folder", title="Edits", exclude_from_nav=True)
         self.page = editor.create("", "Document", title="Page", exclude_from_nav=True)
@@ -65,6 +65,12 @@ class Load:
         # Only now, so that a Solr follower that has the word also has the page as published.
         editor.edit(self.page, title=self.page_word)
         self.edited_at = time.monotonic()
+        self.wait_for_page()
+
+    def wait_for_site(self) -> None:
+        wait_until_served()
+
+    def wait_for_page(self) -> None:
         wait_until_cached(self.page, self.page_word)
         wait_until_replicated(self.page_word)
 

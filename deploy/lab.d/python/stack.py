@@ -5,7 +5,7 @@ import os
 import secrets
 import shutil
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -36,15 +36,15 @@ def start(overrides: Sequence[str] = ()) -> None:
     wait_until_healthy()
 
 
-def prepare() -> None:
-    """Everything but the stack."""
+def prepare(build: Callable[[str], None] | None = None) -> None:
+    """Everything but the stack. `build` gives a zone other images than the example's."""
     step("Three zones on this machine")
     lab.show("up")
     lab.run("heal")
     lab.join_network("c")
     step("Images for both Docker engines; a stand-in for the internet, with an ACME issuer and a name server")
     with ThreadPoolExecutor() as pool:
-        builds = pool.map(build_images, lab.DATA_ZONES)
+        builds = pool.map(build or build_images, lab.DATA_ZONES)
         os.environ.setdefault("TERCET_LAB_PROBE", PROBE)
         lab.run("outside", "up")
         lab.run("outside", "heal")

@@ -32,6 +32,10 @@ def upgrade(site: Any) -> None:
 if __name__ == "__main__":
     # zconsole provides the root as `app`.
     root = globals()["app"]
+    # Plone's own image creates the site only after the first deploy.
+    if not root.objectIds("Plone Site"):
+        print("there is no site to upgrade yet")
+        sys.exit()
     # Editors keep saving, and one of their commits may conflict with this one.
     for attempt in transaction.manager.attempts(3):
         with attempt:
