@@ -52,6 +52,10 @@ extension SwarmView {
   /// Why the client may not use the node's engine, which amounts to root; nil if it may.
   var engineRefusal: APIError? {
     guard let user else { return nil }
+    guard !user.isEmpty else {
+      return APIError(
+        .serviceUnavailable, "cannot look up this client's user; check `getent passwd` on the node")
+    }
     // An outdated state may lack the user's role.
     guard view.isCurrent else { return .catchingUp(view.node) }
     guard let record = state.access.operators[user] else { return nil }

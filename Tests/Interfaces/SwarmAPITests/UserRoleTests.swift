@@ -121,6 +121,7 @@ struct UserRoleTests {
     for line in ["GET /containers/x/json", "POST /networks/prune", "DELETE /networks/bridge"] {
       #expect(try (scene.reply(to: user, line) == "allowed") == isOpen, "\(line)")
     }
+    #expect(try scene.reply(to: "", "GET /containers/x/json").contains("cannot look up"))
     scene.view.isCurrent = false
     #expect(try scene.reply(to: user, "GET /containers/x/json").contains("not caught up"))
   }

@@ -6,7 +6,7 @@ enum Peer: Equatable, Sendable {
   case root
   /// Any user in the container with this ID.
   case container(String)
-  /// Another user of the machine, outside any container.
+  /// Another user of the machine, outside any container. The name is empty if its lookup has failed.
   case user(String)
   case other
 
@@ -60,7 +60,7 @@ enum Peer: Equatable, Sendable {
     let texts = UnsafeMutablePointer<CChar>.allocate(capacity: capacity)
     defer { texts.deallocate() }
     var (entry, found) = (passwd(), UnsafeMutablePointer<passwd>?.none)
-    guard getpwuid_r(id, &entry, texts, capacity, &found) == 0, found != nil else { return nil }
-    return String(cString: entry.pw_name)
+    guard getpwuid_r(id, &entry, texts, capacity, &found) == 0 else { return "" }
+    return found == nil ? nil : String(cString: entry.pw_name)
   }
 }
