@@ -83,6 +83,28 @@ def wait_until_cached(page, word):
     wait_until("both zones serve the page from a cache", lambda: all(map(is_cached, "ab")), seconds=40)
 
 
+@pytest.mark.parametrize(("fault", "zone"), [("cut", "a"), ("crash", "b")])
+def test_zone_loss(fault, zone):
+    """Pages and saves work within 5 s of the loss of the zone that has the primary and the address."""
+    survivor = lab.other(zone)
+    stack.move_primary(zone)
+    stack.move_ingress(zone)
+    with SiteLoad(is_impatient=True) as load:
+        # A backend's first save is slow.
+        load.add_page(Editor(survivor))
+        users = [load.read_cached(), load.read_uncached(pause=0.7), load.edit(pause=0.5)]
+        load.wait_for_requests(2)
+        lost_at = getattr(lab, fault)(zone)
+        load.wait_for_requests(10)
+    seconds = max(outage_seconds(user, lost_at) for user in users)
+    load.check_edits_kept(survivor)
+    lab.run("heal")
+    lab.run("start", zone)
+    wait_until_spread()
+    load.check_edits_kept(zone)
+    check(seconds < OUTAGE_LIMIT_SECONDS, f"all are served within {OUTAGE_LIMIT_SECONDS} s ({seconds:.2f} s)")
+
+
 def test_purge_and_pack():
     page, title = SiteLoad().page, unique_word()
     Editor().edit(page, title=title)
@@ -127,25 +149,3 @@ def test_import():
     lab.tercet("scale", "plone/backend=2")
     wait_until_spread()
     wait_until("the dump's page is back", lambda: Visitor().get_uncached(page))
-
-
-@pytest.mark.parametrize(("fault", "zone"), [("cut", "a"), ("crash", "b")])
-def test_zone_loss(fault, zone):
-    """Pages and saves work within 5 s of the loss of the zone that has the primary and the address."""
-    survivor = lab.other(zone)
-    stack.move_primary(zone)
-    stack.move_ingress(zone)
-    with SiteLoad(is_impatient=True) as load:
-        # A backend's first save is slow.
-        load.add_page(Editor(survivor))
-        users = [load.read_cached(), load.read_uncached(pause=0.7), load.edit(pause=0.5)]
-        load.wait_for_requests(2)
-        lost_at = getattr(lab, fault)(zone)
-        load.wait_for_requests(10)
-    seconds = max(outage_seconds(user, lost_at) for user in users)
-    load.check_edits_kept(survivor)
-    check(seconds < OUTAGE_LIMIT_SECONDS, f"all are served within {OUTAGE_LIMIT_SECONDS} s ({seconds:.2f} s)")
-    lab.run("heal")
-    lab.run("start", zone)
-    wait_until_spread()
-    load.check_edits_kept(zone)
