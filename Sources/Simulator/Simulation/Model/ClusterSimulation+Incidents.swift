@@ -323,6 +323,7 @@ extension ClusterSimulation {
       case .raiseLimit: machines[index].databases[name]?.limits.configured += 1
       // Only a backup would survive the loss of the one complete copy.
       case .damage where isDrawn && newestDatabases?[name]?.completeCopies.count != 2: break
+      case .damage where isDrawn && hasOnlyCopy(of: name, index): break
       case .damage: machines[index].databases[name]?.isDamaged = true
       case .corruptPage: machines[index].databases[name]?.hasCorruptPage = true
       case .unpromotable: machines[index].databases[name]?.isUnpromotable = true

@@ -16,6 +16,12 @@ extension ClusterSimulation {
     machines[index].snapshot = MachineSnapshot(databases: databases, manager: managerDiskSnapshot(of: index))
   }
 
+  /// By the disks: the managers that run may not know of the last upgrade or restore.
+  func hasOnlyCopy(of name: String, _ index: Int) -> Bool {
+    let line = machines[index].databases[name]?.line
+    return machines.count { $0.databases[name]?.line == line } == 1
+  }
+
   /// The machine stays off.
   mutating func revert(_ index: Int, _ scope: RevertScope) {
     guard let snapshot = machines[index].snapshot else { return }
@@ -26,7 +32,7 @@ extension ClusterSimulation {
     for (name, present) in machines[index].databases {
       let earlier = snapshot.databases[name] ?? DatabaseModel()
       // A snapshot from before its creation, restore or upgrade would take the only copy, which only a backup survives.
-      let isOnly = machines.count { $0.databases[name]?.line == present.line } == 1
+      let isOnly = hasOnlyCopy(of: name, index)
       if isDrawn, isOnly && earlier.line != present.line || !present.upgrade.converted.isEmpty {
         continue
       }
