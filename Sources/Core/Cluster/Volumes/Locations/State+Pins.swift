@@ -45,7 +45,8 @@ extension PlanningState {
     // It gets a copy of its own only if no node could serve both it and the writers. Otherwise it waits for a move.
     return homes.filter { home in
       volume.slots.allSatisfy { slot, node in
-        node != home || !services.has(slot.service)
+        let template = services[slot.service]?.specification.template
+        return node != home || template?.volumeNames(for: slot.service, writing: true).contains(name) != true
           || nodes.keys.contains { fits(user, on: $0) && fits(slot.service, on: $0) }
       }
     }
