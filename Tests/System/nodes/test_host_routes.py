@@ -13,6 +13,7 @@ from docker_clients import SOCKET
 from labs import Flavour
 from routed_sites import ROOT, HTTP2Visitor, Visitor, issuer_override, visit, visiting
 from shop_cluster import (
+    ADMIN,
     SHOP,
     Shop,
     add_operator,
@@ -260,18 +261,28 @@ def test_missing_and_own_certificates():
 
 @pytest.mark.full
 def test_chromium(tmp_path):
-    """It trusts the issuer's root, follows the redirect, and renders the login page."""
+    """It trusts the issuer's root, follows the redirect, and renders the login page and the dashboard."""
     store = tmp_path / ".pki/nssdb"
     store.mkdir(parents=True)
     for words in ["-N", "--empty-password"], ["-A", "-n", "lab", "-t", "C,,", "-i", ROOT]:
         subprocess.run(["certutil", "-d", f"sql:{store}", *words], check=True)
     command = "chromium --headless --no-sandbox --disable-gpu --dump-dom --no-proxy-server --no-first-run".split()
     command += ["--disable-background-networking", "--disable-component-update", f"--log-net-log={tmp_path}/log"]
-    command += [f"--host-resolver-rules=MAP {SITE} {INGRESS[0]}, MAP * ~NOTFOUND", f"http://{SITE}/"]
+    command += [f"--host-resolver-rules=MAP {SITE} {INGRESS[0]}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
     environment = {"HOME": tmp_path, "PATH": os.environ["PATH"]}
-    page = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=True).stdout
-    check("<title>Sign In - Miniflux</title>" in page, "the page is Miniflux's")
+
+    def render(*words):
+        return subprocess.run([*command, *words], env=environment, capture_output=True, text=True, timeout=120).stdout
+
+    check("<title>Sign In - Miniflux</title>" in render(f"http://{SITE}/"), "the page is Miniflux's")
     check(":path: /stylesheets/" in (tmp_path / "log").read_text(), "its style sheet came by HTTP/2")
+    dashboard = [lab.program("tercet"), "dashboard", "--json", "--home", ADMIN]
+    with subprocess.Popen(dashboard, stdout=subprocess.PIPE) as server:
+        try:
+            page = render("--virtual-time-budget=500", json.loads(server.stdout.readline())["url"])
+        finally:
+            server.kill()
+    check(re.search(f"https://{SITE}</td><td>site/web:8080.*?>issued<", page), "the dashboard lists the route")
 
 
 @pytest.mark.full

@@ -84,8 +84,8 @@ class Visitor:
 
 
 class HTTP2Visitor(Visitor):
-    """Repeats only a request that a GOAWAY excludes (RFC 9113, 8.7). The library h2 reads no frame after one, so this
-    uses its parts, which only `deploy/install https` brings."""
+    """Repeats only a request that the server declares unprocessed (RFC 9113, 8.7). The library h2 reads no frame after
+    a GOAWAY, so this uses its parts, which only `deploy/install https` brings."""
 
     protocol = "h2"
 
@@ -138,6 +138,9 @@ class HTTP2Visitor(Visitor):
                 case frames.SettingsFrame() if "ACK" not in frame.flags:
                     self.send(frames.SettingsFrame(0, flags=["ACK"]))
                 case frames.GoAwayFrame(error_code=0) if frame.last_stream_id < self.stream:
+                    self.close()
+                    return self.exchange(method, path, body, headers)
+                case frames.RstStreamFrame(stream_id=self.stream, error_code=7) if self.stream > 1:  # REFUSED_STREAM
                     self.close()
                     return self.exchange(method, path, body, headers)
                 case frames.GoAwayFrame(error_code=0):
