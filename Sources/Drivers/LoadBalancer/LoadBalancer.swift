@@ -153,7 +153,7 @@ extension LoadBalancer {
     let changesOnlyRoles = applied?.withoutRoles == balancing.withoutRoles
     let keepsCertificates = applied?.certificates == balancing.certificates
     applied = nil
-    var rendering = await rendering(balancing)
+    let rendering = await rendering(balancing)
     // A failover does not wait for the disk. The second call reports errors.
     try? await setDatabaseRoles(rendering)
     try await storeCertificates(of: balancing, areUnchanged: keepsCertificates)
@@ -162,12 +162,6 @@ extension LoadBalancer {
     let text = rendering.text
     if text != previous { try await replaceFile(with: text, isChecked: !changesOnlyRoles) }
     do throws(LoadBalancerError) {
-      // The check can take seconds, and a reload must not forget what the peers have said meanwhile, nor a hold.
-      let latest = await self.rendering(balancing)
-      if latest.variables != rendering.variables || latest.hold != rendering.hold {
-        rendering = latest
-        try await replaceFile(with: rendering.text, isChecked: false)
-      }
       try await apply(rendering, keepsCertificates: keepsCertificates)
     } catch {
       // HAProxy may restart at any time, so restore the file that it runs with.
@@ -212,7 +206,15 @@ extension LoadBalancer {
     } catch {
       logger.info("a change of servers or certificates takes a reload", metadata: ["reason": "\(error)"])
     }
+    // The check can take seconds, and a reload must not forget what the peers have said meanwhile, nor a hold.
+    var latest = await self.rendering(rendering.balancing)
+    latest.hold = holder.beginReload()
+    defer { holder.endReload() }
+    if latest.variables != rendering.variables || latest.hold != rendering.hold {
+      try await replaceFile(with: latest.text, isChecked: false)
+    }
     try await master.reload()
+    if latest.hold != HoldSettings() { await holder.renewLease() }
   }
 
   private func setDatabaseRoles(_ rendering: Rendering) async throws(LoadBalancerError) {

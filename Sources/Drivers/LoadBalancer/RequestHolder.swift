@@ -15,11 +15,17 @@ public final class RequestHolder: Sendable {
     var since = ContinuousClock.now
   }
 
+  private struct Reloads: Equatable {
+    var begun = 0
+    var ended = 0
+  }
+
   private let worker: Worker
   private let master: Master
   private let logger: Logger
   /// Written by the manager's loop, and read by `run` and for reloads.
   private let desired = Mutex<Desired?>(nil)
+  private let reloads = Mutex(Reloads())
   private let changes: AsyncStream<Void>
   private let didChange: AsyncStream<Void>.Continuation
 
@@ -43,39 +49,66 @@ public final class RequestHolder: Sendable {
   /// Carries out the plans until cancelled. Call it once.
   public func run(_ report: @Sendable (HoldObservation) -> Void) async {
     for await _ in changes {
-      var applied: (plan: HoldPlan, version: Int)?
-      var last: HoldObservation?
-      var hasFailed = false
-      while let plan, !_Concurrency.Task.isCancelled {
-        do throws(LoadBalancerError) {
-          // A new worker has version 0.
-          let version = try await worker.variable(HoldSettings.versionVariable)
-          if applied?.plan == plan, applied?.version == version {
-            try await worker.setVariable(HoldSettings.untilVariable, to: HoldSettings(plan).until)
-          } else {
-            applied = (plan, try await apply(HoldSettings(plan)))
-          }
-          if plan.isDraining {
-            let seen = try await observe(plan)
-            if seen != last { report(seen) }
-            last = seen
-          }
-        } catch {
-          if !hasFailed { logger.warning("requests cannot be held", metadata: ["reason": "\(error)"]) }
-          hasFailed = true
+      await withTaskGroup(of: Void.self) { group in
+        // Apart from `enforce`, which waits for the master while that reloads.
+        group.addTask {
+          while await pause(for: .milliseconds(250)) { if self.plan != nil { await self.renewLease() } }
         }
-        // A new plan ends the pause.
-        _ = try? await waitUntil(every: .milliseconds(10), within: .milliseconds(plan.isDraining ? 50 : 250))
-        {
-          self.plan != plan
-        }
+        await enforce(report)
+        group.cancelAll()
       }
       // If this fails, the hold expires.
       _ = try? await apply(HoldSettings())
     }
   }
 
-  /// The settings with which a new worker starts.
+  /// Without a plan, it ends the lease. `enforce` reports a worker that does not answer.
+  func renewLease() async { _ = try? await worker.setVariable(HoldSettings.untilVariable, to: settings.until) }
+
+  /// Returns when there is no plan.
+  private func enforce(_ report: @Sendable (HoldObservation) -> Void) async {
+    var applied: (plan: HoldPlan, version: Int, reloads: Reloads)?
+    var last: HoldObservation?
+    var hasFailed = false
+    while let plan, !_Concurrency.Task.isCancelled {
+      do throws(LoadBalancerError) {
+        let before = reloads.withLock { $0 }
+        // A new worker has version 0.
+        let version = try await worker.variable(HoldSettings.versionVariable)
+        if applied?.plan != plan || applied?.version != version || applied?.reloads != before {
+          applied = (plan, try await apply(HoldSettings(plan)), before)
+        }
+        // An observation confirms the plan, which the worker from a simultaneous reload may lack.
+        if plan.isDraining, before.begun == before.ended {
+          let seen = try await observe(plan)
+          if seen != last, reloads.withLock({ $0 }) == before {
+            report(seen)
+            last = seen
+          }
+        }
+      } catch {
+        if !hasFailed { logger.warning("requests cannot be held", metadata: ["reason": "\(error)"]) }
+        hasFailed = true
+      }
+      // A new plan ends the pause.
+      _ = try? await waitUntil(every: .milliseconds(10), within: .milliseconds(plan.isDraining ? 50 : 250)) {
+        self.plan != plan
+      }
+    }
+  }
+
+  /// Returns the settings with which the new worker starts. Their lease also covers the time until then.
+  func beginReload() -> HoldSettings {
+    reloads.withLock { $0.begun += 1 }
+    guard let plan else { return HoldSettings() }
+    var settings = HoldSettings(plan)
+    settings.until += master.socket.timeoutMilliseconds
+    return settings
+  }
+
+  func endReload() { reloads.withLock { $0.ended += 1 } }
+
+  /// The settings for a worker that starts now.
   var settings: HoldSettings { plan.map { HoldSettings($0) } ?? HoldSettings() }
 
   /// The limit also applies if the manager's loop no longer decides.

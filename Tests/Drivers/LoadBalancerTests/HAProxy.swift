@@ -72,6 +72,15 @@ struct HAProxy {
 
   func output() throws -> String { try String(contentsOf: outputFile, encoding: .utf8) }
 
+  /// The master answers nothing meanwhile, as while it reads a large configuration.
+  func pauseMaster(during body: () async throws -> Void) async throws {
+    let master = try #require(Int32(String(contentsOf: processFile, encoding: .utf8)))
+    kill(master, SIGSTOP)
+    defer { kill(master, SIGCONT) }
+    try await body()
+  }
+
+  private var processFile: URL { directory.appending(path: "pid") }
   private var outputFile: URL { directory.appending(path: "output") }
 
   private func writeFirstFile() throws {
@@ -88,6 +97,7 @@ struct HAProxy {
     process.standardOutput = try FileHandle(forWritingTo: outputFile)
     process.standardError = FileHandle.nullDevice
     try process.run()
+    try "\(process.processIdentifier)".write(to: processFile, atomically: true, encoding: .utf8)
     return process
   }
 

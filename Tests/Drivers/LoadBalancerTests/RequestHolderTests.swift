@@ -234,6 +234,28 @@ struct RequestHolderTests {
     }
   }
 
+  @Test("a hold outlasts a reload that takes longer than its lease")
+  func slowReload() async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let task = try await node.startTask(1)
+      try await node.serve([task])
+      let (running, client) = (Running(node), try await node.connect())
+      #expect(try await client.request().status == 200)
+      try await running.hold(["web"])
+      try await send("/held", on: client)
+      let haproxy = node.haproxy
+      async let pause: Void = haproxy.pauseMaster { for _ in 0..<4 { try await idle() } }
+      try await node.reload()
+      try await pause
+      try await idle()
+      #expect(task.count(of: "/held") == 0)
+      running.release()
+      #expect(try await status(on: client) == 200)
+      withExtendedLifetime(running) {}
+    }
+  }
+
   @Test("a hold that nobody renews ends by itself")
   func expiry() async throws {
     try await ProxyNode.run(1) { nodes in
