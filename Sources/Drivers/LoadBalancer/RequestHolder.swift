@@ -63,7 +63,9 @@ public final class RequestHolder: Sendable {
   }
 
   /// Without a plan, it ends the lease. `enforce` reports a worker that does not answer.
-  func renewLease() async { _ = try? await worker.setVariable(HoldSettings.untilVariable, to: settings.until) }
+  func renewLease() async {
+    _ = try? await worker.setVariable(HoldSettings.untilVariable, to: settings.until)
+  }
 
   /// Returns when there is no plan.
   private func enforce(_ report: @Sendable (HoldObservation) -> Void) async {
