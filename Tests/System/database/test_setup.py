@@ -282,6 +282,18 @@ def test_machines_are_compared():
     wait_for_end(DIFFERS, 30)
 
 
+def test_stalled_library():
+    """A library that never loads is reported, and holds only one connection."""
+    deploy("slow", zones=["a"])
+    with changed("a", LIBRARIES, "mkfifo -m 666 stalled.so"):
+        as_superuser("slow", "ALTER ROLE slow SET session_preload_libraries = stalled")
+        wait_for_code(DIFFERS, 45, "the library stalled")
+        loading = as_superuser("slow", "SELECT count(*) FROM pg_stat_activity WHERE query = $$LOAD 'stalled'$$")
+        expect(loading, [(1,)], "one session waits")
+        as_superuser("slow", "ALTER ROLE slow RESET ALL")
+        lab.run("exec", "a", "sh", "-c", f": <>{LIBRARIES}/stalled.so")
+
+
 def test_system_locale():
     """A secondary without the database's locale says so, and is neither damaged nor copied again."""
     generate = "localedef --no-archive -i de_LU -f UTF-8 de_LU.UTF-8"

@@ -38,7 +38,11 @@ enum MachineAudit {
           format('SELECT ''checksum '' || left(encode(sha256(string_agg(pg_read_binary_file(path), NULL)), ''hex''), 8) '
             'FROM unnest(%L::text[]) AS path', array_agg(setting || '/tsearch_data/' || file ORDER BY file))
         FROM search, pg_config WHERE name = 'SHAREDIR' GROUP BY 2
-    ) SELECT name, proof FROM need ORDER BY rank, name LIMIT 500
+    ) SELECT name, CASE WHEN rank = 2 AND proof IN (
+        -- No timeout ends the wait for a stalled file, and each further attempt would use up a connection.
+        SELECT query FROM pg_stat_get_activity(NULL) WHERE state = 'active' AND usesysid = 'postgres'::regrole
+      ) THEN 'SELECT NULL' ELSE proof END
+    FROM need ORDER BY rank, name LIMIT 500
     """#
 
   /// A file that is missing or unreadable, and a locale or a time zone that the machine does not know.
