@@ -1,4 +1,5 @@
 internal import Glibc
+internal import Support
 
 /// Ends the sessions of lost clients for which the server has unsent data, so that their locks are released.
 ///
@@ -50,9 +51,9 @@ struct SilentClients {
   static func watch(serverIn data: String) {
     var own = SilentClients()
     var server: ServerProcess?
+    let bell = Bell()
     while true {
-      var pause = timespec(tv_sec: 1, tv_nsec: 0)
-      clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, nil)
+      bell.wait(atMost: .seconds(1))
       if server?.status != "ready" || server.map({ kill($0.pid, 0) }) != 0 {
         server = ServerProcess.running(in: data)
       }

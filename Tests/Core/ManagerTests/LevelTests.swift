@@ -114,7 +114,7 @@ struct LevelTests {
     writer.record(4) { writer in
       report.encode(into: &writer)
       writer.field(900, 7 as UInt64)
-      writer.record(41) { $0.field(1, "later") }
+      writer.record(901) { $0.field(1, "later") }
     }
     #expect(try PeerMessage(decoding: writer.bytes) == .report(report))
   }

@@ -74,6 +74,9 @@ struct UserRoleTests {
   @Test("the socket and the log both hold a user's write to the operator's role", arguments: writes)
   func write(user: String, line: String, body: String, refusal: String?) throws {
     var scene = Scene(withUsersAt: .current)
+    // Its logging driver would close the whole stack to a plain deployer.
+    try scene.send("DELETE", "/services/shop_web")
+    try scene.send("POST", "/services/create", object("shop_web", container()))
     try scene.send("POST", "/secrets/create", object("ops_key", of: "ops", content))
     let reply = try scene.reply(to: user, line, body)
     #expect(reply.contains(refusal ?? "allowed"))
