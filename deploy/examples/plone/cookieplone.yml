@@ -55,6 +55,8 @@ services:
       replicas: 2
 
   backend:
+    # As process 1, Zope ignores the stop signal, and would use up its grace period.
+    init: true
     environment: &database
       # The names are those of x-databases, whatever DB_NAME and DB_USER say.
       RELSTORAGE_DSN: host=db dbname=plone user=plone password='${DB_PASSWORD:?}' connect_timeout=2
