@@ -34,7 +34,7 @@ x-app: &app
   image: example/cms:{version}
   environment: [DJANGO_SETTINGS_MODULE=cms.settings.production, DJANGO_SUPERUSER_PASSWORD=secret]
   volumes: [media:/media, /usr:/usr:ro, {packages}:{packages}:ro]
-x-backups: &backups {{repository: {directory}/backups, passphrase_secret: key, schedule: "@yearly", drill: never}}
+x-backups: &backups {{repository: {directory}, passphrase_secret: key, schedule: "@yearly", drill: never}}
 services:
   web:
     <<: *app
