@@ -76,14 +76,17 @@ extension State {
       nodes[task.node].map({ $0.availability == .drained && $0.health == .ready }) == true
     else { return false }
     return ingresses.contains { stack, ingress in
+      var isPublisher: Bool { publishers(ofStack: stack).contains { $0.name == task.service } }
+      // The ingress stays, and only a global service's task would end without a replacement.
+      if ingress.holder == task.node, ingressNodes(ofStack: stack).allSatisfy({ $0.name == task.node }) {
+        return services[task.service]?.specification.mode == .global && isPublisher
+      }
       let isReached =
         ingress.holder == task.node
         ? propagationDelay(ofStack: stack) != nil
-          && ingressNodes(ofStack: stack).contains { $0.name != task.node }
         : ingress.handover?.node == task.node && ingress.handover?.isRerouting == true
       // The cluster network leads from the published ports to the other services, wherever they run.
-      return isReached
-        && (network?.isActive != true || publishers(ofStack: stack).contains { $0.name == task.service })
+      return isReached && (network?.isActive != true || isPublisher)
     }
   }
 
