@@ -56,7 +56,7 @@ secrets:
 
 # Version 2 shows a new column of the home page.
 BUILD = f"""
-{PACKAGES}/bin/wagtail start cms && cd cms && cat >cms/settings/local.py
+mkdir project && cd project && {PACKAGES}/bin/wagtail start cms . && cat >cms/settings/local.py
 mkdir tmp && ln -s usr/bin usr/lib usr/lib64 . && tar cf ../1.tar .
 sed -i 's/^    pass$/    motto = models.TextField(db_default="migrated")/' home/models.py
 echo '{{{{ page.motto }}}}' >home/templates/home/home_page.html
@@ -129,6 +129,8 @@ def test_wagtail(site):
     tercet("exec", "cms/web", "--", *f"{MANAGE} createsuperuser --noinput --username admin --email a@cms.test".split())
     editor = Editor(directory / "root.pem")
     editor.upload("first")
+    # The recovery replays all that follows.
+    wait_until("the database is backed up", lambda: "lastGoodBackup" in lab.status()["databases"][0]["backup"], 180)
 
     step("a migration and a switchover")
     with visiting(HOST, kinds=(Visitor,), pause=0.3):
