@@ -19,7 +19,8 @@ struct CertificateFile: Sendable {
     guard let key = keys.first else {
       throw Refusal(reason: "the key is not in PEM format, or has a passphrase")
     }
-    text = chain.joined() + key
+    // OpenSSL 3.0 tries its key decoders on each block that comes before the key.
+    text = key + chain.joined()
     guard text.utf8.count <= Self.mostBytes else { throw Refusal(reason: "the chain is larger than 64 KiB") }
     name = "\(fingerprint(text)).pem"
   }
