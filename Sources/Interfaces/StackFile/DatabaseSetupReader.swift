@@ -4,7 +4,7 @@ internal import Cluster
 enum DatabaseSetupReader {
   static let keys = ["extensions", "roles", "locale"]
 
-  /// Extensions that work only if the server loads their library at its start.
+  /// Extensions whose library the server must load at its start.
   private static let preloaded = ["pg_stat_statements"]
 
   static func read(_ record: Record, into database: inout DatabaseSpecification, secrets: SecretDefinitions) {
