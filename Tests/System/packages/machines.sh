@@ -75,9 +75,12 @@ attach() {
 
 # boot NAME [OPTION…]: Docker needs the capabilities and system calls. Only the network's sysctls are writable.
 boot() {
-  SYSTEMD_NSPAWN_API_VFS_WRITABLE=network nspawn "$1" --boot --network-namespace-path "$work/$1.net" --resolv-conf=off \
-    --capability=all --drop-capability=CAP_SYS_TIME,CAP_SYS_MODULE --system-call-filter='@keyring bpf' "${@:2}" \
-    &>>"$work/$1.console" &
+  # With --keep-unit, systemd-nspawn leaves a reboot to its caller, by the status 133.
+  until SYSTEMD_NSPAWN_API_VFS_WRITABLE=network nspawn "$1" --boot --network-namespace-path "$work/$1.net" \
+    --resolv-conf=off --capability=all --drop-capability=CAP_SYS_TIME,CAP_SYS_MODULE \
+    --system-call-filter='@keyring bpf' "${@:2}" || [[ $? -ne 133 ]]; do
+    sleep 1
+  done &>>"$work/$1.console" &
   echo $! >"$work/$1.pid"
 }
 

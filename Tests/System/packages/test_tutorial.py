@@ -1,4 +1,4 @@
-"""deploy/docs/guide/tutorial.md, with its commands as they stand."""
+"""deploy/docs/guide/tutorial.md and the first example of guide/maintenance.md, with their commands as they stand."""
 
 import json
 import re
@@ -136,6 +136,19 @@ def check_nothing_readable(machines):
     machines.wait_until_healthy()
 
 
+def check_maintenance(machines):
+    """ssh knows only the host keys that `machine add` has recorded."""
+    page = (lab.ROOT / "deploy/docs/guide/maintenance.md").read_text()
+    (example,) = [each for each in page.split("\n\n") if each.startswith("    tercet maintain")]
+    before = {each: each.init() for each in machines.all}
+    print(f"$ {example.strip()}\n{machines.command(example)}")
+    check(all(each.init() != init for each, init in before.items()), "every machine has rebooted")
+    machines.wait_until_healthy()
+    for each in machines.data_nodes:
+        request = f"curl -sS --resolve www.example.org:443:{each.address} https://www.example.org/healthcheck"
+        check(machines.command(request).strip() == "OK", f"{each.name} serves the site with its certificate")
+
+
 def test_tutorial(empty):
     """Four commands lead to a site in three zones, no request fails while it grows, and it outlasts a power cut."""
     empty.step("internet")
@@ -173,3 +186,4 @@ def test_tutorial(empty):
     wait_until("b restores its way to itself", lambda: "tercet_hairpin" in empty.b.run("nft", "list", "tables"), 15)
     empty.a.boot()
     empty.wait_until_healthy()
+    check_maintenance(empty)
