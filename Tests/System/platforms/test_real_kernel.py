@@ -72,6 +72,7 @@ def join(cluster):
     cluster.b.shell("dpkg --install /root/*.deb", SECONDS)
     cluster.form()
     cluster.tercet("network", "enable")
+    wait_until("the network is encrypted by default", lambda: cluster.status()["network"].get("encryption") == "on")
 
 
 def deploy(cluster):
