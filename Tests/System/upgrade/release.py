@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tarfile
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from unittest.mock import patch
 
@@ -20,6 +21,7 @@ CURRENT = Path(os.environ.get("TERCET_BIN") or ROOT / ".build/debug").resolve()
 @dataclass(frozen=True)
 class Release:
     commit: str
+    version: str
     feature_level: int
 
     @property
@@ -37,9 +39,16 @@ class Release:
         """Backups and moves of volumes, update commands, templates and internal networks. Its lab is encrypted."""
         return self.feature_level >= 9
 
-    @property
+    @cached_property
     def programs(self):
-        return Path(os.environ.get("TERCET_RELEASED_BIN") or ROOT / ".build-released" / self.commit / "bin").resolve()
+        """One run starts from several releases, so TERCET_RELEASED_BIN counts only for that of its version."""
+        if given := os.environ.get("TERCET_RELEASED_BIN"):
+            directory = Path(given).resolve()
+            if not has_programs(directory):
+                raise Failure(f"TERCET_RELEASED_BIN: {directory} lacks tercet or tercetd; unset it to have them built")
+            if subprocess.check_output([directory / "tercet", "--version"], text=True).strip() == self.version:
+                return directory
+        return (ROOT / ".build-released" / self.commit / "bin").resolve()
 
     def extract(self, directory, *paths):
         """Writes these paths of the commit, or all of them, below the directory."""
@@ -54,8 +63,6 @@ class Release:
         """Builds the programs without optimisation, unless they exist."""
         if has_programs(self.programs):
             return
-        if os.environ.get("TERCET_RELEASED_BIN"):
-            raise Failure(f"TERCET_RELEASED_BIN: {self.programs} lacks tercet or tercetd; unset it to have them built")
         directory = self.programs.parent
         say(f"building commit {self.commit} in {directory}; later runs reuse it")
         source = directory / "source"
@@ -78,9 +85,15 @@ class Release:
 
 RELEASES = {
     each.commit: each
-    for each in (Release("4c5eb1a", 6), Release("fad56e5", 7), Release("b186140c", 8), Release("dd7e7e40", 9))
+    for each in (
+        Release("4c5eb1a", "0.1.0", 6),
+        Release("fad56e5", "0.1.0", 7),
+        Release("b186140c", "0.2.0", 8),
+        Release("dd7e7e40", "0.3.0", 9),
+    )
 }
 LATEST = "dd7e7e40"
+FIRST_WITH_INGRESS = "b186140c"
 
 
 def has_programs(directory):

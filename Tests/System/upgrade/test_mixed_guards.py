@@ -8,12 +8,11 @@ import pytest
 import servers
 from checks import check, wait_until
 from labs import Flavour
-from release import CURRENT, RELEASES, using
+from release import CURRENT, FIRST_WITH_INGRESS, RELEASES, using
 from timing import throughout, within
 from upgrade_steps import restart
 
-# The first release with an ingress.
-RELEASE = RELEASES["b186140c"]
+RELEASE = RELEASES[FIRST_WITH_INGRESS]
 ADDRESS = lab.host(80)
 STACK = f"""
 services: {{web: {{image: 'example/shop:1', ports: ['8080:8080'], deploy: {{mode: global}}}}}}
