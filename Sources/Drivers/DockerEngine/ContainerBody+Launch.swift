@@ -55,6 +55,7 @@ extension HostConfigBody {
     addedGroups = template.options?.addedGroups
     let score = template.options?.outOfMemoryScore ?? 0
     outOfMemoryScore = score == 0 ? Self.taskOutOfMemoryScore : score
+    cpuShares = launch.isBackground ? Self.backgroundCPUShares : nil
   }
 
   private static func bindings(_ ports: [Port]) -> [String: [PortBindingBody]] {

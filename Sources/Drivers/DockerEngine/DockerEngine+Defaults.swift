@@ -10,6 +10,8 @@ extension HostConfigBody {
   /// Above that of Postgres' sessions, so that the kernel kills tasks first. Lowering the servers' scores would not
   /// do: that takes CAP_SYS_RESOURCE, which a node in a system container lacks.
   static let taskOutOfMemoryScore = 500
+  /// The default is 1,024.
+  static let backgroundCPUShares = 256
 }
 
 extension LoggingBody {

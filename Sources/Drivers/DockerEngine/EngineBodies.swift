@@ -86,6 +86,7 @@ struct HostConfigBody: Encodable {
   var resolverOptions: [String]?
   var addedGroups: [String]?
   var outOfMemoryScore: Int?
+  var cpuShares: Int?
 
   enum CodingKeys: String, CodingKey {
     case networkMode = "NetworkMode"
@@ -111,6 +112,7 @@ struct HostConfigBody: Encodable {
     case resolverOptions = "DnsOptions"
     case addedGroups = "GroupAdd"
     case outOfMemoryScore = "OomScoreAdj"
+    case cpuShares = "CpuShares"
   }
 }
 

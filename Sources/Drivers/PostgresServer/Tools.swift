@@ -8,6 +8,7 @@ package struct Tools: Sendable {
   /// Variables beside the locale and the path.
   var environment: [String: String] = [:]
   var outputLimitBytes = 1 << 20
+  var isBackground = false
 
   package init(binaries: String, owner: Owner?) {
     self.binaries = binaries
@@ -62,6 +63,7 @@ package struct Tools: Sendable {
     var program = Program(
       [path] + arguments, environment: variables.merging(environment) { $1 }, in: directory)
     program.user = owner.map { ($0.user, $0.group) }
+    program.isBackground = isBackground
     // A server must outlive this process.
     (program.isDetached, program.teardown) = (true, .terminate(grace: .seconds(2)))
     if tool != "pg_ctl", Self.dropsProtection { program.outOfMemoryScore = Self.outOfMemoryScore }

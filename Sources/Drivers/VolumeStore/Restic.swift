@@ -315,7 +315,9 @@ struct Restic: Sendable {
       }
       watch.seen.withLock { $0.unreadable = $0.unreadable ?? item }
     }
-    let backup = program(["backup", "--json", "--host", "tercet"] + arguments).reading(directory)
+    var command = program(["backup", "--json", "--host", "tercet"] + arguments)
+    command.isBackground = true
+    let backup = command.reading(directory)
     let ending = try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
       try await unlocking { try await backup.stream(errorLine: errorLine, output: { try lines.take($0) }) }
     }

@@ -21,6 +21,8 @@ package struct Program: Sendable {
   package var forbidsNewPrivileges = false
   /// Its `oom_score_adj`. Nil inherits tercetd's protection against the OOM killer.
   package var outOfMemoryScore: Int?
+  /// It runs with a niceness of 10, and so yields the CPU to tercetd and Postgres.
+  package var isBackground = false
   /// In a session of its own, where Ctrl-C and signals to this process's group reach neither it nor its children.
   package var isDetached = false
   package var teardown = Teardown.kill
@@ -81,6 +83,7 @@ package struct Program: Sendable {
     var privileges = user.map { ["--reuid", "\($0.id)", "--regid", "\($0.group)", "--clear-groups"] } ?? []
     if forbidsNewPrivileges { privileges.append("--no-new-privs") }
     var words = outOfMemoryScore.map { ["/usr/bin/choom", "-n", "\($0)", "--"] } ?? []
+    if isBackground { words += ["/usr/bin/nice", "-n", "10", "--"] }
     if !privileges.isEmpty { words += ["/usr/bin/setpriv"] + privileges + ["--"] }
     words += command
     var variables: [Environment.Key: String] = [:]

@@ -121,6 +121,7 @@ struct StateJobTests {
     let task = try #require(replica.state.tasks.values.first)
     let environment = replica.state.environment([Setting("TERCET_INGRESS_NODE", "x")], of: task)
     #expect(environment["TERCET_INGRESS_NODE"] == "b" && environment["TERCET_JOB_TRIGGER"] == "ingress")
+    #expect(replica.state.launch(of: task, cluster: "c")?.isBackground == false)
     #expect(environment["TERCET_INGRESS_LABEL_PUBLIC_IP"] == "192.0.2.2")
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
   }

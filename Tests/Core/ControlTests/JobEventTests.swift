@@ -85,6 +85,7 @@ struct JobEventTests {
     #expect(phases == [.running] && runs[0].trigger == .outage && runs[0].cause.hasPrefix("web returned"))
     let task = try #require(running.first)
     #expect(scene.state.environment([], of: task) == [Setting("TERCET_JOB_TRIGGER", "outage")])
+    #expect(scene.state.launch(of: task, cluster: "c")?.isBackground == true)
     end()
     pass(10)
     #expect(phases == [.succeeded])

@@ -178,6 +178,10 @@ struct PartsTests {
       #expect(json.contains(part), "\(part) is not in \(json)")
     }
     #expect(!json.contains("Entrypoint") && !json.contains("ShmSize"), "what is open is left to the image")
+    var background = launch
+    background.isBackground = true
+    let yielding = String(decoding: try encoder.encode(ContainerBody(background)), as: UTF8.self)
+    #expect(yielding.contains(#""CpuShares":256"#) && !json.contains("CpuShares"))
   }
 
   @Test("the engine's words become the right error")

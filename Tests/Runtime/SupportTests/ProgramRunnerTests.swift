@@ -66,6 +66,14 @@ struct ProgramRunnerTests {
     #expect(try await text(of: program) == "/usr\nb\n\(path)\n")
   }
 
+  @Test("in the background it is nicer than this process")
+  func background() async throws {
+    var program = shell("printf %s $(nice)")
+    let own = try #require(Int(try await text(of: program)))
+    program.isBackground = true
+    #expect(try await text(of: program) == "\(min(own + 10, 19))")
+  }
+
   @Test("it gets its session, its OOM score, no new privileges and, from root, its user")
   func confinement() async throws {
     var program = shell(

@@ -16,6 +16,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var secrets: [SecretFileContent] = []
   /// The task must not get another container if this one is removed: see `State.startsOnce`.
   public var startsOnce = false
+  /// Nobody waits for it, so on a busy node it yields the CPU to the tasks that serve visitors.
+  public var isBackground = false
   /// The node checks these before the container mounts anything.
   public var volumes: [VolumeProof] = []
 
@@ -65,6 +67,8 @@ extension State {
     launch.volumes = proofs(for: launch.template, on: task.node)
     launch.login = login(forImage: template.image, ofStack: task.service.stack)
     launch.startsOnce = !task.isOneOff && startsOnce(task.service)
+    let trigger = run(of: task)?.trigger
+    launch.isBackground = trigger == .schedule || trigger == .outage
     return launch
   }
 }

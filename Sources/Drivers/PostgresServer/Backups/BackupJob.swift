@@ -47,7 +47,8 @@ actor BackupJob {
       settings: settings, file: own.configuration(ofRun: work.token),
       program: PgBackRest.program(binaries: configuration.binaries),
       owner: try Tools.owner(user: configuration.user),
-      environment: BackupSession(data: directory.data).environment)
+      environment: BackupSession(data: directory.data).environment,
+      isBackground: work.request.kind != .restore)
     executor = QueueExecutor(label: "postgres.backups.\(work.database)")
   }
 

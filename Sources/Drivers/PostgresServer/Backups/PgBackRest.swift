@@ -26,6 +26,7 @@ struct PgBackRest: Sendable {
   let program: String
   let owner: Owner?
   var environment: [String: String] = [:]
+  var isBackground = false
 
   /// A pgBackRest beside Postgres' programs wins, since a newer Postgres needs a newer one.
   static func program(binaries: String) -> String {
@@ -38,6 +39,7 @@ struct PgBackRest: Sendable {
   private var tools: Tools {
     var tools = Tools(binaries: String(program.dropLast("/pgbackrest".count)), owner: owner)
     tools.environment = environment
+    tools.isBackground = isBackground
     // A year's WAL files are listed in 70 MB.
     tools.outputLimitBytes = 256 << 20
     return tools
