@@ -18,11 +18,12 @@ from pathlib import Path
 import cluster
 import lab
 import patroni
+import pgbench
 from checks import Failure, say, step
 from inserts import Inserts
 from timing import within
 
-LIMIT_SECONDS = 60
+LIMIT_SECONDS = 120
 # A round begins this long after the rejoin.
 SETTLE_SECONDS = 3
 TARGET_RATIO = 25
@@ -40,6 +41,14 @@ class Round:
     violation: str | None = None
 
 
+@dataclass(frozen=True)
+class Plan:
+    rounds: int
+    heal_after: float
+    megabytes: int
+    rate: int
+
+
 def start_tercet() -> None:
     cluster.start_managers(cluster.DEFAULT_VERSION, cluster.NO_FLAP_DAMPING)
     cluster.deploy({})
@@ -51,35 +60,40 @@ def is_in_sync(primary: str, port: int) -> bool:
     return all(cluster.ask(zone, path, port=port)[0] == 200 for zone, path in checks)
 
 
-def fail_over(inserts: Inserts, primary: str, port: int, heal_after: float) -> Round:
+def fail_over(inserts: Inserts, primary: str, port: int, plan: Plan) -> Round:
     result, successor = Round(), lab.other(primary)
-    time.sleep(SETTLE_SECONDS)
-    inserts.wait_for_writes(primary)
-    cut = lab.cut(primary)
+    with pgbench.writing(primary, plan.rate):
+        time.sleep(SETTLE_SECONDS)
+        inserts.wait_for_writes(primary)
+        cut = lab.cut(primary)
     try:
         result.first_write = inserts.seconds_to_first_write(successor, cut, LIMIT_SECONDS)
-        time.sleep(heal_after)
-        lab.run("heal")
-        result.rejoin = within(LIMIT_SECONDS, f"{primary} is back in sync", partial(is_in_sync, successor, port))
+        with pgbench.writing(successor, plan.rate):
+            time.sleep(plan.heal_after)
+            lab.run("heal")
+            result.rejoin = within(LIMIT_SECONDS, f"{primary} is back in sync", partial(is_in_sync, successor, port))
     except Failure as failure:
         say(str(failure))
     return result
 
 
-def measure(name: str, start: Callable[[], None], port: int, count: int, heal_after: float) -> list[Round]:
+def measure(name: str, start: Callable[[], None], port: int, plan: Plan) -> list[Round]:
     """The zones take turns. A cluster that does not get back in sync is replaced for the next round."""
     rounds: list[Round] = []
-    while len(rounds) < count:
+    while len(rounds) < plan.rounds:
         step(f"{name}: a new cluster")
         cluster.create_zones()
         start()
         primary = "a"
         within(LIMIT_SECONDS, "b is in sync", partial(is_in_sync, primary, port))
+        if plan.megabytes:
+            pgbench.fill(primary, plan.megabytes)
+            within(LIMIT_SECONDS, "b is still in sync", partial(is_in_sync, primary, port))
         with Inserts() as inserts:
             inserts.start(primary)
-            while len(rounds) < count:
+            while len(rounds) < plan.rounds:
                 step(f"{name}: round {len(rounds) + 1}")
-                rounds.append(fail_over(inserts, primary, port, heal_after))
+                rounds.append(fail_over(inserts, primary, port, plan))
                 primary = lab.other(primary)
                 if math.isinf(rounds[-1].rejoin):
                     break
@@ -124,15 +138,15 @@ def report_violations(**systems: list[Round]) -> None:
             print(f"{name}: {text}")
 
 
-def compare(count: int, heal_after: float) -> tuple[list[Round], list[Round]]:
+def compare(plan: Plan) -> tuple[list[Round], list[Round]]:
     if not (shutil.which("patroni") and shutil.which("etcd")):
         raise Failure("Patroni or etcd is missing; run: deploy/install lab bench")
     cluster.check_lab_is_unused()
     processes: list[subprocess.Popen[bytes]] = []
     try:
         return (
-            measure("Tercet", start_tercet, cluster.DOOR_PORT, count, heal_after),
-            measure("Patroni", partial(patroni.start, processes), patroni.REST_PORT, count, heal_after),
+            measure("Tercet", start_tercet, cluster.DOOR_PORT, plan),
+            measure("Patroni", partial(patroni.start, processes), patroni.REST_PORT, plan),
         )
     finally:
         lab.run("down")
@@ -140,14 +154,14 @@ def compare(count: int, heal_after: float) -> tuple[list[Round], list[Round]]:
             process.wait()
 
 
-def compare_versions(baseline: Path, count: int, heal_after: float) -> tuple[list[Round], list[Round]]:
+def compare_versions(baseline: Path, plan: Plan) -> tuple[list[Round], list[Round]]:
     if not (baseline / "tercetd").is_file():
         raise Failure(f"{baseline} has no tercetd; name the directory of the other version's programs")
     cluster.check_lab_is_unused()
     try:
-        ours = measure("Tercet", start_tercet, cluster.DOOR_PORT, count, heal_after)
+        ours = measure("Tercet", start_tercet, cluster.DOOR_PORT, plan)
         os.environ["TERCET_BIN"] = str(baseline.resolve())
-        return ours, measure("baseline", start_tercet, cluster.DOOR_PORT, count, heal_after)
+        return ours, measure("baseline", start_tercet, cluster.DOOR_PORT, plan)
     finally:
         lab.run("down")
 
@@ -177,16 +191,26 @@ def main() -> None:
     parser.add_argument(
         "--baseline", type=Path, metavar="DIRECTORY", help="compare with this tercet and tercetd, and not with Patroni"
     )
+    parser.add_argument(
+        "--megabytes", type=int, default=0, help="of pgbench's tables, loaded just before the first round (default: 0)"
+    )
+    parser.add_argument(
+        "--rate", type=int, default=0, help="pgbench's transactions a second on those tables (default: 0)"
+    )
     arguments = parser.parse_args()
     if arguments.rounds < 1:
         parser.error("--rounds must be at least 1")
     if not 0 <= arguments.heal_after <= 3600:
         parser.error("--heal-after must be from 0 to 3600")
+    if arguments.megabytes < 0 or arguments.rate < 0:
+        parser.error("--megabytes and --rate must not be negative")
+    if arguments.rate and not arguments.megabytes:
+        parser.error("--rate needs tables to write to; add --megabytes")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:
         with redirect_stdout(sys.stderr):
             run = partial(compare_versions, arguments.baseline) if arguments.baseline else compare
-            tercet, rival = run(arguments.rounds, arguments.heal_after)
+            tercet, rival = run(Plan(arguments.rounds, arguments.heal_after, arguments.megabytes, arguments.rate))
     except Failure as failure:
         sys.exit(f"failover: {failure}")
     (report_versions if arguments.baseline else report)(tercet, rival)
