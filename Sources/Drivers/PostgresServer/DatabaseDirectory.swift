@@ -14,6 +14,7 @@ package struct DatabaseDirectory: Hashable, Sendable {
   package var cloning: String { path + "/cloning" }
   /// A former primary's data during `pg_rewind`.
   package var rewinding: String { path + "/rewinding" }
+  var rewindSettings: String { path + "/rewind.conf" }
   /// A new database being made.
   var initializing: String { path + "/initializing" }
   /// A scratch server that validates parameters. The name is as long as `run`: its socket lies here.

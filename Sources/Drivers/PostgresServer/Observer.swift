@@ -157,8 +157,13 @@ actor Observer {
       let isFree = ServerProcess.all(in: directory.data).isEmpty
       if isFree { orphanedAt = nil }
       let isStopped = isFree || haveOutlivedServer()
-      let (contents, isComplete) = try await stored.contents(writtenBy: isStopped ? .none : .running)
-      return observation(.present(contents), isStopped && isComplete ? .stopped : .busy(.unknown))
+      do {
+        let (contents, isComplete) = try await stored.contents(writtenBy: isStopped ? .none : .running)
+        return observation(.present(contents), isStopped && isComplete ? .stopped : .busy(.unknown))
+      } catch PostgresError.unreadableData where directory.isEmpty {
+        // A rewind has just moved it.
+        return observation(.absent, .stopped)
+      }
     }
     orphanedAt = nil
     if server.status == "ready", let (state, pendingRestart, overridden) = answer(of: server) {

@@ -132,14 +132,29 @@ extension Steps {
     return kept
   }
 
+  /// `pg_rewind` reads this server's WAL back to the last checkpoint before the fork. Any later checkpoint here may
+  /// have removed that, but the primary has kept it (`reserveWAL`). So this fetches each missing segment, without the 25
+  /// bytes before it and the 2 after it in COPY's binary format. `pg_rewind` removes the temporary file.
+  private static let restoreSetting = """
+    restore_command = '"$TERCET_PSQL" --no-psqlrc --no-password --quiet --dbname "$TERCET_SOURCE" --output fetched \
+    --command "COPY (SELECT pg_read_binary_file(''pg_wal/%f'')) TO STDOUT (FORMAT binary)" \
+    && tail -c +26 fetched | head -c -2 >pg_wal/%f'
+
+    """
+
   private func rewind(toServer source: String, _ tools: Tools) async throws {
     let target = directory.rewinding
     let progress = RareNotice(logger, level: .info)
     let hasBegun = Mutex(false)
+    var tools = tools
+    tools.environment = ["TERCET_PSQL": tools.binaries + "/psql", "TERCET_SOURCE": source]
+    try DurableFile.write(Self.restoreSetting, to: directory.rewindSettings)
+    let restoring = ["--restore-target-wal", "--config-file", directory.rewindSettings]
     try Directory.move(directory.data, to: target)
     do {
       try await tools.run(
-        "pg_rewind", ["--target-pgdata", target, "--source-server", source, "--progress"], in: target
+        "pg_rewind", ["--target-pgdata", target, "--source-server", source, "--progress"] + restoring,
+        in: target
       ) { line in
         progress.tell("database \(self.database): copying: \(quoting: line)")
         if line.contains("need to copy") { hasBegun.withLock { $0 = true } }

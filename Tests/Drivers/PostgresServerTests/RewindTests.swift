@@ -185,6 +185,32 @@ extension RealServers {
       }
     }
 
+    @Test("WAL that the old primary's last checkpoint has removed is fetched for the rewind")
+    func fetchedLog() async throws {
+      try await Lab.run(tls: true, specification: .withoutSpareLog) { lab in
+        let identity = try await lab.replicate()
+        try await lab.a.succeed(.synchronize(standby: "tercet_b_2"), epoch: 3, identity)
+        var segments: [String] = []
+        for table in ["first", "second", "side"] {
+          let rows = try lab.a.administrator().query("SELECT pg_walfile_name(pg_switch_wal())")
+          segments.append(try #require(rows[0][0]))
+          _ = try lab.a.client().query("CREATE TABLE \(table) (name text)", within: .seconds(60))
+        }
+        #expect(try lab.b.administrator().query("SHOW wal_recycle") == [["off"]])
+        try await lab.b.succeed(.promote, epoch: 4, identity)
+        #expect(try lab.b.administrator().query("SHOW wal_recycle") == [["on"]])
+        _ = try lab.b.client().query("INSERT INTO side VALUES ('new')")
+        try await lab.a.succeed(.stop, epoch: 4, identity)
+        try #require(Set(Directory.names(in: lab.a.directory.data + "/pg_wal")).isDisjoint(with: segments))
+        try await lab.b.succeed(.admit(standby: "tercet_a_5"), epoch: 5, identity)
+        let upstream = lab.b.upstream(for: "tercet_a_5")
+        try await lab.a.succeed(.clone(from: upstream), epoch: 5, identity)
+        #expect(lab.a.origin == "pg_rewind" && !Directory.names(in: lab.a.directory.data).contains("fetched"))
+        try await lab.a.succeed(.follow(upstream), epoch: 5, identity)
+        try await eventually { (try? lab.a.side()) == [["new"]] }
+      }
+    }
+
     @Test("without the log that a rewind needs a copy is made, and the old data kept whole")
     func missingLog() async throws {
       try await Lab.run { lab in
@@ -197,8 +223,9 @@ extension RealServers {
           _ = try lab.a.administrator().query(query, within: .seconds(60))
         }
         try await lab.killOldPrimary()
-        let log = lab.a.directory.data + "/pg_wal/"
-        for name in Directory.names(in: log) where name <= last { unlink(log + name) }
+        for log in [lab.a, lab.b].map({ $0.directory.data + "/pg_wal/" }) {
+          for name in Directory.names(in: log) where name <= last { unlink(log + name) }
+        }
         try await lab.a.succeed(.clone(from: lab.b.upstream(for: "tercet_a_4")), epoch: 4, identity)
         #expect(lab.a.origin == "streamed")
         let kept = try #require(lab.a.kept.first)
