@@ -13,7 +13,8 @@ struct Maintain: ClusterCommand {
       Workers go first, and nodes with a primary database last. The first failure ends the run; --resume continues it.
 
       Examples:
-        tercet maintain --reboot --run 'ssh root@$TERCET_ADDRESS "apt-get -y upgrade && reboot"'
+        tercet maintain --reboot --run \\
+          'ssh root@$TERCET_NODE.example.org "apt-get -y --with-new-pkgs upgrade && reboot"'
         tercet maintain --pending
         tercet maintain --resume
       """)

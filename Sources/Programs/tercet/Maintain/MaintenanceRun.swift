@@ -113,7 +113,8 @@ struct MaintenanceRun {
     switch result.terminationStatus {
     case .exited(0): break
     // The reboot may end the connection first. A command that never ran shows in the missing reboot.
-    case .exited(255) where record.reboots: break
+    case .exited(255) where record.reboots:
+      say("\(name): status 255; either the reboot has ended the connection, or ssh could not log in")
     case let other: throw CommandFailure(.error, "the command failed for \(name): \(other)")
     }
   }
