@@ -6,6 +6,7 @@ import time
 from contextlib import redirect_stdout
 from pathlib import Path
 
+import baseline
 import lab
 import stack
 import zone_loss
@@ -51,8 +52,8 @@ def outage(loss: str) -> list[str]:
     seconds = lost.begin()
     return [
         row(f"{title}: first cached page", seconds.cached, "s", 1),
-        row(f"{title}: first uncached page", seconds.uncached, "s", 2),
-        row(f"{title}: first saved edit", seconds.edit, "s", 5),
+        row(f"{title}: first uncached page", seconds.uncached, "s", 0.8),
+        row(f"{title}: first saved edit", seconds.edit, "s", 1),
         row(f"{title}: first search", seconds.search, "s"),
         row(f"{title}: search repaired", lost.end(), "s", zone_loss.REPAIR_SECONDS),
     ]
@@ -73,10 +74,23 @@ def main() -> None:
         default=["cut-b", "cut-a", "crash-b"],
         help="the losses, in order; the primary starts in zone a (default: cut-b cut-a crash-b)",
     )
-    losses = parser.parse_args().lose
+    parser.add_argument(
+        "--baseline",
+        type=Path,
+        metavar="CHECKOUT",
+        help="measure only the losses, each of the primary's zone, in turns with the release build in this checkout; "
+        "creates two labs and removes them",
+    )
+    options = parser.parse_args()
+    losses = options.lose
+    if options.baseline and not losses:
+        parser.error("--baseline needs at least one loss")
     rows: list[str] = []
     try:
         with redirect_stdout(sys.stderr):
+            if options.baseline:
+                rows += baseline.compare(options.baseline.resolve(), losses)
+                return
             stack.start()
             stack.move_primary("a")
             rows += memory()

@@ -43,9 +43,18 @@ def outage_seconds(user: User, lost_at: float) -> float:
     seconds = max([recovery, *(each.ended - max(each.began, lost_at) for each in answers)])
     say(f"{user.name}: {seconds:.2f} s")
     for each in user.attempts:
-        if each.error or each.ended - each.began > 1:
+        if each.error or each.ended - each.began > 1 or each.ended - lost_at == recovery:
             say(f"  from {each.began - lost_at:.2f} to {each.ended - lost_at:.2f} s: {each.error or 'answered'}")
     return seconds
+
+
+def show_decisions(lost_at: float) -> None:
+    """The log's entries in the first seconds, which make a timeline together with the users' attempts."""
+    wall_clock = time.time() - time.monotonic() + lost_at
+    say("the managers:")
+    for entry in map(json.loads, lab.tercet("log", "--json", "--limit", "500").splitlines()):
+        if 0 <= (seconds := entry["wallClockMilliseconds"] / 1000 - wall_clock) < 3:
+            say(f"  at {seconds:.2f} s: {entry['summary']}")
 
 
 def ask_leader(query: str, *options: str) -> Any:
@@ -119,6 +128,7 @@ class ZoneLoss:
                 load.wait_for_requests(3)
             else:
                 self.wait_with_stranded_editor(users)
+        show_decisions(lost_at)
         outage = Outage(*(outage_seconds(user, lost_at) for user in users))
         check(stack.ingress()["holder"] == survivor, f"zone {survivor} holds the address")
         check(lab.docker(survivor, *process) == before, f"the backend in zone {survivor} was not restarted")
