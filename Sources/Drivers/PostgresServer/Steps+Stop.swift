@@ -37,6 +37,10 @@ extension Steps {
       guard let server = ServerProcess.running(in: data) else { return true }
       let waited = ContinuousClock.now - began
       if waited > .milliseconds(1_500) { interruptArchiving() }
+      if waited > .milliseconds(500), server.status == "stopping", awaitsLostStandby(in: data) {
+        try await endHard(server, in: data)
+        throw PostgresError.stoppedHard(database: database, reason: "a session waited for the lost secondary")
+      }
       // A server that has not begun to stop is frozen, and its clients must not wait for the longer limit. A
       // replaced one may be waiting for its archiver while the database has no second copy.
       let patience: Duration =
@@ -53,6 +57,14 @@ extension Steps {
       return false
     }
     try ServerProcess.kill(allIn: data)
+  }
+
+  /// A session with temporary tables, as RelStorage's have, commits their removal when it ends, and ignores signals while
+  /// it waits for the standby. None can connect to a stopping server, so that wait never ends.
+  private func awaitsLostStandby(in data: String) -> Bool {
+    let titles = ServerProcess.all(in: data).map(ServerProcess.title)
+    return !titles.contains { $0.hasPrefix(ServerProcess.senderTitle) }
+      && titles.contains { $0.split(separator: " waiting for ").dropFirst().last?.contains("/") == true }
   }
 
   private func endHard(_ server: ServerProcess, in data: String) async throws {

@@ -211,6 +211,23 @@ extension RealServers {
       }
     }
 
+    @Test("a replaced primary stops without waiting for a session with temporary tables, and is rewound")
+    func temporaryTables() async throws {
+      try await Lab.run { lab in
+        let identity = try await lab.replicate()
+        try await lab.a.succeed(.synchronize(standby: "tercet_b_2"), epoch: 3, identity)
+        let session = try lab.a.client()
+        defer { withExtendedLifetime(session) {} }
+        _ = try session.query("CREATE TEMPORARY TABLE scratch (id int)", within: .seconds(60))
+        try await lab.b.succeed(.promote, epoch: 4, identity)
+        let result = await lab.a.perform(.stop, epoch: 4, identity)
+        #expect(lab.a.pid == nil && "\(result)".contains("waited for the lost secondary"), "\(result)")
+        try await lab.b.succeed(.admit(standby: "tercet_a_5"), epoch: 5, identity)
+        try await lab.a.succeed(.clone(from: lab.b.upstream(for: "tercet_a_5")), epoch: 5, identity)
+        #expect(lab.a.origin == "pg_rewind")
+      }
+    }
+
     @Test("without the log that a rewind needs a copy is made, and the old data kept whole")
     func missingLog() async throws {
       try await Lab.run { lab in
