@@ -31,6 +31,8 @@ struct BackupFiles: Sendable {
   var gap: String { state + "/gap" }
   /// `STANZA FILE`: the stanza has other content under the name of a file of the server's own timeline.
   var conflict: String { state + "/conflict" }
+  /// Delays the first file after a promotion: the clients that have waited need the CPU.
+  var promotion: String { state + "/promotion" }
 
   /// An attempt to archive one segment is ended after this time.
   static let archiveSeconds = 60
@@ -110,6 +112,7 @@ struct BackupFiles: Sendable {
     let text = """
       # Written by tercetd. Postgres runs it with a stanza and a WAL file.
       state=\(state)
+      if [ -e "$state/promotion" ]; then rm -f "$state/promotion" && sleep 3; fi
       # The queue may take a third of the room that the disk would have without it.
       limit=$(($(stat -f -c '%a * %S' .) / 2))
       [ "$limit" -lt \(settings.queueLimitBytes) ] || limit=\(settings.queueLimitBytes)

@@ -74,6 +74,8 @@ extension Steps {
       return
     }
     forgetArchiveResults()
+    // Without it the archiver merely starts at once.
+    try? DurableFile.write("", to: backupFiles.promotion)
     let queue = ArchiveQueue(data: directory.data)
     queue.removeOrphans()
     let done = queue.done

@@ -3,18 +3,21 @@
 # These imports exist in the image only.
 # mypy: disable-error-code="import-not-found, import-untyped"
 
+import gc
 import logging
 import os
 import signal
 import sys
 import time
 from collections.abc import Iterable
-from contextlib import closing
+from contextlib import ExitStack, closing
 from typing import Any
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 import psycopg2
+import transaction
 import waitress
+import Zope2
 from webob import Request
 from Zope2.Startup.run import make_wsgi_app
 from ZPublisher.httpexceptions import HTTPExceptionHandler
@@ -23,6 +26,7 @@ log = logging.getLogger("backend")
 
 # Any number that RelStorage does not use for its own advisory locks.
 CREATION_LOCK = 8080
+THREADS = 4
 
 
 def wait_for_database() -> Any:
@@ -75,18 +79,29 @@ def behind_proxy(plone: WSGIApplication) -> WSGIApplication:
     return application
 
 
+def warm_up(plone: WSGIApplication) -> None:
+    """Compiles the templates and fills a ZODB cache for each thread: after a failover all visitors arrive at once."""
+    with ExitStack() as warmed:
+        for _ in range(THREADS):
+            status = Request.blank("/Plone").get_response(plone).status
+            if status.startswith("5"):
+                sys.exit(f"the front page answers {status}")
+            # While this holds the page's connection, the next page gets a new one.
+            warmed.enter_context(closing(Zope2.DB.open(transaction.TransactionManager())))
+    # A full collection would stop all threads to scan Plone's code and configuration.
+    gc.collect()
+    gc.freeze()
+
+
 def main() -> None:
     # Process 1 ignores signals for which it has no handler.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     logging.basicConfig(format="%(levelname)s %(name)s: %(message)s")
     log.setLevel(logging.INFO)
     plone = load_traced_plone() if "OTEL_EXPORTER_OTLP_ENDPOINT" in os.environ else load_plone()
-    # The first page compiles dozens of templates, which no visitor should wait for.
-    status = Request.blank("/Plone").get_response(plone).status
-    if status.startswith("5"):
-        sys.exit(f"the front page answers {status}")
+    warm_up(plone)
     log.info("ready")
-    waitress.serve(behind_proxy(plone), listen="0.0.0.0:8080", threads=4)
+    waitress.serve(behind_proxy(plone), listen="0.0.0.0:8080", threads=THREADS)
 
 
 if __name__ == "__main__":
