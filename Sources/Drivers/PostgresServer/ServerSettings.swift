@@ -6,8 +6,6 @@ package struct ServerSettings: Hashable, Sendable {
     case primary(synchronousStandby: String?)
     /// Without an upstream it receives no WAL, not even after a restart: the state before a promotion.
     case standby(upstream: DatabaseAction.Upstream?)
-
-    fileprivate var isStandby: Bool { if case .standby = self { true } else { false } }
   }
 
   var role: Role
@@ -74,9 +72,6 @@ package struct ServerSettings: Hashable, Sendable {
       // A slot must not fill the disk for a standby that never returns. Past this limit the standby is cloned
       // again.
       ("max_slot_wal_keep_size", "4GB"), ("wal_keep_size", "128MB"),
-      // After a promotion, `pg_rewind` would copy the standby's spare segments: up to `max_wal_size`, however long
-      // ago they were needed.
-      ("wal_recycle", role.isStandby ? "off" : "on"),
       ("log_timezone", "UTC"), ("timezone", "UTC"), ("synchronous_commit", "on"),
       ("lc_messages", "C"),
       // A query on the standby delays replay, and a promotion has to catch up.
@@ -124,6 +119,9 @@ package struct ServerSettings: Hashable, Sendable {
       [
         ("synchronous_standby_names", ""), ("primary_conninfo", upstream.map(connectionText(to:)) ?? ""),
         ("primary_slot_name", upstream.map { slotName(for: $0.standbyName) } ?? ""),
+        // After a promotion, `pg_rewind` would copy its spare segments: up to `max_wal_size`, however long ago they
+        // were needed.
+        ("wal_recycle", "off"),
       ]
     }
   }

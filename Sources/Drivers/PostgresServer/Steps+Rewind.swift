@@ -138,7 +138,7 @@ extension Steps {
   private static let restoreSetting = """
     restore_command = '"$TERCET_PSQL" --no-psqlrc --no-password --quiet --dbname "$TERCET_SOURCE" --output fetched \
     --command "COPY (SELECT pg_read_binary_file(''pg_wal/%f'')) TO STDOUT (FORMAT binary)" \
-    && tail -c +26 fetched | head -c -2 >pg_wal/%f'
+    && tail -c +26 fetched | head -c -2 >segment && mv segment pg_wal/%f'
 
     """
 

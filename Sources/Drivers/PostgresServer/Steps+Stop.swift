@@ -33,13 +33,18 @@ extension Steps {
   func shutDown(_ server: ServerProcess, in data: String, isUrgent: Bool = false) async throws {
     server.signal(SIGINT)
     let began = ContinuousClock.now
+    var nextSearch = Duration.milliseconds(500)
     try await waitUntil(every: .milliseconds(10)) {
       guard let server = ServerProcess.running(in: data) else { return true }
       let waited = ContinuousClock.now - began
       if waited > .milliseconds(1_500) { interruptArchiving() }
-      if waited > .milliseconds(500), server.status == "stopping", awaitsLostStandby(in: data) {
-        try await endHard(server, in: data)
-        throw PostgresError.stoppedHard(database: database, reason: "a session waited for the lost secondary")
+      if waited > nextSearch, server.status == "stopping" {
+        nextSearch += .milliseconds(500)
+        if awaitsLostStandby(in: data) {
+          try await endHard(server, in: data)
+          throw PostgresError.stoppedHard(
+            database: database, reason: "a session waited for the lost secondary")
+        }
       }
       // A server that has not begun to stop is frozen, and its clients must not wait for the longer limit. A
       // replaced one may be waiting for its archiver while the database has no second copy.

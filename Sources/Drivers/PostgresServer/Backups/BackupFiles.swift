@@ -112,7 +112,10 @@ struct BackupFiles: Sendable {
     let text = """
       # Written by tercetd. Postgres runs it with a stanza and a WAL file.
       state=\(state)
-      if [ -e "$state/promotion" ]; then rm -f "$state/promotion" && sleep 3; fi
+      if [ -e "$state/promotion" ]; then
+        rm -f "$state/promotion"
+        for _ in $(seq 12); do grep -q ^stopping postmaster.pid || sleep 0.25; done
+      fi
       # The queue may take a third of the room that the disk would have without it.
       limit=$(($(stat -f -c '%a * %S' .) / 2))
       [ "$limit" -lt \(settings.queueLimitBytes) ] || limit=\(settings.queueLimitBytes)
