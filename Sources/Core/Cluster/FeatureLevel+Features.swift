@@ -199,6 +199,8 @@ extension FeatureLevel {
   public static let gathersSites = FeatureLevel(rawValue: 10)
   /// The log takes up a database's upgrade that a recovery has lost: `MaintenanceChange.adopted`.
   public static let adoptsUpgrades = FeatureLevel(rawValue: 10)
+  /// The log takes up a database's new or restored data whose first start a recovery has lost.
+  public static let adoptsNewData = FeatureLevel(rawValue: 10)
   /// On an encrypted network, database connections take the tunnel, at whose end an older program has no rule for them.
   public static let tunnelsDatabases = FeatureLevel(rawValue: 10)
   /// The state records each volume's node and identity, and pins follow from that: `LocalVolume`.

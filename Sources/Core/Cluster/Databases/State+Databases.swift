@@ -140,6 +140,8 @@ extension State {
       return .refused(reason: "database \(step.database) has another system identifier")
     }
     database.epoch += 1
+    // The jump that `compensateLostEntries` has put off.
+    if case .initializing = database.mode, database.isInDoubt { database.epoch += 1_000 }
     if case .syncing = step.mode { database.incarnation = database.epoch }
     if featureLevel >= .recordsCommitPositions { database.recordHistory(of: step) }
     // An abandoned switchover does not prove that the secondary has caught up.

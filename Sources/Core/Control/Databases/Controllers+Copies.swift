@@ -33,6 +33,10 @@ extension Controllers {
     let (name, seen) = (copies.name, copies[primary])
     // A server of an earlier cluster may still run there.
     if seen?.primary != nil, seen?.epoch == copies.database.epoch { return .solo(primary: primary) }
+    // A recovery has lost the entries under which this data began to serve.
+    if copies.database.isInDoubt, let seen, seen.contents != nil, seen.epoch > copies.database.epoch {
+      return .solo(primary: primary)
+    }
     if input.silence(of: primary) >= settings.nodeLostAfter {
       pass.note(
         .databasePrimaryLost,
@@ -94,12 +98,18 @@ extension Controllers {
       return nil
     }
     let (copying, server) = (input.state.nodes[secondary], copies[primary]?.primary)
-    if copying.map({ $0.availability == .drained }) ?? true { return .solo(primary: primary) }
-    if releasesSecondary(copies, of: primary, input) { return .solo(primary: primary) }
+    if copying == nil || releasesSecondary(copies, of: primary, input) { return .solo(primary: primary) }
     // A copy may take hours, so it continues as long as the primary's server still lists it.
     let isCopied =
       server?.synchronousStandby == nil && server?.standbys.contains { $0.name == Database.copyName } == true
-    if copying?.health == .lost, !isCopied { return .solo(primary: primary) }
+    if copying?.availability == .drained || copying?.health == .lost && !isCopied {
+      // Even a copy that was catching up may have commits that an interrupted primary has lost.
+      guard copies[primary] == nil || copies.awaitsComparison(primary) else { return .solo(primary: primary) }
+      let wait = copies.database.specification.relaxAfter ?? settings.databaseRestartWithin
+      if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) { return .solo(primary: primary) }
+      noteComparison(of: copies, primary, secondary, within: wait, &pass)
+      return nil
+    }
     if copies.areInStep(primary, secondary) { return .sync(primary: primary, secondary: secondary) }
     if isStalled(secondary, copies, &pass) {
       pass.note(

@@ -64,6 +64,15 @@ extension Controllers {
         "database \(name): its data is gone from \(only), and no reachable node has a copy. Put it back, or run "
           + "`tercet backup restore \(name) --in-place`", subject: name, node: only)
     }
+    if database.isInDoubt, copies[only]?.contents != nil, copies.holders.isEmpty,
+      database.members.allSatisfy({ copies[$0] != nil })
+    {
+      pass.note(
+        .databasePrimaryLost,
+        "database \(name): its data on \(only) was replaced, as by a restore or copy that the recovery has lost. "
+          + "Repeat that, which sets the present data aside: `tercet backup restore \(name) --in-place` or "
+          + "`tercet db copy`", subject: name, node: only)
+    }
     let partner = database.mode.isPromotion ? nil : database.members.dropFirst().first
     let ownLack = copies.lack(of: only)
     let partnersLack = partner.flatMap { copies.lack(of: $0, as: .successor) }

@@ -212,12 +212,20 @@ extension Controllers {
     if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) || (silence ?? .zero) >= wait {
       return .solo(primary: primary)
     }
-    guard copies.awaitsComparison(primary) else { return nil }
+    noteComparison(of: copies, primary, secondary, within: wait, &pass)
+    return nil
+  }
+
+  func noteComparison(
+    of copies: DatabaseCopies, _ primary: String, _ secondary: String, within wait: Duration,
+    _ pass: inout ControllerPass
+  ) {
+    guard copies.awaitsComparison(primary) else { return }
+    let name = copies.name
     pass.note(
       .databaseWritesBlocked,
       "database \(name): \(primary) waits \(wait.milliseconds / 1_000) s to compare its data with that of \(secondary)",
       subject: name, node: secondary)
-    return nil
   }
 }
 

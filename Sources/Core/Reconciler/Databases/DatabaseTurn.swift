@@ -128,7 +128,9 @@ struct DatabaseTurn {
     let reason = database.transitions.last?.reason
     let isReleased =
       reason == .zonesChanged || reason == .nodeRemoved || database.releasedNode(among: nodes) != nil
-    return isReleased ? .admit(standby: nil) : nil
+    // A recovery may have lost the deploy that added a zone.
+    let isUnknown = database.isInDoubt && database.specification.zones == [nodes[node]?.zone ?? ""]
+    return isReleased || isUnknown ? .admit(standby: nil) : nil
   }
 
   private func admitting(_ standby: String) -> DatabaseAction.Step? {

@@ -58,8 +58,12 @@ extension ClusterSimulation {
   /// Call it when all faults have ended. As with `checkDrainFinishes`, only a failure changes the simulation.
   mutating func checkOperationsEnd() {
     guard let state = newestState else { return }
-    let waiting = waitingServices(in: state).map(\.name).filter { hasReasonToWait($0, in: state) }.map(
+    var waiting = waitingServices(in: state).map(\.name).filter { hasReasonToWait($0, in: state) }.map(
       \.description)
+    // A run after the store's outage is retried only when the store is back.
+    if isStoreRefused(in: state), state.jobs[ExampleStack.repair]?.awaitedServices.isEmpty == false {
+      waiting.append(ExampleStack.repair.description)
+    }
     // Only an operator ends these.
     let awaited = operations.running.filter {
       $0.kind != .stackHold && $0.kind != .drain
@@ -115,6 +119,13 @@ extension ClusterSimulation {
     for (name, database) in state.databases {
       if database.isPaused { intents.append(.databaseChange(name, .resume)) }
       if losses.hasReverted, let remedy = remedyForVanishedData(of: database) { intents.append(remedy) }
+      if database.isInDoubt, database.backups.run == nil,
+        reportedProblems.contains(where: { $0.code == .databasePrimaryLost && $0.advisesRestoring(name) })
+      {
+        var request = BackupRequest(.restore)
+        if database.specification.backup == nil { request.source = CopySource(database: ExampleStack.database) }
+        intents.append(.backup(name, .begin(request)))
+      }
       // The cron job waits for this backup.
       if name == operations.backupFirst?.database, database.backups.run == nil,
         database.backups.isSuspended || database.backups.failures > 0
@@ -122,6 +133,14 @@ extension ClusterSimulation {
         var request = BackupRequest(.backup)
         request.startsOver = database.backups.isSuspended
         intents.append(.backup(name, .begin(request)))
+      }
+    }
+    // The handover waits for a job that an operator has stopped, and the status says to repeat it.
+    for (stack, ingress) in state.ingresses where ingress.handover?.isRerouting == true {
+      if case .failed(let job, _, _) = state.rerouting(ofStack: stack),
+        state.jobs[job]?.runs.last?.phase == .stopped
+      {
+        intents.append(.job(job, .run))
       }
     }
     // Every move of the ingress waits for this job, which waits for the store.
