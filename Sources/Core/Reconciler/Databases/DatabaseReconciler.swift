@@ -52,12 +52,7 @@ struct DatabaseReconciler: Sendable {
         continue
       }
       if database.isValidated(on: own) { validateParameters(of: database, &desired) }
-      if state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
-        seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
-      {
-        remember(
-          AcknowledgedPosition(database: name, epoch: database.epoch, position: position), of: database)
-      }
+      rememberPosition(in: seen, of: database, state)
       if maintain(database, seen, state, at: now, &desired) { continue }
       if let action = reconcile(database, assignment, seen, state, others: others, at: now) {
         desired.append(.database(action))
@@ -180,6 +175,13 @@ struct DatabaseReconciler: Sendable {
     return databaseMemories.values.contains(where: \.awaitsReport)
   }
 
+  private mutating func rememberPosition(in seen: DatabaseObservation, of database: Database, _ state: State) {
+    guard state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
+      seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
+    else { return }
+    remember(AcknowledgedPosition(database: seen.database, epoch: database.epoch, position: position), of: database)
+  }
+
   private mutating func remember(_ heard: AcknowledgedPosition, of database: Database) {
     guard heard.isNews(for: database) else { return }
     let known = acknowledged[heard.database].flatMap { $0.isNews(for: database) ? $0.position : nil }
@@ -263,7 +265,13 @@ struct DatabaseReconciler: Sendable {
     return reported
   }
 
-  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
+  mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
+    // A restarted manager makes no pass until it hears a leader, and its servers take commits meanwhile.
+    for (name, seen) in databases where !databaseMemories.has(name) {
+      guard let database = state.databases[name], state.removedDatabases[name]?.isPresent(in: seen) != true
+      else { continue }
+      rememberPosition(in: seen, of: database, state)
+    }
     report.acknowledged = acknowledged.values.filter { state.databases[$0.database].map($0.isNews) == true }
     report.databases = databases.values.map {
       let seen = self.report($0, state)
