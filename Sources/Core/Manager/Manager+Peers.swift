@@ -141,6 +141,20 @@ extension Manager {
     return fresh
   }
 
+  /// Whether a manager is heard again after an absence, and its last report may be from before that. Its level shows
+  /// this, because it is announced after each periodic report and with nothing else.
+  @inline(never)  // See `anchor`.
+  func awaitsReport(at now: Instant) -> Bool {
+    guard state.featureLevel > .first else { return false }
+    for peer in others
+    where peer.name != configuration.node.name
+      && reportAge(of: peer.name, at: now) < configuration.control.nodeHeardWithin
+    {
+      if now - (contact.levels[peer.id]?.lastHeard ?? .origin) > maximumReportAge { return true }
+    }
+    return false
+  }
+
   /// See `Report.unheard`. After a start or a pause of this process, the silence may be its own.
   @inline(never)  // See `anchor`.
   private func unheardManagers(at now: Instant) -> [String]? {

@@ -259,7 +259,7 @@ public struct Manager: Sendable {
     // the end of this period the leader has marked any node that fell silent as lost.
     let hasJustReturned = (now - contact.returnedAt) * 4 < configuration.control.nodeLostAfter * 5
     let wasAway = isAway(at: now) || hasJustReturned
-    let isCatchingUp = wasAway || !raft.isCurrent
+    let isCatchingUp = wasAway || !raft.isCurrent || awaitsReport(at: now)
     let actions = reconciler.reconcile(
       state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp,
       mayBeStale: contact.lapse.isRecent(at: now), votesAlone: votesAlone, at: now)

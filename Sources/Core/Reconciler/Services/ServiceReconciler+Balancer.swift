@@ -14,6 +14,7 @@ extension ServiceReconciler {
       orphans: needed,
       orphansWithTraffic: serversWithTraffic(of: needed, excerpt.state))
     var next = balancings.stableValue(for: planner, \.balancing)
+    keepFormerPorts(of: needed, in: &next, excerpt.state)
     if containers == nil, excerpt.state.nodes[node]?.description.runsContainers == true {
       // The servers stay while the engine does not answer, but failovers and renewals still take effect.
       guard let balancing, let databases = next.routing?.databases else { return }
@@ -24,6 +25,22 @@ extension ServiceReconciler {
     }
     if next != balancing || attempts.hasFailures && attempts.retryTime(of: Action.balancerRetryKey) != nil {
       desired.append(.balance(next))
+    }
+  }
+
+  /// An orphan may listen on another port than its service's present version. Only the load balancer still knows it.
+  private func keepFormerPorts(of orphans: Orphans, in next: inout Balancing, _ state: StateExcerpt) {
+    for (name, containers) in orphans {
+      guard let service = state.services[name]?.specification else { continue }
+      for (place, frontend) in next.frontends.enumerated() {
+        let published = service.template.ports.first { $0.isProxied && $0.published == frontend.port }?.published
+        let routes = frontend.routes.filter(service.routes.contains)
+        let missing = containers.map(\.task).filter { task in
+          !frontend.servers.contains { $0.name.hasPrefix("\(task)_") }
+        }
+        next.frontends[place].servers.insert(
+          contentsOf: missing.compactMap { server(of: $0, at: published, or: routes) }, at: 0)
+      }
     }
   }
 

@@ -131,16 +131,28 @@ extension ServiceReconciler {
       !attempts.isUnderWay(.container(container.name)), drained[container.task] != .awaitingRemoval,
       let runsBalancer = state.nodes[node]?.description.runsBalancer,
       let name = state.services.keys.first(where: { $0.named(container.name) }),
-      let ports = state.services[name]?.specification.visitorPorts,
+      let service = state.services[name]?.specification,
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
-      !state.predatesRestore(container.task, ofStack: name.stack),
-      !state.mayPredate(container.task, state.services[name]?.stoppedAt ?? 0)
+      !state.hasStopped(container.task, of: name)
     else { return false }
+    let ports = service.visitorPorts
     guard !ports.contains(where: { $0.mode == .host }) else { return false }
     let balanced = ports.filter(\.isProxied)
     guard runsBalancer, !balanced.isEmpty else { return true }
-    return balanced.contains { hasTraffic(container.task, $0) }
+    return balanced.contains { port in
+      hasTraffic(container.task, port)
+        || server(of: container.task, at: port.published, or: service.routes) != nil
+    }
+  }
+
+  /// A container's server behind a published port or one of these routes, whichever port it listens on.
+  func server(of task: TaskID, at published: Int?, or routes: [HostRoute]) -> Balancing.Server? {
+    let locations = routes.map(\.location)
+    let frontends = ((attempts.balancing?.frontends ?? []) + (balancing?.frontends ?? [])).filter {
+      $0.port == published || $0.routes.contains { locations.contains($0.location) }
+    }
+    return frontends.flatMap(\.servers).first { $0.name.hasPrefix("\(task)_") }
   }
 
   /// Whether the load balancer has a container, or is being configured with it; one that was left out may be
@@ -160,6 +172,13 @@ enum Orphan: Hashable, Sendable {
   case abandoned
   /// While its node was disconnected; `since` is when the node found out.
   case retained(since: Instant)
+}
+
+extension State {
+  /// Whether a task was placed before an operation stopped its service.
+  func hasStopped(_ task: TaskID, of name: ServiceName) -> Bool {
+    predatesRestore(task, ofStack: name.stack) || mayPredate(task, services[name]?.stoppedAt ?? 0)
+  }
 }
 
 extension TaskReport.Phase {
