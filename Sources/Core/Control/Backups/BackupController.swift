@@ -75,6 +75,12 @@ extension Controllers {
     return state.nodes.values.allSatisfy { node in
       guard node.health == .ready, !input.engineless.contains(node.name) else { return true }
       guard let report = input.reports[node.name], report.appliedIndex >= index else { return false }
+      // Such a report lists no orphans, although they run on.
+      if report.lacksEngine, node.description.runsContainers,
+        services.contains(where: { state.pinnedNode(of: $0) ?? node.name == node.name })
+      {
+        return false
+      }
       return report.tasks.allSatisfy { task in
         task.phase.hasEnded || state.tasks.has(task.task) || !prefixes.contains { task.name.hasPrefix($0) }
       }

@@ -147,6 +147,12 @@ extension ServiceReconciler {
         serves ? .serving : container.hasExited ? .ended(succeeded: false, message: "") : .starting
       reports.append(TaskReport(task: container.task, name: container.name, phase: phase))
     }
+    // An operation that has stopped a service also waits for a container that the engine is still to start.
+    let launching = attempts.compactMapUnderWay { if case .runTask(let launch) = $0 { launch.task } else { nil } }
+    for task in launching where !state.tasks.has(task.id) && state.hasStopped(task.id, of: task.service) {
+      guard !reports.contains(where: { $0.task == task.id }) else { continue }
+      reports.append(TaskReport(task: task.id, name: task.containerName, phase: .preparing))
+    }
     if reports.count > count { reports.sort { $0.task < $1.task } }
     return reports
   }
