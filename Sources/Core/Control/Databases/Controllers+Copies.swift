@@ -106,7 +106,9 @@ extension Controllers {
       // Even a copy that was catching up may have commits that an interrupted primary has lost.
       guard copies[primary] == nil || copies.awaitsComparison(primary) else { return .solo(primary: primary) }
       let wait = copies.database.specification.relaxAfter ?? settings.databaseRestartWithin
-      if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) { return .solo(primary: primary) }
+      if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) {
+        return .solo(primary: primary)
+      }
       noteComparison(of: copies, primary, secondary, within: wait, &pass)
       return nil
     }

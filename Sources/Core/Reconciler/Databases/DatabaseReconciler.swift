@@ -175,11 +175,13 @@ struct DatabaseReconciler: Sendable {
     return databaseMemories.values.contains(where: \.awaitsReport)
   }
 
-  private mutating func rememberPosition(in seen: DatabaseObservation, of database: Database, _ state: State) {
+  private mutating func rememberPosition(in seen: DatabaseObservation, of database: Database, _ state: State)
+  {
     guard state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
       seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
     else { return }
-    remember(AcknowledgedPosition(database: seen.database, epoch: database.epoch, position: position), of: database)
+    remember(
+      AcknowledgedPosition(database: seen.database, epoch: database.epoch, position: position), of: database)
   }
 
   private mutating func remember(_ heard: AcknowledgedPosition, of database: Database) {

@@ -33,7 +33,8 @@ extension ServiceReconciler {
     for (name, containers) in orphans {
       guard let service = state.services[name]?.specification else { continue }
       for (place, frontend) in next.frontends.enumerated() {
-        let published = service.template.ports.first { $0.isProxied && $0.published == frontend.port }?.published
+        let published = service.template.ports.first { $0.isProxied && $0.published == frontend.port }?
+          .published
         let routes = frontend.routes.filter(service.routes.contains)
         let missing = containers.map(\.task).filter { task in
           !frontend.servers.contains { $0.name.hasPrefix("\(task)_") }

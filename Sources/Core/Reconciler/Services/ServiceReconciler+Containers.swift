@@ -148,7 +148,9 @@ extension ServiceReconciler {
       reports.append(TaskReport(task: container.task, name: container.name, phase: phase))
     }
     // An operation that has stopped a service also waits for a container that the engine is still to start.
-    let launching = attempts.compactMapUnderWay { if case .runTask(let launch) = $0 { launch.task } else { nil } }
+    let launching = attempts.compactMapUnderWay {
+      if case .runTask(let launch) = $0 { launch.task } else { nil }
+    }
     for task in launching where !state.tasks.has(task.id) && state.hasStopped(task.id, of: task.service) {
       guard !reports.contains(where: { $0.task == task.id }) else { continue }
       reports.append(TaskReport(task: task.id, name: task.containerName, phase: .preparing))

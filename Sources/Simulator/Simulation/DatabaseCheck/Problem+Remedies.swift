@@ -12,7 +12,9 @@ extension Problem {
   }
 
   /// Whether its message advises a restore of the database in place.
-  func advisesRestoring(_ name: String) -> Bool { message.contains("`tercet backup restore \(name) --in-place`") }
+  func advisesRestoring(_ name: String) -> Bool {
+    message.contains("`tercet backup restore \(name) --in-place`")
+  }
 
   /// Whether its message advises a deployment that lets the primary go on alone.
   var advisesRelaxing: Bool { message.contains("deploy it with a time for relax_after") }

@@ -42,9 +42,10 @@ extension ClusterSimulation {
     taken.filter { $0 != index && machines[$0].process != nil }
   }
 
-  /// Replaces the managers that lost their disks, as an operator would, and retries until they have joined.
+  /// Replaces the managers that lost their disks or were removed, and retries until they have joined.
   mutating func replaceUnrecognizedManagers() {
-    for index in machines.indices where machines[index].disk.isLost { _ = setUpManager(of: index) }
+    // The step that adds a removed one again is skipped while no other manager runs.
+    for index in machines.indices where !taken.contains(index) { _ = setUpManager(of: index) }
     for index in machines.indices where machines[index].predecessor != nil && taken.contains(index) {
       for attempt in 0..<10 where !run(within: .seconds(6), until: { $0.hasJoined(index) }) {
         let others = others(than: index)

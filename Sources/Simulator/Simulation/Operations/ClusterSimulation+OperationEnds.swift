@@ -123,7 +123,9 @@ extension ClusterSimulation {
         reportedProblems.contains(where: { $0.code == .databasePrimaryLost && $0.advisesRestoring(name) })
       {
         var request = BackupRequest(.restore)
-        if database.specification.backup == nil { request.source = CopySource(database: ExampleStack.database) }
+        if database.specification.backup == nil {
+          request.source = CopySource(database: ExampleStack.database)
+        }
         intents.append(.backup(name, .begin(request)))
       }
       // The cron job waits for this backup.

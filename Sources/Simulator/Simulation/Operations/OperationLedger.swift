@@ -38,7 +38,7 @@ struct OperationLedger: Sendable {
   var unobservedAt: [Int: Index] = [:]
   /// By machine, the last sample at which the leader knew of no fault of its engine.
   var engineSeenAt: [Int: Instant] = [:]
-  /// The database of the cron job's `tercet.backup-first`, and an entry at which it had that label.
+  /// The database of the cron job's `tercet.backup-first`, and the last entry proposed without that label.
   var backupFirst: (database: String, since: Index)?
   /// The last entry that was read.
   var index: Index = 0
@@ -72,7 +72,9 @@ extension ClusterSimulation {
     }
     let label = state.services[ExampleStack.cron]?.specification.labels[Service.backupFirstLabel]
     if label != operations.backupFirst?.database {
-      operations.backupFirst = label.map { ($0, state.appliedIndex) }
+      // The leader may have decided to start a run while the deploy was not yet committed.
+      let decided = leader.flatMap { machines[$0].process?.read { $0.raft.lastPosition.index } } ?? 0
+      operations.backupFirst = label.map { ($0, max(decided, state.appliedIndex)) }
     }
   }
 

@@ -23,10 +23,12 @@ extension ClusterSimulation {
   /// For how long a node is avoided after it could not start a task, according to `services.md`.
   private static let nodeAvoidedFor = Duration.seconds(120)
 
-  /// Whether one of two documented waits holds the cluster up, and has not exceeded its length: a provider's rate limit,
-  /// or the avoidance of a node.
+  /// Whether an intended wait holds the cluster up, and has not exceeded its length: a provider's rate limit, the
+  /// retention of an orphan, or the avoidance of a node.
   func waitsByDesign(since start: Instant) -> Bool {
     if now - start < rateLimitWait, isRateLimited { return true }
+    // An orphan keeps its address and its route for as long as it is retained.
+    if now - start < .seconds(300), hasActiveNetwork, hasIrreplaceableOrphan { return true }
     return now - start < Self.nodeAvoidedFor && faults["docker full"] != nil
       && reportedProblems.contains { $0.code == .nodeFailing }
   }

@@ -90,7 +90,8 @@ extension ClusterSimulation {
     guard var model = provider, model.calls[task] == nil else { return }
     model.calls[task] = launch.template.environment["TERCET_INGRESS_NODE"]
     // The limit counts tasks as the leader starts them. The call follows within a second, unless faults hold it up.
-    let logged = isDrawn ? newestState?.run(of: launch.task)?.tasks.first { $0.id == task } : nil
+    // Without a time limit, the log has the time of a run's first attempt only.
+    let logged = isDrawn && launch.task.attempt == 0 ? newestState?.run(of: launch.task) : nil
     let time = logged?.startedMilliseconds ?? wallMilliseconds(of: leader ?? index)
     let period = Int64(Self.rateLimit.period.milliseconds)
     model.callMilliseconds = model.callMilliseconds.filter { abs(time - $0) + 1_000 < period } + [time]

@@ -30,6 +30,15 @@ extension ClusterSimulation {
     }
   }
 
+  /// Whether a container without a task serves for a service that has a reason to wait.
+  var hasIrreplaceableOrphan: Bool {
+    guard volumes.isActive, let state = newestState else { return false }
+    let orphans = machines.flatMap(\.containers.running).filter { $0.isHealthy && !state.tasks.has($0.task) }
+    return waitingServices(in: state).contains { name, _ in
+      orphans.contains { $0.isOf(name) } && hasReasonToWait(name, in: state)
+    }
+  }
+
   func isStoreRefused(in state: State) -> Bool { hasStore && hasMismatch(ExampleStack.store, in: state) }
 
   private func lack(of name: ServiceName, in state: State) -> String? {
