@@ -21,6 +21,8 @@ public struct ControllerInput: Sendable {
   public var wallClockMilliseconds: Int64 = 0
   /// When this manager last found a leader after it had known none for `nodeLostAfter`, or after its start.
   public var leaderlessUntil: Instant?
+  /// By node, since when its reports have shown each task as ended, also under earlier leaders. Looked up only.
+  public var endedSince: [String: [TaskID: Instant]] = [:]
   /// The leader's own node.
   public var leader = ""
   /// Whether the pass evaluates its assertions: see `Controllers.failedAssertion`.

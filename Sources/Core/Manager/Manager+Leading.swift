@@ -30,6 +30,7 @@ extension Manager {
         wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
     }
     controllerInput.leaderlessUntil = contact.leaderlessUntil
+    controllerInput.endedSince = reporting.endedSince
     controllerInput.leader = configuration.node.name
     controllerInput.checksAssertions = configuration.checksAssertions
     let intents = leading?.controllers.decide(controllerInput) ?? []

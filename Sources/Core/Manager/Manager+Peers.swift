@@ -124,7 +124,7 @@ extension Manager {
     } else {
       changes.hasChanges = true
     }
-    reporting.reports[sender.name] = report
+    reporting.store(report, at: now, silenceLimit: configuration.control.nodeLostAfter)
   }
 
   // MARK: Reports
@@ -200,7 +200,7 @@ extension Manager {
     reporting.reportSequence += 1
     reporting.nextReport = now + configuration.reportInterval
     reporting.sentReport = report
-    reporting.reports[configuration.node.name] = report
+    reporting.store(report, at: now, silenceLimit: configuration.control.nodeLostAfter)
     contact.heard[configuration.node.name] = now
     if isChange { changes.needsPass = true }
     var frames = [frame]

@@ -174,7 +174,14 @@ extension ServicePlan {
     for place in places {
       for entry in place.tasks where !entry.task.isDone {
         guard case .ended(succeeded, _)? = entry.phase, !isSilent(entry.task.node) else { continue }
-        if timers.hasHeld(.done(entry.task.id), for: settings.doneAfter, &pass) { over.append(entry.task.id) }
+        var isOver = timers.hasHeld(.done(entry.task.id), for: settings.doneAfter, &pass)
+        // The timer begins anew with each leader.
+        if !isOver, let since = input.endedSince[entry.task.node]?[entry.task.id], since < input.leadingSince
+        {
+          isOver = input.now - since >= settings.doneAfter
+          if !isOver { pass.wait(until: since + settings.doneAfter) }
+        }
+        if isOver { over.append(entry.task.id) }
       }
     }
     return over
