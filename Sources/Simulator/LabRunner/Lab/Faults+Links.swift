@@ -40,6 +40,11 @@ extension Faults {
       }
     }
     for (link, quality) in usualQualities { try set(quality, of: link) }
+    // A permanent delay is no fault, but open connections have just seen it begin. With BBR they crawl until their
+    // earlier round trip has expired, after 10 s.
+    if scenario.start == .settled, usualQualities.values.contains(where: { $0.delay.milliseconds > 0 }) {
+      _ = Crew().sleep(15)
+    }
   }
 
   /// For the next scenario on the same lab.
