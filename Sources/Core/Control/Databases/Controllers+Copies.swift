@@ -105,7 +105,8 @@ extension Controllers {
     if copying?.availability == .drained || copying?.health == .lost && !isCopied {
       // Even a copy that was catching up may have commits that an interrupted primary has lost.
       guard copies[primary] == nil || copies.awaitsComparison(primary) else { return .solo(primary: primary) }
-      let wait = copies.database.specification.relaxAfter ?? settings.databaseRestartWithin
+      let relaxAfter = copies.database.specification.relaxAfter ?? settings.databaseRestartWithin
+      let wait = input.patience(with: secondary, relaxAfter: relaxAfter)
       if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) {
         return .solo(primary: primary)
       }

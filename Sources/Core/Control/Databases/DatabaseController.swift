@@ -196,7 +196,7 @@ extension Controllers {
     guard
       silence != nil || copies.isFollowed(primary, by: secondary) == false || copies.awaitsComparison(primary)
     else { return nil }
-    guard let patience = database.specification.relaxAfter else {
+    guard let relaxAfter = database.specification.relaxAfter else {
       let isEmpty = copies[secondary]?.data == .absent
       pass.note(
         .databaseWritesBlocked,
@@ -205,9 +205,7 @@ extension Controllers {
           + (isEmpty || database.isInDoubt ? "copied anew" : "go on alone"), subject: name, node: secondary)
       return nil
     }
-    // A drained secondary was probably switched off; allow only for a brief loss of connection.
-    let usual =
-      input.state.nodes[secondary]?.availability == .drained ? min(patience, .seconds(1)) : patience
+    let usual = input.patience(with: secondary, relaxAfter: relaxAfter)
     let wait = max(usual, leastPatience(of: database, input))
     if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) || (silence ?? .zero) >= wait {
       return .solo(primary: primary)
@@ -226,6 +224,13 @@ extension Controllers {
       .databaseWritesBlocked,
       "database \(name): \(primary) waits \(wait.milliseconds / 1_000) s to compare its data with that of \(secondary)",
       subject: name, node: secondary)
+  }
+}
+
+extension ControllerInput {
+  /// A drained secondary was probably switched off; allow only for a brief loss of connection.
+  func patience(with secondary: String, relaxAfter: Duration) -> Duration {
+    state.nodes[secondary]?.availability == .drained ? min(relaxAfter, .seconds(1)) : relaxAfter
   }
 }
 
