@@ -30,7 +30,8 @@ extension Manager {
         wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
     }
     controllerInput.leaderlessUntil = contact.leaderlessUntil
-    controllerInput.endedSince = reporting.endedSince
+    controllerInput.endedSince = reporting.endedSince(
+      at: now, silenceLimit: configuration.control.nodeLostAfter)
     controllerInput.leader = configuration.node.name
     controllerInput.checksAssertions = configuration.checksAssertions
     let intents = leading?.controllers.decide(controllerInput) ?? []

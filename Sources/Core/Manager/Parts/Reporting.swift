@@ -9,10 +9,8 @@ package struct Reporting: Sendable {
   var nextLevelAnnouncement = Instant.origin
   var sentReport: Report?
   var reportSequence: UInt64 = 0
-  /// See `ControllerInput.endedSince`.
-  private(set) var endedSince: [String: [TaskID: Instant]] = [:]
-  /// When each of those nodes last reported. Looked up only.
-  private var reportedAt: [String: Instant] = [:]
+  /// The nodes whose last report has ended tasks. Looked up only.
+  private var endedTasks: [String: (reportedAt: Instant, since: [TaskID: Instant])] = [:]
 
   init(at now: Instant) { nextReport = now }
 
@@ -20,10 +18,14 @@ package struct Reporting: Sendable {
   mutating func store(_ report: Report, at now: Instant, silenceLimit limit: Duration) {
     let node = report.description.name
     reports[node] = report
-    let known = reportedAt[node].flatMap { now - $0 < limit ? endedSince[node] : nil }
+    let known = endedTasks[node].flatMap { now - $0.reportedAt < limit ? $0.since : nil }
     var ended: [TaskID: Instant] = [:]
     for task in report.tasks where task.phase.hasEnded { ended[task.task] = known?[task.task] ?? now }
-    endedSince[node] = ended.isEmpty ? nil : ended
-    reportedAt[node] = ended.isEmpty ? nil : now
+    endedTasks[node] = ended.isEmpty ? nil : (now, ended)
+  }
+
+  /// See `ControllerInput.endedSince`. A node that is back from such a silence counts only from its next report on.
+  func endedSince(at now: Instant, silenceLimit limit: Duration) -> [String: [TaskID: Instant]] {
+    endedTasks.compactMapValues { now - $0.reportedAt < limit ? $0.since : nil }
   }
 }
