@@ -112,6 +112,14 @@ extension ClusterSimulation {
       ? .backup(name, .begin(BackupRequest(.restore))) : .databaseChange(name, .remove)
   }
 
+  /// Whether a machine has other data under the database's name, as after a restore or a copy.
+  private func hasReplacedData(of database: Database) -> Bool {
+    machines.contains { machine in
+      machine.databases[database.specification.name]?.identifier.map { $0 != database.systemIdentifier }
+        == true
+    }
+  }
+
   private func decisions(in state: State) -> [Intent] {
     var intents: [Intent] = state.heldStacks.filter { state.recovery(of: $0) == nil }.map {
       .volume(.hold(stack: $0, false, owner: .recovery))
@@ -119,7 +127,7 @@ extension ClusterSimulation {
     for (name, database) in state.databases {
       if database.isPaused { intents.append(.databaseChange(name, .resume)) }
       if losses.hasReverted, let remedy = remedyForVanishedData(of: database) { intents.append(remedy) }
-      if database.isInDoubt, database.backups.run == nil,
+      if database.isInDoubt, database.backups.run == nil, hasReplacedData(of: database),
         reportedProblems.contains(where: { $0.code == .databasePrimaryLost && $0.advisesRestoring(name) })
       {
         var request = BackupRequest(.restore)

@@ -281,7 +281,7 @@ public struct ScenarioRun: Sendable {
     var end = start + eventually.within
     let goals = eventually.goals
     while !goals.allSatisfy({ simulation.meets($0) }), simulation.isGoingOn {
-      if simulation.isDrawn, simulation.waitsByDesign(since: start) {
+      if simulation.isDrawn, simulation.waitsByDesign(for: goals, since: start) {
         end = simulation.now + eventually.within
       }
       guard simulation.now < end else {
