@@ -34,6 +34,17 @@ struct DatabaseStatusTests {
       await Self.problems(manager).contains { $0.hasPrefix("database plone on a: ") && $0.contains(problem) })
   }
 
+  @Test("the status names no reinit while a switchover would refuse it")
+  func damagedDuringSwitchover() async {
+    let manager = FakeManager.withDatabase()
+    manager.updateServer(on: "b") { ($0.health, $0.findings) = (.damaged, [ServerFinding(.damaged, "gone")]) }
+    manager.decide(
+      .database(DatabaseStep(database: "plone", expectedEpoch: 5, mode: .switching(from: "a", to: "b"))))
+    #expect(manager.decide(.databaseChange("plone", .reinit(node: "b"))).outcome != .accepted)
+    let problems = await Self.problems(manager)
+    #expect(problems.contains { $0.contains("gone") } && !problems.contains { $0.contains("db reinit") })
+  }
+
   @Test("a secondary that cannot be promoted is not in sync, and the problem says why")
   func notPromotable() async {
     let faults: [(problem: String, change: @Sendable (inout DatabaseObservation) -> Void)] = [

@@ -6,7 +6,9 @@ extension ViewReader {
   func findings(of database: Database, _ seen: DatabaseObservation, on node: String) -> [ServerFinding] {
     let name = database.specification.name
     var findings = seen.findings
-    if node == database.mode.parts.secondary, let place = findings.firstIndex(where: { $0.kind == .damaged })
+    // Without a primary, as in a stopped switchover, that command is refused.
+    if node == database.mode.parts.secondary, database.primary != nil,
+      let place = findings.firstIndex(where: { $0.kind == .damaged })
     {
       findings[place].message += "; `tercet db reinit \(name) \(node)` copies it again"
     }

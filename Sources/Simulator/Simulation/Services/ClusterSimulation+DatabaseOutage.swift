@@ -93,7 +93,7 @@ extension ClusterSimulation {
     for (name, database) in state.databases {
       var named = remedies(for: database, in: state)
       // The status adds this one to a secondary's finding.
-      if let secondary = database.members.dropFirst().first,
+      if let secondary = database.members.dropFirst().first, database.primary != nil,
         machine(named: secondary).flatMap({ machines[$0].databases[name] })?.isDamaged == true
       {
         named.append(.databaseChange(name, .reinit(node: secondary)))
