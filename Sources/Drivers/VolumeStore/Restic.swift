@@ -285,9 +285,10 @@ struct Restic: Sendable {
   }
 
   /// Saves a snapshot of files in a directory, and returns its summary and the first entries that vanished.
-  func backUp(_ directory: String, arguments: [String], progress: @escaping @Sendable (String) -> Void)
-    async throws -> (summary: Message, vanished: Set<String>)
-  {
+  func backUp(
+    _ directory: String, arguments: [String], isBackground: Bool,
+    progress: @escaping @Sendable (String) -> Void
+  ) async throws -> (summary: Message, vanished: Set<String>) {
     let (watch, trace, began) = (Watch(), StackTrace(), Date())
     let lines = Lines { line in
       guard let message = try? JSONDecoder().decode(Message.self, from: Data(line.utf8)) else { return }
@@ -316,7 +317,7 @@ struct Restic: Sendable {
       watch.seen.withLock { $0.unreadable = $0.unreadable ?? item }
     }
     var command = program(["backup", "--json", "--host", "tercet"] + arguments)
-    command.isBackground = true
+    command.isBackground = isBackground
     let backup = command.reading(directory)
     let ending = try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
       try await unlocking { try await backup.stream(errorLine: errorLine, output: { try lines.take($0) }) }

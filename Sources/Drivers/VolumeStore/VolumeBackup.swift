@@ -257,8 +257,9 @@ struct VolumeBackup: Sendable {
     {
       let base = parent.flatMap { $0.isEmpty ? nil : ["--parent", $0] } ?? ["--force"]
       let options = (tags + ["part=\(part)"]).flatMap { ["--tag", $0] } + base
+      // Stopped services wait for a pass that is not live.
       let (summary, missed) = try await restic.backUp(
-        source, arguments: options + arguments, progress: workspace.progress)
+        source, arguments: options + arguments, isBackground: isLive, progress: workspace.progress)
       vanished.formUnion(missed)
       copy.bytes += summary.bytes ?? 0
       copy.addedBytes += summary.addedBytes ?? 0
