@@ -136,9 +136,9 @@ extension Steps {
   /// have removed that, but the primary has kept it (`reserveWAL`). So this fetches each missing segment, without the 25
   /// bytes before it and the 2 after it in COPY's binary format. `pg_rewind` removes the temporary file.
   private static let restoreSetting = """
-    restore_command = '"$TERCET_PSQL" --no-psqlrc --no-password --quiet --dbname "$TERCET_SOURCE" --output fetched \
-    --command "COPY (SELECT pg_read_binary_file(''pg_wal/%f'')) TO STDOUT (FORMAT binary)" \
-    && tail -c +26 fetched | head -c -2 >segment && mv segment pg_wal/%f'
+    restore_command = '"$TERCET_PSQL" --no-psqlrc --no-password --quiet --dbname "$TERCET_SOURCE" \
+    --command "COPY (SELECT pg_read_binary_file(''pg_wal/%f'')) TO STDOUT (FORMAT binary)" --output tercet.fetched \
+    && tail -c +26 tercet.fetched | head -c -2 >tercet.segment && mv tercet.segment pg_wal/%f'
 
     """
 

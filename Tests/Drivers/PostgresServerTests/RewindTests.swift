@@ -205,7 +205,8 @@ extension RealServers {
         try await lab.b.succeed(.admit(standby: "tercet_a_5"), epoch: 5, identity)
         let upstream = lab.b.upstream(for: "tercet_a_5")
         try await lab.a.succeed(.clone(from: upstream), epoch: 5, identity)
-        #expect(lab.a.origin == "pg_rewind" && !Directory.names(in: lab.a.directory.data).contains("fetched"))
+        #expect(lab.a.origin == "pg_rewind")
+        #expect(!Directory.names(in: lab.a.directory.data).contains("tercet.fetched"))
         try await lab.a.succeed(.follow(upstream), epoch: 5, identity)
         try await eventually { (try? lab.a.side()) == [["new"]] }
       }
