@@ -71,7 +71,9 @@ def fail_over(inserts: Inserts, primary: str, port: int, plan: Plan) -> Round:
         with pgbench.writing(successor, plan.rate):
             time.sleep(plan.heal_after)
             lab.run("heal")
-            result.rejoin = within(LIMIT_SECONDS, f"{primary} is back in sync", partial(is_in_sync, successor, port))
+            rejoin = within(LIMIT_SECONDS, f"{primary} is back in sync", partial(is_in_sync, successor, port))
+        # It counts only if the load has lasted.
+        result.rejoin = rejoin
     except Failure as failure:
         say(str(failure))
     return result
