@@ -161,6 +161,21 @@ struct RolloutTests {
     #expect(scene.rollout == .rolledBack(reason: "exit code 1"))
   }
 
+  @Test("…also if a task from before the update ends meanwhile")
+  func rollBackBesideOldFailure() {
+    var scene = failing(.rollBack)
+    #expect(scene.act().events == [.failed(count: 1), .rollBack(reason: "exit code 1")])
+    let old = scene.task(2)
+    scene.phases[old.id] = Self.boom
+    #expect(scene.act().events.isEmpty)
+    #expect(scene.rollout == .rollingBack(.failure("exit code 1")) && scene.task(2).id != old.id)
+    // Its successor is the rollback's own.
+    scene.phases[scene.task(2).id] = Self.boom
+    scene.act()
+    scene.act(after: .seconds(10))
+    #expect(scene.rollout == .paused(reason: "exit code 1"))
+  }
+
   @Test("…but stays where it is when another service has by then what the old revision published")
   func rollBackToTakenPort() {
     var scene = Scene(nodes: ["a1", "b1"])

@@ -295,7 +295,9 @@ extension ServicePlan {
 
   /// Counted when it is replaced, so that each failure counts once.
   private mutating func countFailure(of task: Task, _ message: String) {
-    guard task.revision == service.revision, service.rollout?.isMoving == true else { return }
+    guard task.revision == service.revision, let rollout = service.rollout, rollout.isMoving else { return }
+    // A task from before the update says nothing about its rollback. One power cut would start and pause that.
+    if case .rollingBack = rollout.phase, task.id.placedAt < rollout.from { return }
     newFailures += 1
     lastFailure = message
   }
