@@ -30,7 +30,7 @@ extension LabRun {
     if expected.contains(.freshRow), scenario.start == .settled { try awaitRow() }
   }
 
-  /// Ends drains, holds and pauses, retrying like an operator. Returns a request that is not applied yet.
+  /// Ends drains, holds and pauses, also of rollouts, retrying like an operator. Returns a request that is not applied yet.
   private func undoRequests() -> String? {
     guard let status = goals.currentStatus() else { return nil }
     var requests = status.nodes.filter { $0.availability == "drained" }.map {
@@ -40,6 +40,8 @@ extension LabRun {
       Request(.resumeDatabase($0.name), disruption: $0.name == workload.login.name ? .resume : .none)
     }
     requests += (status.heldStacks ?? []).map { Request(.hold(HoldOrder(stack: $0, held: false))) }
+    let own = status.services.filter { $0.name.hasPrefix("\(workload.service.stack)/") }
+    if own.contains(where: { $0.rollout?.phase == .paused }) { requests.append(clients.deployment { _ in }) }
     for request in requests { clients.submit(request, at: status.leader?.name ?? .c, with: goals.api) }
     return requests.first.map { "`\($0.summary)` is not applied" }
   }

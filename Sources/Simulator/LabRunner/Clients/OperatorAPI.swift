@@ -17,10 +17,11 @@ struct Status: Decodable {
     var desired: Int
     var serving: Int
     var converged: Bool
+    var rollout: RolloutStatus?
     var pin: PinStatus?
 
     private enum CodingKeys: String, CodingKey {
-      case name, serving, converged, pin
+      case name, serving, converged, rollout, pin
       case desired = "wanted"
     }
   }
