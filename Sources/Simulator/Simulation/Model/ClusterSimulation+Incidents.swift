@@ -295,7 +295,10 @@ extension ClusterSimulation {
     case .answersTwice: machines[index].containers.answersTwice = true
     case .full: machines[index].containers.isFull = true
     case .prune:
-      let observed = machines[index].process == nil ? nil : machines[index].lastObservations.containers ?? nil
+      // A manager takes note of its containers only once it has heard a leader.
+      let isCurrent =
+        machines[index].manager?.view(at: machines[index].clock.local(at: now)).isCurrent == true
+      let observed = isCurrent ? machines[index].lastObservations.containers ?? nil : nil
       machines[index].containers.prune(among: observed ?? [])
     case .healthy:
       machines[index].containers.extraTime = .zero

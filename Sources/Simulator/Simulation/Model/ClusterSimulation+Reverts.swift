@@ -40,7 +40,7 @@ extension ClusterSimulation {
       fences[name]?[index] = earlier.epoch
       // A timeline that is on no disk any more may begin again.
       promotions[name] = machines.compactMap { $0.databases[name]?.timeline }.max()
-      noteRevert(of: name, from: present.wal, on: index)
+      noteRevert(of: name, from: present, on: index)
     }
   }
 }

@@ -27,6 +27,8 @@ struct LossLedger: Sendable {
   struct RevertedCopy: Sendable {
     /// The WAL that it had before.
     var former: WriteAheadLog
+    /// Whether it has returned to data that a restore has replaced.
+    var predatesRestore: Bool
     /// Since when the leader has heard it and could not have known better.
     var blindSince: Instant?
     var isUndetectable = false
@@ -120,12 +122,13 @@ extension ClusterSimulation {
 
   // MARK: Reverts
 
-  mutating func noteRevert(of name: String, from former: WriteAheadLog, on index: Int) {
+  mutating func noteRevert(of name: String, from former: DatabaseModel, on index: Int) {
     losses.hasReverted = true
     losses[name].observed[index] = nil
     let earlier = losses[name].reverted[index]?.former
     losses[name].reverted[index] = .init(
-      former: earlier.flatMap { $0.count > former.count ? $0 : nil } ?? former)
+      former: earlier.flatMap { $0.count > former.wal.count ? $0 : nil } ?? former.wal,
+      predatesRestore: machines[index].databases[name]?.history != former.history)
   }
 
   /// The one loss that cannot be detected: a revert took rows that no surviving manager knows of, and no other copy has
@@ -153,8 +156,10 @@ extension ClusterSimulation {
         losses[name].reverted[index] = nil
         continue
       }
-      // Data from before an upgrade is recognised by its system identifier.
-      if let found = machines[index].databases[name]?.identifier, found != database.systemIdentifier {
+      // Data from before an upgrade is recognised by its system identifier, and from before a restore by its epoch.
+      if let found = machines[index].databases[name]?.identifier,
+        found != database.systemIdentifier || copy.predatesRestore
+      {
         continue
       }
       let kept = own.lastMark(in: losses[name].acknowledged).count
