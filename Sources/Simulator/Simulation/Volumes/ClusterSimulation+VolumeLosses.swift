@@ -104,7 +104,8 @@ extension ClusterSimulation {
   /// A service gets its own copy if no node fits both it and a writer. No layout is drawn so, but a rollback joins the
   /// old mounts with the new constraints.
   mutating func noteSeparateCopy(of volume: String, for user: ServiceName) {
-    guard let state = newestState else { return }
+    guard let state = newestState, let rollout = state.services[user]?.rollout, rollout.to < rollout.from
+    else { return }
     func fitting(_ name: ServiceName) -> Set<String> {
       Set(state.nodes.keys.filter { state.fits(name, on: $0) })
     }
