@@ -56,7 +56,10 @@ extension NodeCommand {
         try NodeFiles.replace(former, with: new, inFile: home.path + "/operator.yaml")
       }
       let started = try await NodeOptions.systemctl(["restart"], directory: directory)
-      if started { try await awaitCluster(clients, node.name, at: new) }
+      if started {
+        try await awaitCluster(clients, node.name, at: new)
+        try await awaitCertificate(node, for: new)
+      }
       let text =
         started
         ? "\(node.name) is at \(new). Change the address where Tercet does not manage it: in firewalls, load balancers, "
@@ -118,6 +121,17 @@ extension NodeCommand {
         }
         return
       }
+    }
+
+    /// tercetd renews it once it has caught up with the log, if that holds the authority's key.
+    private func awaitCertificate(_ node: NodeFiles, for new: String) async throws {
+      let isRenewed = try await waitUntil(every: .milliseconds(250), within: .seconds(10)) {
+        node.isCertified(for: new)
+      }
+      guard !isRenewed else { return }
+      StandardError.line(
+        "tercet: warning: the certificate of \(node.name) is still for another address; see `journalctl -u tercetd`, "
+          + "and if the managers lack the authority's key, `tercet authority renew --address \(new)`")
     }
 
     /// A node that only sends is half connected, so it also has to apply the entry with its address.

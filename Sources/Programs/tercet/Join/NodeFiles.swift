@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import Cluster
+import ClusterAuthority
 import Foundation
 import Support
 import YAMLReader
@@ -101,6 +102,13 @@ struct NodeFiles {
           cluster: cluster, managers: endpoints, authorityPEM: try text(file.certificates.authority),
           certificatePEM: try text(file.certificates.certificate), keyPEM: try text(file.certificates.key)))
     }
+  }
+
+  /// Reads the node's certificate as it is now.
+  func isCertified(for address: String) -> Bool {
+    guard let text = try? String(contentsOfFile: absolute(file.certificates.certificate), encoding: .utf8)
+    else { return false }
+    return (try? CertificateDetails(pem: text))?.covers(address: address) == true
   }
 
   private func absolute(_ path: String) -> String { path.hasPrefix("/") ? path : "\(directory)/\(path)" }
