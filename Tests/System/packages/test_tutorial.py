@@ -100,6 +100,13 @@ def check_workstation(machines):
     check(not faults, f"it finds no fault of the cluster {faults or ''}")
 
 
+def visit(machines, node, token="unknown", origin="https://www.example.org"):
+    """Miniflux looks the token up in its database. Unlike /healthcheck, that replaces a closed connection first."""
+    options = ["--silent", "--output", "/dev/null", "--write-out", "%{http_code}", "--connect-to", f"::{node.address}:"]
+    status = machines.workstation.run("curl", *options, "--header", f"X-Auth-Token: {token}", f"{origin}/v1/me")
+    check(status == "401", f"{origin} at {node.name} refuses the token ({status})")
+
+
 def check_nothing_readable(machines):
     """A query, a request, a purge and a volume cross between a and b."""
     a, b = machines.data_nodes
@@ -112,22 +119,16 @@ def check_nothing_readable(machines):
     source.write(file, markers["volume"])
     machines.command("tercet backup create files/uploads")
 
-    def visit(machine, url, token):
-        """Miniflux looks the token up in its database."""
-        options = ["--silent", "--output", "/dev/null", "--write-out", "%{http_code}"]
-        options += ["--resolve", f"www.example.org:443:{b.address}"]
-        check(machine.run("curl", *options, "--header", f"X-Auth-Token: {token}", url) == "401", f"{url} answers")
-
     # The witness leads, so a purge comes from there.
     others = f"({b.address} or {machines.c.address})"
     with captured("port-a", a.address, others, machines.into_switch()) as packets:
-        visit(machines.workstation, "https://www.example.org/v1/me", markers["query"])
+        visit(machines, b, markers["query"])
         machines.command(f"tercet db psql site -- -c \"create table marks as select '{markers['query']}' as mark\"")
         machines.command(f"tercet purge https://www.example.org/{markers['purge']}")
         # Only b's firewall lets this port through, so one of the two requests is passed on to a.
-        visit(machines.workstation, f"http://{b.address}:8080/v1/me", markers["request"])
+        visit(machines, b, markers["request"], f"http://{b.address}:8080")
         machines.command(f"tercet move files/app {target.name}")
-        visit(machines.workstation, f"http://{b.address}:8080/v1/me", markers["request"])
+        visit(machines, b, markers["request"], f"http://{b.address}:8080")
         a.shell(f"echo {markers['control']} >/dev/udp/{b.address}/9")
     check(target.run("cat", file) == markers["volume"], "the volume has moved")
     found = [kind for kind, marker in markers.items() if marker.encode() in packets]
@@ -145,8 +146,7 @@ def check_maintenance(machines):
     check(all(each.init() != init for each, init in before.items()), "every machine has rebooted")
     machines.wait_until_healthy()
     for each in machines.data_nodes:
-        request = f"curl -sS --resolve www.example.org:443:{each.address} https://www.example.org/healthcheck"
-        check(machines.command(request).strip() == "OK", f"{each.name} serves the site with its certificate")
+        visit(machines, each)
 
 
 def test_tutorial(empty):
