@@ -3,6 +3,7 @@ import APIDocuments
 import ArgumentParser
 import Cluster
 import Foundation
+import Support
 
 struct Doctor: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -17,7 +18,7 @@ struct Doctor: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     // Even without a status, the nodes may report why they cannot reach each other.
-    let status = try? await client.status()
+    let status = try await Self.settledStatus(client)
     var checkup = Checkup(status: status, clientVersion: Release.version, now: Self.now)
     await withTaskGroup(of: Answer.self) { group in
       for node in client.nodes { group.addTask { await Self.ask(node, client) } }
@@ -33,6 +34,19 @@ struct Doctor: ClusterCommand {
     let findings = checkup.findings
     Terminal.standardOutput.line(cluster.json ? JSON.text(["findings": findings]) : Self.text(findings))
     if findings.contains(where: { $0.level == .error }) { throw CommandFailure(.error, nil) }
+  }
+
+  /// Gives a new tunnel time to come up: WireGuard repeats an unanswered handshake after 5 s.
+  private static func settledStatus(_ client: OperatorClient) async throws -> ClusterStatus? {
+    var status: ClusterStatus?
+    _ = try await waitUntil(every: .milliseconds(500), within: .seconds(10)) {
+      status = try? await client.status()
+      let ready = status?.nodes.filter { $0.health == .ready }.map(\.name) ?? []
+      let ends = status?.network?.nodes.filter { ready.contains($0.name) } ?? []
+      return ends.allSatisfy { end in ends.allSatisfy { $0.name == end.name || end.reaches.contains($0.name) }
+      }
+    }
+    return status
   }
 
   private enum Answer: Sendable {
