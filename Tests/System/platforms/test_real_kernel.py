@@ -72,7 +72,14 @@ def join(cluster):
     cluster.b.shell("dpkg --install /root/*.deb", SECONDS)
     cluster.form()
     cluster.tercet("network", "enable")
-    wait_until("the network is encrypted by default", lambda: cluster.status()["network"].get("encryption") == "on")
+    check(cluster.status()["network"].get("encryption") == "on", "the network is encrypted by default")
+
+    def has_tunnel():
+        reached = {each["name"]: each["reaches"] for each in cluster.status()["network"]["nodes"]}
+        return reached == {"a": ["b"], "b": ["a"]}
+
+    # Until then the guest is too busy to take an image.
+    wait_until("the tunnel works in both directions", has_tunnel, SECONDS)
 
 
 def deploy(cluster):
