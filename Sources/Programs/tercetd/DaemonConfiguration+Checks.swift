@@ -103,7 +103,8 @@ extension DaemonConfiguration {
     else { return nil }
     return
       "the node's certificate is for another address than \(address); complete the move with `tercet node move "
-      + "\(address)`, and if the managers lack the authority's key, with `tercet authority renew --address \(address)`"
+      + "\(address)`, and if the managers lack the authority's key, with "
+      + "`tercet authority renew FILE --address \(address) --authority DIRECTORY`"
   }
 
   private func report(_ section: Section, of part: Credentials.Part, _ reason: String) {

@@ -11,7 +11,8 @@ extension NodeCommand {
       abstract: "Moves this node, a manager or a worker, to another IP address.",
       discussion: """
         Run it as root on the node, once an interface has the new address. It replaces the old address in tercetd.yaml, \
-        restarts tercetd, and waits until the cluster reaches the node there. It is safe to repeat.
+        restarts tercetd, and waits until the cluster reaches the node there and its certificate is renewed. \
+        It is safe to repeat.
 
         Example:
           tercet node move 10.0.1.21
@@ -131,7 +132,8 @@ extension NodeCommand {
       guard !isRenewed else { return }
       StandardError.line(
         "tercet: warning: the certificate of \(node.name) is still for another address; see `journalctl -u tercetd`, "
-          + "and if the managers lack the authority's key, `tercet authority renew --address \(new)`")
+          + "and if the managers lack the authority's key, renew manager.pem and postgres.pem with "
+          + "`tercet authority renew FILE --address \(new) --authority DIRECTORY`")
     }
 
     /// A node that only sends is half connected, so it also has to apply the entry with its address.

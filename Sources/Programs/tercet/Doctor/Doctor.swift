@@ -11,7 +11,8 @@ struct Doctor: ClusterCommand {
       "Checks the machines: ports, encryption, MTU, clocks, disks, versions, programs and certificates.",
     discussion: """
       Each node measures itself and its paths to the others, and this machine tries the published ports. Every \
-      finding comes with a remedy. Exit code 1 if there is an error; warnings leave it 0.
+      finding comes with a remedy. A tunnel gets 10 s to come up. Exit code 1 if there is an error; warnings leave \
+      it 0.
       """)
 
   @OptionGroup var cluster: ClusterOptions
@@ -40,11 +41,12 @@ struct Doctor: ClusterCommand {
   private static func settledStatus(_ client: OperatorClient) async throws -> ClusterStatus? {
     var status: ClusterStatus?
     _ = try await waitUntil(every: .milliseconds(500), within: .seconds(10)) {
-      status = try? await client.status()
-      let ready = status?.nodes.filter { $0.health == .ready }.map(\.name) ?? []
-      let ends = status?.network?.nodes.filter { ready.contains($0.name) } ?? []
-      return ends.allSatisfy { end in ends.allSatisfy { $0.name == end.name || end.reaches.contains($0.name) }
-      }
+      status = (try? await client.status()) ?? status
+      guard let status, status.isCurrent, let network = status.network else { return true }
+      let ready = status.nodes.filter { $0.health == .ready }.map(\.name)
+      let ends = network.nodes.filter { ready.contains($0.name) }
+      let names = Set(ends.map(\.name))
+      return ends.allSatisfy { names.isSubset(of: $0.reaches + [$0.name]) }
     }
     return status
   }
