@@ -68,6 +68,9 @@ def test_network_diagnostics():
         wait_for_problem("node b: cluster network: the kernel lacks VXLAN", "modprobe -a vxlan")
         bash("b", "rm /run/no-vxlan")
         wait_for_problem("node a: cluster network: no answer over VXLAN from b", "allow UDP port 7445")
+        assert "a does not reach b through the tunnel" in lab.tercet("doctor", exit_codes=(1,))
+    # It waits for the tunnel, which is just coming up.
+    assert "through the tunnel" not in lab.tercet("doctor", exit_codes=(0, 1))
     assert "MTU 1450: active" in lab.tercet("network", "enable")
 
     lab.tercet("network", "disable")
