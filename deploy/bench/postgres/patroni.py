@@ -95,7 +95,12 @@ def configuration(zone: str, directory: Path) -> dict[str, object]:
                 "loop_wait": 2,
                 "retry_timeout": 3,
                 "synchronous_mode": True,
-                "postgresql": {"use_pg_rewind": True, "parameters": parameters},
+                "postgresql": {
+                    "use_pg_rewind": True,
+                    # Otherwise a server that lacks the WAL for its rewind never returns.
+                    "remove_data_directory_on_rewind_failure": True,
+                    "parameters": parameters,
+                },
             },
             "initdb": [{"encoding": "UTF8"}, "data-checksums"],
         },
