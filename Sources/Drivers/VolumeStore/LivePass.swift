@@ -20,17 +20,19 @@ struct LivePass: Sendable {
 
   private let path: String
   private let began = Date().timeIntervalSince1970
-  /// Hashes of the entries' places and of the directories' inodes.
-  private var known = Result<Set<Int>, VolumeError>.success([])
+  /// Sorted hashes of the entries' places and of the directories' inodes. A `Set` would take three times the memory.
+  private var known = Result<[Int], VolumeError>.success([])
 
   init(beginningIn path: String, _ workspace: Workspace) async throws {
     self.path = path
     try await workspace.synchronize(path)
     do {
       known = .success(
-        try await TreeWalk.reduce(path, into: Set<Int>()) { known, entry in
-          known.insert(Self.place(of: entry))
-          if entry.status.isDirectory { known.insert(entry.status.inode.hashValue) }
+        try await TreeWalk.reduce(path, into: [Int]()) { known, entry in
+          known.append(Self.place(of: entry))
+          if entry.status.isDirectory { known.append(entry.status.inode.hashValue) }
+        } finish: {
+          $0.sort()
         })
     } catch let error as VolumeError {
       known = .failure(error)
@@ -48,9 +50,10 @@ struct LivePass: Sendable {
         // File times lag behind the clock. Without them, a new file could pass for the one whose inode it has taken.
         let isOld =
           status.birthTime > 0
-          ? status.birthTime < began - 0.1 : status.isDirectory && known.contains(status.inode.hashValue)
+          ? status.birthTime < began - 0.1
+          : status.isDirectory && known.sortedContains(status.inode.hashValue)
         if isOld, findings.gap == nil,
-          !known.contains(Self.place(of: entry)) || !vanished.isEmpty && vanished.contains(entry.path)
+          !known.sortedContains(Self.place(of: entry)) || !vanished.isEmpty && vanished.contains(entry.path)
         {
           findings.gap = "\(quoted(entry.path)) was renamed while it was copied"
         }
@@ -73,6 +76,18 @@ struct LivePass: Sendable {
     hasher.combine(entry.status.inode)
     hasher.combine(bytes: UnsafeRawBufferPointer(start: entry.name, count: strlen(entry.name)))
     return hasher.finalize()
+  }
+}
+
+extension [Int] {
+  /// A binary search.
+  fileprivate func sortedContains(_ value: Int) -> Bool {
+    var (low, high) = (0, count)
+    while low < high {
+      let middle = (low + high) / 2
+      if self[middle] < value { low = middle + 1 } else { high = middle }
+    }
+    return low < count && self[low] == value
   }
 }
 

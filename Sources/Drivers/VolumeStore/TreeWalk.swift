@@ -25,15 +25,18 @@ struct TreeWalk {
   private let root: String
   private let cancelled: Flag
 
-  /// Passes over the entries that vanish meanwhile, and throws after any other error.
+  /// Passes over the entries that vanish meanwhile, and throws after any other error. Both closures run outside the
+  /// cooperative pool.
   static func reduce<Value: Sendable>(
-    _ root: String, into initial: Value, _ visit: @escaping @Sendable (inout Value, Entry) throws -> Void
+    _ root: String, into initial: Value, _ visit: @escaping @Sendable (inout Value, Entry) throws -> Void,
+    finish: @escaping @Sendable (inout Value) -> Void = { _ in }
   ) async throws -> Value {
     let walk = TreeWalk(root: root, cancelled: Flag())
     return try await withTaskCancellationHandler {
       try await blocking {
         var value = initial
         try walk.descend(into: root, of: AT_FDCWD, inode: 0, path: "", level: 0) { try visit(&value, $0) }
+        finish(&value)
         return value
       }
     } onCancel: {
