@@ -67,7 +67,7 @@ struct VolumeSender: Sendable {
   private func pass(_ source: String, _ directory: DataDirectory, mark name: String, isLast: Bool)
     async throws
   {
-    let (mark, list) = ("\(workspace.path)/\(name)", "\(workspace.path)/changed")
+    let mark = "\(workspace.path)/\(name)"
     if !isLast {
       try await workspace.program("touch", "--date=2 seconds ago", mark + ".next").output(
         toDo: "write \(mark)")
@@ -78,8 +78,8 @@ struct VolumeSender: Sendable {
     var options = ["--delete"] + replacing
     if try await blocking({ DataDirectory.exists(mark) }) {
       let files = try await changedFiles(in: directory, since: mark, isLast: isLast)
-      for (names, method) in [(files.dense, ["--inplace"]), (files.sparse, replacing)] where !names.isEmpty {
-        try await blocking { try Data(names).write(to: URL(fileURLWithPath: list)) }
+      for (list, method) in [(files.dense, ["--inplace"]), (files.sparse, replacing)] {
+        if try await blocking({ try files.isEmpty(list) }) { continue }
         let changed = [
           "--files-from=\(list)", "--from0", "--ignore-times", "--force", "--ignore-missing-args",
         ]
@@ -96,27 +96,21 @@ struct VolumeSender: Sendable {
     if !isLast { try await blocking { try require(rename(mark + ".next", mark), "write \(mark)") } }
   }
 
-  /// Each name ends with a zero byte.
   private func changedFiles(in directory: DataDirectory, since mark: String, isLast: Bool) async throws
-    -> (dense: [UInt8], sparse: [UInt8])
+    -> FileLists
   {
     let takesAll = try await blocking { isLast && directory.hidesMappedWrites }
     var find = workspace.program("find", ".", "-type", "f")
-    find.command += (takesAll ? [] : ["-cnewer", mark]) + ["-printf", "%b %s %p\\0"]
+    find.command += (takesAll ? [] : ["-cnewer", mark]) + ["-printf", FileLists.format]
+    let lists = try await blocking { try FileLists(in: workspace.path) }
     // It fails if a directory is deleted meanwhile, and has listed the others.
-    let ending = try await find.reading(directory.path).stream()
+    let ending = try await find.reading(directory.path).stream(output: { bytes in
+      try await blocking { try lists.take(bytes) }
+    })
     guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") }) else {
       throw VolumeError("cannot read \(directory.path): \(quoting: ending.message)")
     }
-    var (dense, sparse) = ([UInt8](), [UInt8]())
-    for line in ending.output.split(separator: 0) {
-      let fields = line.split(separator: UInt8(ascii: " "), maxSplits: 2)
-      let numbers = fields.prefix(2).compactMap { UInt64(String(decoding: $0, as: UTF8.self)) }
-      guard fields.count == 3, numbers.count == 2 else { throw VolumeError("find's output cannot be read") }
-      // A small file can be stored in its inode.
-      if numbers[0] + 8 < numbers[1] / 512 { sparse += fields[2] + [0] } else { dense += fields[2] + [0] }
-    }
-    return (dense, sparse)
+    return lists
   }
 
   private func session(
