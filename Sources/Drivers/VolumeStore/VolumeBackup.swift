@@ -320,17 +320,8 @@ struct VolumeBackup: Sendable {
   }
 
   private func find(_ test: [String], in path: String) async throws -> [String] {
-    var program = workspace.program("find", ".", "-ignore_readdir_race", "-mindepth", "1")
-    program.command += test
-    let ending = try await program.reading(path).stream(
-      errorLine: { line in
-        guard line.hasPrefix("find: "), !FindError.concernsVanishedEntry(line) else { return }
-        throw VolumeError("cannot read \(path): \(quoting: line.prefix(300))")
-      })
-    guard ending.code == 0 || ending.code == 1 && ending.message.hasPrefix("find: ") else {
-      throw VolumeError("cannot read \(path): \(quoting: ending.message)")
-    }
-    return ending.output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+    let output = try await workspace.find(["-mindepth", "1"] + test, in: path, isLive: true)
+    return output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
   }
 
   // MARK: After the copy

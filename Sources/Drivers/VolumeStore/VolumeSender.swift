@@ -100,15 +100,10 @@ struct VolumeSender: Sendable {
     -> FileLists
   {
     let takesAll = try await blocking { isLast && directory.hidesMappedWrites }
-    var find = workspace.program("find", ".", "-type", "f")
-    find.command += (takesAll ? [] : ["-cnewer", mark]) + ["-printf", FileLists.format]
+    let search = ["-type", "f"] + (takesAll ? [] : ["-cnewer", mark]) + ["-printf", FileLists.format]
     let lists = try await blocking { try FileLists(in: workspace.path) }
-    // It fails if a directory is deleted meanwhile, and has listed the others.
-    let ending = try await find.reading(directory.path).stream(output: { bytes in
+    try await workspace.find(search, in: directory.path, isLive: !isLast) { bytes in
       try await blocking { try lists.take(bytes) }
-    })
-    guard ending.code == 0 || !isLast && ending.errorLines.allSatisfy({ $0.contains("No such file") }) else {
-      throw VolumeError("cannot read \(directory.path): \(quoting: ending.message)")
     }
     return lists
   }

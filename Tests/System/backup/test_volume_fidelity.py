@@ -23,6 +23,18 @@ exec /opt/tercet-rsync-3.2/bin/rsync "$@"
 """
 # It runs the script restic.hook, if a test has written one, so that a fault comes at an exact point.
 WRAPPER = '#!/bin/sh\nreal={real}\nif [ -e "$0.hook" ]; then . "$0.hook"; fi\nexec "$real" "$@"\n'
+# It notes the time after which each search looks for changes, and fails the first.
+FAILING_FIND = """#!/bin/bash
+if [[ $* =~ -cnewer\\ ([^ ]+) ]]; then
+  stat --format %y "${{BASH_REMATCH[1]}}" >>{marks}
+  if (($(wc -l <{marks}) == 1)); then {fault}; fi
+fi
+exec -a find {real} "$@"
+"""
+FIND_FAULTS = {
+    "killed": "kill -KILL $$",
+    "unreadable": """printf "find: './a': %s\\n" "Input/output error" "No such file or directory"{,,,} >&2; exit 1""",
+}
 
 
 @dataclass
@@ -163,6 +175,24 @@ def test_last_writes_move(site):
     moved = site.directory(lab.other(old))
     check((moved / "state").read_text() == "stopped", "the mapped file has the stopped state")
     check((moved / "file").read_bytes() == zeroed, "the file ends with zeros")
+
+
+@pytest.mark.parametrize("fault", FIND_FAULTS)
+def test_incomplete_search(site, tmp_path, fault):
+    """A move repeats a search for changed files that has failed. The next pass would not list those files."""
+    site.backup = {}
+    site.deploy()
+    old, marks, wrapper = site.node(), tmp_path / "marks", tmp_path / "wrapper"
+    wrapper.write_text(FAILING_FIND.format(marks=marks, fault=FIND_FAULTS[fault], real=tmp_path / "find"))
+    wrapper.chmod(0o755)
+    shutil.copy("/usr/bin/find", tmp_path)
+    lab.run("exec", old, "mount", "--bind", str(wrapper), "/usr/bin/find")
+    try:
+        tercet("move", site.service, lab.other(old))
+    finally:
+        lab.run("exec", old, "umount", "--lazy", "/usr/bin/find")
+    failed, repeated, *_ = marks.read_text().splitlines()
+    check(failed == repeated, f"both searches are for changes since {failed} ({repeated})")
 
 
 def test_renamed_directory(site):
