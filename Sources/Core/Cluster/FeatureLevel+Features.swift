@@ -222,4 +222,7 @@ extension FeatureLevel {
   public static let routesHosts = FeatureLevel(rawValue: 10)
   /// A cluster network begins with WireGuard.
   public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
+
+  /// The state has `ClusterSettings`.
+  public static let storesSettings = FeatureLevel(rawValue: 11)
 }

@@ -17,7 +17,7 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
   /// The level of a new cluster.
   public static let first = FeatureLevel(rawValue: 1)
   /// The highest level that this program understands.
-  public static let current = FeatureLevel(rawValue: 10)
+  public static let current = FeatureLevel(rawValue: 11)
 
   public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool { left.rawValue < right.rawValue }
 }
@@ -28,7 +28,11 @@ extension Intent {
 
   /// The level that a program must have to apply it.
   public var understoodFrom: FeatureLevel {
-    if case .raise(let level) = self { level } else { requiredLevel }
+    switch self {
+    case .raise(let level): level
+    case .settings: .storesSettings
+    default: requiredLevel
+    }
   }
 }
 

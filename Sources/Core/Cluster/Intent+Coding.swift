@@ -100,6 +100,7 @@ extension Intent: WireRecord {
       $0.add(190, at: 1, 2, Self.endDeployment) {
         if case .endDeployment(let deployment, let stack) = $0 { (deployment, stack) } else { nil }
       }
+      $0.add(200, Self.settings) { if case .settings(let change) = $0 { change } else { nil } }
     }
   }
 }

@@ -180,6 +180,8 @@ extension Intent {
       IntentRule(change.summary, needs: change.requiredLevel) {
         $0.change(change, at: $1.index, time: $1.time)
       }
+    case .settings(let change):
+      IntentRule(change.summary, needs: change.requiredLevel) { $0.change(change, at: $1.index) }
     case .elapsed(let key, let time):
       IntentRule("\(key) has taken \(time.milliseconds / 1_000) s", needs: .listsOperations) { state, _ in
         state.record(elapsed: time, of: key)

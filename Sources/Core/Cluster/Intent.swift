@@ -39,6 +39,8 @@ public indirect enum Intent: Hashable, Sendable {
   case job(ServiceName, JobChange)
   /// By stack: an operator's request, or a decision of the leader.
   case ingress(String, IngressChange)
+  /// An operator's request, or a decision of the leader.
+  case settings(SettingsChange)
   /// Never proposed: it is written into the log of a stopped manager.
   case recovery(Recovery)
   // MARK: Decisions of the leader's controllers

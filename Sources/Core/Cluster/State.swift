@@ -13,6 +13,7 @@ public struct State: Hashable, Sendable {
   /// The level that every manager understands.
   /// Invariant: it never falls.
   public internal(set) var featureLevel = FeatureLevel.first
+  public internal(set) var settings = ClusterSettings()
   public internal(set) var managers = ManagerRoster()
   /// The number of recoveries from a lost majority. Each one reuses the indices of lost entries.
   /// Invariant: it never falls.

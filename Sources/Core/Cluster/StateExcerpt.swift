@@ -3,6 +3,7 @@
 public protocol PlanningState {
   var cluster: String { get }
   var featureLevel: FeatureLevel { get }
+  var settings: ClusterSettings { get }
   var nodes: SortedMap<String, Node> { get }
   var services: SortedMap<ServiceName, ServiceState> { get }
   var tasks: SortedMap<TaskID, Task> { get }
@@ -26,6 +27,7 @@ extension State: PlanningState {}
 package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package let cluster: String
   package let featureLevel: FeatureLevel
+  package let settings: ClusterSettings
   package let nodes: SortedMap<String, Node>
   package let services: SortedMap<ServiceName, ServiceState>
   package let tasks: SortedMap<TaskID, Task>
@@ -44,6 +46,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package init(of state: borrowing State) {
     cluster = state.cluster
     featureLevel = state.featureLevel
+    settings = state.settings
     nodes = state.nodes
     services = state.services
     tasks = state.tasks

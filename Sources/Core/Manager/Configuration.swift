@@ -17,6 +17,8 @@ extension Manager {
     public var featureLevel = FeatureLevel.current
     public var raft: Settings
     public var control: ControlSettings
+    /// The tolerance that a new cluster gets. Without one it is like a cluster that an earlier release created.
+    public var initialTolerance: Tolerance?
     /// How often a node reports when nothing changes.
     public var reportInterval: Duration = .milliseconds(500)
     /// How long a request may wait for its majority.

@@ -1,0 +1,46 @@
+public import Raft
+public import WireFormat
+
+/// An operator's change of the `ClusterSettings`, or a decision of the leader.
+public enum SettingsChange: Hashable, Sendable {
+  /// The operator's request.
+  case tolerance(Tolerance)
+  /// Gives a new cluster its settings. It also raises the feature level, so that no crash can separate the two and
+  /// make the cluster look like an upgraded one.
+  case initialize(Tolerance)
+  /// Every guard has the tolerance that this entry chose.
+  case endFormerTolerance(replacedAt: Index)
+
+  public var isRequest: Bool { if case .tolerance = self { true } else { false } }
+
+  var requiredLevel: FeatureLevel { if case .initialize = self { .first } else { .storesSettings } }
+
+  var summary: String {
+    switch self {
+    case .tolerance(let tolerance): "set tolerance=\(tolerance)"
+    case .initialize(let tolerance): "the new cluster has tolerance=\(tolerance)"
+    case .endFormerTolerance: "the shorter tolerance is in force"
+    }
+  }
+}
+
+extension SettingsChange: WireRecord {
+  public static let blank = tolerance(.blank)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a change of settings") {
+      $0.add(1, Self.tolerance) { if case .tolerance(let tolerance) = $0 { tolerance } else { nil } }
+      $0.add(2, Self.initialize) { if case .initialize(let tolerance) = $0 { tolerance } else { nil } }
+      $0.add(3, Self.endFormerTolerance) { if case .endFormerTolerance(let index) = $0 { index } else { nil } }
+    }
+  }
+}
+
+extension State {
+  mutating func change(_ change: SettingsChange, at index: Index) -> Outcome {
+    guard case .initialize = change else { return settings.apply(change, at: index) }
+    guard featureLevel == .first else { return .unchanged }
+    let outcome = settings.apply(change, at: index)
+    return outcome.isRefused ? outcome : raise(to: .storesSettings)
+  }
+}
