@@ -9,6 +9,7 @@ extension Raft {
     guard let reached, reached > commitIndex, log.term(at: reached) == term else { return }
     let opensTerm = log.term(at: commitIndex) != term
     toldCommit = reached
+    writes.noteCommitted(through: reached, at: now)
     commit(through: reached)
     if opensTerm { registerEarlyReads() }
     membershipCommitted()

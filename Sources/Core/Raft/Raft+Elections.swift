@@ -2,6 +2,8 @@
 extension Raft {
   mutating func electionTimedOut() {
     resetElectionDeadline()
+    // A candidate's requests have not even left before its own vote is on disk.
+    if role == .candidate, mayLead, !writes.hardStateIsDurable { return }
     guard mayLead, !diskIsStalled else {
       follow(nil, term: term)
       return
@@ -18,8 +20,9 @@ extension Raft {
   }
 
   private mutating func startPreVote() {
-    follow(nil, term: term)
     var campaign = Campaign(.preVote)
+    if case .campaigning(let last) = state { campaign.undecidedVotes = last.votes }
+    follow(nil, term: term)
     campaign.count(id, granted: true)
     state = .campaigning(campaign)
     for voter in otherVoters { send(.preVoteRequest(last: log.last), to: voter) }
@@ -63,10 +66,22 @@ extension Raft {
   }
 
   mutating func voteAnswered(_ voter: NodeID, granted: Bool) {
+    if granted { resumeElection(for: voter) }
     guard case .campaigning(var campaign) = state, campaign.stage != .preVote else { return }
     campaign.count(voter, granted: granted)
     state = .campaigning(campaign)
     concludeCampaign()
+  }
+
+  /// A vote from a slow disk may come after the timeout. It still counts, because a pre-vote has changed neither
+  /// the term nor the log. A node that has led, followed or restarted since has no undecided votes.
+  private mutating func resumeElection(for voter: NodeID) {
+    guard case .campaigning(let preVote) = state, !preVote.undecidedVotes.isEmpty,
+      !preVote.undecidedVotes.contains(voter)
+    else { return }
+    var election = Campaign(.vote(isTransfer: false))
+    for earlier in preVote.undecidedVotes { election.count(earlier, granted: true) }
+    state = .campaigning(election)
   }
 
   /// A candidate's vote for itself is given once it is on disk, like any other.

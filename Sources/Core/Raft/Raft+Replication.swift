@@ -101,10 +101,10 @@ extension Raft {
     answerConfirmedReads()
   }
 
-  /// Sends the regular heartbeat, or steps down if the disk is stalled or the majority is silent.
+  /// Sends the regular heartbeat, or steps down if the disk is too slow or the majority is silent.
   mutating func heartbeatDue() {
     leading.nextHeartbeat = now + settings.heartbeatInterval
-    if diskIsStalled {
+    if diskForbidsLeading {
       stepDown(toBestFollower: true)
       return
     }
@@ -137,6 +137,7 @@ extension Raft {
       round <= leading.round
     else { return }
     let isChange = leading.members[slot].accepted(through: matched, round: round, at: now)
+    if isChange, matched == log.last.index { extendTransfer(to: sender) }
     if isChange { advanceCommitIndex() }
     afterAnswer(of: sender)
   }

@@ -18,6 +18,13 @@ extension Raft {
     send(.timeoutNow, to: transfer.target)
   }
 
+  /// A target that has just caught up gets the whole time for its election. It would lose that election if
+  /// proposals resumed while a slow disk still writes its vote.
+  mutating func extendTransfer(to target: NodeID) {
+    guard leading.transfer?.target == target else { return }
+    leading.transfer = Transfer(target: target, deadline: now + settings.electionTimeout.upperBound)
+  }
+
   /// Repeats the request, which may be lost, and abandons a transfer that takes too long.
   mutating func transferHeartbeat() {
     guard let transfer = leading.transfer else { return }

@@ -12,6 +12,7 @@ import WireFormat
 /// - `Raft+Following`: as a follower it takes the leader's entries.
 /// - `Raft+Replication`, `Raft+Commit`: as a leader it sends its entries, and counts who has them on disk.
 /// - `Raft+Reads`, `Raft+Transfer`, `Raft+Snapshots`, `Raft+MembershipChange`: the rest of a leader's work.
+/// - `Raft+SlowDisks`: it gives way to members with faster disks, and is patient if there are none.
 /// - `Raft+Reverts`, `Raft+Returning`: it learns that its store went back in time, and returns safely.
 ///
 /// `WriteQueue` and `HeldMessages` ensure that state is durable before other members learn of it.
@@ -173,9 +174,11 @@ public struct Raft: Hashable, Sendable {
   }
 
   private mutating func writesCompleted(through id: WriteID) {
+    let hardStateIssuedAt = writes.hardStateIssuedAt
     guard writes.complete(through: id) else { return }
     watch.noteStored(through: id)
     if writes.hardStateIsDurable {
+      if let hardStateIssuedAt { allowForSlowVotes(ownTook: now - hardStateIssuedAt) }
       for var message in held.release() {
         stamp(&message)
         output.append(.send(message))
@@ -232,8 +235,8 @@ extension Raft {
     state = .halted(reason: reason)
   }
 
-  /// Whether the disk has not answered for so long that this node must neither lead nor ask to
-  /// (hashicorp/raft #503, etcd #15247).
+  /// Whether the disk has not answered for so long that this node must not ask to lead, and may have to
+  /// hand over (hashicorp/raft #503, etcd #15247).
   var diskIsStalled: Bool {
     guard let oldest = writes.oldestIssuedAt else { return false }
     return oldest + settings.electionTimeout.lowerBound <= now

@@ -34,8 +34,13 @@ struct Campaign: Hashable, Sendable {
   let stage: Stage
   private(set) var granted: [NodeID] = []
   private(set) var refused: [NodeID] = []
+  /// In a pre-vote, the votes of this term's election, if that timed out undecided; otherwise empty.
+  var undecidedVotes: [NodeID] = []
 
   init(_ stage: Stage) { self.stage = stage }
+
+  /// The votes that this node has in the current term.
+  var votes: [NodeID] { stage == .preVote ? undecidedVotes : granted }
 
   /// Each member's first answer counts.
   mutating func count(_ node: NodeID, granted isGranted: Bool) {

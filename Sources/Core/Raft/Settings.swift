@@ -4,7 +4,7 @@ public struct Settings: Hashable, Sendable {
   public let heartbeatInterval: Duration
   /// A member that has not heard from a leader for a time drawn from this range asks for an election. Within
   /// its lower bound a member refuses to help depose a leader it hears, and a leader that does not hear a
-  /// majority, or whose disk does not answer, steps down.
+  /// majority, or whose disk alone does not answer, steps down.
   public let electionTimeout: ClosedRange<Duration>
   /// How many unanswered appends with entries may be on their way to one follower.
   public let maximumInFlightMessages: Int

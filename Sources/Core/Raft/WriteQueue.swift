@@ -10,6 +10,9 @@ struct WriteQueue: Hashable, Sendable {
     let issuedAt: Instant
     /// Where the log ends once this write is durable, as far as it has not been cut back since.
     var last: Index
+    var hasEntries = false
+    /// How long the other members took to commit its entries without it.
+    var committedAfter: Duration?
   }
 
   private var inFlight: [InFlight] = []
@@ -28,6 +31,27 @@ struct WriteQueue: Hashable, Sendable {
 
   /// When the oldest write that is not durable yet was issued.
   var oldestIssuedAt: Instant? { inFlight.first?.issuedAt }
+
+  /// When the term and vote in force were issued, while they are not durable.
+  var hardStateIssuedAt: Instant? {
+    hardStateWrite > stored ? inFlight.first { $0.id == hardStateWrite }?.issuedAt : nil
+  }
+
+  /// Whether a write has been in flight for `factor` times as long as the other members took to commit its entries.
+  func isOutpaced(by factor: Int, at now: Instant) -> Bool {
+    inFlight.contains { write in write.committedAfter.map { write.issuedAt + $0 * factor <= now } ?? false }
+  }
+
+  mutating func noteCommitted(through index: Index, at now: Instant) {
+    guard index > durableIndex else { return }
+    for slot in inFlight.indices {
+      let write = inFlight[slot]
+      guard write.last <= index else { break }
+      if write.hasEntries, write.committedAfter == nil {
+        inFlight[slot].committedAfter = now - write.issuedAt
+      }
+    }
+  }
 
   mutating func replace(_ hardState: HardState) {
     hasPending = true
@@ -82,7 +106,7 @@ struct WriteQueue: Hashable, Sendable {
     guard hasPending else { return nil }
     issued += 1
     if pending.hardState != nil { hardStateWrite = issued }
-    inFlight.append(InFlight(id: issued, issuedAt: now, last: last))
+    inFlight.append(InFlight(id: issued, issuedAt: now, last: last, hasEntries: !pending.entries.isEmpty))
     var write = Write(id: 0)
     swap(&write, &pending)
     hasPending = false
