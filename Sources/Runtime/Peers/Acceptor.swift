@@ -9,7 +9,7 @@ final class Acceptor: LinkOwner {
   private let limit: Int
   /// Unauthenticated connections, oldest first.
   private var unknown: [Link] = []
-  /// At most one connection a peer: the newest, because the peer opens a new one only when the old is dead.
+  /// At most one connection a peer: the newest, because the peer opens a new one only when the old is dead or stalled.
   private var known: [NodeID: Link] = [:]
   private var isStopped = false
 

@@ -77,10 +77,9 @@ extension Peers {
     public var acceptance = Duration.seconds(5)
     /// From the start of an attempt that failed to the start of the next: doubled each time, with jitter.
     public var shortestRedial = Duration.milliseconds(50)
-    /// Half a second bounds how late a healed network is noticed, for two packets a second and peer.
+    /// Half a second bounds how late the end of a long outage is noticed, for two packets a second and peer.
     public var longestRedial = Duration.milliseconds(500)
-    /// How long sent bytes may stay unacknowledged before the connection is closed. The retransmission
-    /// interval doubles up to this limit, so it also bounds how late a link that healed in time resumes.
+    /// How long sent bytes may stay unacknowledged before the connection is closed.
     public var silence = Duration.seconds(2)
 
     public init() {}

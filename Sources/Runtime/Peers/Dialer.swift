@@ -6,12 +6,14 @@ import Raft
 
 /// Keeps one connection to one peer: dials, waits, dials again, and moves the mailbox's frames onto the
 /// connection while it is open. Lives on the event loop.
+///
+/// When the connection stalls, frames stay in the mailbox, and a new connection races TCP's next retransmission.
 final class Dialer: LinkOwner {
   private enum State {
     case waiting(Scheduled<Void>?)
     case dialing
     case greeting(Link)
-    case open(Link, since: NIODeadline)
+    case open(Link, StallWatch, since: NIODeadline)
     case stopped
   }
 
@@ -19,11 +21,16 @@ final class Dialer: LinkOwner {
   private static let writeBytes = 256 << 10
   /// A link that broke sooner counts as an attempt that failed.
   private static let provenAfter = TimeAmount.seconds(1)
+  private static let lostRace = LinkFailure.closed("another connection to the peer got through first")
 
   private let board: Switchboard
   private let mailbox: Mailbox
   private var member: Peers.Member
   private var state = State.waiting(nil)
+  /// The connection that is greeting beside an open one that has stalled.
+  private var replacement: Link?
+  /// Set from a link's stall or loss until a link works again.
+  private var probe: HealProbe? { didSet { oldValue?.stop() } }
   private var failures = 0
   private var attemptStarted = NIODeadline.now()
   private var attempt = 0
@@ -72,20 +79,23 @@ final class Dialer: LinkOwner {
 
   /// Moves waiting frames onto the connection as far as the socket takes them.
   func drain() {
-    guard case .open(let link, _) = state else { return }
+    guard case .open(let link, let watch, _) = state, !watch.isStalled, replacement == nil else { return }
     while link.isWritable {
       let frames = mailbox.take(upToBytes: Self.writeBytes)
       if frames.isEmpty { return }
       link.send(frames)
+      watch.noteSent()
     }
   }
 
   // MARK: LinkOwner
 
   func opened(_ link: Link, by hello: Hello) {
+    if link === replacement, case .open(let stalled, _, _) = state { stalled.close(because: Self.lostRace) }
     guard case .greeting(let current) = state, current === link else { return }
-    state = .open(link, since: .now())
-    (lastLogged, certificateFault) = (nil, nil)
+    let watch = StallWatch(link, mailbox: mailbox, eventLoop: board.eventLoop) { self.stallChanged() }
+    state = .open(link, watch, since: .now())
+    (lastLogged, certificateFault, probe) = (nil, nil, nil)
     mailbox.opened(by: hello)
     board.connected(member, hello: hello, remote: link.remote)
     drain()
@@ -101,45 +111,85 @@ final class Dialer: LinkOwner {
     switch state {
     case .greeting(let current) where current === link:
       failed(failure)
-    case .open(let current, let since) where current === link:
-      if NIODeadline.now() - since >= Self.provenAfter { failures = 0 }
-      failed(failure)
+    case .open(let current, _, let since) where current === link:
+      let isProven = NIODeadline.now() - since >= Self.provenAfter
+      if isProven { failures = 0 }
+      if let next = replacement.take() {
+        state = .greeting(next)
+      } else {
+        if isProven, case .closed = failure, probe == nil { probe = makeProbe(for: link) }
+        failed(failure)
+      }
       board.disconnected(member.node)
+    case .open where link === replacement:
+      replacement = nil
+      probe?.start(atOnce: false)
+      drain()
     default:
       break
+    }
+  }
+
+  // MARK: Stalls
+
+  private func stallChanged() {
+    guard case .open(let link, let watch, _) = state else { return }
+    probe = watch.isStalled ? makeProbe(for: link) : nil
+    probe?.start(atOnce: true)
+    // A peer that has the new connection's hello closes the old connection, so then the race is decided.
+    if !watch.isStalled, replacement?.isSecured == false { replacement?.close(because: Self.lostRace) }
+    drain()
+  }
+
+  private func makeProbe(for link: Link) -> HealProbe? {
+    link.address.map { HealProbe($0, board: board) { [host] in self.healed($0, at: host) } }
+  }
+
+  private func healed(_ channel: any Channel, at host: String) {
+    switch state {
+    case .open(_, let watch, _):
+      watch.check()
+      guard watch.isStalled, replacement == nil else { return channel.close(promise: nil) }
+      replacement = try? greet(on: channel)
+      if replacement == nil { probe?.start(atOnce: false) }
+    case .waiting, .dialing:
+      if case .waiting(let due) = state { due?.cancel() }
+      self.host = host
+      dialed(.success(channel), attempt: beginAttempt())
+    case .greeting, .stopped:
+      channel.close(promise: nil)
     }
   }
 
   // MARK: Attempts
 
   private func dial() {
-    attempt += 1
-    attemptStarted = .now()
-    state = .dialing
-    let current = attempt
-    connect().assumeIsolated().whenComplete { result in
+    let current = beginAttempt()
+    board.bootstrap().connect(host: host, port: member.port).assumeIsolated().whenComplete { result in
       self.dialed(result, attempt: current)
     }
   }
 
-  private func connect() -> EventLoopFuture<any Channel> {
-    let own = NIOLoopBound(self, eventLoop: board.eventLoop)
-    let expected = member.node
-    var bootstrap = ClientBootstrap(group: board.eventLoop)
-      .connectTimeout(TimeAmount(board.timings.connect))
-      .channelInitializer { channel in
-        channel.eventLoop.makeCompletedFuture {
-          let dialer = own.value
-          let link = Link(
-            .dialer(expecting: expected), settings: dialer.board.settings(dialer.board.timings.greeting),
-            owner: dialer)
-          try channel.pipeline.syncOperations.addHandlers(try dialer.tlsHandler(), link)
-        }
-      }
-    for (option, value) in SocketOptions.connection(silence: board.timings.silence) {
-      bootstrap = bootstrap.channelOption(option, value: value)
+  /// Returns the attempt's number. The result of an earlier attempt is ignored.
+  private func beginAttempt() -> Int {
+    attempt += 1
+    attemptStarted = .now()
+    state = .dialing
+    return attempt
+  }
+
+  /// Starts TLS and the hellos on a new connection.
+  private func greet(on channel: any Channel) throws(LinkFailure) -> Link {
+    let link = Link(
+      .dialer(expecting: member.node), settings: board.settings(board.timings.greeting), owner: self)
+    do {
+      try channel.pipeline.syncOperations.addHandler(link)
+      try channel.pipeline.syncOperations.addHandler(tlsHandler(), position: .first)
+    } catch {
+      link.close(because: .closed("it ended before it began"))
     }
-    return bootstrap.connect(host: host, port: member.port)
+    if let failure = link.failure { throw failure }
+    return link
   }
 
   private func tlsHandler() throws -> NIOSSLClientHandler {
@@ -174,11 +224,7 @@ final class Dialer: LinkOwner {
     case .failure(let error):
       failed(LinkFailure(dialing: error))
     case .success(let channel):
-      guard let link = try? channel.pipeline.syncOperations.handler(type: Link.self) else {
-        return failed(.closed("it ended before it began"))
-      }
-      state = .greeting(link)
-      if let failure = link.failure { failed(failure) }
+      do { state = .greeting(try greet(on: channel)) } catch { failed(error) }
     }
   }
 
@@ -194,6 +240,11 @@ final class Dialer: LinkOwner {
     mailbox.closed(because: failure)
     log(failure)
     if case .dismissed = failure { board.emit(.dismissed(by: member.node)) }
+    // A peer that answers and refuses is dialed at the ordinary pace.
+    switch failure {
+    case .unreachable, .tooSlow, .closed: probe?.start(atOnce: false)
+    default: break
+    }
     failures += 1
     let wait = board.timings.redialDelay(afterFailures: failures, using: &board.random)
     let due = attemptStarted + TimeAmount(wait)
@@ -221,11 +272,13 @@ final class Dialer: LinkOwner {
     if case .waiting(let due) = left { due?.cancel() }
     attempt += 1
     state = .waiting(nil)
+    probe = nil
+    replacement.take()?.close(because: reason)
     mailbox.closed(because: reason)
     switch left {
     case .greeting(let link):
       link.close(because: reason)
-    case .open(let link, _):
+    case .open(let link, _, _):
       link.close(because: reason)
       board.disconnected(member.node)
     case .waiting, .dialing, .stopped:

@@ -39,10 +39,11 @@ final class Link: ChannelInboundHandler {
   private var decoder = FrameDecoder(maximumPayloadBytes: Link.maximumHelloBytes)
   private var context: ChannelHandlerContext?
   private var deadline: Scheduled<Void>?
-  private var isSecured = false
   private var batch: [[UInt8]] = []
   private var batchBytes = 0
 
+  /// Whether TLS is established. From then on the other side may have a dialer's hello.
+  private(set) var isSecured = false
   /// Why the connection is over, once it is.
   private(set) var failure: LinkFailure?
   /// Who the other side is; nil until the link is open.
@@ -50,7 +51,10 @@ final class Link: ChannelInboundHandler {
   /// The other side's disk; nil until the link is open.
   private(set) var incarnation: Incarnation?
   /// The other side's address and port.
-  private(set) var remote = "unknown"
+  private(set) var address: SocketAddress?
+
+  /// `address`, for logs.
+  var remote: String { address.map { "\($0.ipAddress ?? "unknown"):\($0.port ?? 0)" } ?? "unknown" }
 
   init(_ role: Handshake.Role, settings: Settings, owner: any LinkOwner) {
     self.handshake = Handshake(role)
@@ -61,6 +65,14 @@ final class Link: ChannelInboundHandler {
   // MARK: Calls from the owner
 
   var isWritable: Bool { context?.channel.isWritable ?? false }
+
+  /// Calls `body` at once, unless the connection is over.
+  func readSendingState(_ body: @escaping (SendingState) -> Void) {
+    guard failure == nil, let socket = context?.channel as? any SocketOptionProvider else { return }
+    let info: EventLoopFuture<SendingState.TCPInfo> = socket.unsafeGetSocketOption(
+      level: .tcp, name: .tcp_info)
+    info.assumeIsolated().whenSuccess { body(SendingState($0)) }
+  }
 
   /// Sends payloads in one write.
   func send(_ payloads: [[UInt8]]) {
@@ -161,9 +173,7 @@ final class Link: ChannelInboundHandler {
 
   private func begin(_ context: ChannelHandlerContext) {
     guard deadline == nil else { return }
-    if let address = context.remoteAddress {
-      remote = "\(address.ipAddress ?? "unknown"):\(address.port ?? 0)"
-    }
+    address = context.remoteAddress
     deadline = context.eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(settings.greetingTimeout)) {
       self.close(because: .tooSlow)
     }

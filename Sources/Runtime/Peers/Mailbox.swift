@@ -22,6 +22,7 @@ final class Mailbox: Sendable {
     var isReceiving = false
     var sent = Traffic.none
     var received = Traffic.none
+    var packets = PacketCounts(sent: 0, lost: 0)
     var lastFailure: String?
     /// Attempts at the peer's other addresses come in between.
     var rejection: (reason: PeerStatus.Rejection, until: NIODeadline)?
@@ -66,6 +67,7 @@ final class Mailbox: Sendable {
         droppedFrames: state.queue.dropped,
         sent: state.sent,
         received: state.received,
+        packets: state.packets,
         lastFailure: state.lastFailure,
         rejection: state.rejection.flatMap { now < $0.until ? $0.reason : nil })
     }
@@ -103,6 +105,13 @@ final class Mailbox: Sendable {
       state.connection = nil
       state.lastFailure = failure.description
       if let reason = failure.rejection { state.rejection = (reason, .now() + .seconds(5)) }
+    }
+  }
+
+  func count(_ packets: PacketCounts) {
+    state.withLock { state in
+      state.packets.sent += packets.sent
+      state.packets.lost += packets.lost
     }
   }
 

@@ -29,10 +29,18 @@ public struct PeerStatus: Sendable {
   public var droppedFrames: UInt64
   public var sent: Traffic
   public var received: Traffic
+  public var packets: PacketCounts
   /// Why the peer cannot be reached, while it cannot.
   public var lastFailure: String?
   /// Why the program that answers at the peer's address has been rejected in the last seconds.
   public var rejection: Rejection?
+}
+
+/// The TCP packets with data that were sent to a peer since it became a member.
+public struct PacketCounts: Hashable, Sendable {
+  public var sent: UInt64
+  /// Those that had to be sent again. The packets that a cut swallowed with their connection do not count.
+  public var lost: UInt64
 }
 
 /// The traffic of a link since the peer became a member: payloads only, without TLS and framing.

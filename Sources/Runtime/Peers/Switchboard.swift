@@ -1,5 +1,6 @@
 import Logging
 import NIOCore
+import NIOPosix
 import NIOSSL
 import Raft
 import Support
@@ -100,6 +101,15 @@ final class Switchboard {
 
   func settings(_ greetingTimeout: Duration) -> Link.Settings {
     Link.Settings(hello: hello, greetingTimeout: greetingTimeout, maximumPayloadBytes: frameBytes)
+  }
+
+  /// Makes TCP connections without handlers.
+  func bootstrap() -> ClientBootstrap {
+    var bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(TimeAmount(timings.connect))
+    for (option, value) in SocketOptions.connection(silence: timings.silence) {
+      bootstrap = bootstrap.channelOption(option, value: value)
+    }
+    return bootstrap
   }
 
   // MARK: Events

@@ -1,0 +1,25 @@
+/// The kernel's view of the sending half of a TCP connection.
+struct SendingState {
+  /// Room for `struct tcp_info` of linux/tcp.h. Glibc's declaration ends before the fields that are needed here.
+  typealias TCPInfo = SIMD64<UInt32>
+
+  /// The peer has acknowledged all that was written.
+  let isIdle: Bool
+  /// TCP has timed out and is backing off, although the peer has room for more data.
+  let isStalled: Bool
+  /// Nil while a retransmission is unanswered, because the link may be cut and not lossy.
+  let packets: PacketCounts?
+
+  init(_ info: TCPInfo) {
+    func word(at offset: Int) -> UInt64 { UInt64(info[offset / 4]) }
+    let (timeouts, probes) = withUnsafeBytes(of: info[0]) { ($0[2], $0[3]) }
+    let (unacknowledged, retransmitting, retransmitted) = (word(at: 24), word(at: 36), word(at: 100))
+    let (unsentBytes, sent, duplicates, window) = (word(at: 144), word(at: 156), word(at: 216), word(at: 228))
+    isIdle = unacknowledged == 0 && unsentBytes == 0
+    // Without a route, or behind a local firewall, the data stays unsent and the probe timer backs off instead.
+    isStalled = window > 0 && (timeouts > 0 || probes > 0 && unsentBytes > 0)
+    // A packet that the peer got twice was only late (RFC 2883).
+    let lost = retransmitted - min(retransmitted, duplicates)
+    packets = isStalled || retransmitting > 0 ? nil : PacketCounts(sent: sent, lost: lost)
+  }
+}
