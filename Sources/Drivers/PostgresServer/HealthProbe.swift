@@ -26,6 +26,18 @@ actor HealthProbe {
   /// An empty logical message makes a commit flush WAL, and needs no table.
   private static let commit =
     "SELECT pg_logical_emit_message(true, 'tercet', ''::text) WHERE NOT pg_is_in_recovery()"
+  /// Returns a row if the database's owner would get no connection. The probe itself is a superuser, for whom
+  /// connections are reserved and no limit holds. `CatalogAudit` reports a limit of zero.
+  private static let ownerIsOutOfConnections = """
+    SELECT 1 FROM pg_database AS site JOIN pg_authid AS who ON who.oid = datdba, LATERAL (
+      SELECT count(*), count(*) FILTER (WHERE datid = site.oid), count(*) FILTER (WHERE usesysid = who.oid)
+      FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()
+    ) AS sessions (of_server, of_database, of_owner)
+    WHERE datname = current_database() AND NOT rolsuper AND (
+      datconnlimit BETWEEN 1 AND of_database OR rolconnlimit BETWEEN 1 AND of_owner
+      OR of_server >= current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+        - coalesce(current_setting('reserved_connections', true)::int, 0))
+    """
 
   private struct Results {
     /// Ticks since a probe began that has not succeeded yet; nil if there is none.
@@ -48,6 +60,8 @@ actor HealthProbe {
   /// A connection to the site's database that waits for a lock. A new one for each probe would use up the server's.
   private var opening: Connection?
   private var probes = 0
+  /// It is read with each audit, and with each probe while it is true.
+  private var isOwnerOutOfConnections = false
   private let settingsRecord: SettingsRecord
   private var passwordAudit = PasswordAudit()
   /// The server for which `Results.glibc` was read. It keeps the libraries that it started with.
@@ -120,7 +134,7 @@ actor HealthProbe {
     }
     do {
       try probeSite(of: server)
-      return false
+      return isOwnerOutOfConnections
     } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
       let code, let message)
     {
@@ -178,7 +192,11 @@ actor HealthProbe {
       }
     }
     defer { probes += 1 }
-    guard probes % Self.probesPerAudit == 0 else { return }
+    let isAuditDue = probes % Self.probesPerAudit == 0
+    if isAuditDue || isOwnerOutOfConnections {
+      isOwnerOutOfConnections = (try? connection.query(Self.ownerIsOutOfConnections))?.isEmpty == false
+    }
+    guard isAuditDue else { return }
     audit(connection, isPrimary: isPrimary)
     if let found = try? MachineAudit.dependencies(connection) { results.withLock { $0.dependencies = found } }
   }

@@ -69,13 +69,28 @@ extension RealServers {
         try await lab.a.succeed(.initialize, epoch: 1)
         let (server, example) = (try lab.a.administrator(), DatabaseSpecification.example)
         _ = try server.query("ALTER DATABASE \(example.name) CONNECTION LIMIT 0")
-        _ = try server.query("ALTER ROLE \(example.owner) NOLOGIN")
+        _ = try server.query("ALTER ROLE \(example.owner) NOLOGIN VALID UNTIL '2001-01-01'")
+        _ = try server.query("REVOKE CONNECT ON DATABASE \(example.name) FROM PUBLIC, \(example.owner)")
         await lab.a.restartDriver()
-        let seen = try await lab.a.observation { $0.findings.count { $0.kind == .closed } == 2 }
+        let seen = try await lab.a.observation { $0.findings.count { $0.kind == .closed } == 4 }
         for finding in seen.findings {
           _ = try server.query(String(finding.message.split(separator: "`")[1]))
         }
         #expect(try lab.a.client().query("SELECT 1") == [["1"]])
+      }
+    }
+
+    @Test("a server is overloaded while its owner gets no connection, although a superuser does")
+    func ownerOutOfConnections() async throws {
+      try await Lab.run { lab in
+        try await lab.a.succeed(.initialize, epoch: 1)
+        let (server, client) = (try lab.a.administrator(), try lab.a.client())
+        _ = try server.query("ALTER ROLE \(DatabaseSpecification.example.owner) CONNECTION LIMIT 1")
+        await lab.a.restartDriver()
+        _ = try await lab.a.observation { $0.health == .overloaded }
+        _ = try server.query("ALTER ROLE \(DatabaseSpecification.example.owner) CONNECTION LIMIT 2")
+        _ = try await lab.a.observation { $0.health == .healthy }
+        #expect(try client.query("SELECT 1") == lab.a.client().query("SELECT 1"))
       }
     }
 

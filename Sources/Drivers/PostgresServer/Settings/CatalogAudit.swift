@@ -29,6 +29,13 @@ enum CatalogAudit {
     UNION ALL (SELECT 'closed', format('the owner %I', rolname), format('ALTER ROLE %I LOGIN CONNECTION LIMIT -1', rolname)
       FROM pg_roles WHERE oid = (SELECT datdba FROM pg_database WHERE datname = current_database())
         AND (NOT rolcanlogin OR rolconnlimit = 0))
+    UNION ALL (SELECT 'closed', format('the owner %I, whose password has expired,', rolname),
+        format('ALTER ROLE %I VALID UNTIL ''infinity''', rolname)
+      FROM pg_roles WHERE oid = (SELECT datdba FROM pg_database WHERE datname = current_database())
+        AND rolvaliduntil < now())
+    UNION ALL (SELECT 'closed', format('the owner %s', datdba::regrole),
+        format('GRANT CONNECT ON DATABASE %I TO %s', datname, datdba::regrole)
+      FROM pg_database WHERE datname = current_database() AND NOT has_database_privilege(datdba, oid, 'CONNECT'))
     UNION ALL (SELECT 'tablespace', quote_ident(spcname),
         format('ALTER TABLE ALL IN TABLESPACE %I SET TABLESPACE pg_default', spcname)
       FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global') ORDER BY 2 LIMIT \(limit))
