@@ -15,6 +15,8 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
     case requestsHeld
     /// It stops although requests may still run.
     case holdTimedOut
+    /// A guard has closed a primary to its clients, or removed the addresses of an ingress.
+    case fenced
     /// Another program has changed the node's kernel state, and it is restored.
     case hostRestored
     /// The term or the known leader changed. The resource is the leader, or the cluster if it has none.
@@ -51,7 +53,7 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
     switch kind {
     case .requestsHeld: .info
     case .holdTimedOut: .warning
-    case .actionFailed, .managerReverted, .hostRestored: .warning
+    case .actionFailed, .managerReverted, .hostRestored, .fenced: .warning
     case .managerQuarantined, .diskReplaced: .error
     case .leadershipChanged, .managerAdmitted, .managerIntroduced, .unknownManagerIgnored, .frameIgnored,
       .proposalsIgnored, .workerContact:

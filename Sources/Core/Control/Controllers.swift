@@ -7,7 +7,9 @@ public import Raft
 /// `decide` is called again only after all earlier proposals were applied or dropped, so that nothing in
 /// flight is proposed twice.
 public struct Controllers: Hashable, Sendable {
-  public let settings: ControlSettings
+  private let configured: ControlSettings
+  /// With the tolerance of the last pass.
+  public private(set) var settings: ControlSettings
   /// Problems that block progress, sorted by message.
   public private(set) var problems: [Problem] = []
   /// When the next pass is due even if nothing changes.
@@ -31,12 +33,13 @@ public struct Controllers: Hashable, Sendable {
   var taskCache = TaskCache()
 
   public init(settings: ControlSettings = ControlSettings()) {
-    self.settings = settings
+    (configured, self.settings) = (settings, settings)
   }
 
   /// The intents that move the cluster towards the desired state, in the order to propose them; empty if
   /// there is nothing to do but wait.
   public mutating func decide(_ input: ControllerInput) -> [Intent] {
+    settings = configured.tolerating(input.state.settings.toleranceInForce)
     timers.begin(at: input.now)
     var pass = ControllerPass(nextPass: input.now + .seconds(1))
     pass.checksAssertions = input.checksAssertions
@@ -62,6 +65,7 @@ public struct Controllers: Hashable, Sendable {
       decideServices(input, &pass)
       decideCaches(input, &pass)
       decideCertificates(input, &pass)
+      decideSettings(input, &pass)
       // Only a full pass has checked every condition. A node that joins or leaves must not reset other
       // timers.
       timers.forgetUnused()

@@ -77,9 +77,9 @@ extension Manager {
     /// The addresses of workers and joined managers, and the removed identities.
     case managers(joined: [ManagerMember], removed: [NodeID])
     /// The committed state, just confirmed, lets this node serve the database: see `PrimaryFence`.
-    case renewLease(database: String)
+    case renewLease(database: String, tolerance: Tolerance)
     /// The node's state was just confirmed, so its part in the ingresses is current: see `IngressFence`.
-    case renewIngressLease
+    case renewIngressLease(Tolerance)
     /// The view has changed.
     case changed
     /// For the log of the process, and for monitoring.

@@ -31,7 +31,7 @@ extension Manager {
     }
     controllerInput.leaderlessUntil = contact.leaderlessUntil
     controllerInput.endedSince = reporting.endedSince(
-      at: now, silenceLimit: configuration.control.nodeLostAfter)
+      at: now, silenceLimit: control.nodeLostAfter)
     controllerInput.leader = configuration.node.name
     controllerInput.checksAssertions = configuration.checksAssertions
     let intents = leading?.controllers.decide(controllerInput) ?? []
@@ -153,6 +153,6 @@ extension Manager {
 
   /// A node at rest reports now and then only.
   var maximumReportAge: Duration {
-    max(configuration.control.nodeLostAfter, configuration.reportInterval * 2)
+    max(control.nodeLostAfter, configuration.reportInterval * 2)
   }
 }

@@ -18,6 +18,12 @@ extension Manager {
     else { return }
     let understood = understoodByAll(at: now)
     guard understood > state.featureLevel else { return }
+    if state.featureLevel == .first, understood >= .storesSettings,
+      let tolerance = configuration.initialTolerance,
+      tolerance != state.settings.tolerance
+    {
+      return decide(.settings(.initialize(tolerance)), at: now, into: &effects)
+    }
     decide(.raise(understood), at: now, into: &effects)
   }
 

@@ -92,8 +92,9 @@ public struct Manager: Sendable {
     case .received(let peer, let disk, let frames):
       receive(frames, from: peer, disk: disk, at: now, into: &effects)
     case .disconnected(let peer):
-      // Requests in flight are lost. Those sent now wait for the next connection.
+      // Requests and reports in flight are lost. Those sent now wait for the next connection.
       if peer == raft.leader { clients.requests.sendAgain(at: now) }
+      reporting.nextReport = now
       stepRaft(.unreachable(peer), at: now, into: &effects)
     // An excluded manager may in turn consider this one removed.
     case .dismissed(let peer): if !isExcluded(peer) { withdraw(because: peer, at: now, into: &effects) }
@@ -130,6 +131,11 @@ public struct Manager: Sendable {
 
   public var isLeader: Bool { raft.isLeader }
 
+  /// The times after which a node is given up. Those of `configuration.control` ignore the tolerance, and serve to
+  /// suspect a node.
+  @inline(never)  // See `anchor`.
+  var control: ControlSettings { configuration.control.tolerating(state.settings.toleranceInForce) }
+
   /// Neither halted nor quarantined.
   var takesPart: Bool { haltReason == nil && managers.acquaintances.refusal == nil }
 
@@ -162,15 +168,17 @@ public struct Manager: Sendable {
   /// A paused process hears nobody, which must not count as the others' silence.
   private mutating func notePause(at now: Instant) {
     let patience = min(configuration.control.nodeLostAfter, configuration.control.databaseFailoverAfter)
-    if (now - contact.lastStep) * 2 > patience {
-      contact.listeningSince = now
+    let gap = now - contact.lastStep
+    if gap * 2 > patience {
+      // If every short stall restarted a long tolerance, a busy leader would never fail over.
+      if gap * 2 > min(control.nodeLostAfter, control.databaseFailoverAfter) { contact.listeningSince = now }
       // Until the next deadline it had no reason to wake up.
       let delay = now - max(contact.lastStep, min(nextDeadline, now))
       reconciler.passOver(delay)
       if delay > .milliseconds(100) { contact.awakeSince = now }
     }
     // Stale state and buffered heartbeats from before a long pause must not reopen a replaced primary.
-    if now - contact.lastStep >= PrimaryFence.leaseDuration {
+    if gap >= Tolerance.shortest.lease {
       contact.nextLeaseRenewal =
         now + configuration.raft.electionTimeout.upperBound + PrimaryFence.renewalInterval
     }
@@ -187,7 +195,8 @@ public struct Manager: Sendable {
     confirm(at: now)
     renewLeases(at: now, into: &effects)
     // Entries committed during a pause of this process arrive shortly after it resumes.
-    if raft.isCurrent, !isAway(at: now), now - contact.listeningSince >= configuration.control.nodeLostAfter {
+    let awake = now - max(contact.listeningSince, contact.awakeSince)
+    if raft.isCurrent, !isAway(at: now), awake >= configuration.control.nodeLostAfter {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
     }
     if snapshots.isRestDue(configuration, at: now) { snapshot(at: now, into: &effects) }
@@ -224,7 +233,7 @@ public struct Manager: Sendable {
     guard raft.isCurrent else { return }
     if raft.leader != nil {
       if isAway(at: now) || !contact.hasBeenCurrent { contact.returnedAt = now }
-      if !contact.hasBeenCurrent || now - contact.confirmedAt >= configuration.control.nodeLostAfter {
+      if !contact.hasBeenCurrent || now - contact.confirmedAt >= control.nodeLostAfter {
         contact.leaderlessUntil = now
       }
       contact.confirmedAt = now
@@ -240,9 +249,10 @@ public struct Manager: Sendable {
   private mutating func renewLeases(at now: Instant, into effects: inout [Effect]) {
     guard now >= contact.nextLeaseRenewal, raft.isCurrent, raft.leader != nil else { return }
     contact.nextLeaseRenewal = now + PrimaryFence.renewalInterval
-    if !state.ingresses.isEmpty { effects.append(.renewIngressLease) }
+    let tolerance = state.settings.tolerance
+    if !state.ingresses.isEmpty { effects.append(.renewIngressLease(tolerance)) }
     for (name, database) in state.databases where database.mayServe(on: configuration.node.name) {
-      effects.append(.renewLease(database: name))
+      effects.append(.renewLease(database: name, tolerance: tolerance))
     }
   }
 
@@ -257,14 +267,14 @@ public struct Manager: Sendable {
     let others = freshReports(at: now)
     // Missed entries may arrive in several steps, and other nodes' reports may be as old as the absence. By
     // the end of this period the leader has marked any node that fell silent as lost.
-    let hasJustReturned = (now - contact.returnedAt) * 4 < configuration.control.nodeLostAfter * 5
+    let hasJustReturned = (now - contact.returnedAt) * 4 < control.nodeLostAfter * 5
     let wasAway = isAway(at: now) || hasJustReturned
     let isCatchingUp = wasAway || !raft.isCurrent || awaitsReport(at: now)
     let actions = reconciler.reconcile(
       state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp,
       mayBeStale: contact.lapse.isRecent(at: now), votesAlone: votesAlone, at: now)
     for (id, action) in actions { effects.append(.perform(id, action)) }
-    for event in reconciler.takeHostEvents() { effects.append(.event(event)) }
+    for event in reconciler.takeEvents() { effects.append(.event(event)) }
     if let events = reconciler.takeHoldNews() {
       changes.needsPass = true
       for event in events { effects.append(.event(event)) }

@@ -117,6 +117,9 @@ struct Attempts: Sendable {
       noteFailure(of: action, message, isDoneInPart: true, at: now)
     case .failed(let message), .refused(let message):
       noteFailure(of: action, message, isDoneInPart: false, at: now)
+      if case .refused = result, action.expectsRefusal, failureCount(of: action) == 1 {
+        diagnostics[target] = nil
+      }
     }
     let event = diagnostics[target].flatMap {
       $0 == known ? nil : ClusterEvent(.actionFailed, target, reason: $0)

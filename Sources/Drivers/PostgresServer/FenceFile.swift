@@ -42,3 +42,16 @@ enum FenceFile {
     }
   }
 }
+
+// The guard may close a fence and open it again while no manager looks, so it leaves a mark.
+extension DatabaseDirectory {
+  private var fenceMark: String { path + "/fenced" }
+
+  func markFenced() {
+    let file = open(fenceMark, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0o600)
+    if file >= 0 { close(file) }
+  }
+
+  /// Whether a fence was closed since the last call. It looks first, because `unlink` blocks on a stalled disk.
+  func takeFenceMark() -> Bool { access(fenceMark, F_OK) == 0 && unlink(fenceMark) == 0 }
+}

@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Guards
 internal import Logging
+internal import Raft
 internal import Synchronization
 
 /// The manager's side of a `PrimaryGuard`: starts it and renews its lease.
@@ -33,16 +34,18 @@ actor GuardLink {
     launcher != nil && fence.withLock { $0.rejectsClients(at: PrimaryGuard.now) { true } }
   }
 
-  nonisolated func renewLease() {
-    fence.withLock { $0.renew(at: PrimaryGuard.now) }
+  nonisolated func renewLease(tolerance: Tolerance) {
+    fence.withLock { $0.renew(at: PrimaryGuard.now, tolerance: tolerance) }
     guard !isRenewing.exchange(true, ordering: .acquiring) else { return }
     // It goes to the actor's thread without a detour through the pool.
-    Task.immediate { await self.renew() }
+    Task.immediate { await self.renew(tolerance) }
   }
 
-  private func renew() async {
+  private func renew(_ tolerance: Tolerance) async {
     defer { isRenewing.store(false, ordering: .releasing) }
-    if !GuardProcess.renewLease(in: directory) { await start() }
+    if !GuardProcess.renewLease(in: directory, toleranceMilliseconds: tolerance.duration.milliseconds) {
+      await start()
+    }
     await launcher?.replaceIfOutdated()
   }
 

@@ -161,9 +161,9 @@ public final class PostgresServer: Sendable {
   }
 
   /// Tells the primary's guard that the cluster has just confirmed this node's role.
-  public func renewLease(of database: String) {
+  public func renewLease(of database: String, tolerance: Tolerance) {
     guard configuration.guardProgram != nil else { return }
-    watched(database).steps.guardLink.renewLease()
+    watched(database).steps.guardLink.renewLease(tolerance: tolerance)
   }
 
   /// Cancels running work and closes all connections. The servers keep running, because an upgrade of the

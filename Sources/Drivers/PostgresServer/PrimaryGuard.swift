@@ -7,7 +7,7 @@ internal import Support
 
 extension PrimaryFence {
   /// A fence whose lease has expired, also right after a boot.
-  static let lapsed = PrimaryFence(at: Instant(nanoseconds: -leaseDuration.nanoseconds))
+  static let lapsed = PrimaryFence(at: Instant(nanoseconds: -Tolerance.shortest.lease.nanoseconds))
 }
 
 /// The process that carries out `PrimaryFence` beside one primary. It outlives the manager, which renews the lease with
@@ -25,7 +25,7 @@ public struct PrimaryGuard {
   private let directory: DatabaseDirectory
   private var data: String { directory.data }
   private var fence: PrimaryFence
-  /// Until then the lease is less than half over, so the fence neither closes nor asks the server.
+  /// Until then the lease is fresh, so the fence neither closes nor asks the server.
   private var quietUntil = Instant.origin
   private var connection: Connection?
   /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
@@ -56,8 +56,9 @@ public struct PrimaryGuard {
 
   /// The lease counts from the signal, so one that comes just before a pause does not last longer.
   private mutating func takeRenewal() -> Bool {
-    guard let time = GuardProcess.takeRenewal().map(Instant.init(nanoseconds:)) else { return false }
-    fence.renew(at: time)
+    guard let renewal = GuardProcess.takeRenewal() else { return false }
+    let time = Instant(nanoseconds: renewal.time)
+    fence.renew(at: time, tolerance: Tolerance(leasedMilliseconds: renewal.toleranceMilliseconds))
     quietUntil = time + PrimaryFence.renewalInterval * 2
     return true
   }
@@ -132,6 +133,8 @@ public struct PrimaryGuard {
     proof.server = nil
     let written = DispatchSemaphore(value: 0)
     QueueExecutor.detach(label: "postgres.fence") { [directory] in
+      // Last, so that it never delays the fence.
+      defer { if isClosed { directory.markFenced() } }
       guard !isClosed || Self.restoreRules(in: directory),
         FenceFile.set(isClosed: isClosed, in: directory.data)
       else { return }

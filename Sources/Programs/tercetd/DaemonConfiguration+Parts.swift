@@ -36,6 +36,7 @@ extension DaemonConfiguration {
       managers: managers.map { Manager.Peer(id: $0.id, name: $0.name, zone: $0.zone) }, raft: raft,
       control: control)
     configuration.isJoining = isJoining
+    configuration.initialTolerance = .standard
     return configuration
   }
 

@@ -406,6 +406,8 @@ extension DaemonConfiguration {
     control.nodeLostAfter = milliseconds("nodeLostMilliseconds", control.nodeLostAfter)
     control.databaseFailoverAfter = milliseconds(
       "databaseFailoverMilliseconds", control.databaseFailoverAfter)
+    control.overridesNodeLost = section.has("nodeLostMilliseconds")
+    control.overridesFailover = section.has("databaseFailoverMilliseconds")
     control.databaseManagerGrace = .seconds(
       section.integer("databaseGraceSeconds", in: 0...3_600, default: 30))
     control.databaseFlapHoldLimit = .seconds(

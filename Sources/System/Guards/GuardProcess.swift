@@ -5,10 +5,13 @@ import Synchronization
 
 /// The time of the last renewal, or 0 once it was taken. The signal handler sets it, and may do little else.
 private let renewal = Atomic<Int64>(0)
+/// The value that came with the last renewal.
+private let leasedTolerance = Atomic<Int32>(0)
 /// The inode of the locked file, in the guard's process.
 private let lockedInode = Mutex<UInt64?>(nil)
 
-/// A `tercet-guard`: a process that outlives the manager, which renews its lease with SIGUSR1.
+/// A `tercet-guard`: a process that outlives the manager, which renews its lease with SIGUSR1. The signal's value is
+/// the cluster's tolerance, so that needs no disk.
 ///
 /// A running guard holds a lock in its directory. The kernel names the lock's holder, so a reused process
 /// number is never signalled.
@@ -18,7 +21,13 @@ package enum GuardProcess {
   /// Makes this process the directory's guard for the rest of its life. Returns false if there is one
   /// already.
   package static func become(in directory: String) -> Bool {
-    signal(SIGUSR1) { _ in renewal.store(GuardProcess.nanosecondsSinceBoot, ordering: .relaxed) }
+    var action = sigaction()
+    action.sa_flags = SA_SIGINFO | SA_RESTART
+    action.__sigaction_handler.sa_sigaction = { _, signal, _ in
+      leasedTolerance.store(signal?.pointee._sifields._rt.si_sigval.sival_int ?? 0, ordering: .relaxed)
+      renewal.store(GuardProcess.nanosecondsSinceBoot, ordering: .releasing)
+    }
+    sigaction(SIGUSR1, &action, nil)
     // `killall tercetd` must not end it.
     let name = open("/proc/self/comm", O_WRONLY | O_CLOEXEC)
     _ = write(name, "tercet-guard", 12)
@@ -32,9 +41,9 @@ package enum GuardProcess {
   }
 
   /// When the lease was last renewed, in `nanosecondsSinceBoot`; nil if it was not since the last call.
-  package static func takeRenewal() -> Int64? {
-    let time = renewal.exchange(0, ordering: .relaxed)
-    return time == 0 ? nil : time
+  package static func takeRenewal() -> (time: Int64, toleranceMilliseconds: Int)? {
+    let time = renewal.exchange(0, ordering: .acquiring)
+    return time == 0 ? nil : (time, Int(leasedTolerance.load(ordering: .relaxed)))
   }
 
   /// False once the directory was removed or replaced.
@@ -53,8 +62,9 @@ package enum GuardProcess {
   }
 
   /// Returns false if no guard runs.
-  package static func renewLease(in directory: String) -> Bool {
-    running(in: directory).map { kill($0, SIGUSR1) == 0 } ?? false
+  package static func renewLease(in directory: String, toleranceMilliseconds: Int) -> Bool {
+    let value = sigval(sival_int: Int32(clamping: toleranceMilliseconds))
+    return running(in: directory).map { sigqueue($0, SIGUSR1, value) == 0 } ?? false
   }
 
   /// The guards' clock, which goes on while the machine is suspended.

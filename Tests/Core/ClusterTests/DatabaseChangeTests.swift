@@ -140,7 +140,7 @@ struct DatabaseChangeTests {
       let answer = fence.rejectsClients(at: at(time)) { isExposed }
       #expect(answer == rejects, "at \(time) ms")
     }
-    fence.renew(at: at(61_000))
+    fence.renew(at: at(61_000), tolerance: .shortest)
     let afterRenewal = fence.rejectsClients(at: at(61_000)) { true }
     #expect(!afterRenewal)
   }

@@ -26,7 +26,7 @@ struct IngressGuardTests {
   mutating func needsProof() {
     run(milliseconds: 200)
     #expect(fence.keeps("shop", at: now) && !fence.extends("shop", at: now))
-    fence.renew(at: now)
+    fence.renew(at: now, tolerance: .shortest)
     #expect(fence.extends("shop", at: now))
     run(milliseconds: 800)
     #expect(!fence.extends("shop", at: now))
@@ -43,11 +43,11 @@ struct IngressGuardTests {
     #expect(!fence.restores("shop", at: now))
     now = now + .seconds(5)
     // A signal has waited for the process.
-    fence.renew(at: now)
+    fence.renew(at: now, tolerance: .shortest)
     run(milliseconds: 100)
     #expect(!fence.restores("shop", at: now))
     run(milliseconds: 100, answer: generation)
-    fence.renew(at: now)
+    fence.renew(at: now, tolerance: .shortest)
     #expect(fence.restores("shop", at: now) == (generation == 7))
   }
 

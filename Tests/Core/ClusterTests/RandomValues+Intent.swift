@@ -21,7 +21,7 @@ extension RandomValues {
     case 3: .promote(database: text())
     case 4: .purge(purges())
     case 5: .drain(node: text())
-    case 6: .activate(node: text())
+    case 6: bool() ? .activate(node: text()) : .settings(settingsChange())
     case 7: .register(nodeDescription())
     case 8: .health(node: name(), raw(2))
     case 9: .assign(remove: list { $0.taskID() }, add: list { $0.assignment() })
@@ -42,6 +42,14 @@ extension RandomValues {
     case 23: .job(serviceName(), jobChange())
     case 22: below(2) == 0 ? .databaseChange(text(), databaseChange()) : .backup(text(), backupChange())
     default: .cachePositions(list { CachePosition(cache: $0.text(), position: $0.uint()) })
+    }
+  }
+
+  mutating func settingsChange() -> SettingsChange {
+    switch below(3) {
+    case 0: .tolerance(Tolerance(duration()))
+    case 1: .initialize(Tolerance(duration()))
+    default: .endFormerTolerance(replacedAt: uint())
     }
   }
 

@@ -108,7 +108,7 @@ package struct Subject {
       case .event(let event): events.append(event)
       case .halted(let reason): halts.append(reason)
       case .assertionFailed(let invariant): Issue.record("an assertion failed: \(invariant)")
-      case .renewLease(let database): leases.append(database)
+      case .renewLease(let database, _): leases.append(database)
       case .perform(let id, let action): performed.append((id, action))
       case .configureDrivers(let settings):
         precondition(settings != drivers, "the drivers are told the same settings twice")

@@ -36,6 +36,7 @@ extension DatabaseObservation: WireRecord {
     coder.field(52, &backup)
     coder.field(63, &dependencies)
     coder.field(64, &setup)
+    coder.field(200, &fenceCount)
     coder.skipUnknownFields()
     // It sets the responsiveness. A newer manager may know more states.
     if coder.isReading { health = Health(rawValue: reportedHealth) ?? .healthy }

@@ -12,6 +12,8 @@ public struct DatabaseObservation: Hashable, Sendable {
   public var isUnproven = false
   /// The result of the health probe, which commits on a new connection.
   public var responsiveness = Responsiveness.normal
+  /// How many of the guard's fences this process has learned of, including those that it never saw closed.
+  public var fenceCount: UInt64 = 0
   /// Damage is recorded here and nowhere else.
   public var findings: [ServerFinding] = []
   /// Messages for operators, a line each.

@@ -8,26 +8,38 @@ public import Raft
 public struct PrimaryFence: Hashable, Sendable {
   /// How often a manager that is in touch with the leader renews the lease.
   public static let renewalInterval = Duration.milliseconds(250)
-  /// Longer than a leader election.
-  public static let leaseDuration = Duration.milliseconds(1_500)
+  /// A younger lease needs no second proof.
+  public static let renewalCounts = Duration.milliseconds(750)
   /// Time for a standby to reconnect.
-  public static let reconnectTolerance = Duration.milliseconds(500)
+  private static let reconnectTime = Duration.milliseconds(500)
+  /// A longer gap between two steps means that the machine was paused.
+  private static let longestStep = Duration.seconds(1)
 
+  /// That of the last lease. A new fence has the shortest, which is always safe.
+  private var tolerance = Tolerance.shortest
   private var renewedAt: Instant
-  private var followedAt: Instant
+  private var lastStep: Instant
+  /// The end of the second proof.
+  private var followedUntil: Instant
 
-  public init(at now: Instant) {
-    renewedAt = now
-    followedAt = now
+  public init(at now: Instant) { (renewedAt, lastStep, followedUntil) = (now, now, now + Self.reconnectTime) }
+
+  public mutating func renew(at now: Instant, tolerance: Tolerance) {
+    self = Self(at: now)
+    self.tolerance = tolerance
   }
 
-  public mutating func renew(at now: Instant) { renewedAt = now }
-
   /// - Parameter isExposed: whether commits are set to wait for a standby that is not connected. It is called
-  ///   only once half of the lease has passed.
+  ///   only once the lease is `renewalCounts` old.
   public mutating func rejectsClients(at now: Instant, isExposed: () -> Bool) -> Bool {
     let age = now - renewedAt
-    if age * 2 < Self.leaseDuration || !isExposed() { followedAt = now }
-    return age >= Self.leaseDuration && now - followedAt >= Self.reconnectTolerance
+    if age < Self.renewalCounts || !isExposed() {
+      // Just after a pause, the server may still list a standby that has long been promoted.
+      let wasPaused = now - lastStep > Self.longestStep
+      let proofLasts = wasPaused ? Self.reconnectTime : tolerance.extending(Self.reconnectTime)
+      followedUntil = max(followedUntil, now + proofLasts)
+    }
+    lastStep = now
+    return age >= tolerance.lease && now >= followedUntil
   }
 }

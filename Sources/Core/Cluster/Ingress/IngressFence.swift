@@ -11,10 +11,8 @@ public import Raft
 public struct IngressFence: Hashable, Sendable {
   /// How often a holder asks, and `step` is called.
   public static let interval = Duration.milliseconds(100)
-  /// In whole seconds. With `answerWithin`, it bounds how long a node that is cut off keeps an address.
-  public static let addressLifetime = Duration.seconds(2)
   /// A renewal of the lease counts for this long as a reason to add or extend an address.
-  public static let renewalCounts = Duration.milliseconds(750)
+  public static let renewalCounts = PrimaryFence.renewalCounts
   /// Ends before the leader takes a silent node for lost.
   private static let holderHeardWithin = Duration.milliseconds(350)
   public static let answerWithin = Duration.seconds(1)
@@ -43,6 +41,8 @@ public struct IngressFence: Hashable, Sendable {
     var heardAt: Instant?
   }
 
+  /// That of the last lease. It excuses silence, but not the news of a later holder.
+  public private(set) var tolerance = Tolerance.shortest
   private var node = ""
   private var managers: [String] = []
   private var watches = SortedMap<String, Watch>()
@@ -70,10 +70,10 @@ public struct IngressFence: Hashable, Sendable {
     }
   }
 
-  public mutating func renew(at now: Instant) {
-    (renewedAt, wasRenewed) = (now, true)
+  public mutating func renew(at now: Instant, tolerance: Tolerance) {
+    (renewedAt, wasRenewed, self.tolerance) = (now, true, tolerance)
     watches.updateAll {
-      $0.fence.renew(at: now)
+      $0.fence.renew(at: now, tolerance: .shortest)
       ($0.isSuperseded, $0.isDropped) = (false, false)
     }
   }
@@ -108,7 +108,9 @@ public struct IngressFence: Hashable, Sendable {
     if (now - lastStep) * 2 > Self.answerWithin { (runningSince, askingSince) = (now, now) }
     if question.isEmpty { askingSince = now }
     lastStep = now
-    let isCutOff = silentManagers(at: now).count * 2 >= managers.count
+    let isCutOff =
+      now - renewedAt >= tolerance.extending(Self.renewalCounts)
+      && silentManagers(for: tolerance.extending(Self.answerWithin), at: now).count * 2 >= managers.count
     watches.updateAll { watch in
       let isExposed = isCutOff || watch.isSuperseded
       if watch.fence.rejectsClients(at: now, isExposed: { isExposed }) { watch.isDropped = true }
@@ -118,7 +120,7 @@ public struct IngressFence: Hashable, Sendable {
   /// Whether the node may keep the stack's addresses. Those of a former holder last as long as the lease.
   public func keeps(_ stack: String, at now: Instant) -> Bool {
     guard let watch = watches[stack], watch.claim.isHeld else {
-      return now - renewedAt < PrimaryFence.leaseDuration
+      return now - renewedAt < tolerance.lease
     }
     return !watch.isDropped
   }
@@ -131,7 +133,7 @@ public struct IngressFence: Hashable, Sendable {
 
   /// Whether addresses are added again that may have expired while this guard was starting or stalled.
   public func restores(_ stack: String, at now: Instant) -> Bool {
-    now - runningSince < Self.addressLifetime && isConfirmed(stack, at: now)
+    now - runningSince < tolerance.addressLifetime && isConfirmed(stack, at: now)
   }
 
   private func isConfirmed(_ stack: String, at now: Instant) -> Bool {
@@ -143,9 +145,9 @@ public struct IngressFence: Hashable, Sendable {
     return managers.count { $0 == node || isRecent(answeredAt[$0]) } * 2 > managers.count
   }
 
-  public func silentManagers(at now: Instant) -> [String] {
+  public func silentManagers(for limit: Duration = answerWithin, at now: Instant) -> [String] {
     managers.filter {
-      $0 != node && now - max(answeredAt[$0] ?? askingSince, askingSince) >= Self.answerWithin
+      $0 != node && now - max(answeredAt[$0] ?? askingSince, askingSince) >= limit
     }
   }
 

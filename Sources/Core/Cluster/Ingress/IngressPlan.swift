@@ -46,7 +46,7 @@ public struct IngressPlan: Hashable, Sendable {
   /// All nodes, this one included.
   public var peers: [Peer]
   public var entries: [Entry]
-  /// The kernel removes the addresses after `IngressFence.addressLifetime`, unless that is extended.
+  /// The kernel removes the addresses after `Tolerance.addressLifetime`, unless that is extended.
   public var addressesExpire: Bool
 
   /// Whether the node's guard keeps an address without asking another.

@@ -5,13 +5,11 @@ public import WireFormat
 public enum SettingsChange: Hashable, Sendable {
   /// The operator's request.
   case tolerance(Tolerance)
-  /// Gives a new cluster its settings. It also raises the feature level, so that no crash can separate the two and
-  /// make the cluster look like an upgraded one.
+  /// Gives a new cluster its settings. It precedes the first rise of the feature level, after which the cluster
+  /// would look like an upgraded one.
   case initialize(Tolerance)
   /// Every guard has the tolerance that this entry chose.
   case endFormerTolerance(replacedAt: Index)
-
-  public var isRequest: Bool { if case .tolerance = self { true } else { false } }
 
   var requiredLevel: FeatureLevel { if case .initialize = self { .first } else { .storesSettings } }
 
@@ -31,16 +29,16 @@ extension SettingsChange: WireRecord {
     coder.oneOf(&self, "a change of settings") {
       $0.add(1, Self.tolerance) { if case .tolerance(let tolerance) = $0 { tolerance } else { nil } }
       $0.add(2, Self.initialize) { if case .initialize(let tolerance) = $0 { tolerance } else { nil } }
-      $0.add(3, Self.endFormerTolerance) { if case .endFormerTolerance(let index) = $0 { index } else { nil } }
+      $0.add(3, Self.endFormerTolerance) {
+        if case .endFormerTolerance(let index) = $0 { index } else { nil }
+      }
     }
   }
 }
 
 extension State {
   mutating func change(_ change: SettingsChange, at index: Index) -> Outcome {
-    guard case .initialize = change else { return settings.apply(change, at: index) }
-    guard featureLevel == .first else { return .unchanged }
-    let outcome = settings.apply(change, at: index)
-    return outcome.isRefused ? outcome : raise(to: .storesSettings)
+    if case .initialize = change, featureLevel > .first { return .unchanged }
+    return settings.apply(change, at: index)
   }
 }

@@ -16,6 +16,11 @@ public struct Tolerance: Hashable, Comparable, Sendable {
 
   public init(_ duration: Duration) { self.duration = duration }
 
+  /// From a guard's lease. An earlier release sends 0.
+  public init(leasedMilliseconds: Int) {
+    self = min(max(Self(.milliseconds(leasedMilliseconds)), .shortest), .longest)
+  }
+
   public static func < (left: Self, right: Self) -> Bool { left.duration < right.duration }
 
   /// Lengthens a time that suits the shortest tolerance, so that it keeps its distance from the failover.
@@ -28,6 +33,9 @@ public struct Tolerance: Hashable, Comparable, Sendable {
 
   /// How long a guard trusts the last renewal by its manager. It outlasts a tolerated fault and the election after it.
   public var lease: Duration { extending(.milliseconds(1_500)) }
+
+  /// The kernel removes an ingress address that nobody has extended for so long. It counts whole seconds.
+  public var addressLifetime: Duration { .seconds(extending(.seconds(2)).milliseconds / 1_000) }
 
   /// A replaced primary serves no read later than this after its cut.
   public var fencedWithin: Duration { duration + .milliseconds(2_500) }

@@ -29,7 +29,7 @@ public struct StateDelta: Hashable, Sendable {
   public mutating func addChanges(from old: State, to new: State) {
     hasState = true
     (changed.featureLevel, changed.recoveries) = (new.featureLevel, new.recoveries)
-    (changed.managers, changed.stacks) = (new.managers, new.stacks)
+    (changed.managers, changed.stacks, changed.settings) = (new.managers, new.stacks, new.settings)
     if old.access != new.access { (hasAccess, changed.access) = (true, new.access) }
     (changed.nodes, removed.nodes) = new.nodes.difference(from: old.nodes)
     (changed.services, removed.services) = new.services.difference(from: old.services)
@@ -87,7 +87,7 @@ public struct StateDelta: Hashable, Sendable {
 
   private func applyChanges(to state: inout State) {
     (state.featureLevel, state.recoveries) = (changed.featureLevel, changed.recoveries)
-    (state.managers, state.stacks) = (changed.managers, changed.stacks)
+    (state.managers, state.stacks, state.settings) = (changed.managers, changed.stacks, changed.settings)
     if hasAccess { state.access = changed.access }
     state.nodes.merge(changed.nodes, removing: removed.nodes)
     state.services.merge(changed.services, removing: removed.services)

@@ -106,7 +106,7 @@ extension Controllers {
       // Even a copy that was catching up may have commits that an interrupted primary has lost.
       guard copies[primary] == nil || copies.awaitsComparison(primary) else { return .solo(primary: primary) }
       let relaxAfter = copies.database.specification.relaxAfter ?? settings.databaseRestartWithin
-      let wait = input.patience(with: secondary, relaxAfter: relaxAfter)
+      let wait = input.patience(with: secondary, relaxAfter: relaxAfter, settings)
       if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) {
         return .solo(primary: primary)
       }

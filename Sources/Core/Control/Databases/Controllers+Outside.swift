@@ -57,7 +57,7 @@ extension Controllers {
     guard copies.canReplacePrimary(on: secondary) else { return .none }
     // Without its secondary the primary would soon go on alone, and could then not be replaced without loss. The wait
     // only gives the secondary's probe time to fail too.
-    var delay = outsideDetectionTime(of: secondary, input)
+    var delay = max(outsideDetectionTime(of: secondary, input), settings.tolerance.duration)
     if follows {
       delay = max(
         delay, (outsideMoves[name] ?? OutsideMoves()).delay(settings.databaseOutsideAfter, at: input.now))

@@ -11,8 +11,13 @@ extension Controllers {
     let follower = input.database(name, on: secondary)
     let silence = input.silenceAsLeader(of: primary)
     let isSilent = silence >= settings.databaseFailoverAfter
+    // The secondary's probe fails at the first delay, and the server gets the same time as its manager.
+    let rest = Duration(
+      nanoseconds: settings.databaseFailoverAfter.nanoseconds - settings.suspectAfter.nanoseconds)
+    let isUnreached =
+      follower?.reachesPrimary != true && timers.hasHeld(.primaryUnreached(database: name), for: rest, &pass)
     // Only the manager is away, as in an upgrade.
-    if isSilent, follower?.reachesPrimary == true {
+    if isSilent, !isUnreached {
       if input.state.nodes[primary]?.isRemovedManager == true { return .primaryManagerLost }
       guard silence < settings.databaseManagerGrace else { return .primaryManagerLost }
       pass.note(

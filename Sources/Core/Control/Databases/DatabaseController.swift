@@ -108,7 +108,7 @@ extension Controllers {
       return nil
     }
     // Its last report says nothing about the present.
-    guard input.silenceAsLeader(of: primary) < settings.databaseFailoverAfter else { return nil }
+    guard input.silenceAsLeader(of: primary) < settings.suspectAfter else { return nil }
     if database.isInDoubt, copies.areInStep(primary, secondary) { return database.mode }
     if mustReplaceDamaged(secondary, of: copies, primary, &pass) { return .solo(primary: primary) }
     // A drained or misplaced primary switches over, provided that the secondary can take over.
@@ -142,7 +142,7 @@ extension Controllers {
   /// A secondary that is to leave stays while a failover may need it.
   func releasesSecondary(_ copies: DatabaseCopies, of primary: String, _ input: ControllerInput) -> Bool {
     input.state.relocation(of: copies.database) == .release && copies.serves(on: primary)
-      && copies.lack(of: primary) == nil && input.age(of: primary) < settings.databaseFailoverAfter
+      && copies.lack(of: primary) == nil && input.age(of: primary) < settings.suspectAfter
   }
 
   /// Whether automatic failover is unsafe after a recovery: the primary may have run alone before it, and its
@@ -181,7 +181,7 @@ extension Controllers {
   /// be promoted: that cannot be undone, and a primary that returns alone would have to wait for it.
   /// A pause of this manager excuses the silence, but is no sign of life.
   func isHeard(_ node: String, _ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
-    if input.age(of: node).nanoseconds < settings.databaseFailoverAfter.nanoseconds / 2 { return true }
+    if input.age(of: node).nanoseconds < settings.suspectAfter.nanoseconds / 2 { return true }
     if input.silence(of: node) < settings.nodeLostAfter { pass.wait(until: input.now + .milliseconds(50)) }
     return false
   }
@@ -205,7 +205,7 @@ extension Controllers {
           + (isEmpty || database.isInDoubt ? "copied anew" : "go on alone"), subject: name, node: secondary)
       return nil
     }
-    let usual = input.patience(with: secondary, relaxAfter: relaxAfter)
+    let usual = input.patience(with: secondary, relaxAfter: relaxAfter, settings)
     let wait = max(usual, leastPatience(of: database, input))
     if timers.hasHeld(.secondaryMissing(database: name), for: wait, &pass) || (silence ?? .zero) >= wait {
       return .solo(primary: primary)
@@ -228,9 +228,16 @@ extension Controllers {
 }
 
 extension ControllerInput {
-  /// A drained secondary was probably switched off; allow only for a brief loss of connection.
-  func patience(with secondary: String, relaxAfter: Duration) -> Duration {
-    state.nodes[secondary]?.availability == .drained ? min(relaxAfter, .seconds(1)) : relaxAfter
+  /// A standby needs up to this long to stream again over a healed link.
+  private static let reconnectTime = Duration.seconds(2)
+
+  /// How long a primary waits for its secondary before it goes on alone.
+  func patience(with secondary: String, relaxAfter: Duration, _ settings: ControlSettings) -> Duration {
+    // A drained secondary was probably switched off; allow only for a brief loss of connection.
+    if state.nodes[secondary]?.availability == .drained { return min(relaxAfter, .seconds(1)) }
+    guard settings.tolerance > .shortest else { return relaxAfter }
+    let mayBeBack = silence(of: secondary) < settings.nodeHeardWithin
+    return max(relaxAfter, settings.tolerance.duration + (mayBeBack ? Self.reconnectTime : .zero))
   }
 }
 

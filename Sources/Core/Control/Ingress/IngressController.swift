@@ -169,11 +169,20 @@ extension Controllers {
       case .withoutOutside: .milliseconds(1_100)
       case .degraded, .returning, .unable: .seconds(1)
       }
-    return HolderCondition(fitness: fitness, patience: patience, isUnheld: !seen.isHeld)
+    // A move resets connections, so a fault that a pause or a cut may explain gets time to pass.
+    let mayPass =
+      switch fitness.grade {
+      case .partial, .withoutPorts, .degraded: !judge.cuts.isEmpty
+      case .withoutOutside, .returning: true
+      case .fit, .leaving, .doubtful, .unable, .lost: false
+      }
+    return HolderCondition(
+      fitness: fitness, patience: mayPass ? settings.tolerance.extending(patience) : patience,
+      isUnheld: !seen.isHeld)
   }
 
   private func recentReport(of node: String, _ input: ControllerInput) -> Report? {
-    input.hasHeard(node) ? input.report(of: node, within: settings.databaseFailoverAfter) : nil
+    input.hasHeard(node) ? input.report(of: node, within: settings.suspectAfter) : nil
   }
 
   func reports(on stack: String, _ input: ControllerInput) -> [IngressReport] {

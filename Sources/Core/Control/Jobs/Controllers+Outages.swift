@@ -44,13 +44,14 @@ extension Controllers {
       if case .primary? = input.database(key, on: primary)?.server { serves = true }
       candidates.append((primary, primary, serves))
     }
-    let limit = settings.nodeHeardWithin
+    // Requests outlast a shorter silence, so it is no outage.
+    let limit = max(settings.nodeHeardWithin, settings.tolerance.extending(.zero))
     candidates.removeAll { candidate in
       input.state.nodes[candidate.node]?.health != .ready || input.engineless.contains(candidate.node)
         || input.silenceAsLeader(of: candidate.node) >= limit
     }
     // A new leader gives known servers time to speak, but a return needs a node that it has really heard.
-    candidates.removeAll { !known.contains($0.server) && input.age(of: $0.node) >= limit }
+    candidates.removeAll { !known.contains($0.server) && input.age(of: $0.node) >= settings.nodeHeardWithin }
     guard candidates.allSatisfy({ input.reports.has($0.node) }) else { return nil }
     let serving = candidates.filter { $0.serves }
     for candidate in serving {

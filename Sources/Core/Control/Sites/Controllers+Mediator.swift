@@ -11,8 +11,12 @@ extension Controllers {
         let mediator = input.mediator(to: node, settings),
         input.reports[mediator]?.unheard != nil
       else { continue }
-      let near = input.state.nodes[input.leader]?.description.isWitness == true ? mediator : input.leader
-      guard needs(node, ratherThan: near, for: choices(between: near, and: node, input), input) else {
+      // The site does not use a witness's links, so losing one of them must cost it no node.
+      let near = input.leader
+      guard
+        input.state.nodes[near]?.description.isWitness == true
+          || needs(node, ratherThan: near, for: choices(between: near, and: node, input), input)
+      else {
         continue
       }
       // Until then the mediator may only not have reported yet that the node is dead.
@@ -50,11 +54,11 @@ extension ControllerInput {
   /// Whether the leader and the node hear each other. A worker speaks less often than a manager.
   func isInTouch(with node: String, _ settings: ControlSettings) -> Bool {
     let isManager = state.nodes[node]?.description.isManager == true
-    return silence(of: node) < (isManager ? settings.databaseFailoverAfter : settings.nodeLostAfter)
+    return silence(of: node) < (isManager ? settings.suspectAfter : settings.nodeLostAfter)
       && !isDeaf(node)
   }
 
-  fileprivate func isDeaf(_ node: String) -> Bool { reports[node]?.unheard?.contains(leader) == true }
+  func isDeaf(_ node: String) -> Bool { reports[node]?.unheard?.contains(leader) == true }
 
   /// A manager in touch with the leader that has not reported the node as silent. A witness that has just started counts.
   /// Nil unless the leader is out of touch with the node's whole zone.

@@ -13,7 +13,7 @@ struct ZoneCut: Sendable {
 }
 
 extension Controllers {
-  private static let cutConfirmedAfter = Duration.seconds(1)
+  private var cutConfirmedAfter: Duration { settings.tolerance.extending(.seconds(1)) }
 
   /// By then every manager has reported a silence.
   private var silenceReportedWithin: Duration { settings.nodeHeardWithin + .milliseconds(750) }
@@ -29,7 +29,7 @@ extension Controllers {
       guard zones.count == 2, zones[0] != zones[1] else { continue }
       let cut = ZoneCut(
         sites: SiteChoice.all(between: zones[0], and: zones[1], input, settings),
-        isConfirmed: timers.hasHeld(.zonesCut(zones[0], zones[1]), for: Self.cutConfirmedAfter, &pass))
+        isConfirmed: timers.hasHeld(.zonesCut(zones[0], zones[1]), for: cutConfirmedAfter, &pass))
       for site in cut.sites where cut.isConfirmed {
         guard let split = site.split else { continue }
         pass.note(

@@ -1,12 +1,12 @@
 import Cluster
 import Raft
 
-/// Tells whether a node has lately been out of touch for so long that its lease lapsed. The messages that
+/// Tells whether a node has lately been out of touch for so long that a lease can lapse. The messages that
 /// were sent meanwhile arrive first, and may confirm a state that is long past. An election is too short for
 /// that, so the node may take an ingress right after one.
 struct LeaseLapse: Sendable {
   private static let shortest = Duration(
-    nanoseconds: PrimaryFence.leaseDuration.nanoseconds - PrimaryFence.renewalInterval.nanoseconds)
+    nanoseconds: Tolerance.shortest.lease.nanoseconds - PrimaryFence.renewalInterval.nanoseconds)
   private static let catchUpTime = Duration.milliseconds(2_500)
 
   private var confirmedAt: Instant?

@@ -81,7 +81,9 @@ public struct Worker: Sendable {
       if let event = ending.event { effects.append(.event(event)) }
     case .observed(let observation):
       if reconciler.observe(observation, at: now) { needsPass = true }
-    case .timer, .wallClock, .disconnected, .stored, .writeFailed:
+    // A report in flight is lost.
+    case .disconnected: reporting.nextReport = now
+    case .timer, .wallClock, .stored, .writeFailed:
       break
     }
     if haltReason == nil { finish(at: now, into: &effects) }
@@ -156,7 +158,7 @@ public struct Worker: Sendable {
     (state, others, leadership, confirmedAt) = (latest, inbox.reports, sender, now)
     isBehindOnPurges = update.delta.isBehind
     lapse.confirm(at: now)
-    if !state.ingresses.isEmpty { effects.append(.renewIngressLease) }
+    if !state.ingresses.isEmpty { effects.append(.renewIngressLease(state.settings.tolerance)) }
     adopt(state.managers, into: &effects)
   }
 
@@ -222,13 +224,13 @@ public struct Worker: Sendable {
       var actions: [(UInt64, Action)] = []
       if needsPass || now >= reconciler.nextPass {
         // The same times as a manager's: see `Manager.reconcile`.
-        let isUnsure = !isRemoved && (wasAway || (now - returnedAt) * 4 < control.nodeLostAfter * 5)
+        let isUnsure = !isRemoved && (wasAway || (now - returnedAt) * 4 < nodeLostAfter * 5)
         let fresh = silence(at: now) < control.nodeHeardWithin ? otherReports : []
         actions = reconciler.reconcile(
           state, others: fresh, wasAway: isUnsure, isCatchingUp: isUnsure,
           mayBeStale: lapse.isRecent(at: now), at: now)
         if reconciler.takeHoldNews() != nil { needsPass = true }
-        for event in reconciler.takeHostEvents() { effects.append(.event(event)) }
+        for event in reconciler.takeEvents() { effects.append(.event(event)) }
       } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass {
         actions = reconciler.reconcileCaches(state, at: now)
       }
@@ -239,6 +241,10 @@ public struct Worker: Sendable {
     if let settings = reconciler.changedDriverSettings(state) { effects.append(.configureDrivers(settings)) }
     effects.append(.changed)
     needsPass = false
+  }
+
+  private var nodeLostAfter: Duration {
+    configuration.control.tolerating(state.settings.toleranceInForce).nodeLostAfter
   }
 
   private var otherReports: [Report] {
@@ -276,7 +282,7 @@ public struct Worker: Sendable {
       leadership: hasLeader ? leadership : Leadership(term: leadership.term, leader: nil, isLeader: false),
       commitIndex: state.appliedIndex, managers: statuses, state: state,
       reports: reports.sorted { $0.report.description.name < $1.report.description.name },
-      maximumReportAge: max(configuration.control.nodeLostAfter, configuration.reportInterval * 2),
+      maximumReportAge: max(nodeLostAfter, configuration.reportInterval * 2),
       isCurrent: confirmedAt != nil && !isRemoved && haltReason == nil, unconfirmedFor: silence,
       wallClockMilliseconds: wallClockMilliseconds)
     (view.cacheAges, view.isBalancing, view.isWorker) = (

@@ -80,6 +80,11 @@ extension Attempts {
 }
 
 extension Action {
+  /// A former primary learns by a refusal that it needs a rewind. That is a failure only if it is repeated.
+  var expectsRefusal: Bool {
+    if case .database(let action) = self, case .follow = action.step { true } else { false }
+  }
+
   static func retryKey(ofValidating specification: DatabaseSpecification, _ change: Index) -> RetryKey {
     RetryKey(target: .databaseParameters(specification.name), word: "validate \(change)")
   }

@@ -17,6 +17,9 @@ struct DatabaseReconciler: Sendable {
   var stopWarnings = SortedMap<String, StopWarning>()
   /// Not yet passed on to the manager.
   var events: [ClusterEvent] = []
+  var fenceEvents: [ClusterEvent] = []
+  /// The last `DatabaseObservation.fenceCount` of each database.
+  private var fenceCounts = SortedMap<String, UInt64>()
   var attempts = Attempts()
   var outages = Outages()
   private var assignments = Memo<SharedExcerpt, SortedMap<String, DatabaseAssignment>>()
@@ -240,11 +243,23 @@ struct DatabaseReconciler: Sendable {
       seen.findings += known?.findings.filter { $0.kind == .damaged } ?? []
     }
     databases[seen.database] = seen
+    noteFences(in: seen)
     databaseMemories.update(seen.database) { memory in
       memory.synchrony.observe(seen)
       if known == nil || seen.data == .absent { memory.proof = .missing(target: nil) }
     }
     return known != seen
+  }
+
+  private mutating func noteFences(in seen: DatabaseObservation) {
+    let known = fenceCounts[seen.database] ?? 0
+    guard seen.fenceCount != known else { return }
+    fenceCounts[seen.database] = seen.fenceCount
+    guard seen.fenceCount > known else { return }
+    let reason =
+      "database \(seen.database): the primary on \(node) was fenced and its sessions were ended, because it had "
+      + "lost touch with both the leader and its secondary"
+    fenceEvents.append(ClusterEvent(.fenced, .database(seen.database), reason: reason))
   }
 
   /// The observation to report. A standby counts as synchronous only once it also holds every commit from

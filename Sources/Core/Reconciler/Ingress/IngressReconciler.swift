@@ -6,6 +6,8 @@ struct IngressReconciler: Sendable {
   let node: String
   var attempts = Attempts()
   var votesAlone = false
+  /// Not yet passed on to the manager.
+  var fenceEvents: [ClusterEvent] = []
   /// Whether the guard may have a plan that `holdsAlone`; nil while it has that of an earlier process.
   private var holdsAlone: Bool?
   /// The last plan that the driver carried out.
@@ -45,6 +47,17 @@ struct IngressReconciler: Sendable {
     holdsAlone ?? state.ingresses.values.contains { $0.holder == node }
   }
 
+  /// A holder gives its addresses up only with a new generation, so any other loss was not its own doing.
+  private mutating func noteFences(in seen: IngressObservation) {
+    for report in seen.reports where !report.isHeld && report.obstacle == nil && !isSettled {
+      let before = observed.reports.first { $0.stack == report.stack }
+      guard before?.isHeld == true, before?.generation == report.generation else { continue }
+      let reason =
+        "ingress \(report.stack): \(node) was fenced and lost its addresses, because it had lost touch with the cluster"
+      fenceEvents.append(ClusterEvent(.fenced, .ingress, reason: reason))
+    }
+  }
+
   private mutating func diagnose(_ pass: Pass) {
     guard !observed.silentManagers.isEmpty || !silentSince.isEmpty else { return }
     var silent = SortedMap<String, Instant>()
@@ -63,6 +76,7 @@ struct IngressReconciler: Sendable {
 extension IngressReconciler: ResourceReconciler {
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {
     guard case .ingress(let seen) = observation, seen != observed else { return false }
+    noteFences(in: seen)
     observed = seen
     return true
   }

@@ -8,20 +8,23 @@ import Raft
 enum AddressLifetime {
   /// Between two extensions.
   static let intervalMilliseconds = 400
-  private static let seconds = UInt32(IngressFence.addressLifetime.milliseconds / 1_000)
+
+  private static func seconds(_ tolerance: Tolerance) -> UInt32 {
+    UInt32(tolerance.addressLifetime.milliseconds / 1_000)
+  }
 
   /// The options of `ip address replace`, which `extend` repeats. A deprecated IPv6 address is not chosen as a source.
-  static func options(for binding: IngressRecord.Binding, expires: Bool) -> String {
-    let valid = expires ? "\(seconds)" : "forever"
+  static func options(for binding: IngressRecord.Binding, expires: Bool, tolerance: Tolerance) -> String {
+    let valid = expires ? "\(seconds(tolerance))" : "forever"
     if binding.address.isIPv6 { return "nodad noprefixroute valid_lft \(valid) preferred_lft 0" }
     let scope = binding.device == HostInterfaces.loopback ? "scope host " : ""
     return "\(scope)valid_lft \(valid) preferred_lft \(valid)"
   }
 
   /// It also adds a missing address. It speaks rtnetlink(7), because starting `ip` can take too long on a busy machine.
-  static func extend(_ binding: IngressRecord.Binding) throws(NetworkError) {
+  static func extend(_ binding: IngressRecord.Binding, tolerance: Tolerance) throws(NetworkError) {
     let socket = try Descriptor.socket(AF_NETLINK)
-    let request = request(for: binding)
+    let request = request(for: binding, seconds: seconds(tolerance))
     var answer = [Int32](repeating: 0, count: 5)
     // The kernel has answered when `send` returns. The error number follows the header.
     guard send(socket.number, request, request.count, 0) >= 0,
@@ -32,7 +35,7 @@ enum AddressLifetime {
     throw .stepFailed("extending \(binding.target)", reason: String(cString: strerror(-answer[4])))
   }
 
-  private static func request(for binding: IngressRecord.Binding) -> [UInt8] {
+  private static func request(for binding: IngressRecord.Binding, seconds: UInt32) -> [UInt8] {
     func native(_ numbers: UInt32...) -> [UInt8] { numbers.withUnsafeBytes { Array($0) } }
     func short(_ numbers: UInt16...) -> [UInt8] { numbers.withUnsafeBytes { Array($0) } }
     func attribute(_ kind: UInt16, _ value: [UInt8]) -> [UInt8] {

@@ -21,7 +21,7 @@ public actor IngressDriver {
 
   private let directory: String
   private let launcher: GuardLauncher?
-  private nonisolated let renewedAt = Mutex<ContinuousClock.Instant?>(nil)
+  private nonisolated let lease = Mutex<(renewedAt: ContinuousClock.Instant, tolerance: Tolerance)?>(nil)
   private var record: IngressRecord
   private var applied: IngressPlan?
   /// The families of the tables that this process has loaded.
@@ -55,13 +55,15 @@ public actor IngressDriver {
   }
 
   /// It does not block.
-  public nonisolated func renewLease() {
-    _ = GuardProcess.renewLease(in: directory)
-    renewedAt.withLock { $0 = .now }
+  public nonisolated func renewLease(tolerance: Tolerance) {
+    _ = GuardProcess.renewLease(in: directory, toleranceMilliseconds: tolerance.duration.milliseconds)
+    lease.withLock { $0 = (.now, tolerance) }
   }
 
+  private var tolerance: Tolerance { lease.withLock { $0?.tolerance } ?? .shortest }
+
   private var hasLease: Bool {
-    guard let last = renewedAt.withLock({ $0 }) else { return false }
+    guard let last = lease.withLock({ $0?.renewedAt }) else { return false }
     return ContinuousClock.now - last < .milliseconds(IngressFence.renewalCounts.milliseconds)
   }
 
@@ -145,7 +147,7 @@ public actor IngressDriver {
     let missing = new.addresses.filter { $0.stack == stack && !$0.exists(on: host) }
     let routes = new.routes.filter { $0.stack == stack }
     var commands = missing.map {
-      "address replace \($0.target) \(AddressLifetime.options(for: $0, expires: new.addressesExpire))"
+      "address replace \($0.target) \(AddressLifetime.options(for: $0, expires: new.addressesExpire, tolerance: tolerance))"
     }
     commands += routes.map { "route replace \(Self.route($0))" }
     guard !missing.isEmpty else {
@@ -256,7 +258,9 @@ public actor IngressDriver {
     let lasting = record.lastingAddresses
     guard record.addressesExpire, !lasting.isEmpty, let host = try? HostInterfaces.read() else { return }
     for binding in lasting where binding.exists(on: host) {
-      do { try AddressLifetime.extend(binding) } catch { failures[binding.stack] = (error.description, .now) }
+      do { try AddressLifetime.extend(binding, tolerance: tolerance) } catch {
+        failures[binding.stack] = (error.description, .now)
+      }
     }
   }
 

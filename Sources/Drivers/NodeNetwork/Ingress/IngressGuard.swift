@@ -42,7 +42,9 @@ public struct IngressGuard {
     record = IngressRecord(in: directory)
     let now = Self.now
     // After the record: tercetd renews the lease before it records a new address.
-    if GuardProcess.takeRenewal() != nil { fence.renew(at: now) }
+    if let renewal = GuardProcess.takeRenewal() {
+      fence.renew(at: now, tolerance: Tolerance(leasedMilliseconds: renewal.toleranceMilliseconds))
+    }
     fence.adopt(record.claims, on: record.node, peers: record.peers)
     fence.step(at: now)
     openSocket()
@@ -67,7 +69,7 @@ public struct IngressGuard {
     nextExtension = now + .milliseconds(AddressLifetime.intervalMilliseconds)
     let extended = proven.filter { $0.exists(on: host) || fence.restores($0.stack, at: now) }
     // tercetd extends them too, and reports a failure.
-    for binding in extended { try? AddressLifetime.extend(binding) }
+    for binding in extended { try? AddressLifetime.extend(binding, tolerance: fence.tolerance) }
     let lasting = IngressRecord(in: directory).lastingAddresses
     return extended.filter { each in !lasting.contains { $0.target == each.target } }
   }
