@@ -79,13 +79,18 @@ extension LoadBalancer {
     return isDrained
   }
 
-  /// Closes the sessions that replaced workers have to a silent peer or to a database server that has lost its role
-  /// or has another address.
+  /// Closes the sessions to a peer that has been silent for longer than the tolerance, and those that replaced workers
+  /// have to a database server that has lost its role or has another address.
   ///
-  /// Those workers run no checks, so this has to be called regularly. The current worker closes its own sessions.
-  public func closeStaleSessions() async throws(LoadBalancerError) {
+  /// It has to be called regularly. Returns whether a silent peer's time is about to end, so that it is due again soon.
+  @discardableResult
+  public func closeStaleSessions() async throws(LoadBalancerError) -> Bool {
+    let silent = try await worker.silentPeers()
+    let grace = silent.isEmpty ? 0 : try await worker.variable(Rendering.graceVariable) ?? 0
+    let lost = silent.filter { $0.secondsSinceChange >= grace }.map(\.name)
     let old = try await master.oldWorkers()
-    let rows = old.contains { !$0.busy.isEmpty } ? try await worker.servers() : []
+    let rows = !lost.isEmpty || old.contains { !$0.busy.isEmpty } ? try await worker.servers() : []
+    try await worker.closeSessions(to: Set(rows.filter { $0.isBusy && $0.leads(to: lost) }.map(\.place)))
     let current = Dictionary(rows.map { ($0.place, $0) }) { first, _ in first }
     func isRerouted(_ row: StatisticsRow) -> Bool {
       row.proxy.hasPrefix(DatabaseProxy.backendPrefix) && row.endpoint != current[row.place]?.endpoint
@@ -94,7 +99,8 @@ extension LoadBalancer {
     let isGraceOver = reroutedSince.map { .now() >= $0 + Self.reroutingGrace } == true
     for (worker, busy) in old {
       let stale = busy.filter {
-        $0.isStale(currentStatus: current[$0.place]?.status) || isGraceOver && isRerouted($0)
+        $0.leads(to: lost) || $0.hasLostRole(currentStatus: current[$0.place]?.status)
+          || isGraceOver && isRerouted($0)
       }
       guard !stale.isEmpty else { continue }
       do throws(LoadBalancerError) {
@@ -103,6 +109,7 @@ extension LoadBalancer {
         guard try await master.exits(worker) else { throw error }
       }
     }
+    return lost.count < silent.count
   }
 }
 
@@ -120,9 +127,13 @@ extension StatisticsRow {
   }
 
   /// - Parameter currentStatus: the same server's status in the current worker, if it exists there.
-  fileprivate func isStale(currentStatus: String?) -> Bool {
-    let isDown = currentStatus?.hasPrefix("DOWN")
-    if proxy.hasPrefix(DatabaseProxy.backendPrefix) { return isDown ?? true }
-    return isDown == true && [.zone, .remote].contains(Route.parse(backend: proxy)?.tier)
+  fileprivate func hasLostRole(currentStatus: String?) -> Bool {
+    proxy.hasPrefix(DatabaseProxy.backendPrefix) && currentStatus?.hasPrefix("DOWN") ?? true
+  }
+
+  fileprivate func leads(to peers: [String]) -> Bool {
+    peers.contains(name)
+      && ([.zone, .remote].contains(Route.parse(backend: proxy)?.tier)
+        || proxy.hasPrefix(Rendering.awaitBackendPrefix))
   }
 }

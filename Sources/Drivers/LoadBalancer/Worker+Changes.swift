@@ -48,13 +48,15 @@ extension Worker {
 
   /// Applies a database's roles without waiting for the next checks. Does nothing if the worker lacks the database.
   func setRoles(of database: DatabaseProxy) async throws(LoadBalancerError) {
-    guard try await variable(database.committedVariable) != nil else { return }
+    guard let former = try await variable(database.committedVariable) else { return }
     // Read now: with an older answer of a peer, this would close the sessions to the primary that it names.
     var variables: [String: Int] = [:]
     for name in database.peers.map(database.variable) { variables[name] = try await variable(name) }
     let roles = database.effective(given: variables)
     try await setVariable(database.committedVariable, to: database.committed.rawValue)
     try await setVariable(database.effectiveVariable, to: roles.rawValue)
+    // The checks may know that a server with an unchanged role is silent.
+    guard former != database.committed.rawValue else { return }
     for address in DatabaseProxy.Address.allCases {
       for (position, _) in database.servers {
         let health = roles.allows(position, through: address) ? "up" : "down"

@@ -11,6 +11,13 @@ struct Worker: Sendable {
     try StatisticsRow.read(try await ask("show stat -1 4 -1"), from: socket.path)
   }
 
+  /// The peers whose checks fail.
+  func silentPeers() async throws(LoadBalancerError) -> [StatisticsRow] {
+    let answer = try await ask("show stat \(Rendering.reachableBackend) 4 -1")
+    if answer.hasPrefix("No such proxy") { return [] }
+    return try StatisticsRow.read(answer, from: socket.path).filter { $0.status.hasPrefix("DOWN") }
+  }
+
   func frontendNames() async throws(LoadBalancerError) -> Set<String> {
     Set(try StatisticsRow.read(try await ask("show stat -1 1 -1"), from: socket.path).map(\.proxy))
   }

@@ -142,6 +142,8 @@ final class ProxyNode {
     try Self.nft("add rule ip tercet-test-\(network) silence ip daddr \(routing.gateway) drop")
   }
 
+  func endSilence() throws { try Self.nft("flush chain ip tercet-test-\(network) silence") }
+
   /// Lets connections to the gateway open, and drops their data.
   func stopAnswering() throws {
     try Self.nft(

@@ -94,10 +94,12 @@ public struct ServiceRouting: Hashable, Sendable {
   public var databases: [DatabaseRoute]
   public var purgers: [PurgerRoute]
   public var probe: ProbeRoute?
+  /// Sessions and requests wait this long for a silent peer.
+  public var tolerance: Tolerance
 
   public init(
     gateway: String, peers: [Peer] = [], services: [ServiceRoute] = [], databases: [DatabaseRoute] = [],
-    purgers: [PurgerRoute] = [], probe: ProbeRoute? = nil
+    purgers: [PurgerRoute] = [], probe: ProbeRoute? = nil, tolerance: Tolerance = .shortest
   ) {
     self.gateway = gateway
     self.peers = peers
@@ -105,5 +107,6 @@ public struct ServiceRouting: Hashable, Sendable {
     self.databases = databases
     self.purgers = purgers
     self.probe = probe
+    self.tolerance = tolerance
   }
 }

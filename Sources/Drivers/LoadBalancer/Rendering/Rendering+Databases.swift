@@ -1,4 +1,5 @@
 import Cluster
+import Raft
 
 // Database addresses. See `DatabaseProxy` for how roles are chosen.
 
@@ -23,31 +24,59 @@ extension Rendering {
     "http-request set-var(txn.roles) var(\(committed)) "
       + "if \(id) { var(txn.roles),div(\(unit)),mul(\(unit)),sub(\(committed)) le 0 }"
     "http-request set-var(\(database.effectiveVariable)) var(txn.roles) if \(id)"
-    for (position, _) in database.servers {
-      "http-request return status 200 if \(id) { path_end /\(position) } \(isPrimary(position, of: database))"
-      "http-request return status 200 if { path /\(id)/replica/\(position) } \(isSecondary(position, of: database))"
+    for (position, server) in database.servers {
+      let roles = [
+        "\(id) { path_end /\(position) } \(isPrimary(position, of: database))",
+        "{ path /\(id)/replica/\(position) } \(isSecondary(position, of: database))",
+      ]
+      for hasRole in roles {
+        if let isSuspect = isSilent(server, sinceMilliseconds: Self.suspectMilliseconds) {
+          "http-request return status 404 if \(hasRole) \(isSuspect)"
+        }
+        "http-request return status 200 if \(hasRole)"
+      }
+    }
+    "http-request return status 503 if \(id)"
+  }
+
+  /// A condition that the server's node is silent, and may still be replaced for that; nil if nothing waits for the node.
+  /// It ends, because Postgres may serve on beside a dead HAProxy.
+  private func isSilent(_ server: Balancing.Server, sinceMilliseconds start: Int) -> String? {
+    awaitedPeers.first { $0.name == server.name }.map {
+      isSilent($0, forMilliseconds: start...tolerance.fencedWithin.milliseconds)
     }
   }
 
   /// The first attempt to connect goes by the variable, because all servers count as up just after a reload. Without
   /// a primary it goes to port 0, which always refuses. Retries, one each `timeout connect`, then hold the client for
-  /// 10 s and take the first server that comes up.
+  /// 10 s beyond the tolerance, and take the first server that comes up.
+  ///
+  /// A failover also closes the clients that are just trying to connect to the former primary. So retries avoid a
+  /// silent node, and so does the first attempt once the failover is near.
   private func sessions(_ database: DatabaseProxy, _ address: DatabaseProxy.Address) -> String {
-    backend(database.backend(address), .tcp) {
+    func use(_ server: Balancing.Server, if hasRole: String) -> String {
+      let start = max(Self.suspectMilliseconds, tolerance.extending(.zero).milliseconds)
+      return "use-server \(server.name) if \(hasRole)"
+        + (isSilent(server, sinceMilliseconds: start).map { " !\($0)" } ?? "")
+    }
+    return backend(database.backend(address), .tcp) {
       "balance first"
       "timeout connect 200ms"
-      "retries 50"
+      "retries \(tolerance.extending(.seconds(10)).milliseconds / 200)"
       // They tell the primary's guard that a client which has stopped reading is still there.
       "srvtcpka-idle 5s"
       "srvtcpka-intvl 5s"
       "srvtcpka-cnt 11"
+      // As in the backend that its servers track.
+      "option httpchk"
+      "http-check disable-on-404"
       recordClients
       "tcp-request content set-dst-port int(0)"
       for (position, server) in database.servers where address == .replica {
-        "use-server \(server.name) if \(isSecondary(position, of: database))"
+        use(server, if: isSecondary(position, of: database))
       }
       for (position, server) in database.servers {
-        "use-server \(server.name) if \(isPrimary(position, of: database))"
+        use(server, if: isPrimary(position, of: database))
       }
       "use-server tercet:hold if TRUE"
       for (position, server) in database.servers {
@@ -58,10 +87,12 @@ extension Rendering {
     }
   }
 
-  /// HAProxy can close a server's sessions only when a check fails, so it asks itself for the roles.
+  /// HAProxy can close a server's sessions only when a check fails, so it asks itself for the roles. After a 404 the
+  /// server keeps its sessions and gets no retries.
   private func roleChecks(_ database: DatabaseProxy, _ address: DatabaseProxy.Address) -> String {
     section("backend \(database.roleBackend(address))") {
       "option httpchk"
+      "http-check disable-on-404"
       "http-check send meth GET uri-lf /\(database.id)/\(address)/%[srv_name]"
       // An overloaded machine must not lose its sessions.
       "timeout check 1m"
@@ -79,7 +110,7 @@ extension Rendering {
       "http-check expect status 200,404"
       // `res.hdr_val` keeps only 32 bits.
       "http-check set-var(\(database.variable(of: peer))) res.hdr(\(Self.rolesHeader)),add(0)"
-      Self.noteAnswer
+      noteAnswer(of: peer)
       "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(Self.peerCheck)"
     }
   }

@@ -65,8 +65,7 @@ extension Rendering {
       "\(bind(routing, GatewayPort.peers)) accept-proxy"
       "timeout http-keep-alive 1m"
       // The sessions of a lost node may hold locks in this node's tasks.
-      "clitcpka-idle 1s"
-      "clitcpka-intvl 1s"
+      peerKeepalives("cli")
       receiveRoute
       switchMode
       useRelay
@@ -85,27 +84,6 @@ extension Rendering {
       for database in balancing.databases { statusRules(of: database) }
       "http-request return status 404"
     }
-  }
-
-  /// Counts the peers that answer at all. Where a database's roles are read from them, that check serves both.
-  func reachablePeers(_ routing: ServiceRouting) -> String {
-    let database = balancing.databases.first
-    return section("backend tercet:reachable") {
-      for peer in routing.peers {
-        let check = database.map { "track \($0.roleBackend(of: peer))/\(peer.name)" } ?? Self.peerCheck
-        "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(check)"
-      }
-    }
-  }
-
-  /// The end of a check that `reachablePeers` tracks.
-  static let noteAnswer = "http-check set-var(\(answerTime)) date(0,ms)"
-  private static let answerTime = "proc.peer_answered_at"
-
-  /// A peer that falls silent in the middle of an HTTP check stays up for 1.6 s, so the last answer's age counts too.
-  var hasReachablePeer: String {
-    let isRecent = balancing.databases.isEmpty ? "" : " !{ date(0,ms),sub(\(Self.answerTime)) gt 1100 }"
-    return "{ nbsrv(tercet:reachable) gt 0 }" + isRecent
   }
 
   /// `transparent` permits an address that does not exist yet, as at boot.

@@ -90,6 +90,7 @@ extension Rendering {
       use(.remote, if: "remote !exhausted")
       // Plain TCP carries no hop count to a published port.
       use(.published, if: "published is_http !exhausted || published { var(txn.hops) -m int 0 }")
+      useAwaitedPeers
       "use_backend tercet:unavailable if is_http"
     }
   }

@@ -53,15 +53,20 @@ extension Rendering {
   private func peerBackends(of route: Route, _ tier: Route.Tier, _ peers: [ServiceRouting.Peer]) -> [String] {
     guard !peers.isEmpty else { return [] }
     func server(_ peer: ServiceRouting.Peer) -> String {
-      "server \(peer.name) \(peer.gateway):\(GatewayPort.peers) \(Self.sendRoute) on-marked-down shutdown-sessions"
+      "server \(peer.name) \(peer.gateway):\(GatewayPort.peers) \(Self.sendRoute)"
+        + (graceSeconds == 0 ? " on-marked-down shutdown-sessions" : "")
     }
     let tcp = backend(of: route, tier, .tcp) {
+      peerKeepalives("srv")
+      // Unlike a request, a connection cannot return to the router when the tier has lost its last server.
+      if graceSeconds > 0, peers.count == 1 { awaitServer }
       "option httpchk"
       "http-check disable-on-404"
       Self.peerRequest("/routes/\(route.id)") + loadReport(of: route, to: tier)
       for peer in peers { "\(server(peer)) \(Self.peerCheck) port \(GatewayPort.status)" }
     }
     let http = backend(of: route, tier, .http) {
+      peerKeepalives("srv")
       "balance leastconn"
       // A server that tracks another needs its options, and HAProxy 3.4 ignores the second without the first.
       "option httpchk"

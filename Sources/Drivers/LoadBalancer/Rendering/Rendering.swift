@@ -49,9 +49,8 @@ struct Rendering {
     var sections = [header, global(variables), defaults]
     sections += balancing.published.map(frontend) + httpsSections
     if let routing = balancing.routing {
-      sections += [
-        serviceFrontend(routing), peerFrontend(routing), statusFrontend(routing), reachablePeers(routing),
-      ]
+      sections += [serviceFrontend(routing), peerFrontend(routing), statusFrontend(routing)]
+      sections += reachablePeers(routing) + awaitedPeers.flatMap(awaitBackends)
       sections += balancing.databases.flatMap(backends)
       if let probe = routing.probe { sections += backends(of: probe) }
     }
@@ -77,6 +76,7 @@ struct Rendering {
       // After a reload every server counts as up until its first check.
       "max-spread-checks 50ms"
       holdVariables
+      "set-var \(Self.graceVariable) int(\(graceSeconds))"
       for (name, value) in variables.sorted(by: <) { "set-var \(name) int(\(value))" }
     }
   }

@@ -1,0 +1,108 @@
+import Cluster
+import Raft
+
+// Silent peers. Their checks fail within about a second, after which new requests avoid them.
+//
+// HAProxy can close a server's sessions only at that moment, which suits only the shortest tolerance. With a longer
+// one the sessions stay until `LoadBalancer.closeStaleSessions` or TCP's keepalives end them, and a request that has no
+// other server waits for the peer.
+
+extension Rendering {
+  static let reachableBackend = "tercet:reachable"
+  static let awaitBackendPrefix = "tercet:await:"
+  /// Holds `graceSeconds`, for a tercetd that has just started.
+  static let graceVariable = "proc.grace"
+  /// Two checks have gone unanswered.
+  static let suspectMilliseconds = 600
+  /// Shorter than TCP's own repetition of a SYN, so that a healed link is used at once.
+  private static let awaitAttemptMilliseconds = 500
+
+  var tolerance: Tolerance { balancing.routing?.tolerance ?? .shortest }
+
+  /// How long a peer keeps its sessions after its checks have failed.
+  var graceSeconds: Int { (tolerance.extending(.zero).milliseconds + 999) / 1_000 }
+
+  /// The peers that requests and database connections wait for.
+  var awaitedPeers: [ServiceRouting.Peer] { graceSeconds > 0 ? balancing.routing?.peers ?? [] : [] }
+
+  /// For the `cli` or `srv` side of a connection between peers.
+  @Lines func peerKeepalives(_ side: String) -> [String] {
+    "\(side)tcpka-idle 1s"
+    "\(side)tcpka-intvl 1s"
+    "\(side)tcpka-cnt \(3 + graceSeconds)"
+  }
+
+  // MARK: Checks
+
+  /// Counts the peers that answer at all. Where a database's roles are read from them, that check serves both.
+  func reachablePeers(_ routing: ServiceRouting) -> [String] {
+    let database = balancing.databases.first
+    func server(_ peer: ServiceRouting.Peer) -> String {
+      "server \(peer.name) \(peer.gateway):\(GatewayPort.status)"
+    }
+    func checker(_ peer: ServiceRouting.Peer) -> String {
+      database?.roleBackend(of: peer) ?? "tercet:peer:\(peer.name)"
+    }
+    let checks = (database == nil ? routing.peers : []).map { peer in
+      section("backend \(checker(peer))") {
+        "option httpchk"
+        Self.peerRequest("/")
+        "http-check expect status 404"
+        noteAnswer(of: peer)
+        "\(server(peer)) \(Self.peerCheck)"
+      }
+    }
+    let all = section("backend \(Self.reachableBackend)") {
+      for peer in routing.peers { "\(server(peer)) track \(checker(peer))/\(peer.name)" }
+    }
+    return checks + [all]
+  }
+
+  /// The end of a check that `reachablePeers` tracks.
+  func noteAnswer(of peer: ServiceRouting.Peer) -> [String] {
+    [Self.answerTime, answerTime(of: peer)].map { "http-check set-var(\($0)) date(0,ms)" }
+  }
+
+  private static let answerTime = "proc.peer_answered_at"
+  private func answerTime(of peer: ServiceRouting.Peer) -> String {
+    "proc.answered_at_\(fingerprint(peer.name))"
+  }
+
+  /// A peer that falls silent in the middle of an HTTP check stays up for 1.6 s, so the last answer's age counts too.
+  var hasReachablePeer: String {
+    "{ nbsrv(\(Self.reachableBackend)) gt 0 } !{ date(0,ms),sub(\(Self.answerTime)) gt 1100 }"
+  }
+
+  /// A condition on the age of a peer's last answer. It is false for a peer that this worker has never heard.
+  func isSilent(_ peer: ServiceRouting.Peer, forMilliseconds range: ClosedRange<Int>) -> String {
+    "{ date(0,ms),sub(\(answerTime(of: peer))) -m int \(range.lowerBound):\(range.upperBound) }"
+  }
+
+  // MARK: Waiting
+
+  /// For the router, once no tier has a server.
+  @Lines var useAwaitedPeers: [String] {
+    for peer in awaitedPeers {
+      let isSuspect = isSilent(peer, forMilliseconds: Self.suspectMilliseconds...tolerance.lease.milliseconds)
+      "use_backend \(Self.awaitBackendPrefix)\(peer.name):%[var(sess.mode)] if !exhausted \(isSuspect)"
+    }
+  }
+
+  /// Keeps trying to connect to the chosen server until the tolerance is over.
+  @Lines var awaitServer: [String] {
+    "no option redispatch"
+    "timeout connect \(Self.awaitAttemptMilliseconds)ms"
+    "retries \(tolerance.duration.milliseconds / Self.awaitAttemptMilliseconds)"
+  }
+
+  func awaitBackends(of peer: ServiceRouting.Peer) -> [String] {
+    Mode.allCases.map { mode in
+      backend("\(Self.awaitBackendPrefix)\(peer.name):\(mode)", mode) {
+        awaitServer
+        peerKeepalives("srv")
+        if mode == .http, !balancing.routed.isEmpty { "http-error \(Self.unavailablePage)" }
+        "server \(peer.name) \(peer.gateway):\(GatewayPort.peers) \(Self.sendRoute) pool-max-conn 0"
+      }
+    }
+  }
+}
