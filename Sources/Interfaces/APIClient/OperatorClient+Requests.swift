@@ -113,6 +113,11 @@ extension OperatorClient {
     try await view(DatabaseHistory.self, at: "/v1/databases/\(Self.escaped(name))/history")
   }
 
+  /// The cluster's settings. It needs a quorum.
+  public func settings() async throws(ClientError) -> SettingsStatus {
+    try await document(SettingsStatus.self, Question("/v1/settings"))
+  }
+
   /// The operations under way, and how this one has ended if it is not among them. It needs a quorum.
   public func operations(withResultOf id: String? = nil) async throws(ClientError) -> OperationList {
     try await document(OperationList.self, Question("/v1/operations" + Self.query([("id", id)])))

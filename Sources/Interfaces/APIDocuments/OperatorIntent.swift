@@ -47,6 +47,7 @@ internal import Raft
 ///     {"withholdSecret": {…as in createSecret; its name will give no deployer a right to it…}}
 ///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
 ///     {"renewCertificate": {"name": "shop/site"}}
+///     {"setTolerance": {"milliseconds": 600}}
 ///     {"encryptNetwork": {"enabled": true}}
 ///     {"grantOperator": {"name": "ci", "grant": {"role": "deployer", "stacks": ["shop"], "isPrivileged": false}}}
 ///     {"revokeOperator": {"name": "ci"}}
@@ -97,6 +98,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case removeSecret(SecretID)
   case renewCertificate(String)
   case encryptNetwork(Bool)
+  case setTolerance(milliseconds: UInt32)
   case grantOperator(GrantOrder)
   case revokeOperator(String)
   case removeToken(id: String)
@@ -150,6 +152,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .enableNetwork(let settings): .network(.enable(settings))
     case .joinNetwork: .network(.join)
     case .encryptNetwork(let isOn): .network(.encrypt(isOn))
+    case .setTolerance(let milliseconds): .settings(.tolerance(Tolerance(.milliseconds(Int(milliseconds)))))
     case .grantOperator(let order): .access(.grant(operator: order.name, order.grant, key: order.key))
     case .revokeOperator(let name): .access(.revoke(operator: name))
     case .removeToken(let id): .access(.removeToken(id: id))
@@ -184,6 +187,7 @@ extension OperatorIntent: Codable {
     case renewCertificate
     case upgradeDatabase, cancelReinit
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
+    case setTolerance
     case encryptNetwork, grantOperator, revokeOperator, removeToken, removeWorker, storeAuthority
     case certificateLifetime
   }
@@ -191,6 +195,7 @@ extension OperatorIntent: Codable {
   private struct Named: Codable { var name: String }
   private struct Switch: Codable { var enabled: Bool }
   private struct Key: Codable { var key: SecretContent }
+  private struct Time: Codable { var milliseconds: UInt32 }
   private struct Lifetime: Codable { var seconds: Int }
   private struct Removal: Codable { var stack: String }
   private struct NamedService: Codable { var service: String }
@@ -284,6 +289,8 @@ extension OperatorIntent: Codable {
       self = kind == .runJob ? .runJob(job) : .stopJob(job)
     case .enableNetwork: self = .enableNetwork(try container.decode(NetworkSettings.self, forKey: kind))
     case .joinNetwork: self = .joinNetwork
+    case .setTolerance:
+      self = .setTolerance(milliseconds: try container.decode(Time.self, forKey: kind).milliseconds)
     case .encryptNetwork: self = .encryptNetwork(try container.decode(Switch.self, forKey: kind).enabled)
     case .grantOperator: self = .grantOperator(try container.decode(GrantOrder.self, forKey: kind))
     case .revokeOperator: self = .revokeOperator(try container.decode(Named.self, forKey: kind).name)
@@ -372,6 +379,8 @@ extension OperatorIntent: Codable {
     case .stopJob(let job): try container.encode(NamedJob(service: job.description), forKey: .stopJob)
     case .enableNetwork(let settings): try container.encode(settings, forKey: .enableNetwork)
     case .encryptNetwork(let isOn): try container.encode(Switch(enabled: isOn), forKey: .encryptNetwork)
+    case .setTolerance(let milliseconds):
+      try container.encode(Time(milliseconds: milliseconds), forKey: .setTolerance)
     case .grantOperator(let order): try container.encode(order, forKey: .grantOperator)
     case .revokeOperator(let name): try container.encode(Named(name: name), forKey: .revokeOperator)
     case .removeToken(let id): try container.encode(Named(name: id), forKey: .removeToken)

@@ -45,6 +45,7 @@ struct OperatorRoutes {
     route(router, .get, "/v1/databases/{name}/history", for: .observer, getDatabaseHistory)
     route(router, .get, "/v1/jobs/{stack}/{service}/history", for: .observer, getJobHistory)
     route(router, .get, "/v1/operations", for: .observer, needsQuorum: true, getOperations)
+    route(router, .get, "/v1/settings", for: .observer, needsQuorum: true, getSettings)
     route(router, .get, "/v1/watch", for: .observer, watch)
     addConnectionRoutes(to: router)
     addAccessRoutes(to: router)
@@ -129,6 +130,12 @@ struct OperatorRoutes {
     // The caller bases a decision on the status, and needs an error rather than a stale answer.
     try await gateway.barrier()
     return .json(await reader(for: context).status(probes: probes))
+  }
+
+  @Sendable private func getSettings(_ request: Request, _ context: OperatorContext) async throws -> Response
+  {
+    try await gateway.barrier()
+    return .json(SettingsStatus(await gateway.view().state.settings))
   }
 
   @Sendable private func getServices(_ request: Request, _ context: OperatorContext) async throws -> Response

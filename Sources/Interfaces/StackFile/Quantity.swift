@@ -1,13 +1,13 @@
-internal import Raft
+package import Raft
 
 /// Exact readings of durations, sizes and fractions: integers throughout, and nothing is rounded but parts of the smallest unit.
-enum Quantity {
-  struct Malformed: Error {
+package enum Quantity {
+  package struct Malformed: Error {
     let message: String
   }
 
   /// Go's form: `1m30s`, `500ms`, `1.5h`, `0`.
-  static func duration(_ text: String) throws(Malformed) -> Duration {
+  package static func duration(_ text: String) throws(Malformed) -> Duration {
     var rest = text.dropFirst(text.hasPrefix("+") ? 1 : 0)
     if rest == "0" { return .zero }
     var nanoseconds: Int64 = 0

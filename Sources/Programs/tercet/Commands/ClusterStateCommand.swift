@@ -8,14 +8,15 @@ import Foundation
 struct ClusterStateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster",
-    abstract: "Exports and imports the cluster's stacks, secrets and configs, and recovers it.",
+    abstract: "Changes the cluster's settings, exports and imports its content, and recovers it.",
     discussion: """
       Examples:
+        tercet cluster settings tolerance=600ms
         tercet cluster export shop.export
         tercet cluster import shop.export --authority shop/authority
         tercet cluster recover shop.export --authority shop/authority
       """,
-    subcommands: [Export.self, Import.self, Recover.self, Resume.self])
+    subcommands: [Settings.self, Export.self, Import.self, Recover.self, Resume.self])
 
   struct Export: ClusterCommand {
     static let configuration = CommandConfiguration(
