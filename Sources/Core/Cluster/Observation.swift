@@ -17,6 +17,8 @@ public indirect enum Observation: Hashable, Sendable {
   case ingress(IngressObservation)
   /// The problems of the machine's programs, which are only reported.
   case host([Problem])
+  /// The machine's slow disks, lossy links and lack of processor time, which are only reported.
+  case slowness([Problem])
   /// The machine shuts down.
   case shutdown
   /// The local service does not answer, so its last observation may be out of date.

@@ -84,6 +84,8 @@ extension TaskReport: WireRecord {
     coder.field(3, &name)
     coder.field(4, &closedPorts)
     coder.field(19, &container)
+    coder.field(20, &wasHealthy)
+    coder.field(21, &isLastResort)
     coder.skipUnknownFields()
   }
 }

@@ -124,7 +124,7 @@ extension Manager {
     } else {
       changes.hasChanges = true
     }
-    reporting.store(report, at: now, silenceLimit: configuration.control.nodeLostAfter)
+    reporting.store(report, at: now, silenceLimit: control.nodeLostAfter)
   }
 
   // MARK: Reports
@@ -172,7 +172,7 @@ extension Manager {
   /// Drops the last report of a forgotten node, unless the node is still heard.
   mutating func forgetSilent(_ node: String, at now: Instant) {
     guard node != configuration.node.name,
-      now - (contact.heard[node] ?? .origin) >= configuration.control.nodeLostAfter
+      now - (contact.heard[node] ?? .origin) >= control.nodeLostAfter
     else { return }
     reporting.reports[node] = nil
     contact.heard[node] = nil
@@ -200,7 +200,7 @@ extension Manager {
     reporting.reportSequence += 1
     reporting.nextReport = now + configuration.reportInterval
     reporting.sentReport = report
-    reporting.store(report, at: now, silenceLimit: configuration.control.nodeLostAfter)
+    reporting.store(report, at: now, silenceLimit: control.nodeLostAfter)
     contact.heard[configuration.node.name] = now
     if isChange { changes.needsPass = true }
     var frames = [frame]

@@ -21,6 +21,7 @@ package struct Reconciler: Sendable {
   private var outside: OutsideReport?
   private var isShuttingDown = false
   private var hostProblems: [Problem] = []
+  private var slowness: [Problem] = []
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
@@ -102,11 +103,13 @@ package struct Reconciler: Sendable {
     return databases.events
   }
 
-  /// The repairs of the kernel's state since the last call.
-  package mutating func takeHostEvents() -> [ClusterEvent] {
-    guard !network.network.host.events.isEmpty else { return [] }
-    defer { network.network.host.events = [] }
-    return network.network.host.events
+  /// The repairs of the kernel's state and the fences since the last call.
+  package mutating func takeEvents() -> [ClusterEvent] {
+    let events = network.network.host.events + databases.fenceEvents + ingress.fenceEvents
+    if !events.isEmpty {
+      (network.network.host.events, databases.fenceEvents, ingress.fenceEvents) = ([], [], [])
+    }
+    return events
   }
 
   /// The next actions on the caches alone.
@@ -152,6 +155,10 @@ package struct Reconciler: Sendable {
       defer { hostProblems = problems }
       return hostProblems != problems
     }
+    if case .slowness(let problems) = observation {
+      defer { slowness = problems }
+      return slowness != problems
+    }
     if case .shutdown = observation {
       defer { isShuttingDown = true }
       return !isShuttingDown
@@ -180,7 +187,7 @@ package struct Reconciler: Sendable {
     if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
     report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.all(on: report.description.name) + hostProblems
+    report.problems = problems.all(on: report.description.name) + hostProblems + slowness
   }
 
   /// Whether this process has configured the load balancer, and it answers.

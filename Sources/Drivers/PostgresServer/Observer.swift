@@ -33,6 +33,7 @@ actor Observer {
   private var replay = ReplayWatch()
   /// The server that has shown its fence to hold, since that was closed.
   private var provenFence: ServerProcess.Identity?
+  private var fenceCount: UInt64 = 0
   private var cancelledCommits = CancelledCommits()
   private let settingsRecord: SettingsRecord
   private var audit = SettingsAudit()
@@ -125,7 +126,9 @@ actor Observer {
     if readsAll { records = nil }
     count += 1
     let number = count
-    let seen = try await currentState(installed: installed.versions, mayLowerLimits: mayLowerLimits)
+    if directory.takeFenceMark() { fenceCount += 1 }
+    var seen = try await currentState(installed: installed.versions, mayLowerLimits: mayLowerLimits)
+    seen.fenceCount = fenceCount
     return (seen, number)
   }
 

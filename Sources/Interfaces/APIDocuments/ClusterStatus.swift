@@ -58,7 +58,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var heldStacks: [String]?
   /// Sentences for people, the worst first; empty if the cluster is healthy.
   public var problems: [String]
-  /// The same problems with their codes, each cause before its effects. Older managers omit it.
+  /// The same problems with their codes, each cause before its effects, and the advisory ones about slowness.
+  /// Older managers omit it.
   public var problemDetails: [ProblemDetail]?
   /// Missing if no service has a route, a published port or an uptime check. Older managers omit it.
   public var visitors: VisitorStatus?

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAuthority
 import Foundation
 import Logging
+import Manager
 import ManagerRuntime
 import Monitoring
 import NIOCore
@@ -100,7 +101,7 @@ struct Daemon: AsyncParsableCommand {
       logger.critical("stopped", metadata: ["reason": "\(error)"])
       // Delay the exit until this node counts as lost. Restarted at once, as on a full disk, it would report
       // often enough to be assigned work that it cannot do.
-      if error is RuntimeService.Halt { await pause(for: configuration.lostAfter + .seconds(1)) }
+      if let halt = error as? RuntimeService.Halt { await pause(for: halt.lostAfter + .seconds(1)) }
       throw ExitCode(1)
     }
     logger.info("stopped")
@@ -186,6 +187,8 @@ struct Daemon: AsyncParsableCommand {
       [
         CertificateRenewal(configuration: configuration, store: store, runtime: runtime, logger: logger),
         LinkUpkeep(configuration: configuration, runtime: runtime, logger: logger),
+        SlownessWatch(
+          runtime: runtime, directories: configuration.monitoredNode(store).directories, registry: registry),
         ShutdownDrain(runtime: runtime, logger: logger), Systemd.Watchdog(systemd: systemd, runtime: runtime),
       ] as [any Service]
     var whole = ServiceGroupConfiguration(
@@ -247,13 +250,16 @@ struct RuntimeService: Service {
     }
     observing.cancel()
     await observing.value
+    let lostAfter = await runtime.view().maximumReportAge
     await runtime.shutdown()
-    if let reason { throw Halt(reason: reason) }
+    if let reason { throw Halt(reason: reason, lostAfter: .nanoseconds(lostAfter.nanoseconds)) }
   }
 
   /// The manager has halted itself; restarting it is the operator's choice.
   struct Halt: Error, CustomStringConvertible {
     var reason: String
+    /// The silence after which the other managers count this node as lost.
+    var lostAfter: Swift.Duration
     var description: String { reason }
   }
 }

@@ -148,8 +148,8 @@ public struct Drivers: Sendable {
       if seen != last { report(seen) }
       last = seen
       // The next round repeats it if HAProxy is reloading.
-      try? await balancer.closeStaleSessions()
-      // A rollout waits for servers that are not up yet.
+      if (try? await balancer.closeStaleSessions()) == true { isSettled = false }
+      // A rollout waits for servers that are not up yet, and sessions wait for a silent peer.
       await balancerPause.sleep(for: .milliseconds(isSettled ? 2_000 : 100))
     }
   }

@@ -17,6 +17,7 @@ struct EffectHandlers: Sendable {
   var configured: [Peers.Member]
   var drivers: Drivers
   var watchers: Watchers
+  var commits: CommitTimer.Observer
   var halt: AsyncStream<String>.Continuation
   var logger: Logger
 }
@@ -32,6 +33,7 @@ final class ManagerLoop<Core: NodeCore> {
   private var timer: Scheduled<Void>?
   /// When the timer fires; never, if there is none.
   private var timerDue = Instant.never
+  private var commitTimer: CommitTimer
   private var hasEnded = false
   private var hasRequestedEncryption = false
 
@@ -40,6 +42,7 @@ final class ManagerLoop<Core: NodeCore> {
     self.mailbox = mailbox
     self.handlers = handlers
     self.eventLoop = eventLoop
+    commitTimer = CommitTimer(observer: handlers.commits)
   }
 
   func begin() {
@@ -121,10 +124,10 @@ final class ManagerLoop<Core: NodeCore> {
         waiters.removeValue(forKey: token)?(answer)
       case .perform(let id, let action):
         perform(id, action)
-      case .renewLease(let database):
-        handlers.drivers.databases?.renewLease(of: database)
-      case .renewIngressLease:
-        handlers.drivers.ingress?.renewLease()
+      case .renewLease(let database, let tolerance):
+        handlers.drivers.databases?.renewLease(of: database, tolerance: tolerance)
+      case .renewIngressLease(let tolerance):
+        handlers.drivers.ingress?.renewLease(tolerance: tolerance)
       case .configureDrivers(let latest):
         settings = latest
       case .changed:
@@ -145,6 +148,7 @@ final class ManagerLoop<Core: NodeCore> {
     encryptLogIfDue()
     // Write after sending, because replication to the peers' disks takes longer.
     for write in writes { handlers.store?.submit(write) }
+    commitTimer.note(writes, appliedIndex: Self.appliedIndex(of: &manager))
     if let settings { handlers.drivers.configure(settings) }
     if hasChanged { handlers.watchers.tick() }
   }
@@ -158,6 +162,9 @@ final class ManagerLoop<Core: NodeCore> {
 
   @inline(never)
   private static func featureLevel(of manager: inout Core) -> FeatureLevel { manager.state.featureLevel }
+
+  @inline(never)
+  private static func appliedIndex(of manager: inout Core) -> Index { manager.state.appliedIndex }
 
   private func log(_ event: ClusterEvent) {
     switch event.severity {

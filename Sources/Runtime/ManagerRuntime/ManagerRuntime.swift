@@ -23,6 +23,7 @@ public final class ManagerRuntime: Sendable {
   private let store: LogStore?
   private let peers: Peers
   private let watchers = Watchers()
+  private let commits = CommitTimer.Observer()
   private let group: MultiThreadedEventLoopGroup
   /// Once set, the event loop accepts no more work.
   private let isShutDown = Atomic<Bool>(false)
@@ -126,7 +127,8 @@ public final class ManagerRuntime: Sendable {
     var generator = SystemRandomNumberGenerator()
     let nonce: UInt64 = generator.next()
     let handlers = EffectHandlers(
-      store: store, peers: peers, configured: configured, drivers: drivers, watchers: watchers, halt: halt,
+      store: store, peers: peers, configured: configured, drivers: drivers, watchers: watchers,
+      commits: commits, halt: halt,
       logger: logger)
     let eventLoop = group.next()
     eventLoop.execute {
@@ -161,6 +163,14 @@ public final class ManagerRuntime: Sendable {
 
   /// Replaces the problems of the machine's programs in this node's report.
   public func report(hostProblems: [Problem]) { mailbox.put(.observed(.host(hostProblems))) }
+
+  /// Replaces the slowness in this node's report.
+  public func report(slowness: [Problem]) { mailbox.put(.observed(.slowness(slowness))) }
+
+  /// Adds a receiver of the log's commit times. It is called on the manager's loop, and must not block.
+  public func observeCommits(_ callback: @escaping @Sendable (_ seconds: Double) -> Void) {
+    commits.callbacks.withLock { $0.append(callback) }
+  }
 
   /// Uses a renewed certificate for new connections to peers.
   public func setCredentials(_ credentials: Credentials) throws(PeersError) {

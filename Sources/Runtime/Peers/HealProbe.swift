@@ -1,4 +1,5 @@
 import NIOCore
+import NIOPosix
 
 /// Finds the end of a cut: it starts a new TCP connection ten times a second, until one is answered. Lives on the
 /// event loop.

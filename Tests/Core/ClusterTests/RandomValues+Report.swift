@@ -49,6 +49,7 @@ extension RandomValues {
     var report = TaskReport(task: taskID(), name: text(), phase: taskPhase())
     report.closedPorts = list { $0.below(65_536) }
     report.container = text()
+    (report.wasHealthy, report.isLastResort) = (bool(), bool())
     return report
   }
 
@@ -82,7 +83,7 @@ extension RandomValues {
     seen.overrides = optional { $0.list { Setting($0.text(), $0.text()) } }
     (seen.pendingRestart, seen.warnings) = (texts(), texts())
     seen.maintenance = maintenanceObservation()
-    seen.completedRequest = uint()
+    (seen.completedRequest, seen.fenceCount) = (uint(), uint())
     seen.dependencies = list { Setting($0.text(), $0.text()) }
     seen.setup = SetupResult(of: databaseSpecification(), failure: optional { $0.text() })
     seen.verdict = optional { $0.verdict() }

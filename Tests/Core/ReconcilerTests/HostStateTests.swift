@@ -47,7 +47,7 @@ struct HostStateTests {
       pass(seeing: [Self.route]), pass(after: .seconds(1)), pass(after: .seconds(9), seeing: []),
     ]
     #expect(repairs == [1, 0, 0])
-    let events = reconciler.takeHostEvents()
+    let events = reconciler.takeEvents()
     #expect(events.map(\.reason) == ["the route is missing; restoring it"])
     #expect(problems == [])
   }

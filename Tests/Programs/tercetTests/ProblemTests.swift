@@ -6,11 +6,11 @@ import Testing
 
 @Suite("Problems in the status")
 struct ProblemTests {
-  private static func lines(_ keys: String) throws -> [String] {
+  private static func lines(_ keys: String, problems: [String] = ["effect", "cause"]) throws -> [String] {
     let json = """
       {"cluster": "x", "answeredBy": "a", "isCurrent": true, "unconfirmedMilliseconds": 0, "term": 1,
        "commitIndex": 1, "appliedIndex": 1, "managers": [], "nodes": [], "stacks": [], "services": [],
-       "databases": [], "caches": [], "problems": ["effect", "cause"] \(keys)}
+       "databases": [], "caches": [], "problems": \(problems) \(keys)}
       """
     let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.utf8))
     return ProblemText(status: status, terminal: .pipe).lines
@@ -19,6 +19,12 @@ struct ProblemTests {
   @Test("an older manager's problems are listed as it sends them")
   func olderManager() throws {
     #expect(try Self.lines("") == ["! effect", "! cause"])
+  }
+
+  @Test("slowness is shown although nothing else is wrong")
+  func slowness() throws {
+    let details = #", "problemDetails": [{"code": "disk_slow", "message": "slow", "nextStep": "Do this."}]"#
+    #expect(try Self.lines(details, problems: []) == ["! slow [disk_slow]", "  Next: Do this."])
   }
 
   @Test("a cause precedes its effects and its next step, also with a newer manager's codes")

@@ -33,6 +33,11 @@ public enum ProblemCode: OpenEnum {
   case restartDue
   case other
 
+  // Slowness
+  case packetLoss
+  case nodeStarved
+  case diskSlow
+
   // Services and jobs
   case serviceDegraded
   case servicePinned
@@ -135,6 +140,10 @@ public enum ProblemCode: OpenEnum {
 
   case unrecognized(String)
 
+  /// Whether everything still works, only slowly. The status shows such a problem, but no command fails or waits
+  /// because of it.
+  public var isAdvisory: Bool { self == .packetLoss || self == .nodeStarved || self == .diskSlow }
+
   public static let names: KeyValuePairs<Self, String> = [
     .noQuorum: "no_quorum",
     .noLeader: "no_leader",
@@ -162,6 +171,9 @@ public enum ProblemCode: OpenEnum {
     .fallbackUsed: "fallback_used",
     .restartDue: "restart_due",
     .other: "other",
+    .packetLoss: "packet_loss",
+    .nodeStarved: "node_starved",
+    .diskSlow: "disk_slow",
     .serviceDegraded: "service_degraded",
     .servicePinned: "service_pinned",
     .siteSplit: "site_split",

@@ -23,6 +23,8 @@ actor UsageSampler {
   /// Nil before the first observation: failures from before the manager's start are not counted again.
   private var containers: [ContainerObservation]?
   private var failed: Set<String> = []
+  /// The unhealthy containers that may still recover. They count only when their task is replaced.
+  private var ailing: [String: (task: TaskID, failure: NodeMonitoring.TaskFailure)] = [:]
   private var failures: [(at: ContinuousClock.Instant, failure: NodeMonitoring.TaskFailure)] = []
   /// Callers within half a second share one sample.
   private var sample: (at: ContinuousClock.Instant, usage: _Concurrency.Task<NodeUsage, Never>)?
@@ -36,6 +38,7 @@ actor UsageSampler {
   /// - Parameter state: from before the cluster could react, so a task that it lacks was stopped
   ///   deliberately.
   func observe(_ observed: [ContainerObservation], in state: State) {
+    settleAiling(observed, in: state)
     failed.formIntersection(observed.map(\.container))
     for container in observed where container.hasExited || container.health == .unhealthy {
       guard failed.insert(container.container).inserted, containers != nil,
@@ -52,11 +55,33 @@ actor UsageSampler {
       }
       let restarts = service.specification.job == nil && !service.specification.isOver(succeeded: succeeded)
       guard restarts || failure.isOutOfMemory else { continue }
-      services[failure.service, default: .init(name: failure.service)].restarts += restarts ? 1 : 0
-      services[failure.service]?.outOfMemoryKills += failure.isOutOfMemory ? 1 : 0
-      failures = (failures + [(.now, failure)]).suffix(Self.maximumFailures)
+      if container.wasHealthy, !container.hasExited {
+        ailing[container.container] = (container.task, failure)
+      } else {
+        count(failure, restarts: restarts)
+      }
     }
     containers = observed
+  }
+
+  private func settleAiling(_ observed: [ContainerObservation], in state: State) {
+    for (id, entry) in ailing {
+      if state.tasks[entry.task] == nil {
+        count(entry.failure, restarts: true)
+      } else if observed.contains(where: { $0.container == id && !$0.hasExited && $0.health == .unhealthy }) {
+        continue
+      } else {
+        // It has recovered, or its exit counts instead.
+        failed.remove(id)
+      }
+      ailing[id] = nil
+    }
+  }
+
+  private func count(_ failure: NodeMonitoring.TaskFailure, restarts: Bool) {
+    services[failure.service, default: .init(name: failure.service)].restarts += restarts ? 1 : 0
+    services[failure.service]?.outOfMemoryKills += failure.isOutOfMemory ? 1 : 0
+    failures = (failures + [(.now, failure)]).suffix(Self.maximumFailures)
   }
 
   var recentFailures: [NodeMonitoring.TaskFailure] {

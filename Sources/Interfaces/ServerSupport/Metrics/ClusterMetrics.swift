@@ -79,7 +79,7 @@ package struct ClusterMetrics {
       help: "Problems of the node, including fallbacks used in the last hour; see tercet status.")
     for received in reader.view.reports {
       text.sample(
-        Double(received.report.problems.count),
+        Double(received.report.problems.count { !$0.code.isAdvisory }),
         labels: [MetricLabel("node", received.report.description.name)])
     }
   }

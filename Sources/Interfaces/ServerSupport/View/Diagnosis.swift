@@ -184,6 +184,7 @@ struct Diagnosis {
     let report = reader.view.reports.first { $0.report.description.name == node }?.report
     // A silent node's view of its links is outdated.
     let problems = (report?.problems ?? []).map { $0.code == .other ? Problem(releasedNote: $0.message) : $0 }
+      .filter { !$0.code.isAdvisory }
       .filter { !$0.isAboutRejection || reader.freshReport(of: node) != nil }
     return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0

@@ -45,6 +45,11 @@ extension Problem {
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
     case .restartDue: "Run `tercet maintain --pending`, which drains each such node and restarts them."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
+    case .packetLoss: "Check the network interface of \(node) with `ip -s link`, and the route with `mtr`."
+    case .nodeStarved:
+      "Check \(node) for a CPU quota, steal time and swapping, or move work away with `tercet node drain`."
+    case .diskSlow:
+      "Find the load on \(node) with `iostat -x 1`, and check the provider's limits for the disk."
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
     case .visitorsImpaired: "If this lasts, run `tercet doctor`."
     case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."

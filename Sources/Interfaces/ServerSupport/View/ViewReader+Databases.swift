@@ -118,13 +118,23 @@ extension ViewReader {
   }
 
   private func isWritable(_ database: Database) -> Bool {
-    guard let primary = servingPrimary(of: database), !mayHaveBeenReplaced(database) else { return false }
+    guard let primary = servingPrimary(of: database), !mayHaveBeenReplaced(database) || isFollowed(database)
+    else { return false }
     let name = database.specification.name
     if let own = observation(of: name, on: primary) {
       return own.takesWrites && !own.findings.contains { $0.kind == .closed }
     }
     // Postgres keeps running while its manager restarts.
     return database.mode.parts.secondary.flatMap { observation(of: name, on: $0) }?.reachesPrimary == true
+  }
+
+  /// Whether both copies have just reported, and the only possible successor still follows the primary. Writes then
+  /// succeed even if the managers have no leader, as when their own disks hang.
+  private func isFollowed(_ database: Database) -> Bool {
+    guard view.isCurrent, case .sync(let primary, let secondary) = database.mode else { return false }
+    let heard = view.reports.filter { $0.age < .seconds(1) }.map(\.report.description.name)
+    let seen = observation(of: database.specification.name, on: secondary)
+    return heard.contains(primary) && heard.contains(secondary) && seen?.reachesPrimary == true
   }
 
   /// Whether another node may be the primary by now, without this view showing it.

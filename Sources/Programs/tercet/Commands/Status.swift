@@ -18,7 +18,7 @@ struct Status: ClusterCommand {
         tercet status --manager b --json
       """)
 
-  @Flag(help: "Exit with code 6 if there is a problem.")
+  @Flag(help: "Exit with code 6 if there is a problem other than slowness.")
   var check = false
 
   @OptionGroup var cluster: ClusterOptions

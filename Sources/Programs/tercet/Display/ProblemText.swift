@@ -7,7 +7,7 @@ struct ProblemText {
   let terminal: Terminal
 
   var lines: [String] {
-    guard !status.problems.isEmpty else {
+    guard !status.problems.isEmpty || status.problemDetails?.contains(where: \.code.isAdvisory) == true else {
       return [terminal.paint("No problems.", .green)] + (status.visitors?.state == .ready ? [] : visitors)
     }
     // Older managers send only sentences.
@@ -21,7 +21,7 @@ struct ProblemText {
 
   /// A message stays on one line, so that it can be searched for and its commands copied.
   private func group(_ cause: ProblemDetail, effects: [ProblemDetail]) -> [String] {
-    [terminal.paint("! \(cause.message) [\(cause.code)]", .red)]
+    [terminal.paint("! \(cause.message) [\(cause.code)]", cause.code.isAdvisory ? .yellow : .red)]
       + effects.map { terminal.paint("  - \($0.message) [\($0.code)]", .yellow) }
       + Self.wrapped("Next: \(cause.nextStep)", indent: "  ")
   }

@@ -173,7 +173,7 @@ extension ClusterStatus {
     let version = nodes.first { $0.name == name }?.version ?? "none"
     let new = (problemDetails ?? []).filter { problem in
       // Expected between the first node and the last; until an operator restarts a guard; and unknown to older managers.
-      ![.featureLevelHeld, .restartDue, .backupMissing].contains(problem.code)
+      ![.featureLevelHeld, .restartDue, .backupMissing].contains(problem.code) && !problem.code.isAdvisory
         && before.problemDetails?.contains { $0.code == problem.code && $0.subject == problem.subject }
           == false
     }
