@@ -14,10 +14,20 @@ start_network() {
   # between zones with routers between them: packets vanish, and no one hears "no route to host".
   inside net nft -f - <<END
 table bridge lab {
-  set cut { type ifname . ifname; }
+  set cut { type ifname . ifname; flags timeout; }
+  set paused { type ether_addr; flags timeout; }
   chain forward {
     type filter hook forward priority 0
     ether type { ip, ip6 } iifname . oifname @cut drop
+  }
+  chain prerouting {
+    type filter hook prerouting priority 0
+    ether type { ip, ip6 } ether saddr @paused drop
+    arp saddr ip $subnet.80/28 ether saddr @paused drop
+  }
+  chain postrouting {
+    type filter hook postrouting priority 0
+    ether type { ip, ip6 } ether daddr @paused drop
   }
 }
 END
@@ -44,6 +54,8 @@ END
   daemon net delay.log sh -c "sleep infinity | wirefilter -v $hub:tap://zone-$zone -d $delay"
 }
 
+hardware_address() { echo "02:00:00:00:00:0$1"; }
+
 plug_in() {
   local zone=$1 init bridge port=zone-$1 master=bridge
   inside "$zone" ip link show eth0 &>/dev/null && return
@@ -55,7 +67,7 @@ plug_in() {
   # Only the network namespace is entered: the other zone's process id is one of the machine's.
   # A machine keeps its hardware address over a power cut; with a new one, its neighbours would miss it for a while.
   nsenter --target "$bridge" --net ip link add name "$port" type veth \
-    peer name eth0 address "02:00:00:00:00:0$zone" netns "$init"
+    peer name eth0 address "$(hardware_address "$zone")" netns "$init"
   inside net ip link set dev "$port" master "$master" up
   inside "$zone" ip address add "$(address "$zone")/24" dev eth0
   inside "$zone" ip link set eth0 up

@@ -21,6 +21,7 @@ check_settings() {
   [[ $postgres =~ ^/[A-Za-z0-9._/-]+$ ]] || fail "TERCET_LAB_POSTGRES is '$postgres'; give an absolute path without spaces"
   [[ ${TERCET_LAB_CONTAINERD_STORE:-} =~ ^([a-f]( |$))*$ ]] \
     || fail "TERCET_LAB_CONTAINERD_STORE is '$TERCET_LAB_CONTAINERD_STORE'; name zones, such as 'a b'"
+  [[ $tolerance =~ ^(default|[0-9.]+m?s)$ ]] || fail "TERCET_LAB_TOLERANCE is '$tolerance'; give 'default', or a time such as 2s"
   [[ $round_trip =~ ^(0|[1-9][0-9]{0,3})$ ]] || fail "TERCET_LAB_ROUND_TRIP is '$round_trip'; give 0 to 9999 milliseconds"
 }
 

@@ -2,7 +2,33 @@
 #
 # Part of deploy/lab: partitions between zones.
 
-lab_cut() { change_cuts add "$@"; }
+lab_cut() {
+  local seconds='' cut_timeout=''
+  if [[ $# -ge 2 && ${*: -2:1} == --for ]]; then
+    seconds=${*: -1}
+    cut_timeout=$(element_timeout "$seconds")
+    set -- "${@:1:$#-2}"
+  fi
+  if [[ $* == all ]]; then cut_all; else change_cuts add "$@"; fi
+  [[ -z $seconds ]] || sleep "$seconds"
+}
+
+# element_timeout SECONDS: with this option of a set's element, the kernel ends a fault on time even on a busy machine.
+element_timeout() {
+  [[ $1 =~ ^[0-9]{1,4}(\.[0-9]{1,2})?$ && $1 == *[1-9]* ]] || fail "--for is '$1'; give 0.01 to 9999 seconds"
+  echo "timeout $(($(per_million "$1") / 10))ms"
+}
+
+cut_all() {
+  local zone other pairs=()
+  check_up
+  for zone in "${zones[@]}"; do
+    for other in "${zones[@]}"; do
+      [[ $other == "$zone" ]] || pairs+=("zone-$zone . zone-$other")
+    done
+  done
+  change_pairs add "$(IFS=, && echo "${pairs[*]}")"
+}
 
 lab_heal() {
   if [[ $# -eq 0 ]]; then
@@ -54,6 +80,7 @@ change_pairs() {
   for pair in "${list[@]}"; do
     elements+=", slow-${pair:5:1}-${pair: -1} . ${pair##* }, late-${pair:5:1}-${pair: -1} . ${pair##* }"
   done
+  [[ -z ${cut_timeout:-} ]] || elements="${elements//,/ $cut_timeout,} $cut_timeout"
   {
     # Adding an element twice is not an error; deleting it twice is.
     echo "add element bridge lab cut { $elements }"

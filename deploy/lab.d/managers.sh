@@ -68,6 +68,20 @@ await_manager() {
   wait_for "the manager of zone $1" 10 "$root/$1/log/tercetd.log" listens "$1" "$(address "$1")" 7443
 }
 
+# Once for each lab. Releases before 0.5.0 lack the command, and always tolerate 600 ms.
+set_tolerance() {
+  local log=$root/c/log/tolerance.log
+  [[ ! -e $root/tolerance-set ]] || return 0
+  if [[ $tolerance != default && $("$bin/tercet" cluster --help 2>&1) == *$'\n  settings '* ]]; then
+    wait_for "the tolerance of $tolerance" 40 "$log" try_tolerance "$log"
+  elif [[ $tolerance != default && $tolerance != 600ms ]]; then
+    fail "$bin/tercet is too old for a tolerance of $tolerance; unset TERCET_LAB_TOLERANCE"
+  fi
+  touch "$root/tolerance-set"
+}
+
+try_tolerance() { lab_exec c tercet cluster settings "tolerance=$tolerance" &>"$1"; }
+
 # Once for each lab. New managers refuse it until they have met.
 enable_network() {
   local log=$root/c/log/network.log

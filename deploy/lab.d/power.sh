@@ -25,6 +25,7 @@ lab_up() {
   bootstrap
   for_each_zone start_manager
   for_each_zone await_manager
+  set_tolerance
   [[ $network == no ]] || enable_network
   say "managers; try: $0 exec a tercet status"
 }
@@ -67,8 +68,10 @@ lab_crash() {
   init=$(init_of "$1")
   [[ -n $init ]] || fail "zone $1 does not run; start it with: $0 start $1"
   thaw_disk "$1"
+  lift_quotas "$1"
   kill -KILL "$init"
   while kill -0 "$init" 2>/dev/null; do sleep 0.01; done
+  ! is_paused "$1" || pass_packets "$1"
   remove_cgroups "$1"
 }
 
@@ -83,6 +86,7 @@ lab_down() {
   fi
   for zone in "${zones[@]}" net; do
     thaw_disk "$zone"
+    lift_quotas "$zone"
     for init in $(init_of "$zone"); do
       kill -KILL "$init" 2>/dev/null || true
       # An init is gone once the kernel has ended all processes of its zone.
@@ -129,6 +133,7 @@ lab_status() {
 zone_summary() {
   local server running=()
   [[ -n $(init_of "$1") ]] || { echo "off" && return; }
+  ! is_paused "$1" || running=('(paused)')
   for server in tercetd dockerd varnishd haproxy postgres; do
     if runs "$1" "$server"; then running+=("$server"); fi
   done

@@ -48,8 +48,8 @@ class Visitor(http.client.HTTPConnection):
 
     def connect(self) -> None:
         address = lab.address(self.zone) if self.zone else resolve(stack.HOST)
-        connection = socket.create_connection((address, 443), timeout=0.5 if self.is_impatient else 5)
-        connection.settimeout(5)
+        connection = socket.create_connection((address, 443), timeout=0.5 if self.is_impatient else 15)
+        connection.settimeout(5 if self.is_impatient else 15)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if self.is_impatient:
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)

@@ -3,6 +3,7 @@
 import ctypes
 import json
 import os
+import re
 import subprocess
 import textwrap
 import time
@@ -19,6 +20,8 @@ SCRIPT = str(ROOT / "deploy/lab")
 DIRECTORY = Path(os.environ.get("TERCET_LAB", "/var/tmp/tercet-lab"))
 NAME = os.environ.get("TERCET_LAB_NAME", "tercet")
 DATA_ZONES = ("a", "b")
+# Values of TERCET_LAB_TOLERANCE. With the second, the lab sets nothing in the cluster.
+SHORTEST_TOLERANCE, DEFAULT_TOLERANCE = "600ms", "default"
 CLONE_NEWNET = 0x40000000
 
 
@@ -33,6 +36,17 @@ def address(zone: str) -> str:
 
 def other(zone: str) -> str:
     return "b" if zone == "a" else "a"
+
+
+def tolerance_seconds(tolerance: str | None = None) -> float:
+    """By default, of the tolerance that a new lab gets. Raises ValueError for one that a cluster would refuse."""
+    text = tolerance or os.environ.get("TERCET_LAB_TOLERANCE") or SHORTEST_TOLERANCE
+    if text == DEFAULT_TOLERANCE:
+        return 5
+    match = re.fullmatch(r"(\d+(?:\.\d+)?)(m?)s", text)
+    if not match or not 0.6 <= (seconds := float(match[1]) / (1000 if match[2] else 1)) <= 10:
+        raise ValueError(f"the tolerance is '{text}'; give a time from 600ms to 10s")
+    return seconds
 
 
 def program(name: str) -> str:

@@ -1,6 +1,7 @@
 """The Plone example's stack on the lab: its settings, images, deployment and state."""
 
 import json
+import math
 import os
 import secrets
 import shutil
@@ -73,6 +74,8 @@ def create_settings() -> None:
         **{name: issuer[name] for name in ("ACME_DIRECTORY", "ACME_AUTHORITY")},
         **{f"PLONE_{name}": secrets.token_hex(16) for name in passwords},
     }
+    if os.environ.get("TERCET_LAB_TOLERANCE") != lab.DEFAULT_TOLERANCE:
+        settings["PLONE_DB_TIMEOUT"] = str(math.ceil(2 * lab.tolerance_seconds()))
     SETTINGS.write_text("".join(f"export {name}={value}\n" for name, value in settings.items()))
 
 

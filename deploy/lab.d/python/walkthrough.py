@@ -1,6 +1,7 @@
 """The walk-through of deploy/quickstart --plone."""
 
 import json
+import os
 import sys
 from functools import partial
 
@@ -71,7 +72,10 @@ def walk() -> str:
 
 
 def main() -> None:
+    os.environ["TERCET_LAB_TOLERANCE"] = lab.SHORTEST_TOLERANCE
     stack.start()
+    step("A new cluster waits 5 s for a silent zone, because rented machines pause. This one fails over after 600 ms")
+    lab.show("exec", "c", "tercet", "cluster", "settings", f"tolerance={lab.SHORTEST_TOLERANCE}")
     lab.show("exec", "c", "tercet", "status")
     page = walk()
     step("Done. The site is running; look around:")
