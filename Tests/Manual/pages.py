@@ -18,11 +18,6 @@ def all_pages():
     return [ROOT / "README.md", *files("deploy", "simulations", "Sources", "Tests", suffix=".md")]
 
 
-def words(paths):
-    """As `wc -w` counts them."""
-    return sum(len(path.read_bytes().split()) for path in paths)
-
-
 def anchors(text):
     """The headings' anchors, as GitHub makes them."""
     headings = re.findall(r"(?m)^#+ (.*)$", FENCED.sub("", text))

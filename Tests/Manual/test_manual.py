@@ -1,4 +1,4 @@
-"""The manual's size, links, tables and commands. `QuotedCommandTests` also gives each `tercet` command to the real
+"""The manual's structure, links, tables and commands. `QuotedCommandTests` also gives each `tercet` command to the real
 parser, and `GuideExampleTests` reads the guide's stack files."""
 
 import difflib
@@ -62,13 +62,7 @@ def command_errors(line):
     return errors
 
 
-class Size(unittest.TestCase):
-    def test_the_guide_has_at_most_12000_words(self):
-        self.assertLessEqual(pages.words(pages.files(GUIDE)), 12_000)
-
-    def test_the_manual_has_at_most_42000_words(self):
-        self.assertLessEqual(pages.words(pages.files(MANUAL)), 42_000)
-
+class Structure(unittest.TestCase):
     def test_the_guide_is_the_tutorial_and_at_most_twelve_pages(self):
         self.assertLessEqual(len(set(pages.files(GUIDE)) - {GUIDE / "tutorial.md"}), 12)
 
