@@ -9,7 +9,8 @@ include "./tercet.vcl";
 probe ok {
   .url = "/ok";
   .interval = 1s;
-  .timeout = 1s;
+  # Twice the default tolerance: HAProxy holds the probe while the only task's zone is silent.
+  .timeout = 10s;
   .window = 3;
   .threshold = 2;
   .initial = 2;

@@ -59,7 +59,7 @@ services:
     init: true
     environment: &database
       # The names are those of x-databases, whatever DB_NAME and DB_USER say.
-      RELSTORAGE_DSN: host=db dbname=plone user=plone password='${DB_PASSWORD:?}' connect_timeout=2
+      RELSTORAGE_DSN: host=db dbname=plone user=plone password='${DB_PASSWORD:?}' connect_timeout=${PLONE_DB_TIMEOUT:-10}
     configs:
       - {source: upgrade-site, target: /upgrade_site.py}
     # The image's own check allows a start only 90 s, which is short beside a backend that has both zones' visitors.
@@ -119,11 +119,12 @@ x-databases:
     # Change it with `tercet deploy`, and then in the pipeline, which alone would change only the backends' copy.
     password: ${DB_PASSWORD:?}
     profile: relstorage
-    # Saves wait this long for a lost secondary. The default is 5s.
+    # Saves wait this long for a lost secondary, or for the tolerance if that is longer.
     relax_after: 1s
     # A backend that vanishes in the middle of a commit holds RelStorage's commit lock until its session ends.
     # The timeout also ends a paused reader; `tercet db dump` turns it off.
-    parameters: {tcp_keepalives_idle: 1, tcp_keepalives_count: 1, tcp_user_timeout: 2s}
+    # It is twice the cluster's tolerance, because TCP's backoff can double a silence.
+    parameters: {tcp_keepalives_idle: 1, tcp_user_timeout: "${PLONE_DB_TIMEOUT:-10}s"}
     # Nightly backups and a weekly restore drill. Both nodes mount this directory from a third machine.
     backup:
       repository: ${PLONE_BACKUPS:-/var/backups/tercet}

@@ -86,7 +86,7 @@ services:
   backend:
     image: example/plone-backend:${PLONE_VERSION:-1}
     environment: &zope
-      RELSTORAGE_DSN: &dsn host=db dbname=plone user=plone passfile=/run/secrets/pgpass connect_timeout=2
+      RELSTORAGE_DSN: &dsn host=db dbname=plone user=plone passfile=/run/secrets/pgpass connect_timeout=${PLONE_DB_TIMEOUT:-10}
       # Objects for each thread, pickles for the whole process, and files on disk.
       ZODB_CACHE_SIZE: 50000
       RELSTORAGE_CACHE_LOCAL_MB: 200
@@ -247,11 +247,12 @@ x-databases:
     service: db
     password_secret: db-password
     profile: relstorage
-    # Saves wait this long for a lost secondary, and are then on one disk until it is back. The default is 5s.
+    # Saves wait this long for a lost secondary, or for the tolerance if that is longer. They are then on one disk.
     relax_after: 1s
     # A backend that vanishes in the middle of a commit holds RelStorage's commit lock until its session ends.
     # The timeout also ends a paused reader; `tercet db dump` turns it off.
-    parameters: {tcp_keepalives_idle: 1, tcp_keepalives_count: 1, tcp_user_timeout: 2s}
+    # It is twice the cluster's tolerance, because TCP's backoff can double a silence.
+    parameters: {tcp_keepalives_idle: 1, tcp_user_timeout: "${PLONE_DB_TIMEOUT:-10}s"}
     # Nightly backups and a weekly restore drill. Both nodes mount this directory from a third machine.
     backup:
       repository: ${PLONE_BACKUPS:-/var/backups/tercet}

@@ -7,8 +7,8 @@ services:
   web:
     image: example/shop:${SHOP_VERSION:-1}
     environment:
-      # `db` leads to the primary, wherever it is.
-      DATABASE_URL: host=db dbname=shop user=shop password=${SHOP_PASSWORD:-shop} connect_timeout=5
+      # `db` leads to the primary, wherever it is. A new connection waits there during a failover.
+      DATABASE_URL: host=db dbname=shop user=shop password=${SHOP_PASSWORD:-shop} connect_timeout=10
       # The door of the zone that the container runs in.
       PURGE_URL: "http://{{.Node.Address}}:7480"
       ZONE: "{{.Node.Zone}}"
