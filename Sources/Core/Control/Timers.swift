@@ -12,7 +12,10 @@ enum Condition: Hashable, Comparable, Sendable {
 
   case healthy(TaskID)
   case notServing(TaskID)
+  case starting(TaskID)
   case failed(TaskID)
+  /// The task's replacement serves.
+  case replaced(TaskID)
   case done(TaskID)
   case jobTaskRunning(TaskID)
   /// A node does not reach any task of a service that a job observes.
@@ -27,6 +30,7 @@ enum Condition: Hashable, Comparable, Sendable {
   case rolloutComplete(ServiceName, to: UInt64)
 
   case primaryDown(database: String)
+  case primaryUnreached(database: String)
   case secondaryStarting(database: String)
   case secondaryMissing(database: String)
   /// A copy that has to catch up stays at these positions.
@@ -66,6 +70,7 @@ enum Condition: Hashable, Comparable, Sendable {
   case certificateOutdated(ServiceName)
 
   case cachesMoved
+  case toleranceLeased(replacedAt: UInt64)
 }
 
 /// Tracks how long conditions have held. A condition that is not checked during a whole pass has ended.
@@ -104,6 +109,9 @@ struct Timers: Hashable, Sendable {
     pass.wait(until: now + Duration(nanoseconds: duration.nanoseconds - held.nanoseconds))
     return false
   }
+
+  /// Whether the condition held in this pass or the one before. Asking does not prolong it.
+  func isRunning(_ condition: Condition) -> Bool { timers.has(condition) }
 
   mutating func forget(_ condition: Condition) { timers[condition] = nil }
 

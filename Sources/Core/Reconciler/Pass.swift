@@ -27,6 +27,8 @@ struct LocalFacts {
   var containers: [ContainerObservation]?
   /// The containers as they were before the engine stopped answering.
   var lastContainers: [ContainerObservation]?
+  /// See `UnhealthyTasks.avoided`.
+  var avoidedTasks: [TaskID] = []
   /// The tasks whose containers are being created.
   var launching: [TaskID] = []
   /// The tasks for which the node's network is set up.

@@ -155,7 +155,8 @@ actor Inventory {
       for try await (id, seen) in group { next[id] = seen }
     }
     seen = next
-    let present = next.values.map(\.observation)
+    let inspected = next.values.map(\.observation)
+    let present = await engine.archive?.recordHealth(of: inspected) ?? inspected
     let removed = started.filter { last in !present.contains { $0.task == last.task } }
     let observations = (present + removed).sorted { ($0.task, $0.container) < ($1.task, $1.container) }
     let oneOffs = engine.oneOffs(among: listed)

@@ -10,6 +10,7 @@ internal import Support
 /// - `TASK.json` is a `TaskRecord`, and `TASK.log` the end of the task's output. Both are encrypted,
 ///   because output may hold secrets.
 /// - `TASK.started` marks a task that must not start again, until the task is removed.
+/// - `TASK.healthy` marks a running task that has passed its health check. Docker keeps only the last five results.
 actor TaskArchive {
   /// For each slot, as in Swarm.
   static let tasksKept = 5
@@ -26,6 +27,7 @@ actor TaskArchive {
   private var logBytes: [TaskID: Int] = [:]
   /// The container's name and ID, separated by a space.
   private var started: [TaskID: String] = [:]
+  private var onceHealthy: Set<TaskID> = []
   /// The containers that this process is stopping: their exit is not a failure.
   private(set) var stopping: Set<String> = []
 
@@ -38,12 +40,15 @@ actor TaskArchive {
     self.logger = logger
     let files = FileManager.default
     var (records, logBytes, started) = ([TaskID: TaskRecord](), [TaskID: Int](), [TaskID: String]())
+    var onceHealthy: Set<TaskID> = []
     // Sorted, so that a record is read before its log.
     for name in ((try? files.contentsOfDirectory(atPath: directory)) ?? []).sorted() {
       let (path, parts) = ("\(directory)/\(name)", name.split(separator: ".").map(String.init))
       guard let task = Labels.taskID(parts.first) else { continue }
       if parts.last == "started" {
         started[task] = String(decoding: files.contents(atPath: path) ?? Data(), as: UTF8.self)
+      } else if parts.last == "healthy" {
+        onceHealthy.insert(task)
       } else if parts.last == "log", records[task] != nil {
         logBytes[task] = (try? files.attributesOfItem(atPath: path))?[.size] as? Int ?? 0
       } else if parts.last == "json", let data = Self.decrypt(path, with: key),
@@ -58,6 +63,31 @@ actor TaskArchive {
     self.records = records
     self.logBytes = logBytes
     self.started = started
+    self.onceHealthy = onceHealthy
+  }
+
+  // MARK: Tasks that were healthy
+
+  /// Takes all containers of the node, and returns them with `wasHealthy`.
+  func recordHealth(of containers: [ContainerObservation]) -> [ContainerObservation] {
+    let running = containers.filter { $0.condition == .running }
+    for task in onceHealthy.subtracting(running.map(\.task)) {
+      onceHealthy.remove(task)
+      unlink(path(task, "healthy"))
+    }
+    for container in running where container.health == .healthy && !onceHealthy.contains(container.task) {
+      onceHealthy.insert(container.task)
+      // It is not synchronized, because a crash of the machine ends the container too.
+      attempt("cannot save that a task is healthy") {
+        try createDirectory()
+        try Data().write(to: URL(fileURLWithPath: path(container.task, "healthy")))
+      }
+    }
+    return containers.map { container in
+      var container = container
+      container.wasHealthy = container.health == .unhealthy && onceHealthy.contains(container.task)
+      return container
+    }
   }
 
   // MARK: Tasks that start once
@@ -175,20 +205,22 @@ actor TaskArchive {
     return try? AES.GCM.open(AES.GCM.SealedBox(combined: data), using: key)
   }
 
+  private func createDirectory() throws {
+    guard !FileManager.default.fileExists(atPath: directory) else { return }
+    try FileManager.default.createDirectory(
+      atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+    try AtomicFile.synchronizeDirectory(of: directory)
+  }
+
   private func write(_ bytes: [UInt8], to path: String) throws {
-    if !FileManager.default.fileExists(atPath: directory) {
-      try FileManager.default.createDirectory(
-        atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-      try AtomicFile.synchronizeDirectory(of: directory)
-    }
+    try createDirectory()
     try AtomicFile(path).write(bytes, mode: 0o600)
   }
 
-  /// A task is replaced even if its end cannot be saved.
-  private func attempt(_ body: () throws -> Void) {
+  /// Tasks run and are replaced even if nothing can be saved.
+  private func attempt(_ failure: Logger.Message = "cannot save an ended task", _ body: () throws -> Void) {
     do { try body() } catch {
-      logger.warning(
-        "cannot save an ended task", metadata: ["directory": "\(directory)", "error": "\(error)"])
+      logger.warning(failure, metadata: ["directory": "\(directory)", "error": "\(error)"])
     }
   }
 }

@@ -263,22 +263,6 @@ struct PlacementTests {
     #expect(scene.reconcile() == [.health(node: "a1", .ready)])
   }
 
-  @Test("a lost node's task goes on, should the node be back, until what replaces it serves")
-  func lostForAMoment() {
-    var scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(.deploy(.replicated(2)))
-    scene.settle()
-    let old = scene.task(1)
-    scene.silence("a1")
-    scene.act(after: .seconds(2))
-    scene.act()
-    scene.speak("a1")
-    scene.act()
-    #expect(scene.reconcile() == [])
-    scene.phases[scene.task(1).id] = .serving
-    #expect(scene.reconcile() == [.assign(remove: [old.id], add: [])])
-  }
-
   @Test("a lost node's task stays in the log while there is nowhere else")
   func lostWithoutElsewhere() {
     var scene = Scene(nodes: ["a1"])

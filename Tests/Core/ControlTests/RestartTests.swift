@@ -29,7 +29,7 @@ struct RestartTests {
     #expect(scene.reconcile(after: .milliseconds(1)).added.map(\.attempt) == [2])
   }
 
-  @Test("an unhealthy task is replaced like a failed one")
+  @Test("a task that never passed its health check is replaced like a failed one")
   func unhealthy() {
     var scene = running()
     scene.phases[scene.task(1).id] = .unhealthy

@@ -10,6 +10,12 @@ struct Scene {
   var controllers = Controllers()
   /// The reported phases; a task that is missing here has not been reported.
   var phases = SortedMap<TaskID, TaskReport.Phase>()
+  /// The tasks that have passed their health check. Looked up only.
+  var onceHealthy: Set<TaskID> = []
+  /// The peers that each node reaches through the tunnel.
+  var reached = SortedMap<String, [String]>()
+  /// Of the nodes that lag behind the log.
+  var appliedIndexes = SortedMap<String, Index>()
   /// Containers of tasks that are no longer in the state, all on one node.
   var orphans: [TaskReport] = []
   /// Each node's observation of the database.
@@ -139,7 +145,7 @@ struct Scene {
   private func report(of node: Node) -> Report {
     var report = Report(
       description: node.description, process: processes[node.name] ?? 1,
-      sequence: lastSequence[node.name] ?? 1, appliedIndex: state.appliedIndex)
+      sequence: lastSequence[node.name] ?? 1, appliedIndex: appliedIndexes[node.name] ?? state.appliedIndex)
     report.images = images[node.name] ?? []
     (report.refusedImages, report.oneOffs) = (refusedImages[node.name] ?? [], oneOffs)
     report.ingresses = ingresses[node.name].map { [$0] } ?? []
@@ -149,7 +155,13 @@ struct Scene {
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {
       guard let phase = phases[task.id] else { continue }
-      report.tasks.append(TaskReport(task: task.id, name: task.containerName, phase: phase))
+      var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
+      seen.wasHealthy = phase == .unhealthy && onceHealthy.contains(task.id)
+      report.tasks.append(seen)
+    }
+    if let peers = reached[node.name] {
+      report.network = NetworkReport()
+      report.network?.reached = peers
     }
     if node.name == state.nodes.keys.first { report.tasks += orphans }
     if let database = databases[node.name] { report.databases = [database] }

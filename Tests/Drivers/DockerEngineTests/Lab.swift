@@ -72,9 +72,23 @@ final class Lab: Sendable {
   }
 
   /// Runs the watch while the body runs.
-  func watching(_ body: (Sightings) async throws -> Void) async throws {
+  func watching(_ body: (Sightings) async throws -> Void) async throws { try await watching(engine, body) }
+
+  /// Watches as a newly started daemon does, which keeps its memory of tasks in the directory.
+  func watching(archive directory: String, _ body: (Sightings) async throws -> Void) async throws {
+    let engine = DockerEngine(
+      socket: fixture.socket, cluster: cluster, node: "a", logger: Logger(label: "test"),
+      tasks: (directory, "secret"))
+    do { try await watching(engine, body) } catch {
+      try await engine.shutdown()
+      throw error
+    }
+    try await engine.shutdown()
+  }
+
+  private func watching(_ engine: DockerEngine, _ body: (Sightings) async throws -> Void) async throws {
     let sightings = Sightings()
-    let watch = _Concurrency.Task { [engine] in await engine.run { sightings.add($0) } }
+    let watch = _Concurrency.Task { await engine.run { sightings.add($0) } }
     do { try await body(sightings) } catch {
       watch.cancel()
       await watch.value

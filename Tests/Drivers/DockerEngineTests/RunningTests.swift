@@ -86,6 +86,37 @@ extension RealContainers {
       }
     }
 
+    @Test("a restarted driver knows which unhealthy containers were healthy, until they are removed")
+    func onceHealthy() async throws {
+      try await Lab.with { lab in
+        let (directory, mount) = try lab.shareDirectory()
+        let archive = "\(directory)/tasks"
+        let launches = (1...2).map { id in
+          lab.launch(id, "sleep 100") { template in
+            template.mounts = [mount]
+            template.healthcheck = Healthcheck(
+              test: ["CMD", "/bin/test", "-e", "/out/\(id)"], interval: .milliseconds(200), retries: 1)
+          }
+        }
+        try Data().write(to: URL(filePath: "\(directory)/1"))
+        try await lab.watching(archive: archive) { sightings in
+          for launch in launches { #expect(await lab.engine.perform(runTask: launch) == .done) }
+          try await sightings.wait(for: launches[0], "the check passes") { $0.health == .healthy }
+        }
+        try FileManager.default.removeItem(atPath: "\(directory)/1")
+        try await lab.watching(archive: archive) { sightings in
+          for (launch, wasHealthy) in zip(launches, [true, false]) {
+            let seen = try await sightings.wait(for: launch, "the check fails") { $0.health == .unhealthy }
+            #expect(seen.wasHealthy == wasHealthy)
+          }
+          #expect(await lab.remove(launches[0]) == .done)
+          try await eventually("the mark is gone") {
+            !FileManager.default.fileExists(atPath: "\(archive)/\(launches[0].task.id).healthy")
+          }
+        }
+      }
+    }
+
     /// All is looked at every ten seconds besides.
     @Test("every change to a container is seen at once, before the next full scan")
     func promptness() async throws {

@@ -158,6 +158,8 @@ import Testing
     scene.report(.preparing, on: "a")
     scene.report(.unhealthy, on: "b")
     #expect(try states() == ["preparing", "failed"])
+    scene.view.reports[1].report.tasks[0].isLastResort = true
+    #expect(try states() == ["preparing", "running"])
     scene.report(.serving, on: "b")
     scene.apply(.health(node: "b", .lost))
     #expect(try states() == ["preparing", "orphaned"])

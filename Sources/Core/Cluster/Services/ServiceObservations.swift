@@ -20,6 +20,8 @@ public struct ContainerObservation: Hashable, Sendable {
   public var container: String
   public var condition: Condition
   public var health: Health
+  /// It is unhealthy, and has passed its check before. The driver remembers that across restarts of `tercetd`.
+  public var wasHealthy = false
   /// Where the node reaches its ports; nil before it runs.
   public var address: String?
   /// Milliseconds since 1970 by the engine's clock; 0 before it ran.
@@ -100,10 +102,16 @@ public struct TaskReport: Hashable, Sendable {
   public var closedPorts: [Int] = []
   /// Docker's ID of the container; empty before it is created, and for an orphan.
   public var container = ""
+  /// It is unhealthy, and has passed its check before, so it may only be busy.
+  public var wasHealthy = false
+  /// It is unhealthy, and gets traffic because no other task of its service serves.
+  public var isLastResort = false
 
   public init(task: TaskID, name: String, phase: Phase) {
     self.task = task
     self.name = name
     self.phase = phase
   }
+
+  public var getsTraffic: Bool { phase == .serving || isLastResort }
 }

@@ -125,6 +125,12 @@ public struct ServiceState: Hashable, Sendable {
     if specification.template.ports.contains(where: { $0.mode == .host }) { policy.order = .stopFirst }
     return policy
   }
+
+  /// Whether an unhealthy task may keep running beside its replacement.
+  public var mayRunTwice: Bool {
+    !startsOnce && !needsPin && !specification.template.ports.contains { $0.mode == .host }
+      && (!hasLocalVolumes || replacement.order == .startFirst)
+  }
 }
 
 /// The progress of a change of a service's revision. Each step is committed, so that a new leader can

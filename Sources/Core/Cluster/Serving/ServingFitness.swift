@@ -65,7 +65,7 @@ extension Report {
   }
 
   public func serves(_ service: ServiceName) -> Bool {
-    containers(of: service).contains { $0.phase == .serving }
+    containers(of: service).contains(where: \.getsTraffic)
   }
 
   /// The node's own problems that count against its fitness. Caches have a health check of their own.

@@ -176,7 +176,7 @@ struct Scheduler {
     if node.availability == .drained, !returnNodes.contains(node.name) { return "is drained" }
     if input.reports[node.name]?.lacksEngine == true { return "has no container engine that answers" }
     // Not lost yet, but too quiet for a new task.
-    if input.silence(of: node.name) >= settings.nodeLostAfter.half { return "does not answer" }
+    if input.silence(of: node.name) >= settings.nodeHeardWithin { return "does not answer" }
     let placement = service.specification.placement
     if let constraint = placement.constraints.first(where: { !node.satisfies([$0]) }) {
       return "does not fit \(constraint)"
@@ -259,10 +259,6 @@ struct Scheduler {
       return (left.node, left.isNew, left.all, left.name) < (right.node, right.isNew, right.all, right.name)
     }
   }
-}
-
-extension Duration {
-  fileprivate var half: Duration { Duration(nanoseconds: nanoseconds / 2) }
 }
 
 /// Why no node can run a task.

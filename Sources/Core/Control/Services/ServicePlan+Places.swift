@@ -9,12 +9,7 @@ extension ServicePlan {
     let survivor = survivingSlot
     for place in places where survivor == nil || place.slot == survivor {
       let newest = place.tasks[place.tasks.count - 1]
-      // Time on a lost node counts as healthy: a reboot is not a failure of a task that had run for months.
-      if !newest.standing.isFailed { _ = timers.duration(of: .healthy(newest.task.id)) }
-      // The exception is a task that had failed before the node was lost.
-      if newest.standing == .lost, hadFailed(newest) {
-        _ = timers.duration(of: .failed(newest.task.id))
-      }
+      for entry in place.tasks { keepTimers(of: entry, &timers) }
       if isLeavingData(place) {
         drop(newest.task)
       } else if place.tasks.count > 1 {
@@ -25,6 +20,16 @@ extension ServicePlan {
     }
   }
 
+  private func keepTimers(of entry: Place.Entry, _ timers: inout Timers) {
+    // Time on a lost node counts as healthy: a reboot is not a failure of a task that had run for months.
+    if !entry.standing.isFailed || entry.mayRecover { _ = timers.duration(of: .healthy(entry.task.id)) }
+    // The exception is a task that had failed before the node was lost.
+    if entry.mayRecover || entry.standing == .lost && hadFailed(entry) {
+      _ = timers.duration(of: .failed(entry.task.id))
+    }
+    if entry.isStarting { _ = timers.duration(of: .starting(entry.task.id)) }
+  }
+
   /// Whether the node's last report showed the task as ended or unhealthy.
   private func hadFailed(_ entry: Place.Entry) -> Bool {
     switch entry.phase {
@@ -33,7 +38,7 @@ extension ServicePlan {
     }
   }
 
-  /// The newest task takes over from the older ones once it serves.
+  /// The newest task takes over from the older ones once it serves, unless one of them recovers first.
   private mutating func settleTakeover(
     _ place: Place, _ newest: Place.Entry, _ timers: inout Timers,
     _ pass: inout ControllerPass
@@ -54,6 +59,10 @@ extension ServicePlan {
     {
       return drop(newest.task)
     }
+    for old in older where hasRecovered(old, before: newest, timers) {
+      if !awaitsRecovery(of: newest, &timers, &pass) { drop(newest.task) }
+      return
+    }
     // While a rollout is paused the old revision keeps its places, so a task that moves one also takes over.
     let moves =
       newest.standing == .outdated && service.rollout?.isMoving != true
@@ -61,10 +70,12 @@ extension ServicePlan {
     let serves = (newest.standing.isServing || moves) && contribution(of: newest) == .serves
     switch newest.standing {
     case _ where serves:
-      for old in older where !staysForVisitors(old) { drop(old.task) }
+      for old in older where !staysForVisitors(old) && !awaitsRecovery(of: old, &timers, &pass) {
+        if !awaitsReturn(of: old, replacedBy: newest, &timers, &pass) { drop(old.task) }
+      }
     case .good,
       .outdated where moves:
-      for old in older where old.standing.isFailed { drop(old.task) }
+      dropFailed(older, &timers, &pass)
     case .abandoned(let message):
       let goesOn = policy.failureAction == .proceed && service.rollout?.isMoving == true
       guard !goesOn, older.contains(where: \.standing.holds) else {
@@ -90,8 +101,11 @@ extension ServicePlan {
         }
         drop(newest.task)
       } else {
-        for old in older where old.standing.isFailed { drop(old.task) }
-        replaceFailed(newest.task, message, in: place, &timers, &pass)
+        // An unhealthy task outlasts a replacement that never worked.
+        for old in older where old.standing.isFailed && (!old.mayRecover || newest.mayRecover) {
+          if !awaitsRecovery(of: old, &timers, &pass) { drop(old.task) }
+        }
+        replaceFailed(newest, message, in: place, &timers, &pass)
       }
     // A global service's place waits for its node, and is removed when the node is no longer eligible.
     case .lost where place.node != nil:
@@ -117,7 +131,9 @@ extension ServicePlan {
     case .unknown:
       break
     case .unreachable, .starting, .nothing:
-      if !holders.isEmpty || start(slot: place.slot, on: place.node, revision: service.revision, &pass) {
+      if !holders.isEmpty || older.contains(where: \.mayRecover)
+        || start(slot: place.slot, on: place.node, revision: service.revision, &pass)
+      {
         drop(newest.task)
       }
     }
@@ -132,7 +148,7 @@ extension ServicePlan {
       break
     case .failed(let message):
       noteSetback(of: task)
-      replaceFailed(task, message, in: place, &timers, &pass)
+      replaceFailed(entry, message, in: place, &timers, &pass)
     case .lost:
       // A global task waits for its node, and is recreated there if it is outdated by then. Any other task
       // moves to another node if one fits.
@@ -177,8 +193,10 @@ extension ServicePlan {
   }
 
   private mutating func replaceFailed(
-    _ task: Task, _ message: String, in place: Place, _ timers: inout Timers, _ pass: inout ControllerPass
+    _ entry: Place.Entry, _ message: String, in place: Place, _ timers: inout Timers,
+    _ pass: inout ControllerPass
   ) {
+    let task = entry.task
     if let node = place.node, !takes(node) {
       // The node is no longer eligible for the global service.
       drop(task)
@@ -205,8 +223,10 @@ extension ServicePlan {
       !wasSeen && (task.attempt <= limit || timers.hasHeld(.failed(task.id), for: window, &pass))
     let isAtLimit = limit > 0 && task.attempt >= limit && !isRare && !isTried
     let failsAgain = task.attempt > 0 && window > .zero && !ranLongEnough && wasSeen
+    // Beside a task that still runs, only the new revision can take over during a rollout.
     let isHopeless =
-      (failsAgain || isAtLimit) && service.rollout?.isMoving == true
+      (failsAgain || isAtLimit || entry.mayRecover && service.mayRunTwice && policy.order == .startFirst)
+      && service.rollout?.isMoving == true
       && input.state.volumeSplit(of: name) == nil
     let revision = isHopeless ? service.revision : revision(inPlaceOf: task)
     // Rare failures must not exhaust the limit, or a new leader could not tell the slot from an abandoned
@@ -220,9 +240,9 @@ extension ServicePlan {
         subject: "\(name)")
       return
     }
-    scheduler.release(task)
-    guard start(slot: task.slot, on: place.node, revision: revision, attempt: attempt, &pass) else { return }
-    remove.append(task.id)
+    guard startReplacement(for: entry, in: place, revision: revision, attempt: attempt, &timers, &pass) else {
+      return
+    }
     // A node's fault counts against neither the rollout nor the restart limit while another node takes the task.
     let last = add.count - 1
     if scheduler.isFailing(task.node, for: name), !scheduler.isFailing(add[last].node, for: name),

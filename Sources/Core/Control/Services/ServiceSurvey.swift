@@ -21,7 +21,8 @@ final class ServiceSurvey: Sendable {
     for (position, task) in tasks.enumerated() {
       let entry = Place.Entry(
         task, at: position, phase: index.phase(of: task),
-        standing: index.standing(of: task, in: service, pinnedTo: pinnedNode))
+        standing: index.standing(of: task, in: service, pinnedTo: pinnedNode),
+        wasHealthy: index.onceHealthy.contains(task.id))
       // The tasks come by slot.
       let last = places.last?.slot == task.slot ? places.count - 1 : nil
       let known = isGlobal ? places.firstIndex { $0.slot == task.slot && $0.node == task.node } : last
@@ -45,9 +46,12 @@ struct Place {
     let position: Int
     let phase: TaskReport.Phase?
     let standing: Standing
+    /// It has failed only its health check, which it passed before.
+    let mayRecover: Bool
 
-    init(_ task: Task, at position: Int, phase: TaskReport.Phase?, standing: Standing) {
+    init(_ task: Task, at position: Int, phase: TaskReport.Phase?, standing: Standing, wasHealthy: Bool) {
       (self.task, self.position, self.phase, self.standing) = (task, position, phase, standing)
+      mayRecover = wasHealthy && phase == .unhealthy && standing.isFailed
     }
   }
 

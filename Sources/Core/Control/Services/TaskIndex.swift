@@ -9,6 +9,8 @@ final class TaskIndex: Sendable {
   let engineless: [String]
   /// The running containers without a task.
   let orphans: [(node: String, container: String)]
+  /// See `TaskReport.wasHealthy`. Looked up only.
+  let onceHealthy: Set<TaskID>
   /// As reported by each task's own node; by `TaskLayout.positions`.
   private let phases: [TaskReport.Phase?]
 
@@ -17,16 +19,20 @@ final class TaskIndex: Sendable {
     let (tasks, positions) = (layout.tasks, layout.positions)
     var phases: [TaskReport.Phase?] = tasks.map { _ in nil }
     var orphans: [(node: String, container: String)] = []
+    var onceHealthy: Set<TaskID> = []
     for (node, reports) in reported {
       for seen in reports {
         if let position = positions[seen.task] {
-          if tasks[position].node == node { phases[position] = seen.phase }
+          guard tasks[position].node == node else { continue }
+          phases[position] = seen.phase
+          if seen.wasHealthy { onceHealthy.insert(seen.task) }
         } else if !seen.phase.hasEnded {
           orphans.append((node, seen.name))
         }
       }
     }
     (self.layout, self.engineless, self.orphans, self.phases) = (layout, engineless, orphans, phases)
+    self.onceHealthy = onceHealthy
   }
 
   /// An index in which no node has reported.

@@ -108,10 +108,11 @@ struct NetworkReconciler: Sendable {
       let host = attachment.node
       let isDesired = state.tasks[task]?.isDone == false
       if host == node {
-        let isHealthy = containers?.contains { $0.task == task && $0.isHealthy } ?? true
+        let isHealthy =
+          containers?.contains { $0.task == task && $0.getsTraffic(avoiding: facts.avoidedTasks) } ?? true
         health.append(!isHealthy ? .down : isDesired ? .healthy : .uncertain)
       } else if isDesired, state.nodes[host]?.health == .ready,
-        network.reportedTasks[host]?.contains(where: { $0.task == task && $0.phase == .serving }) ?? true
+        network.reportedTasks[host]?.contains(where: { $0.task == task && $0.getsTraffic }) ?? true
       {
         health.append(.healthy)
       } else {
@@ -127,7 +128,7 @@ struct NetworkReconciler: Sendable {
     else {
       return true
     }
-    return report.tasks.contains { $0.task == task && ($0.phase == .serving || $0.phase == .healthy) }
+    return report.tasks.contains { $0.task == task && ($0.getsTraffic || $0.phase == .healthy) }
   }
 
   private mutating func diagnose(

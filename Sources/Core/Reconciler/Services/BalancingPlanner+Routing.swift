@@ -23,7 +23,8 @@ extension BalancingPlanner {
         network.route(stack, purger.service.name).map {
           .init(name: $0.name, address: $0.address, stack: stack)
         }
-      }, probe: .init(address: network.servicePool.subnet.probeServiceAddress, server: subnet.probeAddress))
+      }, probe: .init(address: network.servicePool.subnet.probeServiceAddress, server: subnet.probeAddress),
+      tolerance: state.settings.tolerance)
   }
 
   private func route(to name: ServiceName, _ network: ClusterNetwork) -> ServiceRouting.ServiceRoute? {

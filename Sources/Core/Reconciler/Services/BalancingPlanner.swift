@@ -5,7 +5,7 @@ import Raft
 struct BalancingPlanner: Equatable, Sendable {
   let node: String
   let excerpt: SharedExcerpt
-  /// The node's healthy containers.
+  /// The node's healthy containers, and those of last resort.
   let containers: [ContainerObservation]
   /// Those that must keep serving without a task.
   let orphans: ServiceReconciler.Orphans
@@ -55,7 +55,7 @@ struct BalancingPlanner: Equatable, Sendable {
     }
   }
 
-  /// The node's healthy containers of a service, by age. Those of old revisions use their own target port.
+  /// The node's servers of a service, by age. Those of old revisions use their own target port.
   func servers(of name: ServiceName, at published: Port, ofRevision: (UInt64) -> Port?) -> [Balancing.Server]
   {
     containers.compactMap { container in

@@ -8,9 +8,10 @@ extension ServiceReconciler {
     guard excerpt.state.nodes[node]?.description.runsBalancer == true, !attempts.isBusy(.balancer) else {
       return
     }
+    let candidates = TrafficCandidates(containers: containers ?? [], avoided: unhealthy.avoided)
     let planner = BalancingPlanner(
       node: node, excerpt: excerpt,
-      containers: healthyContainers.stableValue(for: containers ?? []) { $0.filter(\.isHealthy) },
+      containers: balancedContainers.stableValue(for: candidates, \.chosen),
       orphans: needed,
       orphansWithTraffic: serversWithTraffic(of: needed, excerpt.state))
     var next = balancings.stableValue(for: planner, \.balancing)
@@ -54,6 +55,14 @@ extension ServiceReconciler {
     }
     return servers
   }
+}
+
+/// Derives the containers that get traffic.
+struct TrafficCandidates: Equatable, Sendable {
+  let containers: [ContainerObservation]
+  let avoided: [TaskID]
+
+  var chosen: [ContainerObservation] { containers.filter { $0.getsTraffic(avoiding: avoided) } }
 }
 
 extension Balancing {

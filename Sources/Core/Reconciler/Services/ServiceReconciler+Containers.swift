@@ -36,7 +36,8 @@ extension ServiceReconciler {
       if runsBalancer, mayHaveTraffic(container.task, at: now) { continue }
       let grace = gracePeriods[container.task] ?? .seconds(10)
       if runsBalancer, !drained.has(container.task) {
-        desired.append(.drainTask(container.task, containerName: container.name, timeout: grace))
+        let limit = drainLimit(of: container, grace: grace, state)
+        desired.append(.drainTask(container.task, containerName: container.name, timeout: limit))
       } else {
         desired.append(.removeTask(container.task, containerName: container.name, stopGracePeriod: grace))
       }
@@ -77,7 +78,7 @@ extension ServiceReconciler {
     return now - since < Self.balancerPatience
   }
 
-  /// Whether a `stop-first` task has to wait for the container that it replaces. The leader replaces an unhealthy task
+  /// Whether a `stop-first` task has to wait for the container that it replaces. The leader replaces such a task
   /// in one step, so only the node can keep the two from writing to a volume at once.
   ///
   /// One of several replicas waits only for its own slot: retained orphans serve until enough successors do,
@@ -136,7 +137,8 @@ extension ServiceReconciler {
       namesContainers: state.featureLevel >= .reportsContainers,
       runsBalancer: state.nodes[node]?.description.runsBalancer == true,
       attached: state.network?.attachments.keys ?? [], serving: balancer?.serving,
-      tolerated: closedPorts.tolerated)
+      tolerated: closedPorts.tolerated,
+      avoided: state.featureLevel >= .skipsUnknownFields ? unhealthy.avoided : nil)
     var reports = ownReports.stableValue(for: reporter, \.reports)
     guard let containers else { return reports }
     let count = reports.count

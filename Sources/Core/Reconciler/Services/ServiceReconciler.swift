@@ -28,6 +28,7 @@ struct ServiceReconciler: Sendable {
   var undesiredElsewhere = SortedMap<TaskID, Index>()
   var hasSeenContainers = false
   var closedPorts = ClosedPorts()
+  var unhealthy = UnhealthyTasks()
   /// Images of the containers that are here or were lately, with when that was: they need not be pulled.
   var images = SortedMap<String, Instant>()
   /// The results of prefetching images.
@@ -43,7 +44,7 @@ struct ServiceReconciler: Sendable {
 
   // MARK: Derived
   private var ownTaskLists = Memo<OwnTask.Source, [OwnTask]>()
-  var healthyContainers = Memo<[ContainerObservation], [ContainerObservation]>()
+  var balancedContainers = Memo<TrafficCandidates, [ContainerObservation]>()
   var balancings = Memo<BalancingPlanner, Balancing>()
   private var servedRoutes = Memo<ServedRoutes, [UInt64]>()
   var ownReports = Memo<TaskReporter, [TaskReport]>()
@@ -87,6 +88,7 @@ struct ServiceReconciler: Sendable {
   func share(_ facts: inout LocalFacts) {
     facts.containers = containers
     facts.lastContainers = lastContainers
+    facts.avoidedTasks = unhealthy.avoided
     (facts.balancing, facts.isBalancerDown) = (balancing, isUnavailable("balancer"))
     facts.launching = attempts.compactMapUnderWay {
       if case .runTask(let launch) = $0 { launch.task.id } else { nil }
@@ -143,6 +145,7 @@ extension ServiceReconciler: ResourceReconciler {
     forgetFaults(state, at: now)
     noteOrphans(state, wasAway: pass.wasAway, at: now)
     noteClosedPorts(pass, state)
+    noteUnhealthyTasks(pass, state)
     if !awaitsBalancer(state, at: now) {
       let needed = orphansNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
       balance(pass.excerpt, with: needed, &desired)

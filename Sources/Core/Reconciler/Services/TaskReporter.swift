@@ -17,6 +17,8 @@ struct TaskReporter: Equatable, Sendable {
   let serving: [String]?
   /// See `ClosedPorts.tolerated`.
   let tolerated: [String]
+  /// See `UnhealthyTasks.avoided`. Nil if the feature level does not allow the fields about such tasks.
+  let avoided: [TaskID]?
 
   /// By task.
   var reports: [TaskReport] {
@@ -25,6 +27,9 @@ struct TaskReporter: Equatable, Sendable {
       var report = TaskReport(task: own.id, name: own.containerName, phase: phase(of: own, container))
       if container?.isHealthy == true { report.closedPorts = closedPorts[own.id] ?? [] }
       if namesContainers { report.container = container?.container ?? "" }
+      if let avoided, container?.mayRecover == true, report.phase == .unhealthy {
+        (report.wasHealthy, report.isLastResort) = (true, !avoided.contains(own.id))
+      }
       return report
     }
   }

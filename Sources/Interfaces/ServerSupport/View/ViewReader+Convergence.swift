@@ -8,9 +8,13 @@ extension ViewReader {
   /// ready according to a fresh report, no other task remains or is stopping, and no rollout is in progress.
   func isConverged(_ name: ServiceName, _ service: ServiceState) -> Bool {
     // A global service's task stays assigned to a lost node, and a finished task stays where it ran. Neither
-    // counts on a node where no task is desired.
-    let tasks = state.tasks(of: name).filter { task in
-      guard case .global = service.specification.mode, let node = state.nodes[task.node] else { return true }
+    // counts on a node where no task is desired. Nor does a replaced task that is kept in case its lost node returns.
+    let all = state.tasks(of: name)
+    let tasks = all.filter { task in
+      guard let node = state.nodes[task.node] else { return true }
+      guard case .global = service.specification.mode else {
+        return node.health == .ready || !all.contains { $0.slot == task.slot && $0.id > task.id }
+      }
       let isDesired = node.takesTasks && node.satisfies(service.specification.placement.constraints)
       return node.health == .ready && (!task.isDone || isDesired)
     }

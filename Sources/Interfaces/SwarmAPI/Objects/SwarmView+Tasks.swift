@@ -118,8 +118,8 @@ extension SwarmView {
   /// that its node is lost.
   func status(of task: Task) -> (state: TaskState, error: String?) {
     let report = self.report(on: task.node)
-    let phase = report?.tasks.first { $0.task == task.id }?.phase
-    switch phase {
+    let seen = report?.tasks.first { $0.task == task.id }
+    switch seen?.phase {
     case .ended(true, _): return (.complete, nil)
     case .ended(false, let message): return (.failed, ContainerObservation.withoutOutput(message))
     case _ where task.isDone: return (task.hasFailed ? .failed : .complete, nil)
@@ -130,6 +130,7 @@ extension SwarmView {
     case .preparing: return (.preparing, nil)
     case .starting: return (.starting, nil)
     case .healthy, .serving: return (.running, nil)
+    case .unhealthy where seen?.isLastResort == true: return (.running, nil)
     case .unhealthy: return (.failed, "the health check fails")
     }
   }
