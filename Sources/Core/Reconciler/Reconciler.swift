@@ -187,7 +187,9 @@ package struct Reconciler: Sendable {
     if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
     report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.all(on: report.description.name) + hostProblems + slowness
+    report.problems = problems.all(on: report.description.name) + hostProblems
+    // An older manager would take the advice for a fault, and fail `tercet status --check`.
+    if state.featureLevel >= .storesSettings { report.problems += slowness }
   }
 
   /// Whether this process has configured the load balancer, and it answers.
