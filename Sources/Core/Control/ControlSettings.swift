@@ -49,6 +49,11 @@ public struct ControlSettings: Hashable, Sendable {
 
   public init() {}
 
+  /// The time between the suspicion of a node and its failover.
+  var suspicionLasts: Duration {
+    Duration(nanoseconds: databaseFailoverAfter.nanoseconds - suspectAfter.nanoseconds)
+  }
+
   /// Adapts a node's configured settings, which suit the shortest tolerance, to that of the cluster.
   public func tolerating(_ tolerance: Tolerance) -> ControlSettings {
     var result = self

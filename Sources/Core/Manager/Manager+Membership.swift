@@ -182,7 +182,7 @@ extension Manager {
     // A leader that has only just begun to lead or to listen cannot tell yet who is silent.
     guard let old = begun.change.removing, membership.voters.contains(old),
       let since = leading?.since, let waitsSince = leading?.membershipWaitsSince,
-      now - max(since, contact.listeningSince) >= configuration.control.nodeLostAfter
+      now - max(since, contact.runningSince) >= configuration.control.nodeLostAfter
     else { return false }
     let hasWaited = waitsSince != .never && now - waitsSince >= configuration.control.nodeLostAfter
     return hasWaited || refusal(of: begun.change, at: now) != nil

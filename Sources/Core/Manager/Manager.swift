@@ -170,6 +170,7 @@ public struct Manager: Sendable {
     let patience = min(configuration.control.nodeLostAfter, configuration.control.databaseFailoverAfter)
     let gap = now - contact.lastStep
     if gap * 2 > patience {
+      contact.runningSince = now
       // If every short stall restarted a long tolerance, a busy leader would never fail over.
       if gap * 2 > min(control.nodeLostAfter, control.databaseFailoverAfter) { contact.listeningSince = now }
       // Until the next deadline it had no reason to wake up.
@@ -195,8 +196,7 @@ public struct Manager: Sendable {
     confirm(at: now)
     renewLeases(at: now, into: &effects)
     // Entries committed during a pause of this process arrive shortly after it resumes.
-    let awake = now - max(contact.listeningSince, contact.awakeSince)
-    if raft.isCurrent, !isAway(at: now), awake >= configuration.control.nodeLostAfter {
+    if raft.isCurrent, !isAway(at: now), now - contact.runningSince >= configuration.control.nodeLostAfter {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
     }
     if snapshots.isRestDue(configuration, at: now) { snapshot(at: now, into: &effects) }

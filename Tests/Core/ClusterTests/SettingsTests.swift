@@ -70,7 +70,7 @@ struct SettingsTests {
   func withoutManager() { #expect(fenced(.standard, exposed: 20_000..<24_000) == nil) }
 
   @Test("a standby that is still listed after a pause does not begin the tolerance again")
-  func pause() { #expect(fenced(.standard, paused: 100..<20_000, exposed: 20_100..<60_000) == 20_500) }
+  func pause() { #expect(fenced(.standard, paused: 100..<20_000, exposed: 20_300..<60_000) == 20_700) }
 
   @Test("an ingress tolerates silence, but not a later holder", arguments: [false, true])
   func ingress(isReplaced: Bool) throws {

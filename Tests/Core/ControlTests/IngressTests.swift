@@ -49,6 +49,18 @@ struct IngressControllerTests {
     #expect(ingress?.holder == "b1")
   }
 
+  @Test("a holder whose manager is away keeps it through a tolerated silence of its guard")
+  mutating func toleratedWithoutManager() {
+    scene.accept(.settings(.tolerance(.standard)))
+    run(seconds: 2) { $1.hearsHolder = true }
+    scene.silence("a1")
+    run(seconds: 8) { $1.hearsHolder = true }
+    run(seconds: 4)
+    #expect(ingress?.holder == "a1")
+    run(seconds: 1)
+    #expect(ingress?.holder == "b1")
+  }
+
   /// Lets each holder in turn seem unable for `seconds`, and counts the moves.
   private mutating func flap(times: Int, seconds: Int) -> Int {
     var moves = 0

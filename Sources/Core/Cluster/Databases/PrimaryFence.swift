@@ -14,11 +14,14 @@ public struct PrimaryFence: Hashable, Sendable {
   private static let reconnectTime = Duration.milliseconds(500)
   /// A longer gap between two steps means that the machine was paused.
   private static let longestStep = Duration.seconds(1)
+  /// For so long after a pause, the server may still list a standby that has been promoted.
+  private static let staleListLasts = Duration.milliseconds(2_500)
 
   /// That of the last lease. A new fence has the shortest, which is always safe.
   private var tolerance = Tolerance.shortest
   private var renewedAt: Instant
   private var lastStep: Instant
+  private var resumedAt: Instant?
   /// The end of the second proof.
   private var followedUntil: Instant
 
@@ -32,14 +35,14 @@ public struct PrimaryFence: Hashable, Sendable {
   /// - Parameter isExposed: whether commits are set to wait for a standby that is not connected. It is called
   ///   only once the lease is `renewalCounts` old.
   public mutating func rejectsClients(at now: Instant, isExposed: () -> Bool) -> Bool {
+    if now - lastStep > Self.longestStep { resumedAt = now }
+    lastStep = now
     let age = now - renewedAt
     if age < Self.renewalCounts || !isExposed() {
-      // Just after a pause, the server may still list a standby that has long been promoted.
-      let wasPaused = now - lastStep > Self.longestStep
+      let wasPaused = resumedAt.map { now - $0 < Self.staleListLasts } ?? false
       let proofLasts = wasPaused ? Self.reconnectTime : tolerance.extending(Self.reconnectTime)
       followedUntil = max(followedUntil, now + proofLasts)
     }
-    lastStep = now
     return age >= tolerance.lease && now >= followedUntil
   }
 }

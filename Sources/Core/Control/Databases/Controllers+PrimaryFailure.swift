@@ -12,10 +12,9 @@ extension Controllers {
     let silence = input.silenceAsLeader(of: primary)
     let isSilent = silence >= settings.databaseFailoverAfter
     // The secondary's probe fails at the first delay, and the server gets the same time as its manager.
-    let rest = Duration(
-      nanoseconds: settings.databaseFailoverAfter.nanoseconds - settings.suspectAfter.nanoseconds)
     let isUnreached =
-      follower?.reachesPrimary != true && timers.hasHeld(.primaryUnreached(database: name), for: rest, &pass)
+      follower?.reachesPrimary != true
+      && timers.hasHeld(.primaryUnreached(database: name), for: settings.suspicionLasts, &pass)
     // Only the manager is away, as in an upgrade.
     if isSilent, !isUnreached {
       if input.state.nodes[primary]?.isRemovedManager == true { return .primaryManagerLost }

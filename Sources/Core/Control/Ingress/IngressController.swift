@@ -128,14 +128,14 @@ extension Controllers {
     var isReached: Bool { fitness.grade < .withoutOutside }
   }
 
-  private func condition(
+  private mutating func condition(
     of holder: String, _ stack: String, _ ingress: IngressState, _ judge: ServingJudge,
     _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> HolderCondition {
     // Only the manager is away, as in an upgrade.
-    var isHeard: Bool {
+    let isHeard =
       reports(on: stack, input).contains { $0.hearsHolder && $0.generation == ingress.generation }
-    }
+      || !timers.hasHeld(.ingressUnheard(stack: stack), for: settings.suspicionLasts, &pass)
     let silence = input.silenceAsLeader(of: holder)
     guard silence < settings.databaseFailoverAfter, let node = input.state.nodes[holder] else {
       // The other guards hear it too if only its link to the leader is cut, and the primary may be at this end.

@@ -7,8 +7,10 @@ struct Contact: Sendable {
   var heard = SortedMap<String, Instant>()
   /// The feature level that each other manager last announced.
   var levels = SortedMap<NodeID, UnderstoodLevel>()
-  /// Silence counts from here at the earliest: the start, or the end of a pause of this process.
+  /// Silence counts from here at the earliest: the start, or the end of a pause of half the tolerance.
   var listeningSince: Instant
+  /// Likewise, but also for a pause that is short beside the tolerance.
+  var runningSince: Instant
   /// Likewise, but only a late step counts as a pause: without heartbeats a manager idles between its reports.
   var awakeSince: Instant
   var lastStep: Instant
@@ -29,6 +31,7 @@ struct Contact: Sendable {
 
   init(at now: Instant) {
     listeningSince = now
+    runningSince = now
     awakeSince = now
     lastStep = now
     confirmedAt = now

@@ -143,7 +143,7 @@ extension Manager {
       $0.id != configuration.id && voters.contains($0.id) && now - $0.lastHeard < timeout.lowerBound
     }
     return raft.isCurrent && (heard + 1) * 2 > voters.count
-      && now - contact.listeningSince >= timeout.upperBound
+      && now - contact.runningSince >= timeout.upperBound
   }
 }
 
