@@ -53,6 +53,8 @@ struct Explore: AsyncParsableCommand {
     for (name, count) in covered.rows {
       console.line("\(name): \(count.completed) completed, \(count.hit) hit")
     }
+    console.line(
+      "tolerated faults: \(covered.tolerated.faults) in \(covered.tolerated.runs) of \(covered.runs) runs")
     guard !covered.gaps.isEmpty else { return }
     console.line(
       """

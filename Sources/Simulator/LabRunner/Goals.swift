@@ -31,7 +31,8 @@ final class Goals {
   var members: [Zone] { Zone.allCases.filter { faults?.wiped.contains($0) != true } }
 
   private func status(at zone: Zone) -> Status? {
-    guard faults.map({ $0.runsManager(zone) && !$0.has(.paused, zone) }) ?? true else { return nil }
+    guard faults.map({ $0.runsManager(zone) && !$0.has(.paused, zone) && !$0.has(.frozen, zone) }) ?? true
+    else { return nil }
     return api.status(at: zone)
   }
 

@@ -60,6 +60,8 @@ package final class LabPlayer {
   private let options: LabOptions
   private var lab: Lab?
   private var plone: PloneWorkload?
+  /// Those of the last scenario, one of which the kept lab has.
+  private var tolerances: Set<Duration> = []
   private var growth = Growth()
   /// When the lab's first scenario began.
   private var labBegan: Double?
@@ -135,6 +137,8 @@ package final class LabPlayer {
   private func setUp(_ scenario: Scenario, seed: UInt64, progress: @escaping (Trace.Line) -> Void)
     throws(Finding) -> LabRun
   {
+    if tolerances != [scenario.tolerances[0]], let failure = close() { throw failure }
+    tolerances = Set(scenario.tolerances)
     let lab = if let lab { lab } else { try startLab(for: scenario) }
     let workload: any Workload
     if options.isPlone {
@@ -150,6 +154,7 @@ package final class LabPlayer {
 
   private func startLab(for scenario: Scenario) throws(Finding) -> Lab {
     var settings = ["TERCET_LAB_IN_MEMORY": "yes", "TERCET_LAB_SMALL_DISKS": "yes"]
+    settings["TERCET_LAB_TOLERANCE"] = "\(scenario.tolerances[0].milliseconds)ms"
     if !options.isPlone {
       // The simulator's default.
       var rebalance = 5

@@ -113,6 +113,9 @@ extension LabRun {
     let database = workload.stack(clients.desired.withLock { $0.release }).databases.first
     // With an outside probe, a primary waits until that could have failed.
     limits.relaxAfter = max(database?.relaxAfter?.inSeconds ?? .infinity, lab.layout.hasOutside ? 3.5 : 0)
+    // Managers that begin cold found a new cluster.
+    let tolerances = scenario.tolerances + (scenario.start == .cold ? [Tolerance.standard.duration] : [])
+    limits.extraTolerance = tolerances.map { Tolerance($0).extending(.zero).inSeconds }.max() ?? 0
     return ClientChecks(history: history, limits: limits)
   }
 

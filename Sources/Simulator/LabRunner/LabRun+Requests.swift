@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import Foundation
+import Raft
 import Simulation
 import Synchronization
 
@@ -29,6 +30,7 @@ extension LabRun {
       return [clients.deployment { ($0.image, $0.order, $0.isMisconfigured) = (image, order, false) }]
     case .scale(let replicas): return [clients.scaling(to: replicas)]
     case .promote: return [clients.promotion]
+    case .tolerance(let time): return [Request(.setTolerance(milliseconds: UInt32(time.milliseconds)))]
     case .takeOver(let target): return faults.zones(target).map { .takeOver(workload.login.name, on: $0) }
     case .drain(let target): return faults.zones(target).map { .setDrained(true, $0) }
     case .evacuate(let target): return faults.zones(target).map(Request.evacuate)

@@ -30,6 +30,9 @@ extension Scenario {
     if isPlone, start == .cold {
       refuse("begin", "with --plone the site is deployed before the scenario begins")
     }
+    for case .tolerance in settings where start == .cold {
+      refuse("set", with: "tolerance", "real managers that begin cold have the default tolerance")
+    }
     for setting in settings where !setting.isPossibleOnLab(isPlone: isPlone) {
       let reason = setting.isPossibleOnLab(isPlone: false) ? "the Plone example has" : "real managers have"
       refuse("set", with: setting.text.prefix { $0 != " " }, "\(reason) no setting `\(setting.text)`")
@@ -92,7 +95,7 @@ extension LinkQuality {
 extension Scenario.ScenarioSetting {
   func isPossibleOnLab(isPlone: Bool) -> Bool {
     switch self {
-    case .network, .probe, .program(.newer): true
+    case .network, .probe, .tolerance, .program(.newer): true
     case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .rebalanceAfter, .stacks, .ingress, .proxy:
       !isPlone
     default: false

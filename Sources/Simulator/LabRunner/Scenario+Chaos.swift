@@ -6,7 +6,7 @@ extension Scenario {
   package static func chaos(seed: UInt64, isPlone: Bool) -> Scenario? {
     // Real operations take about twice as long as their models.
     let limits = Limits(
-      nodes: Scenario(name: "").nodes, pace: 2, setting: { $0.isPossibleOnLab(isPlone: isPlone) },
+      nodes: Scenario(name: "").nodes, pace: 2, setting: { $0.isDrawnOnLab(isPlone: isPlone) },
       incident: { $0.isDrawnOnLab(isPlone: isPlone) })
     var scenario = Scenario.drawn(seed: seed, within: limits)
     scenario.name = "chaos-\(seed)"
@@ -72,6 +72,13 @@ extension Scenario {
   }
 }
 
+extension Scenario.ScenarioSetting {
+  fileprivate func isDrawnOnLab(isPlone: Bool) -> Bool {
+    // Another tolerance takes a new lab, and the check of growth needs an old one.
+    if case .tolerance = self { !isPlone } else { isPossibleOnLab(isPlone: isPlone) }
+  }
+}
+
 extension Incident {
   fileprivate var transfersData: Bool {
     switch self {
@@ -95,6 +102,8 @@ extension Incident {
     case .docker(_, .healthy), .varnish(_, .healthy), .haproxy(_, .healthy): false
     // Six backends do not fit on a small machine, and Solr's data cannot leave its node.
     case .operate(.scale, _) where isPlone, .operate(.forget, _) where isPlone: false
+    // The next scenario would need a new lab.
+    case .operate(.tolerance, _) where isPlone: false
     default: obstacleOnLab(isPlone: isPlone) == nil
     }
   }

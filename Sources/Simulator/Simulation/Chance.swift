@@ -23,6 +23,7 @@ public struct Chance: Hashable, Sendable {
     case walFlush, walReplay, walTear
     case overtaken
     case work
+    case reconnection
   }
 
   /// 64 random bits for a key.

@@ -47,6 +47,21 @@ struct LabScenarioTests {
       ])
   }
 
+  @Test("real zones freeze and change their tolerance, but have no spikes, slow starts or slow disks")
+  func slowness() throws {
+    let text = """
+      scenario x v1
+      nodes m1@a m2@b m3@c
+      set tolerance 5s
+      set healthcheck plone
+      at 1s freeze a; thaw a; tolerance 600ms
+      at 2s spike all 5s
+      at 3s docker a slow-start 5s
+      at 4s disk all latency 600ms
+      """
+    #expect(try Scenario(parsing: text, file: "x").obstaclesOnLab(text: text).map(\.line) == [4, 6, 7, 8])
+  }
+
   @Test("the list of Tests/System/chaos has at least thirty files, and all can run")
   func list() throws {
     let names = try String(

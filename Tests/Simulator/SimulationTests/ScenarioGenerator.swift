@@ -38,7 +38,8 @@ struct ScenarioGenerator {
   private mutating func settings() -> [Scenario.ScenarioSetting] {
     some([
       .rebalanceAfter(duration()), .transferAfter(duration()), .snapshotEntries(1 + below(500)),
-      .entriesKept(below(500)), .relaxAfter(chance(2) ? nil : duration()), .replicas(below(9)),
+      .entriesKept(below(500)), .relaxAfter(chance(2) ? nil : duration()), .replicas(below(9)), .ploneCheck,
+      .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }
 
@@ -98,7 +99,7 @@ struct ScenarioGenerator {
   private mutating func incident() -> Incident {
     let (one, other) = ends()
     let target = target()
-    switch below(32) {
+    switch below(36) {
     case 0: return .cut(one, other, direction())
     case 1: return .isolate(target)
     case 2: return .healLink(one, other)
@@ -128,6 +129,10 @@ struct ScenarioGenerator {
     case 24: return .restore(target)
     case 28: return .haproxy(target, pick(BalancerFault.allCases))
     case 29: return .clients(target, pick(ClientFault.allCases))
+    case 32: return .freeze(target)
+    case 33: return .thaw(target)
+    case 34: return .spike(target, duration())
+    case 35: return .diskLatency(target, duration())
     case 30: return .snapshot(target)
     case 31: return .revert(target, pick(RevertScope.allCases))
     default: return .operate(operation(), via: chance(2) ? nil : self.target())
@@ -135,7 +140,10 @@ struct ScenarioGenerator {
   }
 
   private mutating func engineFault() -> EngineFault {
-    pick([.down, .up, .slow(duration()), .failing, .halfDone, .answersTwice, .full, .prune, .healthy])
+    pick([
+      .down, .up, .slow(duration()), .slowStart(duration()), .failing, .halfDone, .answersTwice, .full,
+      .prune, .healthy,
+    ])
   }
 
   private mutating func operation() -> Operation {
@@ -143,7 +151,7 @@ struct ScenarioGenerator {
       .deploy(image: "shop:2", order: chance(2) ? .startFirst : .stopFirst), .scale(below(1_001)), .promote,
       .purge(path: "/news?page=\(below(9))", pages: chance(2) ? nil : 1 + below(9_999)), .drain(target()),
       .activate(target()), .forget(target()), .replace(target()), .add(target()), .remove(target()),
-      .takeOver(target()),
+      .takeOver(target()), .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }
 

@@ -57,7 +57,9 @@ extension ClientChecks {
       let serving = history.observations.last { $0.time <= silence.lowerBound }?.serving ?? Zone.data
       let excess = limit.excess(in: silence) { fault, zone, time in
         let database = limits.needsDatabase ? databaseSeconds(fault, in: zone, at: time, operations) : 0
-        return max(database, serving.allSatisfy { $0 == zone } ? limits.taskStart : Self.takeover)
+        return max(
+          database,
+          serving.allSatisfy { $0 == zone } ? limits.taskStart + limits.extraTolerance : Self.takeover)
       }
       guard let excess else { continue }
       return Finding(
@@ -106,16 +108,17 @@ extension ClientChecks {
     guard zone.hasData, let cause = fault.cause, cause != .server else { return Self.takeover }
     if operations.contains(where: { $0.lasts(at: time) }) { return max(Self.abandonment, limits.relaxAfter) }
     let primary = acknowledged.filter { $0.answered <= time }.max { $0.answered < $1.answered }?.zone
+    let afterSilence = Self.takeover + limits.extraTolerance
     switch cause {
     case .manager, .internet, .server: return Self.takeover
-    case _ where zone != primary: return max(Self.takeover, limits.relaxAfter)
-    case .power: return Self.takeover
+    case _ where zone != primary: return max(afterSilence, limits.relaxAfter)
+    case .power, .frozen: return afterSilence
     case .postgresCrashed: return 5 + Self.takeover
     case .postgresHung: return 10 + Self.takeover
     case .link:
       // Unless the primary is cut off in every direction, it may be the secondary that is given up.
       let cuts = history.disturbances.count { $0.cause == .link && $0.lasts(at: time) }
-      return cuts >= 4 ? Self.takeover : max(Self.takeover, limits.relaxAfter)
+      return cuts >= 4 ? afterSilence : max(afterSilence, limits.relaxAfter)
     }
   }
 

@@ -14,6 +14,8 @@ struct ClientChecks {
     var needsDatabase: Bool
     /// The seconds that commits wait for a lost secondary; infinite for `never`.
     var relaxAfter = 5.0
+    /// The seconds by which the run's longest tolerance exceeds the shortest one.
+    var extraTolerance = 0.0
   }
 
   /// The lab's `purge.maximumStalenessSeconds`, and two seconds for the reports that carry it.

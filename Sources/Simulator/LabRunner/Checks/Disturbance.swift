@@ -15,7 +15,7 @@ struct Disturbance: Codable, Sendable {
 
   /// The kinds of fault that the manual gives different times for.
   enum Cause: String, Codable {
-    case power, link, manager, internet
+    case power, frozen, link, manager, internet
     case postgresCrashed, postgresHung
     /// A container, Docker, HAProxy or Varnish.
     case server

@@ -6,7 +6,7 @@ import Simulation
 final class Faults {
   /// A fault that lasts until something ends it.
   enum Kind: Hashable {
-    case power, manager, paused, managerDisk, docker, haproxy, varnish, internet
+    case power, frozen, manager, paused, managerDisk, docker, haproxy, varnish, internet
     /// The power is back, and the servers are not ready yet.
     case booting
     case postgresFrozen, postgresOverloaded, postgresDisk
@@ -16,7 +16,7 @@ final class Faults {
     /// Whether requests to the web service may fail. The others concern only managers, databases and purges.
     var affectsWeb: Bool {
       switch self {
-      case .power, .booting, .docker, .haproxy, .internet, .cut, .quality: true
+      case .power, .frozen, .booting, .docker, .haproxy, .internet, .cut, .quality: true
       default: false
       }
     }
@@ -24,6 +24,7 @@ final class Faults {
     var cause: Disturbance.Cause {
       switch self {
       case .power, .booting: .power
+      case .frozen: .frozen
       case .manager, .paused, .managerDisk: .manager
       case .docker, .haproxy, .varnish: .server
       case .internet: .internet
@@ -66,8 +67,8 @@ final class Faults {
 
   func has(_ kind: Kind, _ zone: Zone) -> Bool { open[Fault(zone: zone, kind: kind)] != nil }
 
-  /// Whether it has power and has finished booting.
-  func isUp(_ zone: Zone) -> Bool { !has(.power, zone) && transitions[zone] == nil }
+  /// Whether it has power, has finished booting, and is not frozen.
+  func isUp(_ zone: Zone) -> Bool { !has(.power, zone) && !has(.frozen, zone) && transitions[zone] == nil }
 
   func runsManager(_ zone: Zone) -> Bool { observer.manager(zone).isRunning }
 
@@ -127,7 +128,9 @@ final class Faults {
     for zone in Zone.allCases { try finishTransition(zone) }
   }
 
+  /// It also thaws the zone, because a frozen one would not answer the next command.
   private func finishTransition(_ zone: Zone) throws(Finding) {
+    try thaw([zone])
     try transitions.removeValue(forKey: zone)?.wait(seconds: 180)
     end(.booting, zone)
   }
@@ -149,6 +152,9 @@ final class Faults {
     case .start(let target): return try each(zones(target).filter { !runsManager($0) }, start)
     case .pause(let target): return try pause(zones(target).filter { runsManager($0) && !has(.paused, $0) })
     case .resume(let target): return try resume(zones(target))
+    case .freeze(let target):
+      return try freeze(zones(target).filter { !has(.power, $0) && !has(.frozen, $0) })
+    case .thaw(let target): return try thaw(zones(target))
     case .reboot(let target, let down): return try powerOff(zones(target), for: down.inSeconds)
     case .powerOff(let target): return try powerOff(zones(target), for: nil)
     case .wipe(let target):
@@ -200,6 +206,7 @@ final class Faults {
   }
 
   private func restore(_ zones: [Zone]) throws(Finding) -> Bool {
+    try thaw(zones)
     try heal(links(zones, Zone.allCases, .bothWays))
     try end(.internet, in: zones) { ["outside", "heal", $0] }
     try end(.managerDisk, in: zones) { ["free", $0, "manager"] }
@@ -253,8 +260,26 @@ final class Faults {
 
   @discardableResult
   private func resume(_ zones: [Zone]) throws(Finding) -> Bool {
+    try thaw(zones.filter { has(.paused, $0) })
     for zone in zones where has(.paused, zone) { observer.note(.resumed, in: zone) }
     return try end(.paused, in: zones) { ["manager", $0, "resume"] }
+  }
+
+  private func freeze(_ zones: [Zone]) throws(Finding) -> Bool {
+    guard !zones.isEmpty else { return false }
+    lastKilled = zones
+    for zone in zones { try finishTransition(zone) }
+    try begin(.frozen, in: zones) { ["pause", $0] }
+    for zone in zones where runsManager(zone) { observer.note(.paused, in: zone) }
+    return true
+  }
+
+  @discardableResult
+  private func thaw(_ zones: [Zone]) throws(Finding) -> Bool {
+    for zone in zones where has(.frozen, zone) && runsManager(zone) && !has(.paused, zone) {
+      observer.note(.resumed, in: zone)
+    }
+    return try end(.frozen, in: zones) { ["resume", $0] }
   }
 
   /// Returns when the zones' processes are being killed; `deploy/lab` goes on to clean up.

@@ -57,7 +57,7 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case promoteOnce = "promote-at-most-once"
   /// A driver never carries out a step of an earlier epoch.
   case fencesRise = "fences-rise"
-  /// A replaced primary rejects clients within 3 s, whatever becomes of its manager.
+  /// A replaced primary rejects clients within the tolerance and 2.5 s of its cut, whatever becomes of its manager.
   case replacedPrimaryFenced = "replaced-primary-fenced"
   /// A switchover stops no primary while its successor's replay stands still.
   case switchoversAwaitReplay = "switchovers-await-replay"
@@ -96,6 +96,11 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case noStalePage = "no-stale-page"
   /// No container that serves is removed when too few others do.
   case rolloutKeepsMinimum = "rollout-keeps-minimum"
+  /// A fault that ends a second before the tolerance stops no healthy container, closes no session, and moves neither a
+  /// primary nor the ingress.
+  case shortFaultsDoNoHarm = "short-faults-do-no-harm"
+  /// Neither a silence nor a spike stops a task before its replacement serves, or takes the traffic from all tasks.
+  case tasksStayUntilReplaced = "tasks-stay-until-replaced"
   /// A node whose drain has finished runs no serving container and no primary, and does not lead.
   case drainedNodeIsIdle = "drained-node-is-idle"
   /// No node begins work that it knows to be done.

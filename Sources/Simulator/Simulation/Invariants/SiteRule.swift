@@ -61,7 +61,7 @@ extension ClusterSimulation {
       if all == cuts, open?.isBinding == true, site.troubledAt < since, site.ambiguousAt < since {
         bound = max(Self.servedAfterCutWithin, patience + .seconds(5))
       }
-      if now - since > bound {
+      if isOverdue(since: since, bound: bound) {
         violate(
           .siteIsServed,
           "\(machines[index].name) could have served the site for \((now - since).milliseconds / 1_000) s, but \(shortfall)"
@@ -136,20 +136,24 @@ extension ClusterSimulation {
 
   private func isFaultless(_ index: Int, _ state: State) -> Bool {
     let machine = machines[index]
-    guard isAwake(index), !machine.disk.isStalled, !machine.disk.isFull, !machine.disk.isSlow else {
-      return false
-    }
+    guard isAwake(index), !machine.disk.hasFault else { return false }
     // The request to admit a new manager may have been lost, and only an operator repeats it.
     guard machine.predecessor == nil || state.managers.joined[machine.id] != nil else { return false }
     guard machine.node.runsContainers else { return true }
-    let (engine, balancer) = (machine.containers, machine.balancer)
+    return state.nodes[machine.name]?.availability == .active && !machine.hasServiceFault
+      && machine.containers.startTime == .zero
+  }
+}
+
+extension Machine {
+  /// Whether its uplink, its firewall, its engine, its load balancer or one of its servers has a fault.
+  var hasServiceFault: Bool {
     let faults = [
-      state.nodes[machine.name]?.availability != .active, !machine.uplink.isUp,
-      machine.network.fault != .healthy,
-      engine.isDown, engine.isFailing, engine.isHalfDone, engine.isFull, engine.extraTime > .zero,
-      balancer.isDown, balancer.isFailing, balancer.isHalfDone, balancer.isSlow,
+      !uplink.isUp, network.fault != .healthy, containers.isDown, containers.isFailing, containers.isHalfDone,
+      containers.isFull, containers.extraTime > .zero, balancer.isDown, balancer.isFailing,
+      balancer.isHalfDone, balancer.isSlow,
     ]
-    return !faults.contains(true) && !machine.databases.values.contains(where: \.hasFault)
+    return faults.contains(true) || databases.values.contains(where: \.hasFault)
   }
 }
 

@@ -12,6 +12,7 @@ extension ClusterSimulation {
   public mutating func submit(_ intent: Intent, to index: Int, request: RequestID? = nil) -> UInt64 {
     let token = drawToken(at: index)
     counters[.intents] += 1
+    noteForHarmRule(intent)
     calls[token]?.write = intent.write
     calls[token]?.intent = intent
     if case .forget(let node) = intent { forgottenNodes.insert(node) }

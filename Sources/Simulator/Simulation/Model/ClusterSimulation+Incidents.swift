@@ -10,7 +10,9 @@ extension ClusterSimulation {
   @discardableResult
   public mutating func inject(_ incident: Incident) -> Bool {
     trace?.note(now, nil, .befell(incident))
+    noteForHarmRule(before: incident)
     guard carryOut(incident) else { return false }
+    noteForHarmRule(after: incident)
     if incident.isFault {
       counters[.faults] += 1
       faults[incident.kind, default: 0] += 1
@@ -46,11 +48,13 @@ extension ClusterSimulation {
         simulation.switchOn(index)
       }
     case .pause(let target):
-      return bringDown(eligible(target) { $0.process != nil && !$0.isPaused }) { simulation, index in
-        simulation.machines[index].isPaused = true
+      return bringDown(eligible(target) { $0.process != nil && !$0.isManagerPaused }) { simulation, index in
+        simulation.machines[index].isManagerPaused = true
         simulation.trace?.note(simulation.now, index, .paused)
       }
-    case .resume(let target): return each(eligible(target) { $0.isPaused }) { $0.resume($1) }
+    case .resume(let target): return each(eligible(target) { $0.isManagerPaused }) { $0.resume($1) }
+    case .freeze(let target): return bringDown(eligible(target) { $0.isOn && !$0.isFrozen }) { $0.freeze($1) }
+    case .thaw(let target): return each(eligible(target) { $0.isFrozen }) { $0.thaw($1) }
     case .reboot(let target, let down):
       return bringDown(eligible(target) { $0.isOn }) { simulation, index in
         simulation.disturbedAt = simulation.now + down
@@ -76,6 +80,7 @@ extension ClusterSimulation {
       return each(eligible(target, isOther)) { $0.install(program, on: $1) }
     case .disk(let target, let fault):
       return each(eligible(target) { $0.isAffected(by: fault) }) { $0.injectDiskFault($1, fault) }
+    case .diskLatency(let target, let latency): return each(target) { $0.machines[$1].disk.latency = latency }
     case .clockJump(let target, let ahead):
       return each(target) { simulation, index in
         simulation.machines[index].clock.jump(ahead, at: simulation.now)
@@ -99,6 +104,7 @@ extension ClusterSimulation {
       disturbedAt = now
       counters[.crashes] += 1
       return true
+    case .spike(let target, let work): return spike(work, on: machines(target))
     case .image(let image, let nature):
       images[image] = nature
       return true
@@ -131,7 +137,9 @@ extension ClusterSimulation {
   /// Ends all lasting faults on a machine.
   private mutating func restore(_ index: Int) {
     _ = healAll([index])
-    releaseDisk(index)
+    thaw(index)
+    injectDiskFault(index, .release)
+    machines[index].containers.emptyQueues()
     machines[index].disk.isFull = false
     if machines[index].hasHalted { kill(index, keeping: 0) }
     setDrift(0, of: index)
@@ -176,13 +184,13 @@ extension ClusterSimulation {
   }
 
   private mutating func mend(_ from: Int, _ to: Int) {
-    network.mend(from: from, to: to)
+    network.mend(from: from, to: to, at: now)
     trace?.note(now, from, .mended(to: to))
   }
 
   private mutating func heal(_ from: Int, _ to: Int) {
     endFlapping(between: from, and: to)
-    network.heal(from: from, to: to)
+    network.heal(from: from, to: to, at: now)
     trace?.note(now, from, .mended(to: to))
   }
 
@@ -266,6 +274,7 @@ extension ClusterSimulation {
     case .stall: machines[index].disk.isStalled = true
     case .slow: machines[index].disk.isSlow = true
     case .release:
+      machines[index].disk.latency = .zero
       machines[index].disk.isSlow = false
       releaseDisk(index)
     case .fill: machines[index].disk.isFull = true
@@ -290,6 +299,7 @@ extension ClusterSimulation {
     case .down: machines[index].containers.isDown = true
     case .up: machines[index].containers.isDown = false
     case .slow(let time): machines[index].containers.extraTime = time
+    case .slowStart(let time): machines[index].containers.startTime = time
     case .failing: machines[index].containers.isFailing = true
     case .halfDone: machines[index].containers.isHalfDone = true
     case .answersTwice: machines[index].containers.answersTwice = true
@@ -301,6 +311,9 @@ extension ClusterSimulation {
       let observed = isCurrent ? machines[index].lastObservations.containers ?? nil : nil
       machines[index].containers.prune(among: observed ?? [])
     case .healthy:
+      for (task, health) in machines[index].containers.endSlowStarts() {
+        schedule(.health(machine: index, task, health), after: ContainerModel.usualStartTime)
+      }
       machines[index].containers.extraTime = .zero
       machines[index].containers.isFailing = false
       machines[index].containers.isHalfDone = false
@@ -390,6 +403,8 @@ extension ClusterSimulation {
 
   /// Submits an operation; returns the requests' tokens, or none if no manager runs to take it.
   mutating func operate(_ operation: Operation, via target: Target?) -> [UInt64] {
+    // It ends containers, and no manager is asked.
+    if case .volume(.delete, _, _) = operation { excuse([.services]) }
     let candidates = machines(target ?? .all).filter { machines[$0].process != nil }
     guard let index = candidates.first else { return [] }
     switch operation {
@@ -407,6 +422,7 @@ extension ClusterSimulation {
           to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
+    case .tolerance(let time): return [submit(.settings(.tolerance(Tolerance(time))), to: index)]
     case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]
     case .restart: return [submit(.restart(ExampleStack.web), to: index)]
     case .promote: return [submit(.promote(database: ExampleStack.database), to: index)]
@@ -479,7 +495,7 @@ extension Machine {
     switch fault {
     case .stall: !disk.isStalled
     case .slow: !disk.isSlow
-    case .release: disk.isStalled || disk.isSlow
+    case .release: disk.isStalled || disk.isSlow || disk.latency > .zero
     case .fill: !disk.isFull
     case .free: disk.isFull
     case .corrupt: !disk.isDamaged

@@ -8,6 +8,7 @@ extension ClusterSimulation {
   /// Starts a machine's manager from what is on its disk, unless it runs or the machine has no power.
   public mutating func start(_ index: Int) {
     guard machines[index].process == nil, machines[index].isOn else { return }
+    thaw(index)
     guard let restored = machines[index].disk.open() else {
       counters[.halts] += 1
       trace?.note(now, index, .halted("the log on disk is damaged"))
@@ -30,7 +31,7 @@ extension ClusterSimulation {
     machines[index].refused = []
     machines[index].containers.recallPruned()
     machines[index].process = Process(manager: manager)
-    machines[index].isPaused = false
+    machines[index].isManagerPaused = false
     trace?.note(now, index, .started)
     invariants.started(index, manager, from: restored)
     if invariants.isSound { invariants.stepped(index, manager, effects, bringsReport: false, at: now) }
@@ -50,8 +51,9 @@ extension ClusterSimulation {
     machines[index].disk.end(keeping: kept)
     machines[index].process = nil
     for name in databaseNames { losses[name].known[index] = nil }
+    for name in machines[index].databases.keys { machines[index].databases[name]?.fenceCount = 0 }
     machines[index].mailbox = []
-    machines[index].isPaused = false
+    machines[index].isManagerPaused = false
     machines[index].wakeNumber += 1
     machines[index].wake = .never
     invariants.ended(machines[index].id, keeping: kept)
@@ -65,6 +67,13 @@ extension ClusterSimulation {
     for other in machines.indices where other != index && network.connects(index, other) {
       schedule(
         .disconnected(machine: other, from: machines[index].id), after: network.delay(from: index, to: other))
+    }
+  }
+
+  /// Managers give up a silent connection, so that they need not wait for TCP's retransmissions.
+  mutating func dropSilentConnections() {
+    for (from, to) in network.takeSilentLinks(at: now) {
+      schedule(.disconnected(machine: from, from: machines[to].id), after: .zero)
     }
   }
 
@@ -93,6 +102,7 @@ extension ClusterSimulation {
     if !invariants.isSound, let broken = invariants.violation { violate(broken) }
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.read({ $0.state }) {
       if volumes.isActive { noteVolumes(in: state) }
+      tolerances.note(state.settings.toleranceInForce, at: now)
       checkCron(in: state)
       checkCertificates(in: state)
       checkAddresses(in: state)
@@ -140,6 +150,7 @@ extension ClusterSimulation {
         checkStateIsNotOlder(on: index)
         begin(action, id, on: index, life: life)
       case .event(let event):
+        if event.kind == .fenced { counters[.fenceEvents] += 1 }
         // The trace already has each failed action.
         if event.kind != .actionFailed { trace?.note(now, index, .said(event.description)) }
       case .halted(let reason):
@@ -149,8 +160,8 @@ extension ClusterSimulation {
       case .assertionFailed(let invariant):
         violate(.assertionsHold, "on \(machines[index].name), this is false: \(invariant)")
       case .managers(_, let removed): machines[index].refused = removed
-      case .renewLease(let database): renewLease(of: database, on: index)
-      case .renewIngressLease: renewIngressLease(on: index)
+      case .renewLease(let database, let tolerance): renewLease(of: database, tolerance, on: index)
+      case .renewIngressLease(let tolerance): renewIngressLease(tolerance, on: index)
       case .configureDrivers(let settings):
         machines[index].process?.drivers = settings
         setHold(settings.hold, on: index)
@@ -240,8 +251,8 @@ extension ClusterSimulation {
     let drawn = Duration.microseconds(150 + Int(chance.below(300, .write, UInt64(index), number)))
     let isLong = machines[index].disk.isSlow && number.isMultiple(of: 100)
     let time = isLong ? drawn + .milliseconds(700) : drawn
-    let due = max(machines[index].disk.busyUntil, now) + time
-    machines[index].disk.busyUntil = due
+    let now = now
+    let due = machines[index].disk.enqueueWrite(taking: time, at: now)
     schedule(.stored(machine: index, life: machines[index].life), after: due - now)
   }
 
@@ -276,9 +287,14 @@ extension ClusterSimulation {
   // MARK: Pause, power
 
   mutating func resume(_ index: Int) {
-    guard machines[index].isPaused else { return }
-    machines[index].isPaused = false
+    guard machines[index].isManagerPaused else { return }
+    machines[index].isManagerPaused = false
     trace?.note(now, index, .resumed)
+    readMailbox(of: index)
+  }
+
+  mutating func readMailbox(of index: Int) {
+    guard !machines[index].isPaused else { return }
     let mailbox = machines[index].mailbox
     machines[index].mailbox = []
     machines[index].wake = .never
@@ -289,6 +305,7 @@ extension ClusterSimulation {
   mutating func powerOff(_ index: Int) {
     machines[index].isOn = false
     kill(index, keeping: 0)
+    thaw(index)
     machines[index].containers.losePower()
     machines[index].cache.restart()
     for name in machines[index].databases.keys {
@@ -296,6 +313,7 @@ extension ClusterSimulation {
     }
     machines[index].disk.isStalled = false
     machines[index].disk.isSlow = false
+    machines[index].disk.latency = .zero
     machines[index].balancer.losePower()
     machines[index].network.losePower()
     machines[index].ingress = IngressModel()

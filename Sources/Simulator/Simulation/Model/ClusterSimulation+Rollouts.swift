@@ -39,23 +39,22 @@ extension ClusterSimulation {
     }
     guard !taken.isEmpty else { return }
     var left = 0
-    // The newest desired task, by slot.
-    var successors: [Substring: TaskID] = [:]
+    // The slots in which a desired task goes on serving.
+    var filled: [Substring] = []
     for place in machines.indices {
       let balancing = machines[place].balancer.balancing
       let then = if place == index, case .balance(let desired) = action { desired } else { balancing }
       for container in machines[place].containers.running
-      where container.isHealthy && container.isOfWeb && !taken.contains(container) {
-        guard then.has(container.task) else { continue }
+      where container.isOfWeb && !taken.contains(container) {
+        // A spike takes a task out of service whatever the rollout does.
+        if machines[place].containers.isOverloaded(container) { left += 1 }
+        guard container.isHealthy, then.has(container.task) else { continue }
         left += 1
-        if state.tasks.has(container.task) {
-          let known = successors[container.slotName]
-          successors[container.slotName] = max(container.task, known ?? container.task)
-        }
+        if state.tasks.has(container.task) { filled.append(container.slotName) }
       }
     }
-    // A task whose slot has a serving successor may always be removed, however few others there are.
-    guard !taken.allSatisfy({ $0.task < successors[$0.slotName] ?? $0.task }) else { return }
+    // A task may always give way to its successor or to a recovered original, however few others there are.
+    guard !taken.allSatisfy({ filled.contains($0.slotName) }) else { return }
     // A removal may have been decided when fewer were required.
     let required = invariants.fewestRequired(since: recently)
     if left < required {
@@ -78,7 +77,7 @@ extension Action {
 }
 
 extension ContainerObservation {
-  fileprivate var isOfWeb: Bool { name.hasPrefix("example_web.") }
+  var isOfWeb: Bool { name.hasPrefix("example_web.") }
 
   /// Its name without the task's identity: service and slot.
   fileprivate var slotName: Substring { name.prefix(upTo: name.lastIndex(of: ".") ?? name.endIndex) }

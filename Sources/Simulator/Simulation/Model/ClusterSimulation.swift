@@ -42,6 +42,11 @@ public struct ClusterSimulation: Sendable {
   /// The site's databases, the example's first.
   var databaseNames = [ExampleStack.database]
   @Indirect var site = SiteRule()
+  var harm = HarmRule()
+  var sessions: [Session] = []
+  var tolerances = ToleranceHistory()
+  /// Whether `web` has the health check of the Plone example.
+  var hasPloneCheck = false
   /// Whether the example stack has an ingress by now.
   var hasIngress = false
   var ingress = IngressRule()
@@ -269,6 +274,11 @@ public struct ClusterSimulation: Sendable {
     }
     if now >= operations.nextSample { sampleOperations() }
     if now >= statusRule.nextCheck { checkStatus() }
+    if now >= harm.nextSample {
+      sampleHarm()
+      dropSilentConnections()
+    }
+    if let host = event.host, machines[host].isFrozen { return machines[host].postponed.append(event) }
     switch event {
     case .wake(let index, let number):
       guard machines[index].wakeNumber == number else { return }
@@ -289,6 +299,7 @@ public struct ClusterSimulation: Sendable {
       tell(result, of: action, id, on: index, life: life)
     case .observe(let index):
       step(index, .wallClock(milliseconds: wallMilliseconds(of: index)))
+      runHealthChecks(on: index)
       observe(index)
       observeNetwork(on: index)
       probeOutside(on: index)

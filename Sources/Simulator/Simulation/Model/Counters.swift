@@ -81,6 +81,15 @@ extension Scenario.Measure.Counter {
     case .recoveries: 51
     case .batches: 52
     case .jointRestores: 53
+    case .stops: 54
+    case .overloadedTasks: 55
+    case .droppedQueues: 56
+    case .closedDatabaseSessions: 57
+    case .closedServiceSessions: 58
+    case .toleratedFaults: 59
+    case .tolerance: 60
+    case .fenceEvents: 61
+    case .originalStops: 62
     }
   }
 }

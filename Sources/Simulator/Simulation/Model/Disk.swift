@@ -9,7 +9,10 @@ struct Disk: Sendable {
   private(set) var waiting: [Write] = []
   var isStalled = false
   var isSlow = false
+  /// Every sync takes this much longer.
+  var latency = Duration.zero
   var isFull = false
+  var hasFault: Bool { isStalled || isSlow || isFull || latency > .zero }
   private(set) var isDamaged = false
   /// Changes when the directory is lost.
   private(set) var incarnation: Incarnation
@@ -19,6 +22,8 @@ struct Disk: Sendable {
   var isLost: Bool { isUnrecognized || isDamaged }
   /// When the last write that was begun ends.
   var busyUntil = Instant.origin
+  /// When the sync of that write begins.
+  private var lastSyncAt = Instant.origin
   private(set) var begun: UInt64 = 0
   private(set) var truncations = 0
   /// The applied index at the manager's latest action. Only the checks read it.
@@ -36,6 +41,16 @@ struct Disk: Sendable {
   mutating func begin(_ write: Write) {
     waiting.append(write)
     begun += 1
+  }
+
+  /// Returns when the write ends. As in `LogStore`, the writes that wait for a sync share the next one.
+  mutating func enqueueWrite(taking time: Duration, at now: Instant) -> Instant {
+    if lastSyncAt < now || busyUntil <= now {
+      lastSyncAt = max(busyUntil, now)
+      busyUntil = lastSyncAt + latency
+    }
+    busyUntil = busyUntil + time
+    return busyUntil
   }
 
   /// The oldest write is on disk now.

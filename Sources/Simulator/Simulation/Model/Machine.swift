@@ -20,8 +20,12 @@ public struct Machine: Sendable {
   var life = 0
   /// Whether it has power.
   var isOn = true
-  /// The manager's process is frozen; its inputs wait in the mailbox.
-  var isPaused = false
+  /// The whole machine stands still, and its events are postponed.
+  var isFrozen = false
+  var postponed: [ClusterSimulation.Event] = []
+  var isManagerPaused = false
+  /// The manager does not run for either reason; its inputs wait in the mailbox.
+  var isPaused: Bool { isManagerPaused || isFrozen }
   var mailbox: [Manager.Input] = []
   /// The manager's status after its last step; meaningless while none runs.
   var status = ManagerStatus()

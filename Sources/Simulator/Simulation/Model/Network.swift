@@ -4,13 +4,19 @@ import Raft
 struct Network: Sendable {
   private struct Link: Sendable {
     var quality = LinkQuality.usual
-    var cuts = 0
+    var isCut = false
+    var frozenEnds = 0
+    var isOpen: Bool { !isCut && frozenEnds == 0 }
+    /// After a cut, messages wait until then for a new connection.
+    var reconnectedAt = Instant.origin
     /// Messages sent before this time are held until then.
     var cloggedUntil = Instant.origin
     var sent: UInt64 = 0
     /// Rises when the link is cut, which loses the messages in flight.
     var epoch: UInt64 = 0
     var cutSince = Instant.never
+    /// The last epoch in which the sender gave up its connection.
+    var abandonedEpoch: UInt64 = 0
   }
 
   /// Longer frames get lost, as they do between managers (`Peers.Limits.frameBytes`).
@@ -20,6 +26,8 @@ struct Network: Sendable {
   private let count: Int
   private var links: [Link]
   private(set) var lost = 0
+  /// The longest that managers take to notice that a link works again.
+  var reconnectsWithin = Duration.zero
 
   init(machines: Int, chance: Chance) {
     self.chance = chance
@@ -41,7 +49,7 @@ struct Network: Sendable {
     links[number].sent += 1
     let link = links[number]
     let identity = UInt64(number)
-    guard link.cuts == 0, !chance.occurs(link.quality.lost, .loss, identity, link.sent) else {
+    guard link.isOpen, !chance.occurs(link.quality.lost, .loss, identity, link.sent) else {
       lost += 1
       return []
     }
@@ -58,7 +66,7 @@ struct Network: Sendable {
     let jitter = chance.below(UInt64(quality.jitter.nanoseconds) + 1, .delay, identity, message)
     var delay = quality.delay + Duration(nanoseconds: Int64(jitter))
     if chance.occurs(quality.reordered, .reordering, identity, message) { delay = delay * 10 }
-    return link.cloggedUntil > now ? (link.cloggedUntil - now) + delay : delay
+    return (max(link.cloggedUntil, link.reconnectedAt, now) - now) + delay
   }
 
   /// Whether a message that left in that epoch still arrives.
@@ -72,12 +80,12 @@ struct Network: Sendable {
 
   /// Whether both directions work, as a TCP connection needs.
   func connects(_ one: Int, _ other: Int) -> Bool {
-    one == other || (links[number(one, other)].cuts == 0 && links[number(other, one)].cuts == 0)
+    one == other || (links[number(one, other)].isOpen && links[number(other, one)].isOpen)
   }
 
   /// Whether a datagram would arrive without being held.
   func passes(from: Int, to: Int, at now: Instant) -> Bool {
-    links[number(from, to)].cuts == 0 && links[number(from, to)].cloggedUntil <= now
+    links[number(from, to)].isOpen && links[number(from, to)].cloggedUntil <= now
   }
 
   /// Whether the link is within the design's limits for delay and loss.
@@ -94,28 +102,55 @@ struct Network: Sendable {
     return since == .never ? .zero : now - since
   }
 
+  /// The links whose senders now give up their connections, once in each cut.
+  mutating func takeSilentLinks(at now: Instant) -> [(from: Int, to: Int)] {
+    guard reconnectsWithin > .zero else { return [] }
+    let silent = links.indices.filter {
+      !links[$0].isOpen && links[$0].abandonedEpoch != links[$0].epoch
+        && now - links[$0].cutSince >= .milliseconds(400)
+    }
+    for number in silent { links[number].abandonedEpoch = links[number].epoch }
+    return silent.map { ($0 / count, $0 % count) }
+  }
+
   /// The usual time from one machine to another.
   func delay(from: Int, to: Int) -> Duration { links[number(from, to)].quality.delay }
 
   // MARK: Faults
 
-  mutating func cut(from: Int, to: Int, at now: Instant) {
-    guard from != to else { return }
-    let number = number(from, to)
-    if links[number].cuts == 0 {
-      links[number].epoch += 1
-      links[number].cutSince = now
+  func hasFault(usual: [LinkQuality], at now: Instant) -> Bool {
+    zip(links, usual).contains { !$0.isOpen || $0.cloggedUntil > now || $0.quality != $1 }
+  }
+
+  mutating func cut(from: Int, to: Int, at now: Instant) { change(from, to, at: now) { $0.isCut = true } }
+
+  mutating func mend(from: Int, to: Int, at now: Instant) { change(from, to, at: now) { $0.isCut = false } }
+
+  mutating func setFrozen(_ isFrozen: Bool, _ machine: Int, at now: Instant) {
+    for other in 0..<count {
+      for (from, to) in [(machine, other), (other, machine)] {
+        change(from, to, at: now) { $0.frozenEnds += isFrozen ? 1 : -1 }
+      }
     }
-    links[number].cuts = 1
   }
 
-  mutating func mend(from: Int, to: Int) {
-    links[number(from, to)].cuts = 0
-    links[number(from, to)].cutSince = .never
+  private mutating func change(_ from: Int, _ to: Int, at now: Instant, _ body: (inout Link) -> Void) {
+    guard from != to else { return }
+    var link = links[number(from, to)]
+    let wasOpen = link.isOpen
+    body(&link)
+    if wasOpen, !link.isOpen {
+      (link.epoch, link.cutSince) = (link.epoch + 1, now)
+    } else if !wasOpen, link.isOpen {
+      let longest = UInt64(min(reconnectsWithin, now - link.cutSince).nanoseconds)
+      let wait = chance.below(longest + 1, .reconnection, UInt64(number(from, to)), link.epoch)
+      (link.reconnectedAt, link.cutSince) = (now + Duration(nanoseconds: Int64(wait)), .never)
+    }
+    links[number(from, to)] = link
   }
 
-  mutating func heal(from: Int, to: Int) {
-    mend(from: from, to: to)
+  mutating func heal(from: Int, to: Int, at now: Instant) {
+    mend(from: from, to: to, at: now)
     links[number(from, to)].cloggedUntil = .origin
   }
 

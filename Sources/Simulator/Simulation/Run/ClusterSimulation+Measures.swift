@@ -41,6 +41,7 @@ extension ClusterSimulation {
     case .counter(.waitingServices):
       UInt64(newestState.map { state in waitingServices(in: state).count { !state.isJob($0.name) } } ?? 0)
     case .counter(.lostMessages): UInt64(network.lost)
+    case .counter(.tolerance): UInt64(tolerances.present.duration.milliseconds)
     case .counter(let counter): counters[counter] &- start[counter]
     }
   }

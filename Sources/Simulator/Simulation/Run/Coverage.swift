@@ -10,10 +10,15 @@ public struct Coverage: Sendable {
   }
 
   fileprivate var counts: [String: Count] = [:]
+  public fileprivate(set) var runs = 0
+  /// The faults that ended in time while all of `Invariant.shortFaultsDoNoHarm` was in force, and their runs.
+  public fileprivate(set) var tolerated = (faults: 0, runs: 0)
 
   public init() {}
 
   public mutating func add(_ other: Coverage) {
+    runs += other.runs
+    tolerated = (tolerated.faults + other.tolerated.faults, tolerated.runs + other.tolerated.runs)
     counts.merge(other.counts) { Count(completed: $0.completed + $1.completed, hit: $0.hit + $1.hit) }
   }
 
@@ -28,8 +33,11 @@ public struct Coverage: Sendable {
   }
 
   public var gaps: [String] {
-    rows.filter { $0.count.completed == 0 }.map { "\($0.name) never completed" }
+    var gaps =
+      rows.filter { $0.count.completed == 0 }.map { "\($0.name) never completed" }
       + rows.filter { $0.count.hit == 0 }.map { "\($0.name) was never hit by a fault" }
+    if tolerated.runs * 4 < runs { gaps.append("fewer than a quarter of the runs had a tolerated fault") }
+    return gaps
   }
 
   fileprivate static func name(_ kind: ClusterOperation.Kind) -> String { "operation \(kind.rawValue)" }
@@ -67,6 +75,8 @@ struct CoverageRecorder: Sendable {
 
   func coverage(of simulation: ClusterSimulation) -> Coverage {
     var coverage = hits
+    let faults = Int(simulation.counters[.toleratedFaults])
+    (coverage.runs, coverage.tolerated) = (1, (faults, min(faults, 1)))
     for (kind, count) in simulation.completedOperations {
       coverage.counts[Coverage.name(kind), default: .init()].completed += count
     }

@@ -21,7 +21,8 @@ public enum ExampleStack {
   ) -> Stack {
     var template = TaskTemplate(image: image)
     template.ports = [Port(target: 8080, published: 8080)]
-    template.healthcheck = Healthcheck(test: ["CMD", "true"], interval: .seconds(1), retries: 2)
+    template.healthcheck = Healthcheck(
+      test: ["CMD", "true"], interval: .seconds(1), timeout: .seconds(1), retries: 2)
     let update = UpdatePolicy(monitor: .seconds(2), failureAction: .rollBack, order: order)
     let service = Service(
       name: "web", template: template, mode: .replicated(replicas), update: update, rollback: update)
@@ -57,6 +58,7 @@ public enum ExampleStack {
 extension ClusterSimulation {
   /// The example stack with the parts that the scenario's settings add.
   func addingExtras(to stack: Stack) -> Stack {
-    addingUpdateCommands(to: addingEventJob(to: addingIngress(to: addingRoutes(to: stack))))
+    addingUpdateCommands(
+      to: addingEventJob(to: addingIngress(to: addingRoutes(to: addingPloneCheck(to: stack)))))
   }
 }

@@ -27,6 +27,9 @@ public struct ScenarioRun: Sendable {
     simulation.isDrawn = scenario.allowsMisses
     simulation.hasAgents = scenario.settings.contains(.agents)
     simulation.jobs = scenario.jobs
+    simulation.hasPloneCheck = scenario.settings.contains(.ploneCheck)
+    // The steps of files without a tolerance are timed for links that are heard at once.
+    for case .tolerance in scenario.settings { simulation.network.reconnectsWithin = .milliseconds(300) }
     simulation.databaseNames += scenario.stacks.map(\.name.rawValue)
     for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
     simulation.hasStore = scenario.settings.contains(.volume) || scenario.settings.contains(.events)
@@ -130,6 +133,9 @@ public struct ScenarioRun: Sendable {
     for rule in scenario.links { simulation.setUsual(rule) }
     if scenario.start == .settled { settle() }
     origin = simulation.now
+    // The requests of the setup have been answered.
+    simulation.harm.excusedAt = [:]
+    simulation.harm.origin = origin
     lastStep = origin
     atOrigin = simulation.counters
     load.begin(at: origin)
@@ -453,6 +459,14 @@ extension Scenario {
     return 3
   }
 
+  /// The cluster's tolerance at the beginning, and those that the steps ask for.
+  package var tolerances: [Duration] {
+    var all = [Tolerance.shortest.duration]
+    for case .tolerance(let time) in settings { all = [time] }
+    for case .operate(.tolerance(let time), _) in steps.flatMap(\.incidents) { all.append(time) }
+    return all
+  }
+
   package var jobs: Int {
     for case .jobs(let count) in settings { return count }
     return 0
@@ -481,8 +495,9 @@ extension Manager.Configuration {
       case .noWitness:
         (node.runsContainers, node.runsDatabases, node.runsBalancer) = (true, true, true)
         node.cache = "varnish-\(node.name)"
-      case .certificate, .routes: break
+      case .certificate, .routes, .ploneCheck: break
       case .program(let program): featureLevel = program.featureLevel
+      case .tolerance(let time): initialTolerance = Tolerance(time)
       case .events, .commands, .dependent: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
         .provider, .addressInUse, .stacks, .mortalGuards:

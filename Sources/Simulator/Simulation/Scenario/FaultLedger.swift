@@ -8,7 +8,7 @@ public struct FaultLedger: Sendable {
 
   /// A fault that lasts until another incident ends it.
   private enum Fault: Hashable {
-    case link, manager, frozen, diskStalled, diskFull, drift
+    case link, manager, frozen, machineFrozen, diskStalled, diskFull, drift
     case engineDown, engineOdd, serverFrozen, serverOdd, cacheUnreachable, cacheOdd
     case balancerDown, balancerOdd, clientsCutOff, firewall, internet, file, repository
     case image(String)
@@ -65,6 +65,11 @@ public struct FaultLedger: Sendable {
       begin(.frozen, target, at: place)
       lastKilled = resolved(target)
     case .resume(let target): end([.frozen], of: target)
+    case .freeze(let target):
+      begin(.machineFrozen, target, at: place)
+      lastKilled = resolved(target)
+    case .thaw(let target): end([.machineFrozen], of: target)
+    case .diskLatency(let target, _): begin(.diskStalled, target, at: place)
     case .wipe(let target), .recover(let target): recordOfflineAct(on: target, at: place)
     case .disk(let target, let fault): record(fault, of: target, at: place)
     case .clockDrift(let target, let parts):
@@ -89,7 +94,8 @@ public struct FaultLedger: Sendable {
     case .restore(let target):
       endLinks(of: target)
       end(nil, of: target)
-    case .clog, .flap, .reboot, .snapshot, .install, .clockJump, .wallClock, .container, .operate: break
+    case .clog, .flap, .reboot, .snapshot, .install, .clockJump, .wallClock, .container, .spike, .operate:
+      break
     }
   }
 
@@ -110,7 +116,7 @@ public struct FaultLedger: Sendable {
     switch fault {
     case .down: begin(.engineDown, target, at: place)
     case .up: end([.engineDown], of: target)
-    case .slow, .failing, .halfDone, .answersTwice, .full: begin(.engineOdd, target, at: place)
+    case .slow, .slowStart, .failing, .halfDone, .answersTwice, .full: begin(.engineOdd, target, at: place)
     case .prune: break
     case .healthy: end([.engineOdd], of: target)
     }

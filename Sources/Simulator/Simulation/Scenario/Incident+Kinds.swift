@@ -2,7 +2,7 @@ extension Incident {
   /// False for requests and for incidents that end a fault.
   public var isFault: Bool {
     switch self {
-    case .healLink, .heal, .start, .resume, .snapshot, .recover, .restore, .operate: false
+    case .healLink, .heal, .start, .resume, .thaw, .snapshot, .recover, .restore, .operate: false
     case .disk(_, .release), .disk(_, .free): false
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): false
     case .postgres(_, .thaw), .postgres(_, .healthy), .varnish(_, .reachable), .varnish(_, .healthy): false
@@ -19,7 +19,7 @@ extension Incident {
   var disrupted: [Target] {
     switch self {
     case .cut(let from, let to, _): [from, to]
-    case .isolate(let target), .kill(let target), .stop(let target), .pause(let target),
+    case .isolate(let target), .kill(let target), .stop(let target), .pause(let target), .freeze(let target),
       .reboot(let target, _),
       .powerOff(let target), .revert(let target, _), .disk(let target, .stall), .disk(let target, .tearTail),
       .disk(let target, .loseUnsynced), .docker(let target, .down), .postgres(let target, .crash):
@@ -34,6 +34,8 @@ extension Incident {
     case .install(_, let program): "install \(program.rawValue)"
     case .revert(_, let scope): "revert \(scope.rawValue)"
     case .disk(_, let fault): "disk \(fault.rawValue)"
+    case .diskLatency: "disk latency"
+    case .docker(_, .slowStart): "docker slow-start"
     case .docker(_, .slow): "docker slow"
     case .docker(_, let fault): "docker \(fault.text)"
     case .container(_, let fault): "container \(fault.rawValue)"

@@ -23,7 +23,8 @@ extension Incident {
     case .internet: .both
     case .clog: .simulated
     case .kill, .stop, .start, .pause, .resume, .reboot, .powerOff, .wipe, .restore: .both
-    case .snapshot, .revert: .both
+    case .freeze, .thaw, .snapshot, .revert: .both
+    case .diskLatency, .spike: .simulated
     case .disk(_, let fault): fault.runners
     case .recover, .install: .simulated
     case .clockJump, .clockDrift, .wallClock: .simulated
@@ -75,7 +76,7 @@ extension EngineFault {
   fileprivate var runners: Runners {
     switch self {
     case .down, .up, .healthy: .both
-    case .slow, .failing, .halfDone, .answersTwice, .full, .prune: .simulated
+    case .slow, .slowStart, .failing, .halfDone, .answersTwice, .full, .prune: .simulated
     }
   }
 }

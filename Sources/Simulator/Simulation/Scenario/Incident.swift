@@ -30,6 +30,9 @@ public enum Incident: Hashable, Sendable {
   /// `pause m1`, `resume m1`: the manager's process is frozen; its inputs are queued.
   case pause(Target)
   case resume(Target)
+  /// `freeze a`, `thaw a`: the whole machine stands still, and packets to it are lost.
+  case freeze(Target)
+  case thaw(Target)
   /// `reboot m1 down 5s`: power is lost: unsynced writes are gone, containers and servers have ended, Varnish is empty.
   /// All come back after the time given.
   case reboot(Target, down: Duration)
@@ -50,6 +53,8 @@ public enum Incident: Hashable, Sendable {
 
   // MARK: Disks and clocks
   case disk(Target, DiskFault)
+  /// `disk m1 latency 600ms`: every sync of the manager's log takes so much longer, until `disk m1 release`.
+  case diskLatency(Target, Duration)
   /// `clock m1 jump +90s`: the monotonic clock goes on so much later (a virtual machine that was suspended);
   /// never back.
   case clockJump(Target, Duration)
@@ -62,6 +67,8 @@ public enum Incident: Hashable, Sendable {
   case docker(Target, EngineFault)
   /// `container @leader crash`: the first running container on the machine.
   case container(Target, ContainerFault)
+  /// `spike all 55s`: queues so much work in each task of the web service there that gets traffic.
+  case spike(Target, Duration)
   /// `image shop:2 broken`: the behaviour of an image's containers, on all machines.
   case image(String, ImageNature)
   case postgres(Target, ServerFault)
@@ -121,7 +128,7 @@ public enum DiskFault: String, Hashable, Sendable, CaseIterable {
   case stall
   /// One write in a hundred takes 0.7 s: longer than a leader may wait for its disk.
   case slow
-  /// Ends both: pending writes complete in order.
+  /// Ends both, and a latency: pending writes complete in order.
   case release
   /// The next write fails for lack of room.
   case fill
@@ -140,6 +147,8 @@ public enum EngineFault: Hashable, Sendable {
   case up
   /// `slow 3s`: each action takes so much longer.
   case slow(Duration)
+  /// `slow-start 20s`: new containers need so long to pass their health check.
+  case slowStart(Duration)
   /// Each action fails without effect.
   case failing
   /// Each action takes effect and is reported as failed.
@@ -150,7 +159,7 @@ public enum EngineFault: Hashable, Sendable {
   case full
   /// `docker container prune` removes the containers that have exited.
   case prune
-  /// Ends slow, failing, half-done, answers-twice and full.
+  /// Ends slow, slow-start, failing, half-done, answers-twice and full.
   case healthy
 }
 
@@ -317,6 +326,8 @@ public enum Operation: Hashable, Sendable {
   /// `deploy image shop:2 order stop-first`
   case deploy(image: String, order: UpdatePolicy.Order)
   case scale(Int)
+  /// `tolerance 5s`: `tercet cluster settings tolerance=5s`.
+  case tolerance(Duration)
   /// `tercet rollback` of the web service.
   case rollBack
   /// `tercet restart` of the web service.

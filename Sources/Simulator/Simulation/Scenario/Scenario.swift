@@ -134,6 +134,10 @@ extension Scenario {
     case mortalGuards
     /// The version of the managers' program at the beginning.
     case program(Program)
+    /// The tolerance of the new cluster. Without it, the cluster is like one that an earlier release created.
+    case tolerance(Duration)
+    /// `web` has the health check and the grace period of the Plone example.
+    case ploneCheck
   }
 
   /// `load clients 4 rate 20/s mix insert:60 scale:20 purge:20 until 90s`
@@ -301,6 +305,8 @@ extension Scenario {
       case rollbacks = "upgrade-rollbacks"
       /// How often a primary's guard began to reject clients.
       case fences
+      /// The events in which managers have reported a fence.
+      case fenceEvents = "fence-events"
       /// Planned stops of a primary during which no request ran.
       case holds
       /// The longest that an acknowledged commit waited, in milliseconds.
@@ -329,6 +335,19 @@ extension Scenario {
       case waitingServices = "waiting-services"
       /// Commands around updates that started.
       case updateCommands = "update-commands"
+      /// Containers of services that were removed while they answered requests.
+      case stops
+      /// Those of them that ran when the scenario began.
+      case originalStops = "original-stops"
+      /// Tasks that became unhealthy because of a spike, and tasks that were removed with requests in their queue.
+      case overloadedTasks = "overloaded-tasks"
+      case droppedQueues = "dropped-queues"
+      case closedDatabaseSessions = "closed-database-sessions"
+      case closedServiceSessions = "closed-service-sessions"
+      /// Faults that ended in time while all of `Invariant.shortFaultsDoNoHarm` was in force.
+      case toleratedFaults = "tolerated-faults"
+      /// The tolerance in force now.
+      case tolerance = "tolerance-ms"
     }
   }
 

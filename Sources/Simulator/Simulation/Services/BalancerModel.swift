@@ -65,6 +65,21 @@ public struct BalancerModel: Sendable {
     }
   }
 
+  func has(_ task: TaskID) -> Bool { servers.contains { $0.task == task } }
+
+  /// The silence of another node after which HAProxy closes the sessions to it; nil without the cluster network.
+  var closesSessionsAfter: Duration? {
+    // Its checks need 1.1 s to fail.
+    balancing.routing.map { max($0.tolerance.duration, .milliseconds(1_100)) }
+  }
+
+  /// Whether the database has a route, and that does not lead to the node.
+  func routes(database: String, awayFrom node: String) -> Bool {
+    let stack = database == ExampleStack.database ? ExampleStack.web.stack : database
+    return balancing.routing?.databases.contains { $0.name.hasPrefix(stack + "_db_") && $0.primary != node }
+      == true
+  }
+
   /// Whether a frontend has had the task since before an instant.
   func had(_ task: TaskID, before instant: Instant) -> Bool {
     servers.contains { $0.task == task && !$0.isRouted && $0.since < instant }

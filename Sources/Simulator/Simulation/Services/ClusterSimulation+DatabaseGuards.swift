@@ -5,12 +5,13 @@ import Raft
 // MARK: The guard beside each primary
 
 extension ClusterSimulation {
-  /// A replaced primary must reject clients this soon after its successor was promoted.
-  private static let fencedWithin = Duration.seconds(3)
+  /// A replaced primary must reject clients within the tolerance and these times.
+  private static let fencedAfterCut = Duration.milliseconds(2_500)
+  private static let fencedAfterPromotion = Duration.milliseconds(2_400)
   private static let guardInterval = Duration.milliseconds(100)
 
-  mutating func renewLease(of database: String, on index: Int) {
-    machines[index].databases[database]?.renewLease(at: now)
+  mutating func renewLease(of database: String, _ tolerance: Tolerance, on index: Int) {
+    machines[index].databases[database]?.renewLease(at: now, tolerance: tolerance)
   }
 
   /// The real guard checks ten times a second. The model does so only while a lease is running out.
@@ -25,6 +26,7 @@ extension ClusterSimulation {
   }
 
   mutating func stepGuard(of database: String, on index: Int) {
+    noteContact(ofPrimary: database, on: index)
     guard var model = machines[index].databases[database] else { return }
     defer { machines[index].databases[database] = model }
     let isExposed = model.synchronousStandby.map { name in
@@ -34,22 +36,62 @@ extension ClusterSimulation {
     }
     let rejects = model.server == .primary && model.fence.rejectsClients(at: now) { isExposed ?? false }
     if rejects != model.isFenced {
-      if rejects { counters[.fences] += 1 }
+      if rejects {
+        counters[.fences] += 1
+        model.fenceCount += 1
+      }
       model.isFenced = rejects
       model.waiting = []
+      machines[index].databases[database] = model
+      closeBrokenSessions()
       changed(index)
     }
     // After a recovery the log may name a primary again that was replaced before.
-    let (logged, node) = (newestDatabases, machines[index].name)
-    if logged?[database]?.mayServe(on: node) != false { model.entitledAt = now }
-    if model.isServing, !rejects, isExposed != nil, logged?[database]?.lineage.completeness == .complete,
-      let promotedAt = lastPromotions[database], promotedAt > model.entitledAt,
-      now - promotedAt > Self.fencedWithin
-    {
-      violate(.replacedPrimaryFenced, "\(node) still answers clients of \(database)")
+    let logged = newestDatabases?[database]
+    if logged?.mayServe(on: machines[index].name) != false { model.entitledAt = now }
+    if model.isServing, !rejects, isExposed != nil, logged?.lineage.completeness == .complete {
+      checkFence(of: database, model, on: index)
     }
     model.isGuardAwake =
       model.server == .primary && (rejects || now - model.leaseRenewedAt > .milliseconds(400))
     if model.isGuardAwake { schedule(.guardChecks(database, on: index), after: Self.guardInterval) }
+  }
+
+  // MARK: `Invariant.replacedPrimaryFenced`
+
+  /// The end of a cut gives a primary that was replaced meanwhile no more time.
+  mutating func noteContact(ofPrimary database: String, on index: Int) {
+    guard let model = machines[index].databases[database], model.server == .primary else { return }
+    let others = machines.indices.filter { $0 != index }
+    let isInTouch = others.contains {
+      network.passes(from: $0, to: index, at: now) && isAwake(index) && isAwake($0)
+        || network.connects(index, $0) && source(of: database, standby: $0) == index
+    }
+    if isInTouch || isAwake(index) && votesAlone(index) {
+      guard model.cutAt != nil, newestDatabases?[database]?.mayServe(on: machines[index].name) != false else {
+        return
+      }
+      machines[index].databases[database]?.cutAt = nil
+    } else if model.cutAt == nil {
+      // The guard's model may have slept for half a second.
+      let silence = min(others.map { network.silence(index, $0, at: now) }.min() ?? .zero, .milliseconds(500))
+      let cutAt = Instant(nanoseconds: now.nanoseconds - silence.nanoseconds)
+      machines[index].databases[database]?.cutAt = cutAt
+    }
+  }
+
+  /// The server answers clients. The tolerance that counts is the one in force since it was replaced.
+  private mutating func checkFence(of database: String, _ model: DatabaseModel, on index: Int) {
+    guard let promotedAt = lastPromotions[database], promotedAt > model.entitledAt else { return }
+    let tolerance = tolerances.longest(since: model.entitledAt)
+    let sinceCut = now - (model.cutAt ?? now)
+    guard
+      sinceCut > tolerance.duration + Self.fencedAfterCut
+        || now - promotedAt > tolerance.duration + Self.fencedAfterPromotion
+    else { return }
+    violate(
+      .replacedPrimaryFenced,
+      "\(machines[index].name) still answers clients of \(database), \(sinceCut.milliseconds) ms after its cut and "
+        + "\((now - promotedAt).milliseconds) ms after the promotion, with a tolerance of \(tolerance)")
   }
 }

@@ -11,6 +11,7 @@ extension ClusterSimulation {
 
   func addProbes(to seen: inout DatabaseObservation, of model: DatabaseModel, on index: Int, source: Int?) {
     seen.completedRequest = model.completedRequest
+    seen.fenceCount = model.fenceCount
     seen.follower?.isReplayPaused = model.isReplayPaused
     seen.follower?.replayDelay = model.backlogSince.flatMap { now - $0 >= .seconds(1) ? now - $0 : nil }
     seen.needsConfiguration = model.server != .stopped && (model.hasOverride || model.isReplayPaused)

@@ -43,7 +43,9 @@ extension ClusterSimulation {
   }
 
   func takesWrites(_ name: String, on index: Int) -> Bool {
-    guard let model = machines[index].databases[name], model.takesClients else { return false }
+    guard !machines[index].isFrozen, let model = machines[index].databases[name], model.takesClients else {
+      return false
+    }
     return model.synchronousStandby == nil
       || machines.indices.contains { source(of: name, standby: $0) == index }
   }

@@ -290,6 +290,7 @@ extension ClusterSimulation {
       promotions[name] = model.timeline
     }
     lastPromotions[name] = now
+    noteHarm(to: .databases, "\(machines[index].name) becomes the primary of \(name)")
     model.fence = PrimaryFence(at: now)
     model.isMarkedStandby = false
     model.synchronousStandby = nil

@@ -12,6 +12,8 @@ struct IngressModel: Sendable {
   var expiresAt = Instant.origin
   var fence: IngressFence?
   var renewedAt: Instant?
+  /// That of the last renewal.
+  var tolerance = Tolerance.shortest
   /// When the machine became a former holder.
   var leftAt = Instant.origin
   /// When the log last named it.
@@ -58,10 +60,11 @@ extension ClusterSimulation {
     return stack
   }
 
-  mutating func renewIngressLease(on index: Int) {
+  mutating func renewIngressLease(_ tolerance: Tolerance, on index: Int) {
     let now = now
     machines[index].ingress.renewedAt = now
-    machines[index].ingress.fence?.renew(at: now)
+    machines[index].ingress.tolerance = tolerance
+    machines[index].ingress.fence?.renew(at: now, tolerance: tolerance)
   }
 
   /// As `IngressDriver` does.
@@ -72,7 +75,7 @@ extension ClusterSimulation {
       if model.isHeld { model.leftAt = now }
       model.isHeld = false
     } else if !model.isHeld, entry?.mayTake == true, model.hasLease(at: now) {
-      (model.isHeld, model.expiresAt) = (true, now + IngressFence.addressLifetime)
+      (model.isHeld, model.expiresAt) = (true, now + model.tolerance.addressLifetime)
       if now < ingress.inUseUntil {
         violate(.ingressAddressUnused, "\(machines[index].name) takes the address from another machine")
       }
@@ -95,7 +98,10 @@ extension ClusterSimulation {
 
   mutating func noteIngress(in state: State) {
     let holder = state.ingresses[ingressStack]?.holder
-    if let old = ingress.holder, let holder, old != holder { counters[.ingressMoves] += 1 }
+    if let old = ingress.holder, let holder, old != holder {
+      counters[.ingressMoves] += 1
+      noteHarm(to: .services, "the ingress moves from \(old) to \(holder)")
+    }
     (ingress.holder, ingress.exists) = (holder, state.ingresses.has(ingressStack))
   }
 
@@ -105,7 +111,7 @@ extension ClusterSimulation {
     for index in machines.indices {
       if ingress.hasMortalGuards, machines[index].process == nil { machines[index].ingress.fence = nil }
       defer { extendOrExpireAddress(on: index) }
-      guard var fence = machines[index].ingress.fence.take() else { continue }
+      guard !machines[index].isFrozen, var fence = machines[index].ingress.fence.take() else { continue }
       fence.step(at: now)
       let question = fence.question
       for other in machines.indices
@@ -116,12 +122,11 @@ extension ClusterSimulation {
         fence.take(answer, from: machines[other].name, at: now)
       }
       if machines[index].ingress.isHeld, !fence.keeps(ingressStack, at: now) {
-        machines[index].ingress.isHeld = false
-        counters[.ingressDrops] += 1
+        dropAddress(on: index)
       }
       machines[index].ingress.fence = fence
     }
-    for index in machines.indices { observeIngress(on: index) }
+    for index in machines.indices where !machines[index].isFrozen { observeIngress(on: index) }
     checkOverlap()
     checkHolder()
     checkHolderReachesPrimary()
@@ -132,15 +137,24 @@ extension ClusterSimulation {
   private mutating func extendOrExpireAddress(on index: Int) {
     guard machines[index].ingress.isHeld else { return }
     let (model, now) = (machines[index].ingress, now)
-    let isManagerExtending = machines[index].process != nil && model.hasLease(at: now)
-    if model.plan?.addressesExpire != true || isManagerExtending
+    let isExtended =
+      machines[index].process != nil && model.hasLease(at: now)
       || model.fence?.extends(ingressStack, at: now) == true
-    {
-      machines[index].ingress.expiresAt = now + IngressFence.addressLifetime
+    if model.plan?.addressesExpire != true || isExtended && !machines[index].isFrozen {
+      machines[index].ingress.expiresAt = now + model.tolerance.addressLifetime
     } else if now >= model.expiresAt {
-      machines[index].ingress.isHeld = false
-      counters[.ingressDrops] += 1
+      dropAddress(on: index)
     }
+  }
+
+  private mutating func dropAddress(on index: Int) {
+    machines[index].ingress.isHeld = false
+    counters[.ingressDrops] += 1
+    noteHarm(to: .services, "\(machines[index].name) loses the ingress address")
+  }
+
+  private func answersForAddress(_ index: Int) -> Bool {
+    machines[index].ingress.isHeld && !machines[index].isFrozen
   }
 
   private mutating func observeIngress(on index: Int) {
@@ -162,14 +176,18 @@ extension ClusterSimulation {
   // MARK: Invariants
 
   private mutating func checkOverlap() {
-    let holders = machines.indices.count { machines[$0].ingress.isHeld }
+    let holders = machines.indices.count { answersForAddress($0) }
     for index in machines.indices {
       if isNamed(index) { machines[index].ingress.namedAt = now }
       // After a recovery, the lost managers may run a cluster of their own.
-      let strays = holders > 1 && machines[index].ingress.isHeld && !isNamed(index) && !hasRecovered
+      let strays = holders > 1 && answersForAddress(index) && !isNamed(index) && !hasRecovered
       let since = machines[index].ingress.strayingSince ?? now
       machines[index].ingress.strayingSince = strays ? since : nil
-      if strays, now - since > .seconds(isDrawn ? 5 : 3) {
+      // A longer tolerance explains only the rest of a lease that was renewed shortly before the move.
+      let bound = Duration.seconds(isDrawn ? 5 : 3)
+      if strays, now - since > bound,
+        isOverdue(since: min(since, machines[index].ingress.renewedAt ?? since), bound: bound)
+      {
         violate(.oneIngressHolder, "\(machines[index].name) still holds the address beside another machine")
       }
     }
@@ -179,7 +197,7 @@ extension ClusterSimulation {
     if let since = ingress.unheldSince {
       counters[.longestIngressGap] = max(counters[.longestIngressGap], UInt64((now - since).milliseconds))
     }
-    let isHeld = machines.indices.contains { machines[$0].ingress.isHeld }
+    let isHeld = machines.indices.contains { answersForAddress($0) }
     if isHeld { ingress.wasHeld = true }
     ingress.unheldSince = isHeld || !ingress.wasHeld ? nil : ingress.unheldSince ?? now
     guard !isHeld, ingress.exists, let leader, couldNameHolder(leader) else {
@@ -188,7 +206,7 @@ extension ClusterSimulation {
     }
     let term = machines[leader].status.term
     if ingress.neglected?.term != term { ingress.neglected = (now, term) }
-    if let since = ingress.neglected?.since, now - since > .seconds(10) {
+    if let since = ingress.neglected?.since, isOverdue(since: since, bound: .seconds(10)) {
       violate(.ingressHasHolder, "nobody holds the address, although a quorum and a serving node exist")
     }
   }

@@ -165,7 +165,7 @@ extension ClusterSimulation {
     let since = ingress.strandedSince ?? now
     ingress.strandedSince = since
     // Earlier failovers damp the move, and other faults of a drawn run may hold it up.
-    if now - since > .seconds(isDrawn || logged.failovers > 0 ? 45 : 4) {
+    if isOverdue(since: since, bound: .seconds(isDrawn || logged.failovers > 0 ? 45 : 4)) {
       violate(.ingressReachesPrimary, "\(machines[holder].name) keeps the ingress, cut off from \(name)")
     }
   }

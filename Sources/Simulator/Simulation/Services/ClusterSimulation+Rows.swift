@@ -9,7 +9,9 @@ extension ClusterSimulation {
   /// false if the server takes no writes.
   @discardableResult
   public mutating func insert(_ row: UInt64, into database: String, at index: Int) -> Bool {
-    guard machines[index].databases[database]?.takesClients == true else { return false }
+    guard !machines[index].isFrozen, machines[index].databases[database]?.takesClients == true else {
+      return false
+    }
     let now = now
     machines[index].databases[database]?.commit(row, at: now)
     beginFlush(of: database, on: index)

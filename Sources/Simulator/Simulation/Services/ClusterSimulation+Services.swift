@@ -11,7 +11,8 @@ extension ClusterSimulation {
     let usual: Duration =
       switch action {
       case .runTask: .milliseconds(400) + machine.containers.extraTime
-      case .drainTask: .milliseconds(20)
+      case .drainTask(let task, _, let timeout):
+        .milliseconds(20) + min(timeout, machine.containers.backlog(of: task, at: now))
       case .removeTask: .milliseconds(300) + machine.containers.extraTime
       case .fetchImage: .milliseconds(400) + machine.containers.extraTime
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
@@ -80,13 +81,9 @@ extension ClusterSimulation {
       case .fetchImage: inEngine(on: index) { _ in }
       case .runTask(let launch):
         verifyVolumes(of: launch, on: index) ?? inEngine(on: index) { $0.run(launch, on: index) }
-      // The model has no requests in flight.
       case .drainTask: .done
       case .removeTask(let task, let name, _):
-        inEngine(on: index) { simulation in
-          simulation.machines[index].containers.remove(task)
-          simulation.machines[index].contained[name] = nil
-        }
+        inEngine(on: index) { $0.remove(task, named: name, on: index) }
       case .validateParameters(let specification, _): validate(specification, on: index)
       case .backups(let plan): apply(plan, on: index, life: life)
       case .volumes(let plan): apply(plan, on: index, life: life)
@@ -97,6 +94,10 @@ extension ClusterSimulation {
       case .database(let action) where isOvertaken(action, id, on: index): overtake(action, on: index)
       case .database(let action): inServer(action, on: index, life: life)
       }
+    switch action {
+    case .removeTask, .balance, .database: closeBrokenSessions()
+    default: break
+    }
     guard isAlive else { return changed(index) }
     // A slow load balancer does as it is told, and answers late.
     if case .balance = action, machines[index].balancer.isSlow {
@@ -147,6 +148,14 @@ extension ClusterSimulation {
       machines[index].contained[launch.task.containerName] = CacheModel()
     }
     schedule(.health(machine: index, launch.task.id, started.health), after: started.healthAfter)
+  }
+
+  private mutating func remove(_ task: TaskID, named name: String, on index: Int) {
+    noteStop(of: task, on: index)
+    let backlog = machines[index].containers.backlog(of: task, at: now)
+    machines[index].containers.remove(task)
+    machines[index].contained[name] = nil
+    dropQueue(backlog)
   }
 
   /// A step of a later epoch ends one that is under way: half of those have not had their effect by then.

@@ -32,7 +32,9 @@ extension ClusterSimulation {
   }
 
   private func siteShortfall(at index: Int, _ state: State) -> String? {
-    guard machines[index].isOn, machines[index].uplink.isUp else { return "is out of the visitors' reach" }
+    guard machines[index].isOn, !machines[index].isFrozen, machines[index].uplink.isUp else {
+      return "is out of the visitors' reach"
+    }
     guard machines[index].configuration.node.runsBalancer, !machines[index].balancer.isDown else {
       return "has no load balancer"
     }
@@ -45,8 +47,8 @@ extension ClusterSimulation {
       let prefix = "\(service.stack)_\(service.service)."
       let answers = reached.contains { host in
         machines[host].containers.running.contains { container in
-          container.isHealthy && container.name.hasPrefix(prefix)
-            && (host != index || machines[index].balancer.servers.contains { $0.task == container.task })
+          machines[host].containers.answers(container) && container.name.hasPrefix(prefix)
+            && (host != index && container.isHealthy || machines[host].balancer.has(container.task))
         }
       }
       if !answers { return "reaches no task of \(service)" }

@@ -9,6 +9,12 @@ public struct ContainerModel: Sendable {
   /// The engine does not answer.
   var isDown = false
   var extraTime = Duration.zero
+  static let usualStartTime = Duration.milliseconds(300)
+  /// A new container passes its health check after this time at the earliest.
+  var startTime = Duration.zero
+  private(set) var applications = SmallMap<TaskID, ApplicationModel>()
+  /// The tasks that have requests in their queue, or have not been checked since.
+  private var loaded: [TaskID] = []
   var isFailing = false
   var isHalfDone = false
   var answersTwice = false
@@ -50,13 +56,57 @@ public struct ContainerModel: Sendable {
     if nature == .broken { container.condition = .exited(code: 1, outOfMemory: false, message: "broken") }
     let place = running.firstIndex { $0.task > launch.task.id } ?? running.endIndex
     running.insert(container, at: place)
+    applications[launch.task.id] = ApplicationModel(launch)
     guard isChecked else { return nil }
-    return switch nature {
-    case .healthy: Started(healthAfter: .milliseconds(300), health: .healthy)
-    case .slow: Started(healthAfter: .seconds(8), health: .healthy)
-    case .neverHealthy: Started(healthAfter: .seconds(3), health: .unhealthy)
-    case .broken, .missing: nil
+    let usual: Started? =
+      switch nature {
+      case .healthy: Started(healthAfter: Self.usualStartTime, health: .healthy)
+      case .slow: Started(healthAfter: .seconds(8), health: .healthy)
+      case .neverHealthy: Started(healthAfter: .seconds(3), health: .unhealthy)
+      case .broken, .missing: nil
+      }
+    guard let usual, usual.healthAfter < startTime else { return usual }
+    applications[launch.task.id]?.firstHealth = usual.health
+    return Started(healthAfter: startTime, health: usual.health)
+  }
+
+  /// Returns the results of the first checks that were delayed.
+  mutating func endSlowStarts() -> [(TaskID, ContainerObservation.Health)] {
+    startTime = .zero
+    return applications.compactMap { task, application in application.firstHealth.map { (task, $0) } }
+  }
+
+  func isOverloaded(_ container: ContainerObservation) -> Bool {
+    container.isRunning && applications[container.task]?.isOverloaded == true
+  }
+
+  /// Whether it answers requests, however late.
+  func answers(_ container: ContainerObservation) -> Bool { container.isHealthy || isOverloaded(container) }
+
+  func backlog(of task: TaskID, at now: Instant) -> Duration {
+    runs(task) ? applications[task]?.backlog(at: now) ?? .zero : .zero
+  }
+
+  mutating func enqueue(_ work: Duration, for task: TaskID, at now: Instant) {
+    applications[task]?.enqueue(work, at: now)
+    if !loaded.contains(task) { loaded.append(task) }
+  }
+
+  mutating func emptyQueues() { for task in loaded { applications[task]?.busy = nil } }
+
+  /// Returns how many tasks have become unhealthy.
+  mutating func checkQueues(at now: Instant) -> Int {
+    var failed = 0
+    for task in loaded {
+      guard let health = applications[task]?.check(at: now),
+        let place = running.firstIndex(where: { $0.task == task && $0.isRunning })
+      else { continue }
+      running[place].health = health
+      if health == .unhealthy { failed += 1 }
+      running[place].wasHealthy = health == .unhealthy
     }
+    loaded = loaded.filter { applications[$0]?.busy != nil }
+    return failed
   }
 
   /// The name of another running container that has the launch's address on the cluster network.
@@ -66,7 +116,10 @@ public struct ContainerModel: Sendable {
       .name
   }
 
-  mutating func remove(_ task: TaskID) { running.removeAll { $0.task == task } }
+  mutating func remove(_ task: TaskID) {
+    running.removeAll { $0.task == task }
+    applications[task] = nil
+  }
 
   /// The real driver keeps a mark on disk, and reports a pruned container as ended. The model does so only for a manager
   /// that has not seen the end, so that the reconciler's own memory is tested.
@@ -87,7 +140,11 @@ public struct ContainerModel: Sendable {
     guard let place = running.firstIndex(where: { $0.task == task && $0.condition == .running }) else {
       return
     }
+    // The end of a slow start brings the first check forward, so its result comes twice.
+    guard applications[task]?.wasHealthy != true else { return }
     running[place].health = health
+    applications[task]?.wasHealthy = health == .healthy
+    applications[task]?.firstHealth = nil
   }
 
   /// A container ends by itself; says whether it ran.
@@ -106,7 +163,11 @@ public struct ContainerModel: Sendable {
     case .crash: running[place].condition = .exited(code: 1, outOfMemory: false, message: "crashed")
     case .outOfMemory: running[place].condition = .exited(code: 137, outOfMemory: true, message: "killed")
     case .hang where running[place].health == .unchecked: return false
-    case .hang: running[place].health = .unhealthy
+    case .hang:
+      running[place].health = .unhealthy
+      running[place].wasHealthy = applications[running[place].task]?.wasHealthy == true
+      applications[running[place].task]?.busy = nil
+      applications[running[place].task]?.isOverloaded = false
     }
     return true
   }

@@ -40,9 +40,13 @@ public struct DatabaseModel: Sendable {
   /// The guard's state, and whether it rejects clients.
   var fence = PrimaryFence(at: .origin)
   var isFenced = false
+  /// The fences that the present manager has been told of.
+  var fenceCount: UInt64 = 0
   var isGuardAwake = false
   /// When the log last let it serve as the primary.
   var entitledAt = Instant.origin
+  /// Since when neither a standby nor another manager has been in touch with this primary's machine.
+  var cutAt: Instant?
   private(set) var leaseRenewedAt = Instant.origin
   var completedRequest: Index = 0
   /// The epoch of the last copy.
@@ -110,9 +114,9 @@ public struct DatabaseModel: Sendable {
   /// Records that a crash may take.
   var unflushed: Int { wal.count - flushed }
 
-  mutating func renewLease(at now: Instant) {
+  mutating func renewLease(at now: Instant, tolerance: Tolerance) {
     leaseRenewedAt = now
-    fence.renew(at: now)
+    fence.renew(at: now, tolerance: tolerance)
   }
 
   // MARK: Start and end
@@ -207,6 +211,7 @@ public struct DatabaseModel: Sendable {
   private mutating func enter(_ server: Server) {
     self.server = server
     life += 1
+    cutAt = nil
     isFenced = false
     if server == .stopped { unresponsiveSince = nil } else { isFreshCopy = false }
     backlogSince = nil

@@ -8,15 +8,16 @@ extension EpisodeDrawing {
     func lasting(_ weight: UInt64, until end: Incident) -> Episode { once(weight).at(length, end) }
     let hasLinks = site.nodes.count > 1
     let failover = modes(.promoting, .promoting, .promoting, .solo, .syncing)
+    let detection = 3_000 + site.extraMilliseconds
 
     switch incident {
     case .operate(let operation, _): return episode(around: operation)
-    case .heal, .healLink, .start, .resume, .restore, .snapshot, .install: return nil
+    case .heal, .healLink, .start, .resume, .thaw, .restore, .snapshot, .install: return nil
 
     case .cut(let from, let to, _): return hasLinks ? lasting(24, until: .healLink(from, to)) : nil
     case .isolate where !hasLinks: return nil
     case .isolate where dice.isOne(in: 4, "swizzle"): return lasting(30, until: .heal(.all)).adding(swizzle)
-    case .isolate: return lasting(30, until: .heal(.all)).passing(failover)
+    case .isolate: return lasting(30, until: .heal(.all)).passing(failover, within: detection)
     case .link(let from, _, _, _): return hasLinks ? lasting(8, until: .heal(from)) : nil
     case .clog, .flap: return hasLinks ? once(9) : nil
     case .internet(let zone, .down):
@@ -31,13 +32,15 @@ extension EpisodeDrawing {
     case .kill: return lasting(26, until: .start(.all))
     case .stop: return lasting(5, until: .start(.all))
     case .pause: return lasting(12, until: .resume(.all))
+    case .freeze: return lasting(26, until: .thaw(.all))
     case .reboot: return once(16).adding(dice.isOne(in: 6, "rolling") ? rollingReboot : [])
-    case .powerOff: return lasting(12, until: .start(.all)).passing(failover)
+    case .powerOff: return lasting(12, until: .start(.all)).passing(failover, within: detection)
     case .wipe(let machine), .disk(let machine, .corrupt): return diskLoss(incident, on: machine)
     case .revert(let machine, let scope): return revert(of: machine, scope)
     case .recover(let survivor): return recovery(from: survivor)
 
     case .disk(_, .stall), .disk(_, .slow): return lasting(5, until: .disk(.all, .release))
+    case .diskLatency: return once(12).at(3_000 + length, .disk(.all, .release))
     case .disk(_, .fill): return once(4).at(length, .disk(.all, .free), .start(.all))
     case .disk(_, .loseUnsynced), .disk(_, .tearTail): return lasting(6, until: .start(.all))
     case .disk(_, .release), .disk(_, .free): return nil
@@ -45,6 +48,12 @@ extension EpisodeDrawing {
     case .clockDrift: return lasting(3, until: .clockDrift(.all, partsPerMillion: 0))
 
     case .docker(_, .down): return lasting(4, until: .docker(.all, .up))
+    case .spike: return once(14)
+    case .docker(_, .slowStart):
+      // It shows only when tasks are replaced.
+      let slow = once(12).at(8_000 + length, .docker(.all, .healthy))
+      guard hasLinks, dice.isOne(in: 2, "silence") else { return slow.at(0, .spike(.all, .seconds(7))) }
+      return slow.at(0, .isolate(machine)).at(detection + 1_000, .heal(machine))
     case .docker(_, .slow), .docker(_, .failing), .docker(_, .halfDone), .docker(_, .answersTwice),
       .docker(_, .full):
       return lasting(3, until: .docker(.all, .healthy))

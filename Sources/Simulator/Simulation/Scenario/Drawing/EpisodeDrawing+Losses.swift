@@ -52,7 +52,9 @@ extension EpisodeDrawing {
   func takeover(by successor: Target) -> Episode? {
     guard outlivesAManager, site.isCurrent, !site.settings.contains(.relaxAfter(nil)) else { return nil }
     var episode = Episode(.loss, weight: 5, .operate(.takeOver(successor), via: nil))
-      .at(-9_000, .isolate(successor)).at(-4_500, .powerOff(firstMachines[0]), .heal(successor))
+      .at(-9_000 - 2 * site.extraMilliseconds, .isolate(successor)).at(
+        -4_500 - site.extraMilliseconds, .powerOff(firstMachines[0]), .heal(successor)
+      )
       .at(length, .start(firstMachines[0]))
     episode.needsCalm = true
     return episode

@@ -23,6 +23,13 @@ extension EpisodeDrawing {
     switch operation {
     case .activate, .replace, .add, .network(.join), .cluster(.resume, _): return nil
     case .deploy: return ask(4)
+    case .tolerance:
+      guard hasTwoZones, dice.isOne(in: 2, "cut") else { return ask(14) }
+      // The primary's guard may miss the change.
+      return Episode(.request, weight: 14, .operate(operation, via: .secondary)).at(
+        300 - dice.below(anyOf: [400, 3_000], "time of the cut"), .isolate(.primary)
+      )
+      .at(4_000 + length, .heal(.all))
     case .scale, .restart, .purge: return ask(2)
     case .rollBack: return ask(2).at(-50 - dice.below(8_000, "rollout"), ask: deployment)
     case .promote:
@@ -35,7 +42,8 @@ extension EpisodeDrawing {
       return ask(14).at(-6_000, ask: .volume(.move, of: service, on: node)).at(
         max(drained, 10_000), ask: .activate(node))
     case .forget(let node):
-      return hasTwoZones ? ask(6).at(-5_000, .isolate(node)).at(length, .heal(node)) : nil
+      return hasTwoZones
+        ? ask(6).at(-5_000 - site.extraMilliseconds, .isolate(node)).at(length, .heal(node)) : nil
     case .remove(let node): return removal(of: node)
     case .takeOver(let node): return takeover(by: node)
     case .release: return site.hasStore && hasTwoZones ? ask(6) : nil

@@ -44,6 +44,10 @@ struct EpisodeDrawing: Sendable {
     case .start: return [.start(.all)]
     case .pause: return [.pause(victim)]
     case .resume: return [.resume(.all)]
+    case .freeze: return [.freeze(dice.isOne(in: 3, "failover") ? primary : victims)]
+    case .thaw: return [.thaw(.all)]
+    case .spike:
+      return [.spike(dice.pick([.all, machine], "loaded"), .seconds(dice.pick([3, 6, 10, 20, 55], "work")))]
     case .reboot: return [.reboot(victims, down: .milliseconds(length))]
     case .poweroff: return [.powerOff(dice.isOne(in: 3, "failover") ? primary : victims)]
     case .wipe: return [.wipe(anyMachine)]
@@ -51,11 +55,16 @@ struct EpisodeDrawing: Sendable {
     case .revert: return RevertScope.allCases.map { .revert($0 == .machine ? anyMachine : copies.own, $0) }
     case .recover: return [.recover(anyMachine)]
     case .install: return Program.allCases.map { .install(anyMachine, $0) }
-    case .disk: return DiskFault.allCases.map { .disk($0 == .corrupt ? anyMachine : victims, $0) }
+    case .disk:
+      let latency = Duration.milliseconds(dice.pick([20, 200, 600, 600], "latency"))
+      return DiskFault.allCases.map { .disk($0 == .corrupt ? anyMachine : victims, $0) }
+        + [.diskLatency(dice.pick([.all, victim], "slow disks"), latency)]
     case .clock: return ClockFault.allCases.map(incident)
     case .docker:
       let delay = Duration.milliseconds(200 + dice.below(4_000, "delay"))
-      return EngineFault.Word.allCases.map { .docker(host, $0.fault ?? .slow(delay)) }
+      return EngineFault.Word.allCases.map {
+        .docker(host, $0.fault(time: $0 == .slowStart ? delay * 5 : delay))
+      }
     case .container: return ContainerFault.allCases.map { .container(host, $0) }
     case .image: return ImageNature.allCases.map { .image(image, $0) }
     case .postgres: return ServerFault.allCases.map { .postgres($0 == .damage ? copies.own : server, $0) }
@@ -91,6 +100,9 @@ struct EpisodeDrawing: Sendable {
       let stack = isOfLayout ? VolumeLayout.stackName : database
       return requests(ClusterRequest.allCases.map { .cluster($0, of: $0 == .recover ? nil : stack) })
     case .operation: return requests([.cancel(nil)])
+    case .tolerance:
+      let others = [600, 600, 600, 2_000, 5_000, 5_000, 10_000].filter { $0 != site.toleranceMilliseconds }
+      return requests([.tolerance(.milliseconds(dice.pick(others, "tolerance")))])
     }
   }
 
@@ -133,10 +145,10 @@ struct EpisodeDrawing: Sendable {
 
   // MARK: Arguments
 
-  /// From 50 ms to 20 s, short ones as likely as long ones.
+  /// From 50 ms to 20 s, short ones as likely as long ones. Half grow with the tolerance, so that failovers stay common.
   var length: Int {
     let scale = dice.pick([50, 200, 500, 1_000, 2_000, 5_000, 10_000], "scale")
-    return scale + dice.below(scale, "length")
+    return scale + dice.below(scale, "length") + (dice.isOne(in: 2, "extended") ? site.extraMilliseconds : 0)
   }
 
   var deployment: Operation { .deploy(image: image, order: dice.pick([.startFirst, .stopFirst], "order")) }

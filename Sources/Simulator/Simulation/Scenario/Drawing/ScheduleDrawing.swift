@@ -13,6 +13,7 @@ struct ScheduleDrawing: Sendable {
     var role: Episode.Role
     var weight: UInt64
     var disrupts: Bool
+    var isPassing: Bool
     var isEnabled: Bool
   }
 
@@ -20,7 +21,9 @@ struct ScheduleDrawing: Sendable {
   private let limits: Scenario.Limits
   private let dice: Dice
   private let kinds: [Kind]
-  /// The length of the `opening`; zero without one.
+  /// The end of the `shortFaults`; zero without them.
+  private let openingStart: Int
+  /// The end of the `opening`.
   private let start: Int
   /// The other episodes begin within this time after it.
   private let span: Int
@@ -30,7 +33,8 @@ struct ScheduleDrawing: Sendable {
     (self.site, self.limits, self.dice) = (site, limits, dice)
     // A site of several parts has more ways to fall apart.
     let hasOpening = site.nodes.count > 2 && dice.below(12, "opening") < (site.has(.stacks) ? 7 : 1)
-    start = hasOpening ? 28_000 / limits.pace : 0
+    openingStart = site.hasShortFaults ? 3_000 + 2 * (site.toleranceMilliseconds + 1_500) : 0
+    start = openingStart + (hasOpening ? (28_000 + site.extraMilliseconds) / limits.pace : 0)
     span = dice.isOne(in: 20, "long") ? 80_000 : hasOpening ? 8_000 : 20_000
     let sample = EpisodeDrawing(site: site, dice: dice)
     let share = dice.pick([2, 3, 6], "share")
@@ -42,6 +46,7 @@ struct ScheduleDrawing: Sendable {
         return Kind(
           verb: verb, place: place, role: episode.role, weight: episode.weight,
           disrupts: episode.role == .fault && !incident.disrupted.isEmpty,
+          isPassing: episode.role == .fault && incident.severity == .passing,
           // The heaviest kinds are left out less often.
           isEnabled: episode.role == .loss
             || dice.below(8, verb.rawValue, UInt64(place)) < min(7, share + Int(episode.weight / 12)))
@@ -61,7 +66,7 @@ struct ScheduleDrawing: Sendable {
       (featured?.role != .loss && dice.isOne(in: 2, "loss") ? [.loss] : [])
       + Array(repeating: .fault, count: faults * scale)
       + Array(repeating: .request, count: requests * scale - (featured == nil ? 0 : 1))
-    var timed = opening + deployment + upgrades
+    var timed = shortFaults + opening + deployment + upgrades
     // No further episode has a step before this time.
     var calm = featured.map { $0.lead + (site.layout == nil ? 500 : 2_000) } ?? 0
     timed += featured?.steps(from: start + calm) ?? []
@@ -124,15 +129,32 @@ struct ScheduleDrawing: Sendable {
 
   // MARK: The frame
 
+  /// Two rounds of one or two faults, which meet a calm cluster and end a second before the tolerance, or earlier.
+  private var shortFaults: [Episode.Step] {
+    guard site.hasShortFaults else { return [] }
+    let longest = site.toleranceMilliseconds - 1_000
+    return (0..<2).flatMap { round -> [Episode.Step] in
+      let drawing = EpisodeDrawing(site: site, dice: dice.own("short faults", round))
+      let time = 1_500 + dice.below(500, "first short fault") + round * (longest + 2_500)
+      let length = drawing.dice.isOne(in: 3, "shorter") ? 1 + drawing.dice.below(longest, "length") : longest
+      let first = draw("first", drawing) { $0.isPassing && (round > 0 || $0.disrupts) }
+      let second = drawing.dice.isOne(in: 3, "two") ? draw("second", drawing, \.isPassing) : nil
+      let faults = zip(
+        [time, time + drawing.dice.below(length, "offset")], [first, second].compactMap(\.self))
+      return faults.map { Episode.Step(time: $0, incidents: $1.steps[0].incidents) }
+        + [Episode.Step(time: time + length, incidents: [.restore(.all)])]
+    }
+  }
+
   /// One fault alone, for long enough that the site must be served in spite of it. Most are cuts, in which all machines
   /// go on and have to agree on one side.
   private var opening: [Episode.Step] {
-    guard start > 0 else { return [] }
+    guard start > openingStart else { return [] }
     let drawing = EpisodeDrawing(site: site, dice: dice.own("opening"))
     let cuts = !dice.isOne(in: 6, "any opening")
     guard let fault = draw("first", drawing, { cuts ? $0.verb == .cut : $0.disrupts }) else { return [] }
     return [
-      .init(time: start / 6, incidents: fault.steps[0].incidents),
+      .init(time: openingStart + (start - openingStart) / 6, incidents: fault.steps[0].incidents),
       .init(time: start, incidents: [.restore(.all)]),
     ]
   }

@@ -4,11 +4,16 @@ import Raft
 struct SiteDrawing: Sendable {
   typealias Key = Scenario.ScenarioSetting.Key
 
+  /// In milliseconds.
+  private static let tolerances = [600, 600, 600, 600, 2_000, 5_000, 5_000, 5_000, 5_000, 5_000]
+
   let dice: Dice
   let nodes: [Scenario.Participant]
   private(set) var settings: [Scenario.ScenarioSetting] = []
   /// The stack `files` as it is first deployed.
   private(set) var layout: VolumeLayout?
+  /// Whether the run begins with faults that the cluster must tolerate.
+  private(set) var hasShortFaults = false
 
   init(seed: UInt64, variant: Int = 0, limits: Scenario.Limits) {
     let dice = Dice(chance: Chance(seed), domain: .scenario, salt: UInt64(variant))
@@ -21,6 +26,9 @@ struct SiteDrawing: Sendable {
       let setting = dice.pick(values, key.rawValue, 1)
       if limits.allowsSetting(setting) { settings.append(setting) }
     }
+    // Another pace would stretch them beyond the tolerance.
+    hasShortFaults =
+      toleranceMilliseconds > 1_000 && limits.pace == 1 && !dice.isOne(in: 4, "no short faults")
     guard dice.isOne(in: 4, "layout") else { return }
     let first = firstLayout
     if limits.allowsIncident(.operate(.stack(.deploy(first)), via: nil)) { layout = first }
@@ -34,6 +42,14 @@ struct SiteDrawing: Sendable {
   var zones: [String] { Set(nodes.map(\.zone)).sorted() }
   var dataZones: [String] { Array(zones.prefix(2)) }
   var dataNodes: [Scenario.Participant] { nodes.filter { nodes.count < 3 || $0.zone != nodes.last?.zone } }
+
+  var toleranceMilliseconds: Int {
+    for case .tolerance(let time) in settings { return time.milliseconds }
+    return 600
+  }
+
+  /// How much later than at the shortest tolerance a silent node is given up.
+  var extraMilliseconds: Int { toleranceMilliseconds - 600 }
 
   /// The further stacks, each of which has a database of its name.
   var stackNames: [String] {
@@ -73,6 +89,8 @@ struct SiteDrawing: Sendable {
     case .provider: has(.proxy) ? (3, [.provider(.seconds(1)), .provider(.seconds(6))]) : nil
     case .addressInUse: has(.ingress) ? (6, [.addressInUse(.seconds(2))]) : nil
     case .mortalGuards: has(.ingress) ? (5, [.mortalGuards]) : nil
+    case .tolerance: isCurrent ? (1, Self.tolerances.map { .tolerance(.milliseconds($0)) }) : nil
+    case .ploneCheck: (12, [.ploneCheck])
     }
   }
 
@@ -109,6 +127,8 @@ struct SiteDrawing: Sendable {
         case .insert: [20, 60, 100]
         case .purge: [5, 20, 60]
         case .read: [0, 5, 15]
+        // These requests stop containers and move primaries, which would excuse the harm of any fault.
+        case _ where hasShortFaults: [0]
         case .scale: [0, 0, 2, 8]
         case .deploy: [0, 0, 0, 0, 1, 3]
         case .promote, .drain, .forget: [0, 0, 0, 0, 0, 0, 0, 1]

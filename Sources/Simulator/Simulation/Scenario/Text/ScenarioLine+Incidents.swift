@@ -4,14 +4,15 @@ import Raft
 /// The first word of an incident.
 enum Verb: String, CaseIterable {
   case cut, isolate, heal, link, clog, flap, internet
-  case kill, stop, start, pause, resume, reboot, poweroff, wipe, snapshot, revert, recover, install
+  case kill, stop, start, pause, resume, freeze, thaw, reboot, poweroff, wipe, snapshot, revert, recover,
+    install
   case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients, file, repository
-  case restore
+  case spike, restore
   case rollback
   case takeOver = "take-over"
   case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
-    database, volume, stack, cluster, operation
+    database, volume, stack, cluster, operation, tolerance
 }
 
 enum ClockFault: String, CaseIterable {
@@ -22,15 +23,18 @@ extension EngineFault {
   enum Word: String, CaseIterable {
     case down, up, slow, failing, full, prune
     case healthy = "well"
+    case slowStart = "slow-start"
     case halfDone = "half-done"
     case answersTwice = "answers-twice"
 
-    /// Nil for `slow`, which takes a time.
-    var fault: EngineFault? {
+    var takesTime: Bool { self == .slow || self == .slowStart }
+
+    func fault(time: Duration) -> EngineFault {
       switch self {
       case .down: .down
       case .up: .up
-      case .slow: nil
+      case .slow: .slow(time)
+      case .slowStart: .slowStart(time)
       case .failing: .failing
       case .halfDone: .halfDone
       case .answersTwice: .answersTwice
@@ -66,6 +70,9 @@ extension ScenarioLine {
     case .start: return .start(try target())
     case .pause: return .pause(try target())
     case .resume: return .resume(try target())
+    case .freeze: return .freeze(try target())
+    case .thaw: return .thaw(try target())
+    case .spike: return .spike(try target(), try duration())
     case .reboot: return try reboot()
     case .poweroff: return .powerOff(try target())
     case .wipe: return .wipe(try target())
@@ -73,7 +80,7 @@ extension ScenarioLine {
     case .revert: return .revert(try target(), try choice("the part that is reverted"))
     case .recover: return .recover(try target())
     case .install: return .install(try target(), try choice("a version of the program"))
-    case .disk: return .disk(try target(), try choice("a fault of the disk"))
+    case .disk: return try diskIncident()
     case .clock: return try clockIncident()
     case .docker: return .docker(try target(), try engineFault())
     case .container: return .container(try target(), try choice("a fault of the container"))
@@ -86,7 +93,7 @@ extension ScenarioLine {
     case .file: return .file(try target(), try choice("a state of the bound file"))
     case .repository: return .repository(try choice("a state of the repository"))
     case .restore: return .restore(try target())
-    case .rollback, .restartService, .takeOver: return try request(verb)
+    case .rollback, .restartService, .takeOver, .tolerance: return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
       .network, .database, .volume, .stack, .cluster, .operation:
       return try request(verb)
@@ -155,6 +162,12 @@ extension ScenarioLine {
     return .reboot(target, down: try duration())
   }
 
+  private mutating func diskIncident() throws(ScenarioError) -> Incident {
+    let target = try target()
+    if skip("latency") { return .diskLatency(target, try duration()) }
+    return .disk(target, try choice("a fault of the disk"))
+  }
+
   private mutating func clockIncident() throws(ScenarioError) -> Incident {
     let target = try target()
     let fault: ClockFault = try choice("a fault of the clock")
@@ -180,8 +193,8 @@ extension ScenarioLine {
   // MARK: Services
 
   private mutating func engineFault() throws(ScenarioError) -> EngineFault {
-    if let fault = try choice("a fault of the engine", EngineFault.Word.self).fault { return fault }
-    return .slow(try duration())
+    let word: EngineFault.Word = try choice("a fault of the engine")
+    return word.fault(time: word.takesTime ? try duration() : .zero)
   }
 
   /// `shop:2`
@@ -218,6 +231,7 @@ extension ScenarioLine {
       }
       let pages = skip("pages") ? try count("a number of pages", in: 1...10_000) : nil
       return .purge(path: path.text, pages: pages)
+    case .tolerance: return .tolerance(try tolerance())
     case .rollback: return .rollBack
     case .restartService: return .restart
     case .takeOver: return .takeOver(try target())
@@ -245,6 +259,16 @@ extension ScenarioLine {
     case .network: return .network(try choice("a change of the cluster network"))
     default: return .promote
     }
+  }
+
+  mutating func tolerance() throws(ScenarioError) -> Duration {
+    let (column, time) = (column, try duration())
+    guard (Tolerance.shortest...Tolerance.longest).contains(Tolerance(time)) else {
+      throw error(
+        at: column, expected: "a tolerance from \(Tolerance.shortest) to \(Tolerance.longest)",
+        found: "`\(Quantity.text(time))`")
+    }
+    return time
   }
 
   private mutating func knownDatabase() throws(ScenarioError) -> String {

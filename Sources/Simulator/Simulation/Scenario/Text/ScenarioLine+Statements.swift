@@ -90,6 +90,8 @@ extension ScenarioLine {
       case .mortalGuards: try flag(.mortalGuards, "mortal")
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
       case .program: .program(try choice("a version of the program"))
+      case .tolerance: .tolerance(try tolerance())
+      case .ploneCheck: try flag(.ploneCheck, "plone")
       }
     try finish()
     return setting
@@ -216,6 +218,8 @@ extension Scenario.ScenarioSetting {
     case addressInUse = "address-in-use"
     case mortalGuards = "guards"
     case routes
+    case tolerance
+    case ploneCheck = "healthcheck"
   }
 
   var key: Key {
@@ -247,6 +251,8 @@ extension Scenario.ScenarioSetting {
     case .provider: .provider
     case .addressInUse: .addressInUse
     case .mortalGuards: .mortalGuards
+    case .tolerance: .tolerance
+    case .ploneCheck: .ploneCheck
     case .program: .program
     }
   }
@@ -256,7 +262,7 @@ extension Scenario.ScenarioSetting {
     let value =
       switch self {
       case .rebalanceAfter(let duration), .transferAfter(let duration), .provider(let duration),
-        .addressInUse(let duration), .certificate(let duration):
+        .addressInUse(let duration), .certificate(let duration), .tolerance(let duration):
         Quantity.text(duration)
       case .relaxAfter(let duration): duration.map { Quantity.text($0) } ?? "never"
       case .snapshotEntries(let count), .entriesKept(let count), .replicas(let count), .jobs(let count),
@@ -276,6 +282,7 @@ extension Scenario.ScenarioSetting {
       case .stacks(let stacks): stacks.map(\.text).joined(separator: " ")
       case .proxy: "stack"
       case .mortalGuards: "mortal"
+      case .ploneCheck: "plone"
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"

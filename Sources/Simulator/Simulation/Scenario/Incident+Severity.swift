@@ -1,0 +1,32 @@
+extension Incident {
+  /// The harm that an incident may do, according to `HarmRule`.
+  enum Severity: Equatable {
+    /// It excuses nothing, however long it lasts.
+    case harmless
+    /// It excuses nothing if it ends a second before the tolerance.
+    case passing
+    /// Tasks may fail their health checks and be replaced.
+    case load
+    /// It ends processes or changes data by itself.
+    case destructive([HarmRule.Subject])
+  }
+
+  /// Requests are judged by their intents.
+  var severity: Severity {
+    switch self {
+    case .docker(_, .slowStart), .docker(_, .prune), .docker(_, .answersTwice), .image, .varnish, .clients,
+      .file,
+      .repository, .clockDrift, .wallClock, .firewall(_, .reload), .postgres(_, .override),
+      .postgres(_, .raiseLimit), .postgres(_, .corruptPage):
+      return .harmless
+    case .spike: return .load
+    case .container: return .destructive([.services, .capacity])
+    // The ingress follows the primary. A jump of the clock looks like a silence of all other nodes.
+    case .postgres(_, .crash), .postgres(_, .fill), .postgres(_, .damage), .clockJump:
+      return .destructive([.databases, .services])
+    case .reboot, .powerOff, .revert, .wipe, .recover, .disk(_, .corrupt), .haproxy(_, .down):
+      return .destructive(HarmRule.Subject.allCases)
+    default: return isFault ? .passing : .harmless
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import Cluster
+import Raft
+
+/// The program in a container. It has one queue, so its health check waits behind the visitors' requests.
+struct ApplicationModel: Sendable {
+  let service: ServiceName
+  /// How long its checks must time out until Docker calls it unhealthy; nil without a health check.
+  private let unhealthyAfter: Duration?
+  var wasHealthy: Bool
+  /// The result of its first check, which a slow start delays.
+  var firstHealth: ContainerObservation.Health?
+  /// The time in which its queue is not empty.
+  var busy: Range<Instant>?
+  /// It is unhealthy only because of its queue.
+  var isOverloaded = false
+
+  init(_ launch: TaskLaunch) {
+    service = launch.task.service
+    unhealthyAfter = launch.template.healthcheck.map { ($0.interval + $0.timeout) * $0.retries }
+    wasHealthy = unhealthyAfter == nil
+  }
+
+  func backlog(at now: Instant) -> Duration { busy.map { max($0.upperBound - now, .zero) } ?? .zero }
+
+  mutating func enqueue(_ work: Duration, at now: Instant) {
+    busy = (busy?.lowerBound ?? now)..<(now + backlog(at: now) + work)
+  }
+
+  /// Returns its health if the queue has changed that.
+  mutating func check(at now: Instant) -> ContainerObservation.Health? {
+    if backlog(at: now) == .zero { busy = nil }
+    let fails = if let busy, let unhealthyAfter { now - busy.lowerBound >= unhealthyAfter } else { false }
+    guard fails != isOverloaded else { return nil }
+    isOverloaded = fails
+    return fails ? .unhealthy : .healthy
+  }
+}
