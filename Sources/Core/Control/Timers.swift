@@ -60,6 +60,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case ingressUnreached(stack: String, generation: UInt64)
   /// No node is.
   case ingressSteady(stack: String, generation: UInt64)
+  /// No other guard hears that of the holder.
+  case ingressUnheard(stack: String)
   case ingressRequested(stack: String)
   /// The jobs of the move have succeeded.
   case ingressRerouted(stack: String, generation: UInt64)

@@ -129,7 +129,8 @@ public struct ServiceState: Hashable, Sendable {
   /// Whether an unhealthy task may keep running beside its replacement.
   public var mayRunTwice: Bool {
     !startsOnce && !needsPin && !specification.template.ports.contains { $0.mode == .host }
-      && (!hasLocalVolumes || replacement.order == .startFirst)
+      && (replacement.order == .startFirst
+        || !liveTemplates.contains { $0.mounts.contains(where: \.isSharedWithSuccessor) })
   }
 }
 

@@ -12,6 +12,12 @@ extension Mount {
     }
   }
 
+  /// Whether a task and its replacement may write to the same files here, on a node's disk or on a file server.
+  var isSharedWithSuccessor: Bool {
+    guard !isReadOnly, !source.isEmpty, !Placeholder.differsByTask(source) else { return false }
+    if case .volume = kind { return true } else { return isLocalStorage }
+  }
+
   /// The source without repeated or trailing slashes, so that two spellings of a path are equal.
   var storageName: String {
     kind == .bind ? "/" + source.split(separator: "/").joined(separator: "/") : source
