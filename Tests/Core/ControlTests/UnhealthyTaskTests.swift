@@ -116,7 +116,7 @@ struct UnhealthyTaskTests {
     let tasks = serve(.replicated(1)) { $0.restart = RestartPolicy(maximumAttempts: 2, window: .zero) }
     failChecks(tasks[0])
     _ = try replacement()
-    for _ in 1...200 {
+    for _ in 1...23 {
       scene.phases[scene.task(1).id] = .unhealthy
       scene.act(after: .seconds(5))
     }
@@ -125,6 +125,23 @@ struct UnhealthyTaskTests {
     scene.phases[tasks[0]] = .serving
     scene.act()
     #expect(scene.tasks.map(\.id) == tasks)
+  }
+
+  @Test(
+    "a task that makes its replacements fail is stopped, and the slot gets its attempts back",
+    arguments: [(2, 40), (1, 120)])
+  mutating func holdsLock(replicas: Int, seconds: Int) throws {
+    let tasks = serve(.replicated(replicas)) { $0.restart = RestartPolicy(maximumAttempts: 1, window: .zero) }
+    let container = scene.task(1).containerName
+    failChecks(tasks[0])
+    let new = try replacement()
+    scene.phases[new] = .ended(succeeded: false, message: "locked")
+    #expect(scene.act() + scene.act(after: .seconds(seconds - 3)) == [])
+    #expect(scene.act(after: .seconds(1)).removed == [tasks[0], new])
+    scene.orphans = [TaskReport(task: tasks[0], name: container, phase: .starting)]
+    #expect(scene.act() == [])
+    scene.orphans = []
+    #expect(scene.act().added.map(\.attempt) == [0])
   }
 
   @Test("a start that never ends keeps no hung task for ever")
@@ -146,7 +163,7 @@ struct UnhealthyTaskTests {
     #expect(scene.act().removed == [tasks[1]])
   }
 
-  enum Obstacle: CaseIterable { case memory, globalMemory, maximumPerNode, hostPort, volume, pin }
+  enum Obstacle: CaseIterable { case memory, globalMemory, maximumPerNode, hostPort, volume, fileServer, pin }
 
   @Test(
     "tasks that cannot run twice are replaced in one step, late and in turn", arguments: Obstacle.allCases)
@@ -156,6 +173,10 @@ struct UnhealthyTaskTests {
       case .memory, .globalMemory: $0.template.resources.reservedMemoryBytes = 3 << 30
       case .maximumPerNode: $0.placement.maximumPerNode = 1
       case .hostPort: $0.template.ports = [Port(target: 80, published: 80, mode: .host)]
+      case .fileServer:
+        $0.template.mounts = [
+          Mount(kind: .volume(driverOptions: [Setting("type", "nfs")]), source: "shop_data", target: "/data")
+        ]
       case .volume, .pin:
         $0.template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
         $0.update.order = obstacle == .pin ? .startFirst : .stopFirst

@@ -148,7 +148,7 @@ struct LastResortTests {
     expectTraffic(wasHealthy && !otherServes)
   }
 
-  enum Removal: CaseIterable { case busy, healthy, scaledDown, drained, hostPort }
+  enum Removal: CaseIterable { case busy, healthy, awaited, scaledDown, drained, hostPort }
 
   @Test(
     "only a replaced busy task that nothing waits for gets more time for its requests",
@@ -156,6 +156,7 @@ struct LastResortTests {
   mutating func drain(removal: Removal) throws {
     see(removal == .healthy ? .healthy : .unhealthy)
     if removal != .scaledDown { try assign(slot: 1, to: "b") }
+    hear(removal == .awaited ? .preparing : .serving)
     if removal == .drained { try commit(.drain(node: "a")) }
     if removal == .hostPort {
       service.template.ports[0].mode = .host

@@ -100,8 +100,15 @@ extension ServicePlan {
           avoid(newest.task.node)
         }
         drop(newest.task)
+      } else if !newest.mayRecover, let old = older.first(where: \.mayRecover),
+        mayBeInTheWay(old, &timers, &pass)
+      {
+        drop(old.task)
+        // An empty place is filled anew, with all its attempts. In a paused update it would lose its revision.
+        guard service.rollout?.isPaused != true else { break }
+        drop(newest.task)
+        countFailure(of: newest.task, message)
       } else {
-        // An unhealthy task outlasts a replacement that never worked.
         for old in older where old.standing.isFailed && (!old.mayRecover || newest.mayRecover) {
           if !awaitsRecovery(of: old, &timers, &pass) { drop(old.task) }
         }

@@ -103,6 +103,15 @@ extension ServicePlan {
     return mayServe && !timers.hasHeld(.replaced(original.task.id), for: Self.longestPatience, &pass)
   }
 
+  /// Whether an unhealthy task whose replacement has failed is given up, since it may hold a lock that the replacement
+  /// needs. If no task serves, both may fail for the same outside reason, and it is kept for longer as the last resort.
+  func mayBeInTheWay(_ entry: Place.Entry, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
+    for place in places where contribution(of: place) == .serves {
+      return !awaitsRecovery(of: entry, &timers, &pass)
+    }
+    return timers.hasHeld(.failed(entry.task.id), for: Self.longestPatience * 2, &pass)
+  }
+
   /// Removes the failed tasks of a place whose newest task does not serve yet. An unhealthy one goes only after a long time,
   /// in case it holds a lock that its replacement needs.
   mutating func dropFailed(

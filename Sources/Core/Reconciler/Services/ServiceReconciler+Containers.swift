@@ -10,9 +10,9 @@ extension ServiceReconciler {
   private static let imagesStayFor = Duration.seconds(600)
 
   mutating func runContainers(
-    of tasks: [OwnTask], _ state: State, besides needed: Orphans, _ facts: LocalFacts, at now: Instant,
-    _ desired: inout [Action]
+    of tasks: [OwnTask], _ state: State, besides needed: Orphans, _ pass: Pass, _ desired: inout [Action]
   ) {
+    let now = pass.now
     guard let containers, let runsBalancer = state.nodes[node]?.description.runsBalancer else { return }
     images.removeAll { _, seen in now - seen >= Self.imagesStayFor }
     for own in tasks {
@@ -23,7 +23,7 @@ extension ServiceReconciler {
       if own.startsOnce, holdsBack(job: own.task, containers, state, at: now) { continue }
       // An exited container stays until the leader replaces its task. A done task needs no container.
       guard condition == nil || condition == .created, !launchFailures.has(own.id), !own.task.isDone,
-        !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, among: tasks, state, facts)
+        !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, among: tasks, state, pass.facts)
       else { continue }
       if let launch = state.launch(of: own.task, cluster: cluster) { desired.append(.runTask(launch)) }
     }
@@ -36,7 +36,7 @@ extension ServiceReconciler {
       if runsBalancer, mayHaveTraffic(container.task, at: now) { continue }
       let grace = gracePeriods[container.task] ?? .seconds(10)
       if runsBalancer, !drained.has(container.task) {
-        let limit = drainLimit(of: container, grace: grace, state)
+        let limit = drainLimit(of: container, grace: grace, pass, state)
         desired.append(.drainTask(container.task, containerName: container.name, timeout: limit))
       } else {
         desired.append(.removeTask(container.task, containerName: container.name, stopGracePeriod: grace))

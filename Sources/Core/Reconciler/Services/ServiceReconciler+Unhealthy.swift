@@ -44,15 +44,21 @@ extension ServiceReconciler {
 
   /// How long an orphan's running requests are waited for. Without a health check nobody would have stopped a busy task,
   /// so it gets more than its grace period, unless a successor, a drain or an operation waits for its end.
-  func drainLimit(of container: ContainerObservation, grace: Duration, _ state: State) -> Duration {
+  mutating func drainLimit(of container: ContainerObservation, grace: Duration, _ pass: Pass, _ state: State)
+    -> Duration
+  {
     guard container.mayRecover, state.nodes[node]?.availability == .active,
       let name = state.services.keys.first(where: { $0.named(container.name) }),
-      state.services[name]?.mayRunTwice == true, !state.hasStopped(container.task, of: name),
-      state.tasks(of: name).contains(where: {
-        container.name.hasPrefix("\(name.stack)_\(name.service).\($0.slot).")
-      })
+      let service = state.services[name], service.mayRunTwice, !state.hasStopped(container.task, of: name)
     else { return grace }
-    return max(grace, Self.busyDrainLimit)
+    let elsewhere = service.specification.mode == .global ? [] : pass.others.flatMap(\.tasks)
+    let slot = container.name.dropLast(container.task.description.count)
+    // A successor that has never been healthy may need the container's room, volume or locks.
+    let isReplaced = (taskReports(state) + elsewhere).contains {
+      $0.task != container.task && $0.name.hasPrefix(slot)
+        && ($0.phase == .serving || $0.phase == .healthy || $0.wasHealthy)
+    }
+    return isReplaced ? max(grace, Self.busyDrainLimit) : grace
   }
 }
 

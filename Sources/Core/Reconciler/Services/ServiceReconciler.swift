@@ -149,7 +149,7 @@ extension ServiceReconciler: ResourceReconciler {
     if !awaitsBalancer(state, at: now) {
       let needed = orphansNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
       balance(pass.excerpt, with: needed, &desired)
-      runContainers(of: tasks, state, besides: needed, pass.facts, at: now, &desired)
+      runContainers(of: tasks, state, besides: needed, pass, &desired)
     }
     fetchImages(pass.excerpt, &desired)
   }
