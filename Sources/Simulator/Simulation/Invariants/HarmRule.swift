@@ -5,7 +5,7 @@ import Raft
 /// `Invariant.shortFaultsDoNoHarm` and `Invariant.tasksStayUntilReplaced`.
 ///
 /// A fault that meets a calm cluster puts them in force. They stay in force until something happens that may rightly
-/// stop a container or a server: `Incident.severity` and `excused(by:)` list all of that.
+/// stop a container or a server: `Incident.severity`, `excused(by:)` and `interruptions` list all of that.
 struct HarmRule: Sendable {
   enum Subject: CaseIterable, Sendable {
     /// No primary moves, and no session with a database is closed.
@@ -23,12 +23,22 @@ struct HarmRule: Sendable {
   /// An excuse lasts this long, as a request may take 5 s to reach the log.
   static let excusedFor = Duration.seconds(6)
   static let sampleInterval = Duration.milliseconds(250)
+  /// An original that is back so long before its replacement is healthy must win.
+  static let clearLead = Duration.seconds(3)
+  /// These operations stop a stack or move its database.
+  static let interruptions: [ClusterOperation.Kind] = [
+    .databaseRestore, .databaseCopy, .volumeRestore, .jointRestore, .restoreBatch, .recovery, .evacuation,
+    .stackHold,
+  ]
 
   var protected: [Subject] = []
   /// Looked up only.
   var excusedAt: [Subject: Instant] = [:]
   /// The present fault, until `gap` after its end.
   var fault: (began: Instant, ended: Instant?)?
+  var healedAt = Instant.origin
+  /// A spike has made tasks of `web` unhealthy. They may be replaced, and the ingress may leave their node.
+  var wasOverloaded = false
   /// The shortest tolerance that any node may have used since the fault began.
   var tolerance = Tolerance.shortest
   /// The shortest tolerance before and after the recent requests to change it.
@@ -50,11 +60,7 @@ extension ClusterSimulation {
     switch incident.severity {
     case .harmless: break
     case .destructive(let subjects): excuse(subjects)
-    case .passing where harm.fault != nil: break
-    case .passing: protectIfCalm()
-    case .load:
-      if harm.fault == nil { protectIfCalm() }
-      excuse([.services])
+    case .passing, .slowness: if harm.fault == nil { protectIfCalm() }
     }
   }
 
@@ -72,9 +78,11 @@ extension ClusterSimulation {
 
   private func excused(by intent: Intent) -> [HarmRule.Subject] {
     switch intent {
-    case .scale, .restart, .rollBack: [.services, .capacity]
     case .deploy(let stack) where stack.databases.allSatisfy(differsOnlyInParameters): [.services, .capacity]
-    default: HarmRule.Subject.allCases
+    case .scale, .restart, .rollBack, .remove, .release, .volume, .network, .ingress: [.services, .capacity]
+    case .databaseChange(_, .pause): []
+    case .deploy, .promote, .takeOver, .databaseChange, .drain, .forget, .managers: HarmRule.Subject.allCases
+    default: []
     }
   }
 
@@ -110,6 +118,7 @@ extension ClusterSimulation {
       meets(.onePrimary), operations.running.allSatisfy({ $0.kind.isRoutine || background.contains($0.kind) })
     else { return }
     let servicesAreCalm = hasCalmServices
+    if servicesAreCalm { harm.wasOverloaded = false }
     harm.protected += candidates.filter { $0 == .databases || servicesAreCalm }
   }
 
@@ -149,12 +158,18 @@ extension ClusterSimulation {
   }
 
   private mutating func followFault() {
+    if operations.running.contains(where: { HarmRule.interruptions.contains($0.kind) }) {
+      excuse(HarmRule.Subject.allCases)
+    }
     guard let fault = harm.fault else { return }
     if (fault.ended ?? now) - fault.began + HarmRule.margin > harm.tolerance.duration {
       excuse([.databases, .services])
     }
     guard let ended = fault.ended else {
-      if !hasPassingFault { harm.fault?.ended = now }
+      // An election on slow disks takes seconds, so they prolong another fault.
+      if !hasPassingFault, machines.allSatisfy({ $0.disk.latency == .zero }) {
+        (harm.fault, harm.healedAt) = ((fault.began, now), now)
+      }
       return
     }
     guard now - ended >= HarmRule.gap else { return }
@@ -176,9 +191,10 @@ extension ClusterSimulation {
   // MARK: Checks
 
   /// The cluster cannot know how long a fault will last, so harm that comes too early counts during a long fault too.
-  mutating func noteHarm(to subject: HarmRule.Subject, _ text: String) {
+  mutating func noteHarm(to subject: HarmRule.Subject, concernsWeb: Bool = true, _ text: String) {
     followFault()
-    guard harm.protected.contains(subject) else { return }
+    guard harm.protected.contains(subject), !(subject == .services && concernsWeb && harm.wasOverloaded)
+    else { return }
     violate(.shortFaultsDoNoHarm, "\(text), although no fault came within a second of the tolerance")
   }
 
@@ -194,8 +210,10 @@ extension ClusterSimulation {
     // A volume's scheduled backup stops its services.
     if isStoppedOnPurpose(application.service, in: state) { excuse([.services]) }
     let name = machines[index].name
-    noteHarm(to: .services, "\(name) stops the healthy container \(container.name)")
+    noteHarm(
+      to: .services, concernsWeb: container.isOfWeb, "\(name) stops the healthy container \(container.name)")
     guard container.isOfWeb, harm.protected.contains(.capacity) else { return }
+    if container.isHealthy { checkReplacement(of: container, on: index) }
     let (left, required) = (workingWebTasks - 1, invariants.fewestRequired(since: now))
     if left < required {
       violate(
@@ -203,6 +221,44 @@ extension ClusterSimulation {
         "\(name) stops \(container.name) before a replacement serves, which leaves \(left) of \(required) tasks"
       )
     }
+  }
+
+  /// A healthy task is being stopped. Its replacement must not have been the slower of the two.
+  private mutating func checkReplacement(of original: ContainerObservation, on index: Int) {
+    guard harm.fault == nil, let since = machines[index].containers.applications[original.task]?.healthyAt
+    else { return }
+    let back = max(since, harm.healedAt)
+    func tasks(inZoneOf host: Int) -> Int {
+      machines.filter { $0.zone == machines[host].zone }.flatMap(\.containers.running).count(where: \.isOfWeb)
+    }
+    // Otherwise it may be a move that spreads the tasks.
+    for host in machines.indices where tasks(inZoneOf: host) >= tasks(inZoneOf: index) {
+      for other in machines[host].containers.running
+      where other.slotName == original.slotName && other.task > original.task
+        && other.startedMilliseconds < back.milliseconds
+      {
+        guard let ready = machines[host].containers.applications[other.task]?.healthyAt,
+          ready - back > HarmRule.clearLead
+        else { continue }
+        violate(
+          .tasksStayUntilReplaced,
+          "\(original.name) is stopped, although it was back \((ready - back).milliseconds) ms before \(other.name) served"
+        )
+      }
+    }
+  }
+
+  /// An engine is about to start a task of `web`. A second start would feed a spike.
+  mutating func noteStart(ofWeb task: Task) {
+    guard harm.wasOverloaded, harm.protected.contains(.services), let state = newestState else { return }
+    let others = machines.flatMap(\.containers.running).filter {
+      $0.isOfWeb && $0.isRunning && $0.task != task.id && state.tasks.has($0.task)
+    }
+    guard !others.contains(where: \.isHealthy), let first = others.first(where: { $0.health == .starting })
+    else { return }
+    violate(
+      .tasksStayUntilReplaced,
+      "all tasks are unhealthy, and \(task.containerName) starts beside \(first.name)")
   }
 
   private var workingWebTasks: Int {

@@ -136,7 +136,7 @@ extension ClusterSimulation {
 
   private func isFaultless(_ index: Int, _ state: State) -> Bool {
     let machine = machines[index]
-    guard isAwake(index), !machine.disk.hasFault else { return false }
+    guard isAwake(index), !machine.disk.hasFault, machine.disk.latency == .zero else { return false }
     // The request to admit a new manager may have been lost, and only an operator repeats it.
     guard machine.predecessor == nil || state.managers.joined[machine.id] != nil else { return false }
     guard machine.node.runsContainers else { return true }

@@ -80,7 +80,7 @@ extension ContainerObservation {
   var isOfWeb: Bool { name.hasPrefix("example_web.") }
 
   /// Its name without the task's identity: service and slot.
-  fileprivate var slotName: Substring { name.prefix(upTo: name.lastIndex(of: ".") ?? name.endIndex) }
+  var slotName: Substring { name.prefix(upTo: name.lastIndex(of: ".") ?? name.endIndex) }
 }
 
 extension Balancing {

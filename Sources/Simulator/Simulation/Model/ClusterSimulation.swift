@@ -310,7 +310,7 @@ public struct ClusterSimulation: Sendable {
       machines[index].isObservationDue = false
       observe(index)
     case .health(let index, let task, let health):
-      machines[index].containers.setHealth(health, of: task)
+      machines[index].containers.setHealth(health, of: task, at: time)
       if health == .healthy, machines[index].containers.runs(task) { operations.healthy.insert(task) }
       changed(index)
     case .workEnds(let index, let task, let succeeded):

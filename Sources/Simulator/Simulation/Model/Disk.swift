@@ -12,7 +12,7 @@ struct Disk: Sendable {
   /// Every sync takes this much longer.
   var latency = Duration.zero
   var isFull = false
-  var hasFault: Bool { isStalled || isSlow || isFull || latency > .zero }
+  var hasFault: Bool { isStalled || isSlow || isFull }
   private(set) var isDamaged = false
   /// Changes when the directory is lost.
   private(set) var incarnation: Incarnation

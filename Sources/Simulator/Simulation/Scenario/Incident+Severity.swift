@@ -5,8 +5,8 @@ extension Incident {
     case harmless
     /// It excuses nothing if it ends a second before the tolerance.
     case passing
-    /// Tasks may fail their health checks and be replaced.
-    case load
+    /// It may last for any time, and puts the rule in force like a passing fault.
+    case slowness
     /// It ends processes or changes data by itself.
     case destructive([HarmRule.Subject])
   }
@@ -19,7 +19,7 @@ extension Incident {
       .repository, .clockDrift, .wallClock, .firewall(_, .reload), .postgres(_, .override),
       .postgres(_, .raiseLimit), .postgres(_, .corruptPage):
       return .harmless
-    case .spike: return .load
+    case .spike, .diskLatency: return .slowness
     case .container: return .destructive([.services, .capacity])
     // The ingress follows the primary. A jump of the clock looks like a silence of all other nodes.
     case .postgres(_, .crash), .postgres(_, .fill), .postgres(_, .damage), .clockJump:

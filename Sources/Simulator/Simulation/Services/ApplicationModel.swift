@@ -6,7 +6,9 @@ struct ApplicationModel: Sendable {
   let service: ServiceName
   /// How long its checks must time out until Docker calls it unhealthy; nil without a health check.
   private let unhealthyAfter: Duration?
-  var wasHealthy: Bool
+  /// When its check last began to pass.
+  var healthyAt: Instant?
+  var wasHealthy: Bool { healthyAt != nil }
   /// The result of its first check, which a slow start delays.
   var firstHealth: ContainerObservation.Health?
   /// The time in which its queue is not empty.
@@ -17,7 +19,6 @@ struct ApplicationModel: Sendable {
   init(_ launch: TaskLaunch) {
     service = launch.task.service
     unhealthyAfter = launch.template.healthcheck.map { ($0.interval + $0.timeout) * $0.retries }
-    wasHealthy = unhealthyAfter == nil
   }
 
   func backlog(at now: Instant) -> Duration { busy.map { max($0.upperBound - now, .zero) } ?? .zero }
@@ -32,6 +33,7 @@ struct ApplicationModel: Sendable {
     let fails = if let busy, let unhealthyAfter { now - busy.lowerBound >= unhealthyAfter } else { false }
     guard fails != isOverloaded else { return nil }
     isOverloaded = fails
+    if !fails { healthyAt = now }
     return fails ? .unhealthy : .healthy
   }
 }

@@ -64,7 +64,8 @@ extension ClusterSimulation {
     guard let model = machines[index].databases[database], model.server == .primary else { return }
     let others = machines.indices.filter { $0 != index }
     let isInTouch = others.contains {
-      network.passes(from: $0, to: index, at: now) && isAwake(index) && isAwake($0)
+      network.connects(index, $0) && network.passes(from: $0, to: index, at: now) && isAwake(index)
+        && isAwake($0)
         || network.connects(index, $0) && source(of: database, standby: $0) == index
     }
     if isInTouch || isAwake(index) && votesAlone(index) {

@@ -132,6 +132,7 @@ extension ClusterSimulation {
 
   private mutating func run(_ launch: TaskLaunch, on index: Int) {
     counters[.starts] += 1
+    if launch.task.service == ExampleStack.web { noteStart(ofWeb: launch.task) }
     operations.launched.append(launch.task)
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }

@@ -44,7 +44,7 @@ extension ClusterSimulation {
   mutating func runHealthChecks(on index: Int) {
     let now = now
     let failed = machines[index].containers.checkQueues(at: now)
-    if failed > 0 { disturbedAt = max(disturbedAt, now) }
+    if failed > 0 { (disturbedAt, harm.wasOverloaded) = (max(disturbedAt, now), true) }
     counters[.overloadedTasks] += UInt64(failed)
   }
 }

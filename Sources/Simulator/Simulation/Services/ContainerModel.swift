@@ -136,14 +136,14 @@ public struct ContainerModel: Sendable {
     marked = []
   }
 
-  mutating func setHealth(_ health: ContainerObservation.Health, of task: TaskID) {
+  mutating func setHealth(_ health: ContainerObservation.Health, of task: TaskID, at now: Instant) {
     guard let place = running.firstIndex(where: { $0.task == task && $0.condition == .running }) else {
       return
     }
     // The end of a slow start brings the first check forward, so its result comes twice.
     guard applications[task]?.wasHealthy != true else { return }
     running[place].health = health
-    applications[task]?.wasHealthy = health == .healthy
+    if health == .healthy { applications[task]?.healthyAt = now }
     applications[task]?.firstHealth = nil
   }
 

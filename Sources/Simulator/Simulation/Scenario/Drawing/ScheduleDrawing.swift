@@ -46,7 +46,7 @@ struct ScheduleDrawing: Sendable {
         return Kind(
           verb: verb, place: place, role: episode.role, weight: episode.weight,
           disrupts: episode.role == .fault && !incident.disrupted.isEmpty,
-          isPassing: episode.role == .fault && incident.severity == .passing,
+          isPassing: episode.role == .fault && [.passing, .slowness].contains(incident.severity),
           // The heaviest kinds are left out less often.
           isEnabled: episode.role == .loss
             || dice.below(8, verb.rawValue, UInt64(place)) < min(7, share + Int(episode.weight / 12)))
