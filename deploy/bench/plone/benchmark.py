@@ -1,6 +1,8 @@
 """The measurements of deploy/bench/site."""
 
 import argparse
+import json
+import os
 import sys
 import time
 from contextlib import redirect_stdout
@@ -50,10 +52,12 @@ def outage(loss: str) -> list[str]:
     step(title)
     lost = zone_loss.ZoneLoss(zone, zone_loss.FAULTS[fault])
     seconds = lost.begin()
+    # The targets are those of the shortest tolerance, and grow with it.
+    wait = lab.tolerance_seconds() - lab.tolerance_seconds(lab.SHORTEST_TOLERANCE)
     return [
-        row(f"{title}: first cached page", seconds.cached, "s", 1),
-        row(f"{title}: first uncached page", seconds.uncached, "s", 0.8),
-        row(f"{title}: first saved edit", seconds.edit, "s", 1),
+        row(f"{title}: first cached page", seconds.cached, "s", wait + 1),
+        row(f"{title}: first uncached page", seconds.uncached, "s", wait + 0.8),
+        row(f"{title}: first saved edit", seconds.edit, "s", wait + 1),
         row(f"{title}: first search", seconds.search, "s"),
         row(f"{title}: search repaired", lost.end(), "s", zone_loss.REPAIR_SECONDS),
     ]
@@ -81,7 +85,15 @@ def main() -> None:
         help="measure only the losses, each of the primary's zone, in turns with the release build in this checkout; "
         "creates two labs and removes them",
     )
+    parser.add_argument(
+        "--tolerance", default=lab.SHORTEST_TOLERANCE, metavar="TIME", help="the cluster's (default: 600ms)"
+    )
     options = parser.parse_args()
+    try:
+        tolerance = lab.tolerance_seconds(options.tolerance)
+    except ValueError as error:
+        parser.error(str(error))
+    os.environ["TERCET_LAB_TOLERANCE"] = options.tolerance
     losses = options.lose
     if options.baseline and not losses:
         parser.error("--baseline needs at least one loss")
@@ -92,6 +104,10 @@ def main() -> None:
                 rows += baseline.compare(options.baseline.resolve(), losses)
                 return
             stack.start()
+            # The stack's timeouts follow the tolerance with which the lab was created.
+            running = json.loads(lab.tercet("cluster", "settings", "--json"))["tolerance"]
+            if lab.tolerance_seconds(running) != tolerance:
+                raise Failure(f"the running lab has a tolerance of {running}; first: deploy/lab down")
             stack.move_primary("a")
             rows += memory()
             rows += latency()

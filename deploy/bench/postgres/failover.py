@@ -21,13 +21,15 @@ import patroni
 import pgbench
 from checks import Failure, say, step
 from inserts import Inserts
+from sessions import NAME, PASSWORD
 from timing import within
 
 LIMIT_SECONDS = 120
 # A round begins this long after the rejoin.
 SETTLE_SECONDS = 3
-TARGET_RATIO = 25
-TARGET_REJOIN_SECONDS = 4
+# From the end of the tolerance to the first write.
+TARGET_PROMOTION_SECONDS = 0.2
+TARGET_REJOIN_SECONDS = 2
 BASELINE_TOLERANCE = 1.1
 
 
@@ -47,11 +49,22 @@ class Plan:
     heal_after: float
     megabytes: int
     rate: int
+    has_shop: bool
 
 
 def start_tercet() -> None:
     cluster.start_managers(cluster.DEFAULT_VERSION, cluster.NO_FLAP_DAMPING)
     cluster.deploy({})
+
+
+def start_shop() -> None:
+    """The example with its containers, its WAL archive and a first backup."""
+    os.environ["SHOP_PASSWORD"] = PASSWORD
+    cluster.start_managers(cluster.DEFAULT_VERSION, cluster.NO_FLAP_DAMPING)
+    for zone in lab.DATA_ZONES:
+        lab.run("exec", zone, str(lab.EXAMPLES / "shop/build-image"))
+    cluster.tercet("deploy", "--stack", NAME, str(lab.EXAMPLES / "shop/stack.yml"))
+    cluster.tercet("backup", "create", NAME)
 
 
 def is_in_sync(primary: str, port: int) -> bool:
@@ -84,7 +97,7 @@ def measure(name: str, start: Callable[[], None], port: int, plan: Plan) -> list
     rounds: list[Round] = []
     while len(rounds) < plan.rounds:
         step(f"{name}: a new cluster")
-        cluster.create_zones()
+        cluster.create_zones(postgres_only=not plan.has_shop)
         start()
         primary = "a"
         within(LIMIT_SECONDS, "b is in sync", partial(is_in_sync, primary, port))
@@ -107,6 +120,10 @@ def measure(name: str, start: Callable[[], None], port: int, plan: Plan) -> list
     return rounds
 
 
+def measure_tercet(name: str, plan: Plan) -> list[Round]:
+    return measure(name, start_shop if plan.has_shop else start_tercet, cluster.DOOR_PORT, plan)
+
+
 def seconds(value: float) -> str:
     return f">{LIMIT_SECONDS}" if math.isinf(value) else f"{value:.2f}"
 
@@ -123,14 +140,17 @@ def report(tercet: list[Round], rival: list[Round]) -> None:
         return "met" if is_met else "MISSED"
 
     ours = row("first write after the cut, Tercet", [each.first_write for each in tercet])
-    theirs = row("first write after the cut, Patroni", [each.first_write for each in rival])
     rejoin = row("back in sync after healing, Tercet", [each.rejoin for each in tercet])
-    row("back in sync after healing, Patroni", [each.rejoin for each in rival])
-    ratio = min(theirs, LIMIT_SECONDS) / ours
-    print(f"first write {ratio:.1f} times sooner than Patroni; target {TARGET_RATIO}: {verdict(ratio >= TARGET_RATIO)}")
+    target = lab.tolerance_seconds() + TARGET_PROMOTION_SECONDS
+    print(f"first write in {seconds(ours)} s; target {target:g}: {verdict(ours <= target)}")
     is_soon = rejoin <= TARGET_REJOIN_SECONDS
     print(f"back in sync in {seconds(rejoin)} s; target {TARGET_REJOIN_SECONDS}: {verdict(is_soon)}")
-    report_violations(Tercet=tercet, Patroni=rival)
+    report_violations(Tercet=tercet)
+    if rival:
+        theirs = row("first write after the cut, Patroni", [each.first_write for each in rival])
+        row("back in sync after healing, Patroni", [each.rejoin for each in rival])
+        print(f"first write {min(theirs, LIMIT_SECONDS) / ours:.1f} times sooner than Patroni")
+        report_violations(Patroni=rival)
 
 
 def report_violations(**systems: list[Round]) -> None:
@@ -147,7 +167,7 @@ def compare(plan: Plan) -> tuple[list[Round], list[Round]]:
     processes: list[subprocess.Popen[bytes]] = []
     try:
         return (
-            measure("Tercet", start_tercet, cluster.DOOR_PORT, plan),
+            measure_tercet("Tercet", plan),
             measure("Patroni", partial(patroni.start, processes), patroni.REST_PORT, plan),
         )
     finally:
@@ -156,14 +176,22 @@ def compare(plan: Plan) -> tuple[list[Round], list[Round]]:
             process.wait()
 
 
+def measure_alone(plan: Plan) -> tuple[list[Round], list[Round]]:
+    cluster.check_lab_is_unused()
+    try:
+        return measure_tercet("Tercet", plan), []
+    finally:
+        lab.run("down")
+
+
 def compare_versions(baseline: Path, plan: Plan) -> tuple[list[Round], list[Round]]:
     if not (baseline / "tercetd").is_file():
         raise Failure(f"{baseline} has no tercetd; name the directory of the other version's programs")
     cluster.check_lab_is_unused()
     try:
-        ours = measure("Tercet", start_tercet, cluster.DOOR_PORT, plan)
+        ours = measure_tercet("Tercet", plan)
         os.environ["TERCET_BIN"] = str(baseline.resolve())
-        return ours, measure("baseline", start_tercet, cluster.DOOR_PORT, plan)
+        return ours, measure_tercet("baseline", plan)
     finally:
         lab.run("down")
 
@@ -190,7 +218,13 @@ def main() -> None:
     parser.add_argument(
         "--heal-after", type=float, default=3, metavar="SECONDS", help="from the first write to healing (default: 3)"
     )
+    parser.add_argument("--tolerance", default=lab.SHORTEST_TOLERANCE, metavar="TIME", help="Tercet's (default: 600ms)")
     parser.add_argument(
+        "--shop", action="store_true", help="run the shop example with its containers and backups; leaves Patroni out"
+    )
+    rivals = parser.add_mutually_exclusive_group()
+    rivals.add_argument("--alone", action="store_true", help="leave Patroni out")
+    rivals.add_argument(
         "--baseline", type=Path, metavar="DIRECTORY", help="compare with this tercet and tercetd, and not with Patroni"
     )
     parser.add_argument(
@@ -208,11 +242,19 @@ def main() -> None:
         parser.error("--megabytes and --rate must not be negative")
     if arguments.rate and not arguments.megabytes:
         parser.error("--rate needs tables to write to; add --megabytes")
+    try:
+        lab.tolerance_seconds(arguments.tolerance)
+    except ValueError as error:
+        parser.error(str(error))
+    os.environ["TERCET_LAB_TOLERANCE"] = arguments.tolerance
+    plan = Plan(arguments.rounds, arguments.heal_after, arguments.megabytes, arguments.rate, arguments.shop)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:
         with redirect_stdout(sys.stderr):
-            run = partial(compare_versions, arguments.baseline) if arguments.baseline else compare
-            tercet, rival = run(Plan(arguments.rounds, arguments.heal_after, arguments.megabytes, arguments.rate))
+            if arguments.baseline:
+                tercet, rival = compare_versions(arguments.baseline, plan)
+            else:
+                tercet, rival = measure_alone(plan) if arguments.alone or arguments.shop else compare(plan)
     except Failure as failure:
         sys.exit(f"failover: {failure}")
     (report_versions if arguments.baseline else report)(tercet, rival)
