@@ -55,7 +55,8 @@ struct OperationCheckTests {
       after: "at 0s image shop:1 slow; volume move\nwhen starts>=1 within 20s heal all")
     let task = try #require(simulation.operations.launched.last)
     let index = try #require(simulation.machine(named: task.node))
-    simulation.machines[index].containers.setHealth(.healthy, of: task.id)
+    let now = simulation.now
+    simulation.machines[index].containers.setHealth(.healthy, of: task.id, at: now)
     simulation.run(for: .seconds(4))
     #expect(simulation.violation?.invariant == .successHasEffect)
   }
