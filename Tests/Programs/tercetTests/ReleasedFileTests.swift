@@ -22,15 +22,15 @@ struct ReleasedFileTests {
     var stacks = ["example", "jobs", "office", "private", "tools"]
     if release.featureLevel >= 8 { stacks += ["docker-services", "edge"] }
     if release.featureLevel >= 9 { stacks += ["staging", "store"] }
+    if release.featureLevel >= 10 { stacks.append("wiki") }
     #expect(export.stacks.map(\.name) == stacks.sorted())
     #expect(export.secrets.count == (release == .level7 ? 1 : 3))
     #expect(export.secrets.last?.content?.text == "replaced after the snapshot")
     #expect(export.earlierSecrets.map { $0.content?.text } == ["made by the release"])
   }
 
-  @Test("its machines keep their logins")
-  func machines() throws {
-    let release = ReleaseFixture.level9
+  @Test("its machines keep their logins", arguments: [ReleaseFixture.level9, .level10])
+  func machines(release: ReleaseFixture) throws {
     let known = try KnownMachines.read(in: OperatorHome.find(release.url("").path, environment: [:]))
     #expect(known.nodes["a"]?.destination == "root@a.example.org")
     #expect(known.nodes["b"]?.options == ["Port=2222", "ProxyJump=jump.example.org"])

@@ -71,7 +71,7 @@ struct ReleasedAnswerTests {
 
   @Test(
     "so it is with the resources of feature level 8, and the database has a history",
-    arguments: [ReleaseFixture.level8, .level9])
+    arguments: [ReleaseFixture.level8, .level9, .level10])
   func coverageOfLevel8(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
     let (snapshot, state) = (try answers.snapshot, answers.state)
@@ -86,9 +86,9 @@ struct ReleasedAnswerTests {
     #expect(after.transitions.count > before.transitions.count)
   }
 
-  @Test("so it is with those of feature level 9")
-  func coverageOfLevel9() async throws {
-    let answers = try await NewAnswers(.level9)
+  @Test("so it is with those of feature level 9", arguments: [ReleaseFixture.level9, .level10])
+  func coverageOfLevel9(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
     let (snapshot, state) = (try answers.snapshot, answers.state)
     let (before, after) = (
       try #require(snapshot.volumes["store/data"]), try #require(state.volumes["store/data"])
@@ -106,6 +106,21 @@ struct ReleasedAnswerTests {
     #expect(state.record(of: solo)?.document?.text.contains("edited") == true)
     for node in ["a", "b", "c"] { #expect(snapshot.nodes[node]?.description.guardKey.isEmpty == false) }
     #expect(snapshot.databases["shop"]?.lineage.acknowledged != nil)
+  }
+
+  @Test("so it is with those of feature level 10")
+  func coverageOfLevel10() async throws {
+    let answers = try await NewAnswers(.level10)
+    let (snapshot, state) = (try answers.snapshot, answers.state)
+    let web = ServiceName(stack: "wiki", service: "web")
+    #expect(snapshot.services[web]?.specification.routes.count == 1)
+    #expect(state.services[web]?.specification.routes.count == 2)
+    #expect(snapshot.certificates["wiki/wiki.shop.test"]?.issued != nil)
+    let database = try #require(snapshot.databases["wiki"]).specification
+    #expect(database.hasSetup && database != state.databases["wiki"]?.specification)
+    #expect(snapshot.localVolumes.count >= 3 && snapshot.localVolumes != state.localVolumes)
+    let point = try #require(snapshot.volumes["wiki/uploads"]?.backups.lastGoodBackup?.outcome.restorePoint)
+    #expect(point != state.volumes["wiki/uploads"]?.backups.lastGoodBackup?.outcome.restorePoint)
   }
 
   @Test(

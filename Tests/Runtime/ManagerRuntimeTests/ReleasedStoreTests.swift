@@ -21,7 +21,9 @@ struct ReleasedStoreTests {
     #expect(state.appliedIndex == store.restored.snapshot.position.index)
     #expect(state.featureLevel.rawValue == release.featureLevel)
     #expect(state.stacks.count >= 2 && state.purges.count > 0)
-    #expect(state.databases.count == (release.featureLevel >= 9 ? 2 : 1))
+    let databases: [ReleaseFixture: Int] = [.level9: 2, .level10: 3]
+    #expect(state.databases.count == databases[release, default: 1])
+    #expect(state.settings.toleranceInForce == .shortest)
     #expect(state.appliedIndex < store.answeredIndex, "entries follow the snapshot")
   }
 

@@ -7,9 +7,10 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
   case level7 = "fad56e5"
   case level8 = "b186140c"
   case level9 = "dd7e7e40"
+  case level10 = "cd86106c"
 
   /// Those with an encrypted log, an export and the further answers.
-  package static let sinceLevel7: [ReleaseFixture] = [.level7, .level8, .level9]
+  package static let sinceLevel7: [ReleaseFixture] = [.level7, .level8, .level9, .level10]
 
   package var description: String { rawValue }
 
@@ -19,6 +20,7 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
     case .level7: 7
     case .level8: 8
     case .level9: 9
+    case .level10: 10
     }
   }
 

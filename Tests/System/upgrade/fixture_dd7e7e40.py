@@ -68,10 +68,10 @@ def replace_data():
     cluster.tercet("db", "copy", NAME, "staging", "--confirm", "staging")
 
 
-def save():
+def save(release=RELEASE):
     """The fixture is saved."""
-    level_8.save(RELEASE)
-    shutil.copyfile(lab.DIRECTORY / "cluster/operator/machines.json", fixture.directory(RELEASE) / "machines.json")
+    level_8.save(release)
+    shutil.copyfile(lab.DIRECTORY / "cluster/operator/machines.json", fixture.directory(release) / "machines.json")
 
 
 STEPS = [

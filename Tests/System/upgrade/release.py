@@ -39,6 +39,11 @@ class Release:
         """Backups and moves of volumes, update commands, templates and internal networks. Its lab is encrypted."""
         return self.feature_level >= 9
 
+    @property
+    def has_level_10(self):
+        """Routes, located volumes, and database connections through the tunnel and through the API."""
+        return self.feature_level >= 10
+
     @cached_property
     def programs(self):
         """One run starts from several releases, so TERCET_RELEASED_BIN counts only for that of its version."""
@@ -90,9 +95,11 @@ RELEASES = {
         Release("fad56e5", "0.1.0", 7),
         Release("b186140c", "0.2.0", 8),
         Release("dd7e7e40", "0.3.0", 9),
+        Release("cd86106c", "0.4.0", 10),
     )
 }
-LATEST = "dd7e7e40"
+LATEST = "cd86106c"
+LAST_WITH_PINNED_SERVICES = "dd7e7e40"
 FIRST_WITH_INGRESS = "b186140c"
 
 

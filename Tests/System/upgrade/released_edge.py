@@ -54,7 +54,7 @@ def deploy(release):
 
 
 def certificate():
-    (found,) = shop.answer("certificate", "ls")["certificates"]
+    (found,) = [each for each in shop.answer("certificate", "ls")["certificates"] if each["name"] == f"{STACK}/site"]
     return found
 
 

@@ -4,13 +4,13 @@ import lab
 import pytest
 from checks import check, step
 from labs import Flavour
-from release import CURRENT, RELEASES, using
+from release import CURRENT, LAST_WITH_PINNED_SERVICES, RELEASES, using
 from released_shop import containers
 from timing import throughout, within
 from upgrade_steps import SETTLE_SECONDS, restart
 from volume_stacks import Stack, job, service, tercet
 
-RELEASE = RELEASES["dd7e7e40"]
+RELEASE = RELEASES[LAST_WITH_PINNED_SERVICES]
 
 
 class ReleasedZones(Flavour):

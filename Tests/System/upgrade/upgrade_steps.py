@@ -17,7 +17,7 @@ from checks import check, step
 from release import CURRENT, current_feature_level, using
 from released_resources import Resources
 from released_store import Store, query
-from sessions import NAME, PASSWORD, PORT
+from sessions import NAME, PASSWORD, PORT, as_owner
 from shop_visitors import no_failed_request, pooled_session
 from timing import within
 
@@ -57,6 +57,22 @@ def restart(zone, programs):
     check(running == (programs / "tercetd").resolve(), f"zone {zone} runs {running}")
 
 
+def released_guards():
+    """The zone and the command of each guard that does not run the current program."""
+    return [
+        (zone, command)
+        for zone in ("c", *shop.docker_nodes())
+        for command in ("guard-database", "guard-ingress")
+        for guard in servers.processes(zone, "--full", command)
+        if not os.path.samefile(f"/proc/{guard}/exe", CURRENT / "tercetd")
+    ]
+
+
+def check_tolerance(tolerance):
+    settings = shop.answer("cluster", "settings", "--manager", "c")
+    check(settings["tolerance"] == settings["toleranceInForce"] == tolerance, f"{tolerance} is in force ({settings})")
+
+
 def served_certificate(zone):
     command = f"openssl s_client -starttls postgres -connect {lab.address(zone)}:{PORT} 2>/dev/null | openssl x509"
     return ssl.PEM_cert_to_DER_cert(lab.run("exec", "c", "timeout", "10", "sh", "-c", command))
@@ -89,7 +105,9 @@ class Upgrade:
             "upgrade_secondary": True,
             "downgrade_secondary": True,
             "old_client_with_mixed_managers": True,
+            "tolerance_is_refused": True,
             "upgrade_primary": True,
+            "change_tolerance": True,
             "logs_are_encrypted": True,
             "new_client_with_new_managers": True,
             "issue_certificates": not release.has_level_7,
@@ -173,14 +191,37 @@ class Upgrade:
         self.check_promote("b")
         self.check_promote("a")
 
+    def tolerance_is_refused(self):
+        """The tolerance cannot change while the primary's node runs the release."""
+        check(not self.release.has_level_7 or ("a", "guard-database") in released_guards(), "its guards run there")
+        with using(CURRENT):
+            message = cluster.tercet("cluster", "settings", "tolerance=5s", "--manager", "c", exit_codes=(1,)).stderr
+            check("once all managers run" in message, f"the change is refused: {message.strip()}")
+            check_tolerance("600ms")
+
     def upgrade_primary(self):
         """The primary's node is upgraded last, which raises the feature level."""
-        with self.undisturbed(enters_tunnel=True):
+        with self.undisturbed(enters_tunnel=not self.release.has_level_10):
             restart("a", CURRENT)
             within(30, "the feature level is raised", lambda: feature_level() > self.level, interval=0.5)
         check_same(current_feature_level(), feature_level(), "it is the level of the current programs")
         check(not problems(WAITING), "the status no longer waits for a manager")
         self.check_sessions(relayed="ab")
+
+    def change_tolerance(self):
+        """The cluster has kept 600 ms. A longer tolerance finds only new guards, which then outlast a cut."""
+        with using(CURRENT):
+            check_tolerance("600ms")
+            check_same([], released_guards(), "the release's guards have been replaced")
+            with self.undisturbed():
+                cluster.tercet("cluster", "settings", "tolerance=5s")
+                check_tolerance("5s")
+            # The release's guard would fence the primary during this cut.
+            with as_owner("a", seconds=10) as session:
+                lab.run("cut", "a", "--for", "3.5")
+                shop.wait_until_healthy()
+                check(session.value("SELECT NOT pg_is_in_recovery()"), "the primary has kept its session")
+            cluster.tercet("cluster", "settings", "tolerance=600ms")
 
     def logs_are_encrypted(self):
         """No data directory holds the database password, and the encrypted log opens again."""
@@ -266,11 +307,12 @@ class Upgrade:
             check(found == {is_on}, f"the network is {'' if is_on else 'not '}encrypted")
 
     def check_sessions(self, relayed):
-        """The current client connects through the upgraded nodes' API, and to the others' database port."""
+        """The current client connects through a node's API, or to its database port if it is older than level 10."""
         with using(CURRENT):
             for zone, *options in ("a",), ("b", "--replica"):
                 source = query(NAME, "SELECT inet_client_addr()", *options)
-                check((source == "127.0.0.1") == (zone in relayed), f"db psql reaches {zone} from {source}")
+                is_relayed = self.release.has_level_10 or zone in relayed
+                check((source == "127.0.0.1") == is_relayed, f"db psql reaches {zone} from {source}")
             dump = cluster.tercet("db", "dump", NAME, "-", "--format", "plain").stdout
             check("database dump complete" in dump, "db dump works")
 
