@@ -5,7 +5,6 @@ import json
 import os
 import ssl
 import subprocess
-import tarfile
 import threading
 import time
 import uuid
@@ -14,6 +13,7 @@ from pathlib import Path
 
 import cluster
 import lab
+import python_image
 from checks import check
 from labs import Flavour
 from timing import within
@@ -37,20 +37,10 @@ class Ledger(Flavour):
         lab.run("up")
         lab.run("worker", "d", "a")
         lab.join_network("c")
-        # The containers get Python from the machine's /usr.
-        image = lab.DIRECTORY / "ledger.tar"
         key = lab.DIRECTORY / "ledger.pem"
         options = ["-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=ledger", "-keyout", key, "-out", key]
         subprocess.run(["openssl", "req", *options], check=True, capture_output=True)
-        with tarfile.open(image, "w") as archive:
-            archive.add(key, key.name)
-            archive.add(Path(__file__).with_name("ledger_app.py"), "ledger_app.py")
-            for name in "bin", "lib", "lib64":
-                link = tarfile.TarInfo(name)
-                link.type, link.linkname = tarfile.SYMTYPE, f"usr/{name}"
-                archive.addfile(link)
-        for zone in NODES:
-            lab.docker(zone, "import", str(image), "example/ledger:1")
+        python_image.build("example/ledger:1", [key, Path(__file__).with_name("ledger_app.py")], NODES)
         stack = {
             "services": {"app": service(APP, f"{TLS}:8443"), "front": service(FRONT)},
             "x-databases": {"ledger": {"zones": ["a", "b"], "service": "db", "port": 5434, "password": "ledger"}},

@@ -10,6 +10,7 @@ ROUTES = {
     "GET /v1/services": f"{READERS} manager",
     "GET /v1/nodes": f"{READERS} manager",
     "GET /v1/operations": f"{READERS} manager",
+    "GET /v1/settings": f"{READERS} manager",
     "GET /v1/history": f"{READERS} manager",
     "GET /v1/watch": f"{READERS} manager",
     "GET /v1/monitoring": f"{READERS} manager",

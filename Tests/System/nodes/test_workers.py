@@ -85,6 +85,8 @@ def test_worker():
     lab.run("cut", "d")
     wait_until("it is lost", lambda: node("d")["health"] == "lost")
     wait_until("a and b run four tasks", lambda: len(containers("a", "shop_web") + containers("b", "shop_web")) == 4)
+    # Until its replacement serves, a task stays if its node returns.
+    wait_until("its tasks are removed", lambda: '"node":"d"' not in "".join(lab.tercet("ps", "--json").split()))
     lab.run("heal")
     wait_until("it is back and stops what was replaced", lambda: node("d")["health"] == "ready" and not containers("d"))
     lab.tercet("scale", "shop/web=6")

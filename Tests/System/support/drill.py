@@ -28,6 +28,7 @@ class Postgres(Flavour):
     relax_after: str = field(default="5s", compare=False)
     parameters: dict = field(default_factory=dict, compare=False)
     timings: dict = field(default_factory=lambda: cluster.NO_FLAP_DAMPING)
+    tolerance: str = lab.SHORTEST_TOLERANCE
     # The zone whose Postgres has a small file system of its own.
     disk: str | None = None
     round_trip_milliseconds: int = 0
@@ -54,6 +55,7 @@ class Postgres(Flavour):
         return ("postgres18",) if self.upgrades or self.version == 18 else ()
 
     def create(self, resources):
+        os.environ["TERCET_LAB_TOLERANCE"] = self.tolerance
         # The clean-up of Tests/run must find a stalled disk's image after the sandbox's mounts are gone.
         cluster.create_zones(self.round_trip_milliseconds, self.in_memory and not self.disk)
         if self.disk:

@@ -1,7 +1,9 @@
 """The lab with the Plone example."""
 
+import os
 from dataclasses import dataclass
 
+import lab
 import stack
 import walkthrough
 from labs import Flavour
@@ -10,7 +12,9 @@ from labs import Flavour
 @dataclass
 class Plone(Flavour):
     needs = ("site",)
+    tolerance: str = lab.SHORTEST_TOLERANCE
 
     def create(self, resources):
+        os.environ["TERCET_LAB_TOLERANCE"] = self.tolerance
         stack.start()
         walkthrough.wait_until_served()

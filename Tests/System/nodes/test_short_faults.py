@@ -1,0 +1,151 @@
+"""Short cuts, pauses, a starved manager and spikes do no harm to services."""
+
+import json
+import secrets
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from functools import partial
+
+import lab
+import pytest
+from busy_app import THREADS
+from busy_site import FRONT, SLOW, UNCHECKED, BusySite, database, post, wait_until_settled
+from checks import Failure, check
+from faults import check_still_running, during, running_containers
+from shop_cluster import repeating
+from timing import within
+
+pytestmark = pytest.mark.full
+
+SPIKE_SECONDS, REQUEST_SECONDS = 55, 10
+# A visitor gives up after this time.
+PATIENCE_SECONDS = 5
+
+
+class BothTolerances(BusySite):
+    def variants(self, options):
+        return {each: BusySite(each) for each in (lab.DEFAULT_TOLERANCE, lab.SHORTEST_TOLERANCE)}
+
+
+at_default = pytest.mark.lab(BusySite(lab.DEFAULT_TOLERANCE))
+at_both = pytest.mark.lab(BothTolerances(""))
+
+
+@at_default
+@pytest.mark.parametrize(
+    ("fault", "seconds"), [("cut-a-b", 1.5), ("cut-a-b", 4), ("cut-all", 4), ("pause-a", 4), ("pause-b", 4)]
+)
+def test_sessions_survive(fault, seconds):
+    """So do busy and idle sessions between the zones, a running POST, and the connections that are made meanwhile."""
+    before, epoch, name = running_containers(), database()["epoch"], secrets.token_hex(4)
+    front = partial(post, "b", FRONT)
+    front(f"/sessions/idle-{name}")
+    with ThreadPoolExecutor() as pool, ExitStack() as clients:
+        running = pool.submit(front, f"/forward/{seconds + 2}")
+        for path in f"/sessions/busy-{name}", "/forward/0", "/connect":
+            front(path)
+            clients.enter_context(repeating(partial(front, path), 0.1))
+        lab.run(*fault.split("-"), "--for", str(seconds))
+        running.result()
+    wait_until_settled()
+    front(f"/sessions/idle-{name}")
+    check(database()["epoch"] == epoch, "the database has kept its primary and its secondary")
+    check(running_containers() == before, "the same containers run")
+
+
+@at_default
+def test_connections_wait_for_failover():
+    """Connections that are made after the primary's loss reach its successor."""
+    with during("cut a", "heal"), ThreadPoolExecutor(12) as pool:
+        commits = []
+        for _ in range(12):
+            commits.append(pool.submit(post, "b", FRONT, "/connect"))
+            time.sleep(0.5)
+        errors = [each.exception() for each in commits if each.exception()]
+        check(not errors, f"all {len(commits)} have committed {errors or ''}")
+        check(database()["primary"] == "b", "b is the primary")
+
+
+@contextmanager
+def keeping_slow_tasks():
+    """The containers of `slow` serve their zones throughout, and in the end no others run."""
+
+    def slow():
+        return {each for each in running_containers() if "busy_slow" in each}
+
+    before = slow()
+    check(sorted(each[0] for each in before) == ["a", "b"], "each zone has a slow task")
+    with ExitStack() as visitors:
+        for zone in lab.DATA_ZONES:
+            visitors.enter_context(repeating(partial(post, zone, SLOW, "/work/0"), 0.2))
+        yield
+        wait_until_settled()
+        check_still_running(before)
+        within(30, "only the original containers run", lambda: slow() == before, interval=1)
+
+
+def wait_for_replacement():
+    def is_starting():
+        services = json.loads(lab.tercet("ps", "--json", "--manager", "a"))["services"]
+        (tasks,) = [each["tasks"] for each in services if each["name"] == "busy/slow"]
+        return sum(task["zone"] == "a" for task in tasks) == 2
+
+    within(30, "zone a starts a replacement", is_starting, interval=0.5)
+
+
+@at_both
+def test_silent_zone():
+    """A zone keeps its tasks after 4 s of silence, and after a longer one that ends while the replacements start."""
+    with keeping_slow_tasks():
+        lab.run("cut", "b", "--for", "4")
+    with keeping_slow_tasks(), during("cut b", "heal"):
+        wait_for_replacement()
+
+
+@at_both
+def test_starved_manager():
+    with keeping_slow_tasks(), during("starve b 0.1 --manager", "relieve b"):
+        wait_for_replacement()
+
+
+@at_both
+def test_link_to_witness():
+    """The cut lasts longer than a replacement needs to start."""
+    within(90, "the witness leads", lambda: lab.status().get("leader", {}).get("name") == "c", interval=1)
+    with keeping_slow_tasks():
+        lab.run("cut", "b", "c", "--for", "35")
+
+
+def spike(port):
+    """Returns the spike's errors, and the seconds until the last failed visit began."""
+    began, visits = time.monotonic(), []
+    with ThreadPoolExecutor(100) as pool:
+        requests = [
+            pool.submit(post, zone, port, f"/work/{REQUEST_SECONDS}", 150)
+            for zone in lab.DATA_ZONES * (SPIKE_SECONDS * THREADS // REQUEST_SECONDS)
+        ]
+        # Visits go on after the spike, because one may succeed just before the tasks are stopped.
+        while (now := time.monotonic() - began) < SPIKE_SECONDS + 30:
+            visits += [(now, pool.submit(post, zone, port, "/work/0", PATIENCE_SECONDS)) for zone in lab.DATA_ZONES]
+            time.sleep(1)
+    failed = [at for at, visit in visits if visit.exception()]
+    if not failed:
+        raise Failure(f"the spike has not overloaded the service at port {port}")
+    return [each.exception() for each in requests if each.exception()], max(failed)
+
+
+@pytest.mark.lab(BothTolerances(""), first=True)
+def test_spike():
+    """A service whose health checks fail in a spike does no worse than its twin without a check."""
+    events = ["events", "--filter=event=health_status", f"--until={time.time() + SPIKE_SECONDS:.0f}"]
+    with ThreadPoolExecutor() as pool:
+        health = [pool.submit(lab.docker, zone, *events) for zone in lab.DATA_ZONES]
+        (errors, seconds), (twin_errors, twin_seconds) = pool.map(spike, (SLOW, UNCHECKED))
+    check(all("unhealthy" in each.result() for each in health), "Docker has found both tasks unhealthy")
+    check(not twin_errors, f"without a check no request fails, and visits fail for {twin_seconds:.0f} s")
+    # Visits are a second apart.
+    check(
+        not errors and seconds <= twin_seconds + 2,
+        f"with a check it is no worse: {len(errors)} requests fail {errors[:1] or ''}, and visits for {seconds:.0f} s",
+    )
