@@ -26,7 +26,7 @@ private struct NewAnswers {
     "caches.reachable", "caches.position", "caches.lag", "caches.bans", "caches.counts",
     "caches.staleMilliseconds", "tokens.purpose", "databases.backup.confirmedSegment", "ingresses.held",
     "network.nodes.dataPath", "visitors", "problemDetails", "network.nodes.mtu", "network.nodes.encrypted",
-    "redundancy",
+    "redundancy", "routes.pendingNodes",
   ]
 
   init(_ release: ReleaseFixture) async throws {
