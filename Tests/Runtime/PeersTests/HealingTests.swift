@@ -6,10 +6,10 @@ import Testing
 
 @Suite("cut and lossy links", .timed(.servers))
 struct HealingTests {
-  /// Sends frames until one waits in the queue, and returns that frame.
+  /// Cuts the link until TCP has backed off for over a second, and returns a frame that waits in the queue.
   private func stall(_ one: TestManager, _ two: TestManager) async throws -> [UInt8] {
     two.dropPackets(percent: 100)
-    try await eventually("frames are held back") {
+    try await eventually("frames are held back", every: .milliseconds(50)) {
       one.peers.send(to: two.node, frame: [0])
       return try one.status(of: two).queuedFrames > 30
     }
