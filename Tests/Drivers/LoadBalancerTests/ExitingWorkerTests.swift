@@ -71,6 +71,7 @@ private final class ScriptedMaster: ChannelInboundHandler, Sendable {
   }
 
   private func answer(to question: String) -> String {
+    if question == "show stat tercet:reachable 4 -1\n" { return "No such proxy.\n" }
     guard question == "show proc\n" else { return answers[question] ?? "Can't connect to the target CLI!\n" }
     let current = "10 master 1 [failed: 0] 0d00h00m03s 3.0.11\n# workers\n12 worker 0 0d00h00m00s 3.0.11\n"
     let isListed = listings.subtract(1, ordering: .relaxed).oldValue > 0

@@ -40,29 +40,25 @@ struct SilentPeerTests {
     }
   }
 
-  @Test("requests and connections that only a silent peer can serve wait for it")
-  func waiting() async throws {
+  @Test("requests and connections that only a silent peer can serve wait for it", arguments: [false, true])
+  func waiting(isHTTP: Bool) async throws {
     try await ProxyNode.run(2) { nodes in
       for node in nodes { node.routing.tolerance = .standard }
       let task = try await nodes[1].startTask(1)
       try await nodes[1].serve([task])
-      try await nodes[0].serve([])
+      try await nodes[0].serve([], httpPorts: isHTTP ? [8080] : [], tcpPorts: isHTTP ? [] : [8080])
       try await idle()
       try nodes[1].fallSilent()
-      var clients: [(http: Connection, tcp: Connection)] = []
+      var clients: [Connection] = []
       // Before and after the checks have failed.
       for _ in 1...2 {
-        let (http, tcp) = (try await nodes[0].connect(), try await nodes[0].connect())
-        try await http.send("POST / HTTP/1.1\r\nhost: example.org\r\ncontent-length: 0\r\n\r\n")
-        try await tcp.send("\0ping\n")
-        clients.append((http, tcp))
+        let client = try await nodes[0].connect()
+        try await client.send("POST / HTTP/1.1\r\nhost: example.org\r\ncontent-length: 0\r\n\r\n")
+        clients.append(client)
         try await idle()
       }
       try nodes[1].endSilence()
-      for (http, tcp) in clients {
-        #expect(try await http.read(until: "\n").hasPrefix("HTTP/1.1 200"))
-        #expect(try await tcp.read(until: "\n").hasPrefix("1_0"))
-      }
+      for client in clients { #expect(try await client.read(until: "\n").hasPrefix("HTTP/1.1 200")) }
       #expect(task.count(of: "/") == 2)
     }
   }
