@@ -178,11 +178,7 @@ public struct Manager: Sendable {
       reconciler.passOver(delay)
       if delay > .milliseconds(100) { contact.awakeSince = now }
     }
-    // Stale state and buffered heartbeats from before a long pause must not reopen a replaced primary.
-    if gap >= Tolerance.shortest.lease {
-      contact.nextLeaseRenewal =
-        now + configuration.raft.electionTimeout.upperBound + PrimaryFence.renewalInterval
-    }
+    if gap >= Tolerance.shortest.lease { postponeLeases(at: now) }
     contact.lastStep = max(contact.lastStep, now)
   }
 
@@ -236,6 +232,8 @@ public struct Manager: Sendable {
       if !contact.hasBeenCurrent || now - contact.confirmedAt >= control.nodeLostAfter {
         contact.leaderlessUntil = now
       }
+      let longestAbsence = max(state.settings.tolerance.duration, Tolerance.shortest.lease)
+      if contact.hasBeenCurrent, now - contact.confirmedAt >= longestAbsence { postponeLeases(at: now) }
       contact.confirmedAt = now
       contact.lapse.confirm(at: now)
     }
@@ -243,6 +241,12 @@ public struct Manager: Sendable {
     // unprocessed.
     if !contact.hasBeenCurrent { changes.needsPass = true }
     contact.hasBeenCurrent = true
+  }
+
+  /// Stale state and buffered heartbeats from before a long pause or cut must not reopen a replaced primary.
+  private mutating func postponeLeases(at now: Instant) {
+    contact.nextLeaseRenewal =
+      now + configuration.raft.electionTimeout.upperBound + PrimaryFence.renewalInterval
   }
 
   /// Heartbeats step a manager that is in touch often enough, so this needs no deadline.
