@@ -37,6 +37,10 @@ extension ClusterSimulation {
       state.predatesRestore($0.task, ofStack: ExampleStack.web.stack)
         || state.mayPredate($0.task, stoppedAt ?? 0)
     }
+    // `forget` has released the addresses of the node's containers, so they cannot go on serving.
+    if forgottenNodes.contains(machines[index].name), let network = state.network, network.isActive {
+      taken.removeAll { !network.attachments.has($0.task) }
+    }
     guard !taken.isEmpty else { return }
     var left = 0
     // The slots in which a desired task goes on serving.

@@ -63,12 +63,15 @@ extension ClusterSimulation {
   mutating func noteContact(ofPrimary database: String, on index: Int) {
     guard let model = machines[index].databases[database], model.server == .primary else { return }
     let others = machines.indices.filter { $0 != index }
-    let isInTouch = others.contains {
-      network.connects(index, $0) && network.passes(from: $0, to: index, at: now) && isAwake(index)
-        && isAwake($0)
-        || network.connects(index, $0) && source(of: database, standby: $0) == index
-    }
-    if isInTouch || isAwake(index) && votesAlone(index) {
+    let connected = others.filter { network.connects(index, $0) }
+    let isInTouch =
+      isAwake(index)
+      && (connected.contains { network.passes(from: $0, to: index, at: now) && isAwake($0) }
+        || votesAlone(index))
+    if connected.contains(where: { source(of: database, standby: $0) == index }) {
+      // A standby that follows has not been promoted yet, whatever the log says.
+      machines[index].databases[database]?.cutAt = nil
+    } else if isInTouch {
       guard model.cutAt != nil, newestDatabases?[database]?.mayServe(on: machines[index].name) != false else {
         return
       }
