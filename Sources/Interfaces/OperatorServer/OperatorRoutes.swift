@@ -161,10 +161,7 @@ struct OperatorRoutes {
         }
       }
     }
-    for place in stack.databases.indices {
-      stack.databases[place].backup = stack.databases[place].withoutSecretValues.backup
-    }
-    return .json(stack)
+    return .json(stack.withoutBackupSecrets)
   }
 
   /// Read-only. It is a POST because a stack is too large for a query string.

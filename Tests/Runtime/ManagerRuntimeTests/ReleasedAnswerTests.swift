@@ -26,7 +26,7 @@ private struct NewAnswers {
     "caches.reachable", "caches.position", "caches.lag", "caches.bans", "caches.counts",
     "caches.staleMilliseconds", "tokens.purpose", "databases.backup.confirmedSegment", "ingresses.held",
     "network.nodes.dataPath", "visitors", "problemDetails", "network.nodes.mtu", "network.nodes.encrypted",
-    "redundancy", "routes.pendingNodes",
+    "redundancy", "routes.pendingNodes", "caches.staleSinceMilliseconds",
   ]
 
   init(_ release: ReleaseFixture) async throws {
@@ -149,7 +149,8 @@ struct ReleasedAnswerTests {
     arguments: ReleaseFixture.sinceLevel7)
   func secrets(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
-    try answers.expectSame(answers.state.stacks.map(answers.reader.stack(named:)), as: "stacks")
+    let stacks = answers.state.stacks.map { answers.reader.stack(named: $0)?.withoutBackupSecrets }
+    try answers.expectSame(stacks, as: "stacks")
     try answers.expectSame(answers.reader.secretList, as: "secrets")
     try answers.expectSame(answers.reader.export, as: "export")
   }

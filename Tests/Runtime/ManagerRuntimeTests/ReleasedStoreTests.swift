@@ -73,7 +73,8 @@ struct ReleasedStoreTests {
       Stack(
         name: name, services: state.declaredServices(ofStack: name),
         databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
-        purger: state.purgers[name])
+        purger: state.purgers[name]
+      ).withoutBackupSecrets
     }
     #expect(found == shown)
   }
@@ -115,14 +116,15 @@ struct ReleasedStoreTests {
   func purges(release: ReleaseFixture) async throws {
     let state = try await ReleasedStore(release).finalState()
     let requests: [Shown.PurgeRequest] = try release.document("purges")
-    let away = try #require(state.caches["b"])
-    let pending = Array(try #require(state.purges.pending(after: away.position, limit: .max)))
-    #expect(pending.map(\.index) == requests.map(\.index))
-    #expect(pending.map(\.purges) == requests.map(\.purges))
     let status: Shown.Status = try release.document("status")
     #expect(state.caches.keys == status.caches.map(\.name))
-    let shown = try #require(status.caches.first { $0.name == away.name })
-    #expect(state.purges.missing(after: away.position).count == shown.lag)
+    let shown = try #require(status.caches.first { $0.name == "b" })
+    // The release showed the position that the node had reported, which the log records later.
+    #expect(try #require(state.caches["b"]).position <= shown.position)
+    let pending = Array(try #require(state.purges.pending(after: shown.position, limit: .max)))
+    #expect(pending.map(\.index) == requests.map(\.index))
+    #expect(pending.map(\.purges) == requests.map(\.purges))
+    #expect(state.purges.missing(after: shown.position).count == shown.lag)
     #expect(pending.first?.wallClockMilliseconds == shown.staleSinceMilliseconds)
   }
 
@@ -152,6 +154,7 @@ private enum Shown {
 
   struct Cache: Decodable {
     let name: String
+    let position: UInt64
     let lag: Int
     let staleSinceMilliseconds: Int64?
   }

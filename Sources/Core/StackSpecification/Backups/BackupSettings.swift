@@ -132,6 +132,17 @@ extension DatabaseSpecification {
   }
 }
 
+extension Stack {
+  /// The stack without those keys of its databases' backups that came from secrets.
+  package var withoutBackupSecrets: Stack {
+    var stack = self
+    for place in databases.indices {
+      stack.databases[place].backup = databases[place].withoutSecretValues.backup
+    }
+    return stack
+  }
+}
+
 extension Service {
   /// On a job, or a service with update commands: the database or `stack/volume` that is backed up before each run.
   public static let backupFirstLabel = ServiceLabel.backupFirst.rawValue
