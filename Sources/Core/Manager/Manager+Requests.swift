@@ -206,6 +206,7 @@ extension Manager {
   }
 
   mutating func setBarrier(_ token: UInt64, _ stage: Barrier.Stage) {
+    if token == contact.leases.read.token { contact.leases.read.stage = stage }
     guard let place = clients.barriers.firstIndex(where: { $0.token == token }) else { return }
     clients.barriers[place].stage = stage
   }

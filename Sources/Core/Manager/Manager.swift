@@ -178,7 +178,7 @@ public struct Manager: Sendable {
       reconciler.passOver(delay)
       if delay > .milliseconds(100) { contact.awakeSince = now }
     }
-    if gap >= Tolerance.shortest.lease { postponeLeases(at: now) }
+    if gap >= Tolerance.shortest.lease { contact.leases.distrustState() }
     contact.lastStep = max(contact.lastStep, now)
   }
 
@@ -232,8 +232,6 @@ public struct Manager: Sendable {
       if !contact.hasBeenCurrent || now - contact.confirmedAt >= control.nodeLostAfter {
         contact.leaderlessUntil = now
       }
-      let longestAbsence = max(state.settings.tolerance.duration, Tolerance.shortest.lease)
-      if contact.hasBeenCurrent, now - contact.confirmedAt >= longestAbsence { postponeLeases(at: now) }
       contact.confirmedAt = now
       contact.lapse.confirm(at: now)
     }
@@ -241,23 +239,6 @@ public struct Manager: Sendable {
     // unprocessed.
     if !contact.hasBeenCurrent { changes.needsPass = true }
     contact.hasBeenCurrent = true
-  }
-
-  /// Stale state and buffered heartbeats from before a long pause or cut must not reopen a replaced primary.
-  private mutating func postponeLeases(at now: Instant) {
-    contact.nextLeaseRenewal =
-      now + configuration.raft.electionTimeout.upperBound + PrimaryFence.renewalInterval
-  }
-
-  /// Heartbeats step a manager that is in touch often enough, so this needs no deadline.
-  private mutating func renewLeases(at now: Instant, into effects: inout [Effect]) {
-    guard now >= contact.nextLeaseRenewal, raft.isCurrent, raft.leader != nil else { return }
-    contact.nextLeaseRenewal = now + PrimaryFence.renewalInterval
-    let tolerance = state.settings.tolerance
-    if !state.ingresses.isEmpty { effects.append(.renewIngressLease(tolerance)) }
-    for (name, database) in state.databases where database.mayServe(on: configuration.node.name) {
-      effects.append(.renewLease(database: name, tolerance: tolerance))
-    }
   }
 
   /// Half the limit: the leader counts from this node's last message, and the node trusts the leader for a

@@ -330,6 +330,7 @@ struct DatabaseStepTests {
     subject.pass(.seconds(2))
     #expect(subject.leases.isEmpty)
     bePrimary(of: Self.database)
+    subject.answerRead()
     subject.pass(.seconds(3))
     #expect(subject.leases.count >= 9 && Set(subject.leases) == ["db"])
     subject.hears = nil
@@ -342,6 +343,7 @@ struct DatabaseStepTests {
   @Test("a manager that resumes after a long pause renews no lease on what it believed before")
   mutating func leaseAfterPause() {
     bePrimary(of: Self.database)
+    subject.answerRead()
     subject.pass(.seconds(1))
     subject.leases = []
     subject.now = subject.now + .seconds(60)
@@ -349,6 +351,19 @@ struct DatabaseStepTests {
     subject.hears = nil
     subject.pass(.seconds(5))
     #expect(subject.leases.isEmpty)
+  }
+
+  @Test("after a cut, heartbeats renew no lease until the leader has answered a read", arguments: [2, 4, 20])
+  mutating func leaseAfterCut(seconds: Int) {
+    bePrimary(of: Self.database)
+    subject.answerRead()
+    subject.hears = nil
+    subject.pass(.seconds(seconds))
+    (subject.leases, subject.hears) = ([], 3)
+    subject.pass(.milliseconds(500))
+    #expect(subject.leases.isEmpty)
+    subject.answerRead()
+    #expect(subject.leases == ["db"])
   }
 
   @Test("data that has taken no step since the node became the secondary does not count as the secondary's")

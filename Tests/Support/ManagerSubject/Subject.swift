@@ -200,6 +200,17 @@ package struct Subject {
       .raft(Message(from: NodeID(leader), to: NodeID(1), term: term, body: .append(append))), from: leader)
   }
 
+  /// The leader answers the latest request for a read index.
+  package mutating func answerRead() {
+    for case (let leader, .raft(let request)) in sent.reversed() {
+      guard case .readRequest(let number) = request.body else { continue }
+      let reply = Message(
+        from: leader, to: NodeID(1), term: request.term, body: .readReply(number: number, index: last.index))
+      return receive(.raft(reply), from: leader.rawValue)
+    }
+    Issue.record("it has asked for no read index")
+  }
+
   /// These intents are the next in the log of another manager, that leads and stays heard.
   package mutating func commit(_ intents: Intent...) {
     let commands = intents.map { intent in

@@ -24,7 +24,7 @@ struct Contact: Sendable {
   var returnedAt: Instant
   /// The end of the last period without a leader that was long enough to hide the loss of a node.
   var leaderlessUntil: Instant?
-  var nextLeaseRenewal = Instant.origin
+  var leases = LeaseRenewal()
   var lapse = LeaseLapse()
   /// Only a leader adds to them, but they are still sent after its term has ended.
   var heldAppends = HeldAppends()
