@@ -27,6 +27,18 @@ struct ToleranceTests {
     #expect(time == 5_000)
   }
 
+  @Test("the status does not say that a server streams once its secondary cannot reach it")
+  mutating func managerAwayAndThenLost() {
+    scene.databases["b"]?.follower?.link = .confirmed
+    scene.silence("a")
+    scene.act(after: .seconds(5))
+    scene.act()
+    #expect(scene.controllers.problems.map(\.code).contains(.databaseManagerAway))
+    scene.databases["b"]?.follower?.link = .unconfirmed
+    #expect(scene.act(after: .seconds(1)).modes == [])
+    #expect(!scene.controllers.problems.map(\.code).contains(.databaseManagerAway))
+  }
+
   @Test("a node's own timings win")
   mutating func timings() {
     var settings = ControlSettings()

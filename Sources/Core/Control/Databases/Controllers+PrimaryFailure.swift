@@ -19,6 +19,7 @@ extension Controllers {
     if isSilent, !isUnreached {
       if input.state.nodes[primary]?.isRemovedManager == true { return .primaryManagerLost }
       guard silence < settings.databaseManagerGrace else { return .primaryManagerLost }
+      guard follower?.reachesPrimary == true else { return nil }
       pass.note(
         .databaseManagerAway,
         "database \(name): the manager on \(primary) is away; its server still streams to \(secondary)",
