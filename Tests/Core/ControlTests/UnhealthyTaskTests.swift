@@ -192,6 +192,17 @@ struct UnhealthyTaskTests {
     }
   }
 
+  @Test("an old task with a host port does not run twice while an update without that port is paused")
+  mutating func formerHostPort() {
+    let tasks = serve { $0.template.ports = [Port(target: 80, published: 80, mode: .host)] }
+    deploy(image: "web:2")
+    scene.accept(.rollout(scene.task(1).service, revision: scene.revision, .paused(reason: "it failed")))
+    failChecks(tasks[0])
+    #expect(scene.act(after: .seconds(39)) == [])
+    let intents = scene.act(after: .seconds(1))
+    #expect(intents.removed == [tasks[0]] && intents.added.count == 1)
+  }
+
   @Test("the replacement goes to another node if the task's own has no room for both")
   mutating func roomElsewhere() throws {
     let tasks = serve(.replicated(1)) { $0.template.resources.reservedMemoryBytes = 3 << 30 }

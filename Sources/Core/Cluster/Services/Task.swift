@@ -126,9 +126,14 @@ public struct ServiceState: Hashable, Sendable {
     return policy
   }
 
+  /// Whether a task has something that no second one may have: its only start, its data or a host port.
+  public var isExclusive: Bool {
+    startsOnce || needsPin || liveTemplates.contains { $0.ports.contains { $0.mode == .host } }
+  }
+
   /// Whether an unhealthy task may keep running beside its replacement.
   public var mayRunTwice: Bool {
-    !startsOnce && !needsPin && !specification.template.ports.contains { $0.mode == .host }
+    !isExclusive
       && (replacement.order == .startFirst
         || !liveTemplates.contains { $0.mounts.contains(where: \.isSharedWithSuccessor) })
   }

@@ -156,9 +156,7 @@ extension ServicePlan {
 
   /// Whether the newest task has no other purpose than to stand in for the original.
   private func mayWin(_ original: Place.Entry, over newest: Place.Entry, _ timers: Timers) -> Bool {
-    guard original.task.revision == newest.task.revision, !service.startsOnce, !service.needsPin else {
-      return false
-    }
+    guard original.task.revision == newest.task.revision, !service.isExclusive else { return false }
     // The replacement has all the requests of a task that was unhealthy until now.
     if timers.isRunning(.failed(original.task.id)), newest.phase == .serving { return false }
     return !isMove(from: original.task.node, to: newest.task.node)
