@@ -51,5 +51,7 @@ extension Tolerance: CustomStringConvertible {
 extension Tolerance: WireRecord {
   public static let blank = Tolerance(.zero)
 
-  public mutating func describe(to coder: inout WireCoder) { coder.field(1, &duration) }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &duration)
+  }
 }
