@@ -74,7 +74,7 @@ extension FeatureLevel {
   public static let storesSecrets = FeatureLevel(rawValue: 7)
   /// Managers encrypt their logs, which older programs cannot open.
   public static let encryptsLog = FeatureLevel(rawValue: 7)
-  /// The cluster chooses a published port that the stack leaves open: `State.assigningPorts`.
+  /// The cluster chooses a published port that the stack leaves open: `PublishedPorts.assigningPorts`.
   public static let assignsPorts = FeatureLevel(rawValue: 7)
   /// SCTP, mount and container options, `node.ip`, and template actions: `Stack.needsFullFormat`.
   public static let fullStackFormat = FeatureLevel(rawValue: 7)
@@ -185,11 +185,11 @@ extension FeatureLevel {
   public static let avoidsTwoVoters = FeatureLevel(rawValue: 10)
   /// The state marks a removed manager's node: `ManagerStep.release`, `Node.isRemovedManager`.
   public static let releasesManagers = FeatureLevel(rawValue: 10)
-  /// A database leaves a removed node, and a zone that its stack file no longer names: `State.relocation(of:)`.
+  /// A database leaves a removed node, and a zone that its stack file no longer names: `Database.relocation`.
   public static let relocatesDatabases = FeatureLevel(rawValue: 10)
   /// A database has extensions, roles and a locale: `DatabaseSpecification.hasSetup`.
   public static let setsUpDatabases = FeatureLevel(rawValue: 10)
-  /// The cluster chooses a database's port that the stack leaves open: `State.assigningDatabasePorts`.
+  /// The cluster chooses a database's port that the stack leaves open: `PublishedPorts.assigningDatabasePorts`.
   public static let assignsDatabasePorts = FeatureLevel(rawValue: 10)
   /// A planned stop waits until the nodes hold new database connections, which an older one would never confirm.
   public static let holdsConnections = FeatureLevel(rawValue: 10)

@@ -11,24 +11,17 @@ struct IntentRule {
     case cluster
   }
 
-  /// The entry that carries the intent.
-  struct Entry {
-    let proposal: Proposal
-    let index: Index
-
-    var time: Int64 { proposal.wallClockMilliseconds }
-  }
-
   /// The history's text, without secrets. It is stored, so a release's log replays to that release's snapshot
   /// only while the wording stays.
   let summary: () -> String
   let scope: Scope
   let level: () -> FeatureLevel
-  let apply: (inout State, Entry) -> Outcome
+  let apply: (inout State, Proposal) -> Outcome
 
   fileprivate init(
     _ summary: @escaping @autoclosure () -> String, in scope: Scope = .cluster,
-    needs level: @escaping @autoclosure () -> FeatureLevel, apply: @escaping (inout State, Entry) -> Outcome
+    needs level: @escaping @autoclosure () -> FeatureLevel,
+    apply: @escaping (inout State, Proposal) -> Outcome
   ) {
     (self.summary, self.scope, self.level, self.apply) = (summary, scope, level, apply)
   }
@@ -41,53 +34,51 @@ extension Intent {
     // MARK: Stacks and services
     case .deploy(let stack):
       IntentRule("deploy \(stack.summary)", in: .stack(stack.name), needs: stack.requiredLevel) {
-        $0.deployWithCertificates(stack, at: $1.index, time: $1.time)
+        $0.deployWithCertificates(stack, time: $1.wallClockMilliseconds)
       }
     case .remove(let stack):
       IntentRule("remove \(stack)", in: .stack(stack), needs: .first) { state, _ in state.remove(stack: stack)
       }
     case .scale(let service, let replicas):
       IntentRule("scale \(service) to \(replicas)", in: .stack(service.stack), needs: .first) { state, _ in
-        state.scale(service, to: replicas)
+        state.workloads.scale(service, to: replicas)
       }
     case .rollBack(let service):
       IntentRule("roll back \(service)", in: .stack(service.stack), needs: .rollsBackServices) { state, _ in
         state.rollBack(service)
       }
     case .restart(let service):
-      IntentRule("restart \(service)", in: .stack(service.stack), needs: .restartsServices) {
-        $0.restart(service, at: $1.index)
+      IntentRule("restart \(service)", in: .stack(service.stack), needs: .restartsServices) { state, _ in
+        state.workloads.restart(service)
       }
     case .endDeployment(let deployment, let stack):
       IntentRule("all services of \(stack) have arrived", in: .stack(stack), needs: .holdsDependents) {
         state, _ in
-        state.end(deployment: deployment, of: stack)
+        state.workloads.end(deployment: deployment, of: stack, records: state.objectRecords)
       }
     case .release(let service, let node):
       IntentRule("release \(service) from its data on \(node)", needs: .pinsVolumes) { state, _ in
         state.release(service, from: node)
       }
     case .volume(let change):
-      IntentRule(change.summary, in: change.scope, needs: change.requiredLevel) {
-        $0.change(change, $1.proposal, at: $1.index)
-      }
+      IntentRule(change.summary, in: change.scope, needs: change.requiredLevel) { $0.change(change, $1) }
     case .oneOff(let change):
-      IntentRule(change.summary, needs: .runsOneOffs) { $0.change(change, at: $1.index) }
+      IntentRule(change.summary, needs: .runsOneOffs) { state, _ in state.change(change) }
     case .edit(let edit):
       IntentRule(edit.summary, needs: edit.requiredLevel) {
-        $0.perform(edit: edit, at: $1.index, time: $1.time)
+        $0.perform(edit: edit, time: $1.wallClockMilliseconds)
       }
     case .assign(let remove, let add):
-      IntentRule(Self.summary(removing: remove, adding: add), needs: .first) {
-        $0.assign(remove: remove, add: add, at: $1.index)
+      IntentRule(Self.summary(removing: remove, adding: add), needs: .first) { state, _ in
+        state.assign(remove: remove, add: add)
       }
     case .done(let tasks):
       IntentRule("done: " + tasks.list(\.description), needs: .recordsCompletedTasks) { state, _ in
-        state.finish(tasks, hasFailed: false)
+        state.workloads.finish(tasks, hasFailed: false)
       }
     case .failed(let tasks):
       IntentRule("failed for good: " + tasks.list(\.description), needs: .recordsFailedTasks) { state, _ in
-        state.finish(tasks, hasFailed: true)
+        state.workloads.finish(tasks, hasFailed: true)
       }
     case .rollout(let service, let revision, let event):
       IntentRule("rollout of \(service) to \(revision): \(event.summary)", needs: .first) { state, _ in
@@ -97,48 +88,50 @@ extension Intent {
       IntentRule(
         "job \(name): \(change.summary)", in: change.isRequest ? .stack(name.stack) : .cluster,
         needs: change.requiredLevel
-      ) { $0.change(job: name, change, proposedAt: $1.time, at: $1.index) }
+      ) { $0.change(job: name, change, proposedAt: $1.wallClockMilliseconds) }
     case .secret(let change):
       IntentRule(change.summary, in: change.scope, needs: change.requiredLevel) {
-        $0.change(change, at: $1.index, time: $1.time)
+        $0.change(change, time: $1.wallClockMilliseconds)
       }
     case .certificate(let name, let change):
       IntentRule(
         "certificate \(name): \(change.summary)",
         in: change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster,
         needs: change.requiredLevel
-      ) { $0.change(certificate: name, change, at: $1.index, time: $1.time) }
+      ) { $0.tls.change(certificate: name, change, time: $1.wallClockMilliseconds) }
     case .ingress(let stack, let change):
       IntentRule(
         "ingress \(stack): \(change.summary)", in: change.isRequest ? .stack(stack) : .cluster,
         needs: change.requiredLevel
-      ) { $0.change(ingress: stack, change, proposedAt: $1.time, at: $1.index) }
+      ) { $0.change(ingress: stack, change, proposedAt: $1.wallClockMilliseconds) }
 
     // MARK: Databases and caches
     case .promote(let database):
-      IntentRule("promote database \(database)", needs: .first) { state, _ in state.promote(database) }
+      IntentRule("promote database \(database)", needs: .first) { state, _ in
+        state.databases.promote(database, at: state.featureLevel)
+      }
     case .takeOver(let database, let node):
       IntentRule("database \(database): \(node) takes over with what it holds", needs: .forcesTakeovers) {
-        state, _ in state.takeOver(database, on: node)
+        state, _ in state.databases.takeOver(database, on: node, among: state.nodes, at: state.featureLevel)
       }
     case .database(let step):
       IntentRule("database \(step.database): \(step.mode.summary)", needs: step.requiredLevel) { state, _ in
-        state.take(step)
+        state.databases.take(step, at: state.featureLevel)
       }
     case .databaseChange(let database, let change):
-      IntentRule("database \(database): \(change.summary)", needs: change.requiredLevel) {
-        $0.change(database: database, change, at: $1.index)
+      IntentRule("database \(database): \(change.summary)", needs: change.requiredLevel) { state, _ in
+        state.change(database: database, change)
       }
     case .backup(let database, let change):
       IntentRule(
         "database \(database): \(change.summary)", in: change.scope(for: database),
         needs: change.requiredLevel
       ) {
-        $0.change(backupsOf: database, change, $1.proposal, at: $1.index)
+        $0.change(backupsOf: database, change, $1)
       }
     case .purge(let purges):
       IntentRule("purge \(Self.summary(of: purges))", needs: .first) {
-        $0.purge(purges, proposedAt: $1.time, at: $1.index)
+        $0.purge(purges, proposedAt: $1.wallClockMilliseconds)
       }
     case .cachePositions(let positions):
       IntentRule("caches: " + positions.list { "\($0.cache) at \($0.position)" }, needs: .first) { state, _ in
@@ -150,38 +143,41 @@ extension Intent {
       IntentRule(
         "register node \(node.name) in zone \(node.zone)",
         needs: node.guardKey.isEmpty ? .first : .authenticatesGuards
-      ) {
-        $0.register(node, at: $1.index)
+      ) { state, _ in
+        state.register(node)
       }
     case .health(let node, let health):
       IntentRule("node \(node) is \(health == .ready ? "back" : "lost")", needs: .first) { state, _ in
-        state.setHealth(node, health)
+        state.nodes.setHealth(node, health)
       }
     case .shutdown(let node, let isShuttingDown):
       IntentRule(
         "node \(node) \(isShuttingDown ? "is shutting down" : "has started again")", needs: .drainsAtShutdown
-      ) { state, _ in state.setShutdown(node, isShuttingDown) }
+      ) { state, _ in state.nodes.setShutdown(node, isShuttingDown) }
     case .drain(let node):
-      IntentRule("drain \(node)", needs: .first) { state, _ in state.setAvailability(node, .drained) }
+      IntentRule("drain \(node)", needs: .first) { state, _ in state.nodes.setAvailability(node, .drained) }
     case .activate(let node):
-      IntentRule("activate \(node)", needs: .first) { $0.activate(node, time: $1.time, at: $1.index) }
+      IntentRule("activate \(node)", needs: .first) { $0.activate(node, time: $1.wallClockMilliseconds) }
     case .forget(let node):
-      IntentRule("forget node \(node)", needs: .forgetsNodes) { $0.forget(node: node, at: $1.index) }
+      IntentRule("forget node \(node)", needs: .forgetsNodes) { state, _ in state.forget(node: node) }
     case .label(let change):
-      IntentRule(change.summary, needs: .labelsNodes) { state, _ in state.change(change) }
-    case .managers(let change): IntentRule(change.summary, needs: .first) { $0.change(change, at: $1.index) }
+      IntentRule(change.summary, needs: .labelsNodes) { state, _ in state.nodes.change(change) }
+    case .managers(let change):
+      IntentRule(change.summary, needs: .first) { state, _ in
+        state.managers.begin(change, beside: state.access, in: state.log)
+      }
     case .managerStep(let step):
       IntentRule(step.summary, needs: step.requiredLevel) { state, _ in state.take(step) }
     case .recovery(let recovery):
       IntentRule(recovery.summary, needs: .first) { state, _ in state.recover(recovery) }
     case .network(let change):
-      IntentRule(change.summary, needs: .clusterNetwork) { $0.change(change, at: $1.index) }
+      IntentRule(change.summary, needs: .clusterNetwork) { state, _ in state.change(change) }
     case .access(let change):
       IntentRule(change.summary, needs: change.requiredLevel) {
-        $0.change(change, at: $1.index, time: $1.time)
+        $0.change(change, time: $1.wallClockMilliseconds)
       }
     case .settings(let change):
-      IntentRule(change.summary, needs: change.requiredLevel) { $0.change(change, at: $1.index) }
+      IntentRule(change.summary, needs: change.requiredLevel) { state, _ in state.change(change) }
     case .elapsed(let key, let time):
       IntentRule("\(key) has taken \(time.milliseconds / 1_000) s", needs: .listsOperations) { state, _ in
         state.record(elapsed: time, of: key)

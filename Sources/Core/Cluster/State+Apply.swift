@@ -22,50 +22,32 @@ extension State {
   }
 
   /// Applies the intent at `index`, which follows the last applied one.
-  ///
-  /// The bookkeeping after it avoids writing to parts that stay the same, so that they keep sharing their storage with
-  /// earlier states and compare in constant time.
   public mutating func apply(_ proposal: Proposal, at index: Index) -> Applied {
     precondition(index == appliedIndex + 1, "entries are applied in order, each once")
     appliedIndex = index
     if let request = proposal.request, let answer = requests[request] {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
-    let oldObjects = objects(before: proposal.intent)
+    let oldObjects = proposal.intent.mayChangeObjects && featureLevel >= .recordsObjects ? objects : nil
     let outcome =
-      refusal(ofAuthorOf: proposal).map { Outcome.refused(reason: $0) } ?? perform(proposal, at: index)
-    if !outcome.isRefused { recordStacks(after: proposal.intent) }
-    if !outcome.isRefused { recordWithheldSecrets(after: proposal.intent) }
-    recordJobs(after: proposal)
-    recordUpdateCommands(after: proposal)
-    recordVolumes(after: proposal.intent, at: index)
-    if case .accepted = outcome { recordBackups(after: proposal) }
-    if case .accepted = outcome { recordVolumeData(after: proposal) }
-    if case .accepted = outcome { recordBatches(after: proposal, at: index) }
-    if case .accepted = outcome { recordTransition(after: proposal, at: index) }
-    if case .accepted = outcome, !proposal.intent.isPurge {
-      forgetFilledVacancies()
-      forgetEndedDeadlines()
-    }
-    if proposal.intent.movesTasks { setServiceCaches(at: index) }
-    if !proposal.intent.isPurge { forgetUnusedSecrets(time: proposal.wallClockMilliseconds) }
-    if let oldObjects { recordObjects(since: oldObjects, proposal, outcome) }
+      refusal(ofAuthorOf: proposal).map { Outcome.refused(reason: $0) } ?? perform(proposal)
+    if !proposal.intent.isPurge { runPasses(after: proposal, outcome, since: oldObjects) }
     if let request = proposal.request, !proposal.isShared {
       requests.record(request, RequestLedger.Answer(index: index, outcome: outcome))
     }
-    record(proposal, outcome, at: index)
+    record(proposal, outcome)
     return Applied(index: index, outcome: outcome)
   }
 
-  mutating func perform(_ proposal: Proposal, at index: Index) -> Outcome {
+  mutating func perform(_ proposal: Proposal) -> Outcome {
     let conflict =
       featureLevel >= .listsOperations ? obstacle(to: proposal.intent) : releasedConflict(of: proposal.intent)
     if let conflict { return .refused(reason: conflict) }
-    return proposal.intent.rule.apply(&self, IntentRule.Entry(proposal: proposal, index: index))
+    return proposal.intent.rule.apply(&self, proposal)
   }
 
   /// Positions of caches and databases, marks of volumes, elapsed times and released addresses stay out of the history.
-  private mutating func record(_ proposal: Proposal, _ outcome: Outcome, at index: Index) {
+  private mutating func record(_ proposal: Proposal, _ outcome: Outcome) {
     if case .cachePositions = proposal.intent { return }
     if case .elapsed = proposal.intent { return }
     if case .databaseChange(_, .acknowledged) = proposal.intent { return }
@@ -75,18 +57,8 @@ extension State {
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     history.append(
       HistoryRecord(
-        index: index, wallClockMilliseconds: proposal.wallClockMilliseconds, origin: proposal.origin,
+        index: appliedIndex, wallClockMilliseconds: proposal.wallClockMilliseconds, origin: proposal.origin,
         summary: proposal.intent.summary, outcome: outcome),
       isPurge: proposal.intent.isPurge)
-  }
-}
-
-extension Intent {
-  /// Whether it may change tasks or the labels of their services.
-  fileprivate var movesTasks: Bool {
-    switch self {
-    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release: true
-    default: false
-    }
   }
 }

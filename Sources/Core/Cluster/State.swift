@@ -19,31 +19,31 @@ public struct State: Hashable, Sendable {
   /// Invariant: it never falls.
   var recoveries: UInt64 = 0
   /// Invariant: each is stored under its name.
-  public internal(set) var nodes = SortedMap<String, Node>()
+  public internal(set) var nodes = NodeMap()
   /// The stacks' names. Their services and databases are in the maps below.
   /// Invariant: sorted, and it lists the stack of every service, database, secret, certificate, purger,
   /// ingress and login.
   public internal(set) var stacks: [String] = []
   /// Invariant: a published port has one owner among the services, the databases and the managers, unless all
   /// its owners have it as a host port.
-  public internal(set) var services = SortedMap<ServiceName, ServiceState>()
+  public internal(set) var services = ServiceMap()
   /// Invariant: a task's service and revision are kept, and its node is known unless it is done. It is placed
   /// on a node that takes tasks and has its data, and changes only by ending.
-  public internal(set) var tasks = SortedMap<TaskID, Task>()
+  public internal(set) var tasks = TaskMap()
   /// See `OneOffChange`.
   /// Invariant: each has slot 0, and an ID that no task has.
-  public internal(set) var oneOffs = SortedMap<TaskID, Task>()
+  public internal(set) var oneOffs = TaskMap()
   /// One for each service that is a job.
-  public internal(set) var jobs = SortedMap<ServiceName, JobState>()
+  public internal(set) var jobs = JobMap()
   /// By name.
   /// Invariant: a volume names only known nodes, each as one home, and no epoch that it has not issued.
-  public internal(set) var localVolumes = SortedMap<String, LocalVolume>()
+  public internal(set) var localVolumes = LocalVolumeMap()
   /// Empty from `FeatureLevel.locatesVolumes`.
   /// Invariant: a record names only known nodes, and has a service unless it is unused.
   public internal(set) var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
   /// By `stack/volume`.
   /// Invariant: each is stored under its name, and has a run or awaits a restore only if it has `backup`.
-  public internal(set) var volumes = SortedMap<String, VolumeState>()
+  public internal(set) var volumes = VolumeMap()
   /// The running or the last move of each service.
   /// Invariant: a running move's services are pinned to its `from`.
   public internal(set) var volumeMoves = SortedMap<ServiceName, VolumeMove>()
@@ -67,18 +67,18 @@ public struct State: Hashable, Sendable {
   /// By stack.
   public internal(set) var registryLogins = SortedMap<String, StackLogins>()
   /// Invariant: a database's epoch is above that of a removed one of its name.
-  public internal(set) var databases = SortedMap<String, Database>()
+  public internal(set) var databases = DatabaseMap()
   /// Invariant: a database that goes leaves an epoch above its last, which never falls.
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
   /// Invariant: every version that a kept revision mounts is kept.
-  public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
+  public internal(set) var secrets = SecretMap()
   /// By kind and name, such as `network public`.
   var objectLabels = SortedMap<String, ObjectLabels>()
   /// By `ObjectName.key`.
   /// Invariant: a change of a service raises its version.
-  var objectRecords = SortedMap<String, ObjectRecord>()
+  var objectRecords = ObjectRecordMap()
   /// By `stack/name`.
-  public internal(set) var certificates = SortedMap<String, CertificateState>()
+  public internal(set) var certificates = CertificateMap()
   /// Invariant: exactly the caches that nodes describe, and the unfinished tasks of cache services.
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()
@@ -86,7 +86,7 @@ public struct State: Hashable, Sendable {
   public internal(set) var purgers = SortedMap<String, Purger>()
   /// By stack.
   /// Invariant: an address belongs to one ingress, and is outside the cluster network.
-  public internal(set) var ingresses = SortedMap<String, IngressState>()
+  public internal(set) var ingresses = IngressMap()
   /// Nil until an operator enables it.
   @Indirect public internal(set) var network: ClusterNetwork?
   public internal(set) var access = Access()
@@ -111,11 +111,7 @@ extension PlanningState {
 }
 
 extension State {
-  /// The tasks of a service, by slot, then identity.
-  public func tasks(of service: ServiceName) -> [Task] {
-    tasks.values.filter { $0.service == service }
-      .sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
-  }
+  public func tasks(of service: ServiceName) -> [Task] { tasks.of(service) }
 
   /// The tasks that a node should run, by identity.
   public func tasks(on node: String) -> [Task] {
@@ -130,6 +126,13 @@ extension State {
     case .global:
       nodes.values.count { $0.takesTasks && $0.satisfies(service.specification.placement.constraints) }
     }
+  }
+}
+
+extension TaskMap {
+  /// The tasks of a service, by slot, then identity.
+  func of(_ service: ServiceName) -> [Task] {
+    values.filter { $0.service == service }.sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
   }
 }
 

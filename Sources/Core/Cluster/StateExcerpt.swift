@@ -4,18 +4,18 @@ public protocol PlanningState {
   var cluster: String { get }
   var featureLevel: FeatureLevel { get }
   var settings: ClusterSettings { get }
-  var nodes: SortedMap<String, Node> { get }
-  var services: SortedMap<ServiceName, ServiceState> { get }
-  var tasks: SortedMap<TaskID, Task> { get }
-  var oneOffs: SortedMap<TaskID, Task> { get }
-  var localVolumes: SortedMap<String, LocalVolume> { get }
+  var nodes: NodeMap { get }
+  var services: ServiceMap { get }
+  var tasks: TaskMap { get }
+  var oneOffs: TaskMap { get }
+  var localVolumes: LocalVolumeMap { get }
   var volumeRecords: SortedMap<ServiceName, VolumeRecord> { get }
   var registryLogins: SortedMap<String, StackLogins> { get }
-  var databases: SortedMap<String, Database> { get }
-  var certificates: SortedMap<String, CertificateState> { get }
-  var secrets: SortedMap<SecretID, StoredSecret> { get }
+  var databases: DatabaseMap { get }
+  var certificates: CertificateMap { get }
+  var secrets: SecretMap { get }
   var purgers: SortedMap<String, Purger> { get }
-  var ingresses: SortedMap<String, IngressState> { get }
+  var ingresses: IngressMap { get }
   var network: ClusterNetwork? { get }
   var access: Access { get }
 }
@@ -28,18 +28,18 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package let cluster: String
   package let featureLevel: FeatureLevel
   package let settings: ClusterSettings
-  package let nodes: SortedMap<String, Node>
-  package let services: SortedMap<ServiceName, ServiceState>
-  package let tasks: SortedMap<TaskID, Task>
-  package let oneOffs: SortedMap<TaskID, Task>
-  package let localVolumes: SortedMap<String, LocalVolume>
+  package let nodes: NodeMap
+  package let services: ServiceMap
+  package let tasks: TaskMap
+  package let oneOffs: TaskMap
+  package let localVolumes: LocalVolumeMap
   package let volumeRecords: SortedMap<ServiceName, VolumeRecord>
   package let registryLogins: SortedMap<String, StackLogins>
-  package let databases: SortedMap<String, Database>
-  package let certificates: SortedMap<String, CertificateState>
-  package let secrets: SortedMap<SecretID, StoredSecret>
+  package let databases: DatabaseMap
+  package let certificates: CertificateMap
+  package let secrets: SecretMap
   package let purgers: SortedMap<String, Purger>
-  package let ingresses: SortedMap<String, IngressState>
+  package let ingresses: IngressMap
   package let network: ClusterNetwork?
   package let access: Access
 

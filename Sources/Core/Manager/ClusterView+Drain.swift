@@ -30,7 +30,7 @@ extension ClusterView {
           .init(slot: $0.slot, node: $0.node, hasEnded: $0.isDone || ended.contains($0.id))
         },
         isJob: service.specification.job != nil, isUpdating: service.rollout?.isMoving == true,
-        isPinned: state.pinnedNode(of: name) == node && done < state.desiredTasks(of: service))
+        isPinned: state.pins.pinnedNode(of: name) == node && done < state.desiredTasks(of: service))
     }
     input.databases = state.databases.map { name, database in
       .init(name: name, stage: database.drainStage, hasSecondZone: state.expectsSecondary(database))

@@ -82,7 +82,7 @@ extension Manager {
         + silent.map { manager($0)?.name ?? "\($0)" }.joined(separator: " and ") + " is not"
     }
     guard state.featureLevel >= .releasesManagers, let name = manager(old)?.name else { return nil }
-    return state.databaseConflict(ofRemoving: name)
+    return state.databases.conflict(ofRemoving: name, among: state.nodes)
   }
 
   func isHeard(_ id: NodeID, at now: Instant) -> Bool {

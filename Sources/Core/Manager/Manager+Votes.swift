@@ -63,7 +63,7 @@ extension Manager {
     return [
       node.description.isWitness ? 0 : 1, node.availability == .active ? 1 : 0,
       state.databases.values.count { $0.primary == name },
-      state.services.keys.count { state.pinnedNode(of: $0) == name },
+      state.services.keys.count { state.pins.pinnedNode(of: $0) == name },
       state.ingresses.values.count { $0.holder == name },
     ]
   }
@@ -79,7 +79,7 @@ extension Manager {
       leading?.votersChangeFrom = mark
       reconcile(at: now, into: &effects)
     }
-    if !state.hasOneManager, reconciler.mayHoldIngressAlone(state) {
+    if !state.nodes.hasOneManager, reconciler.mayHoldIngressAlone(state) {
       return "the ingress guard of \(configuration.node.name) does not know the other managers yet"
     }
     // Nobody could take the only vote back from a manager whose disk hangs, or which may not campaign.

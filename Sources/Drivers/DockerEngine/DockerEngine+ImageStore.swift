@@ -76,7 +76,7 @@ extension DockerEngine {
     return loaded
   }
 
-  /// - Parameter retained: `State.retainedImages`.
+  /// - Parameter retained: `ServiceMap.retainedImages`.
   package func storedImages(retained: [(service: ServiceName, image: ImageRequest)]) async throws
     -> [StoredImage]
   {

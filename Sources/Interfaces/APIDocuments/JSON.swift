@@ -9,13 +9,6 @@ public enum JSON {
     String(decoding: data(document), as: UTF8.self)
   }
 
-  /// With line breaks, for people.
-  public static func prettyText(_ document: some Encodable) -> String {
-    let encoder = encoder()
-    encoder.outputFormatting.insert(.prettyPrinted)
-    return String(decoding: encoded(document, by: encoder), as: UTF8.self)
-  }
-
   static func data(_ document: some Encodable) -> Data { encoded(document, by: encoder()) }
 
   package static func decode<Document: Decodable>(_ type: Document.Type, from bytes: some Sequence<UInt8>)

@@ -32,11 +32,11 @@ public struct SecretList: Hashable, Codable, Sendable {
       (kind, name, version, stack) = (secret.id.kind, secret.id.name, secret.current, secret.stack)
       bytes = secret.content(of: secret.current)?.bytes.count ?? 0
       updatedMilliseconds = secret.updatedMilliseconds
-      services = state.services(using: secret.id).map(\.description)
-      databases = state.databases(using: secret.id)
-      if case let users = state.volumes(using: secret.id), !users.isEmpty { volumes = users }
+      services = state.services.using(secret.id).map(\.description)
+      databases = state.databases.using(secret.id)
+      if case let users = state.volumes.using(secret.id), !users.isEmpty { volumes = users }
       // Mounts of a certificate name no version, so a stack file has none to compare.
-      if state.certificate(providing: secret.id) != nil { version = nil }
+      if state.certificates.providing(secret.id) != nil { version = nil }
     }
   }
 

@@ -94,7 +94,7 @@ extension OperatorRoutes {
     let parts = [order.key, node?.name, node?.zone, node?.address, node?.postgresKey]
     let whole = fingerprint(of: JSON.text(parts))
     // Checked here too, so that nobody without a valid token writes to the log.
-    let refusal = before.state.refusal(ofToken: hash, request: whole, time: Self.nowMilliseconds)
+    let refusal = before.state.access.refusal(ofToken: hash, request: whole, time: Self.nowMilliseconds)
     guard refusal == nil, let token = before.state.access.tokens[hash] else {
       throw APIFailure.forbidden("\(refusal ?? "") (\(hash.prefix(8))); ask an admin for a new one")
     }

@@ -28,8 +28,8 @@ extension OperatorRoutes {
         }
       }
       for (name, volume) in after.volumes {
-        let (specification, known) = (after.effectiveSpecification(of: volume), before.volumes[name])
-        let old = known.flatMap { before.effectiveSpecification(of: $0).backup }
+        let (specification, known) = (after.secrets.effectiveSpecification(of: volume), before.volumes[name])
+        let old = known.flatMap { before.secrets.effectiveSpecification(of: $0).backup }
         group.addTask {
           try await Self.check(
             specification.backup, of: "volume \(name)", replacing: old, known?.backups,

@@ -46,7 +46,7 @@ extension OperatorRoutes {
     guard state.services.has(name) else {
       throw APIFailure(.badRequest, .badRequest, "there is no service \(name); see `tercet ps`")
     }
-    if let node = chosen ?? state.pinnedNode(of: name) { return node }
+    if let node = chosen ?? state.pins.pinnedNode(of: name) { return node }
     let failing = view.reports.map(\.report).filter { $0.lacksEngine || !$0.refusedImages.isEmpty }
       .map(\.description.name)
     let nodes = state.oneOffNodes(for: name)

@@ -62,12 +62,13 @@ extension OperatorRoutes {
       throw APIFailure(.notFound, .notFound, "there is no volume \(name.prefix(127)) with `x-backup`")
     }
     // The same path on another node may be another directory.
-    if volume.specification.backup?.bucket == nil, let holder = reader.state.holder(of: volume),
+    if volume.specification.backup?.bucket == nil, let holder = reader.state.storage.holder(of: volume),
       holder != reader.view.node, reader.state.nodes[holder]?.health == .ready
     {
       throw GatewayError.unavailable(reason: "node \(holder) has the data of volume \(name)")
     }
-    let list = try await gateway.backups(of: reader.state.effectiveSpecification(of: volume), inStack: stack)
+    let list = try await gateway.backups(
+      of: reader.state.secrets.effectiveSpecification(of: volume), inStack: stack)
     return .json(list.marking(volume.backups.owners(in: reader.state.cluster)))
   }
 

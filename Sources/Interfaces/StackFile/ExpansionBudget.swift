@@ -22,7 +22,7 @@ final class ExpansionBudget {
 
   /// They are uploaded one by one, up to the cluster's capacity.
   static func secrets() -> ExpansionBudget {
-    ExpansionBudget(limit: State.maximumSecretBytes, subject: "the secrets and configs up to here")
+    ExpansionBudget(limit: SecretMap.maximumSecretBytes, subject: "the secrets and configs up to here")
   }
 
   private init(limit: Int, subject: String) { (self.limit, self.subject) = (limit, subject) }

@@ -51,7 +51,7 @@ struct CertificateAdvice: Sendable {
 
   /// Returns the time until the next question.
   private func ask(about certificate: CertificateState, in state: State) async throws -> Swift.Duration {
-    let information = try await lego.renewalInformation(for: certificate) { state.content(of: $0) }
+    let information = try await lego.renewalInformation(for: certificate) { state.secrets.content(of: $0) }
     let now = Int64(Date().timeIntervalSince1970 * 1_000)
     if let change = information.window.flatMap({ certificate.advice(toRenewIn: $0, at: now) }) {
       _ = try await runtime.submit(

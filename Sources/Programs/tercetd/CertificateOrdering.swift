@@ -43,7 +43,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
         // Together, so that many new hosts cost the load balancers few changes.
         await withDiscardingTaskGroup { group in
           for certificate in state.certificates.values where view.leadership.isLeader {
-            if state.needsKeys(certificate) { group.addTask { await prepare(certificate) } }
+            if state.tls.needsKeys(certificate) { group.addTask { await prepare(certificate) } }
           }
         }
       } while await nextTick(of: .milliseconds(500))
@@ -69,7 +69,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
     let result: CertificateChange
     do throws(OrderFailure) {
       guard !work.isInterrupted else { throw OrderFailure(CertificateOrders.interruption) }
-      let bundle = try await lego.order(work.certificate) { state.content(of: $0) }
+      let bundle = try await lego.order(work.certificate) { state.secrets.content(of: $0) }
       result = .issue(order: work.order, bundle)
       logger.info(
         "a certificate was issued", metadata: ["certificate": "\(name)", "serial": "\(bundle.leaf.serial)"])

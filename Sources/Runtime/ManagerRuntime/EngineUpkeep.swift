@@ -49,7 +49,7 @@ public struct EngineUpkeep: ServiceLifecycle.Service {
       guard view.isCurrent else { continue }
       await prepareBridge(view)
       await engine.forgetEndedTasks(besides: view.state.services.keys)
-      let images = view.state.retainedImages.map(\.image)
+      let images = view.state.services.retainedImages.map(\.image)
       guard images != retained || engine.needsRetention || ContinuousClock.now >= nextRepair else { continue }
       (retained, nextRepair) = (images, ContinuousClock.now + Self.repairInterval)
       do {

@@ -36,7 +36,7 @@ public struct ImagePruner: ServiceLifecycle.Service {
     guard view.isCurrent else { return }
     do {
       _ = try await engine.pruneImages(
-        retained: view.state.retainedImages, unusedFor: .seconds(retentionSeconds))
+        retained: view.state.services.retainedImages, unusedFor: .seconds(retentionSeconds))
     } catch is CancellationError {
     } catch {
       logger.warning("cannot prune images", metadata: ["error": "\(error)"])

@@ -99,7 +99,7 @@ struct BackupTests {
     #expect(replica.state.tasks.count == 1 && replica.apply(.backup("db", .replace(run: run))).isRefused)
     finish()
     #expect(
-      replica.state.tasks.isEmpty && replica.state.isStoppedForRestore(stack: "shop")
+      replica.state.tasks.isEmpty && replica.state.backups.isStoppedForRestore(stack: "shop")
         && database?.epoch == epoch)
     replica.accept(.backup("db", .replace(run: run)))
     #expect(database?.mode == .waiting && replica.state.removedDatabases["db"]?.epoch == epoch + 1)
@@ -107,7 +107,8 @@ struct BackupTests {
     #expect(replica.apply(.backup("db", .cancel)).isRefused)
     step(.initializing(primary: "a"), .solo(primary: "a"))
     #expect(
-      !replica.state.isStoppedForRestore(stack: "shop") && backups.lastRestore?.outcome.verdict == .succeeded)
+      !replica.state.backups.isStoppedForRestore(stack: "shop")
+        && backups.lastRestore?.outcome.verdict == .succeeded)
   }
 
   private mutating func restoreInPlace(from stanza: String, of cluster: String) {
@@ -167,7 +168,8 @@ struct BackupTests {
     step(.promoting(primary: "b", from: "a"), .solo(primary: "b"))
     replica.accept(.backup("db", .replace(run: run)))
     #expect(database?.mode == .solo(primary: "b") && backups.lastRestore?.outcome.verdict == .failed)
-    #expect(!replica.state.isStoppedForRestore(stack: "shop") && !replica.state.removedDatabases.has("db"))
+    #expect(
+      !replica.state.backups.isStoppedForRestore(stack: "shop") && !replica.state.removedDatabases.has("db"))
   }
 
   @Test("another node restores in place only when the primary's is lost")

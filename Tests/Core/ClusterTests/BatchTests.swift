@@ -184,7 +184,7 @@ struct BatchTests {
     (restore.node, restore.abandonsData, backup.startsOver) = ("b", true, true)
     replica.accept(.volume(.beginBatch(.restore(volumes: ["shop/files", "shop/images"], restore))))
     endStep()
-    #expect(state.volumeHold(on: shopWeb) != nil)
+    #expect(state.storage.volumeHold(on: shopWeb) != nil)
     if startsOver { replica.accept(.volume(.backup("shop/images", .begin(backup)))) }
     advance()
     #expect(batch.step?.subject == (startsOver ? nil : "shop/images"))
@@ -215,7 +215,7 @@ struct BatchTests {
     #expect(batch.step?.subject == "shop/s1" && state.nodes["a"]?.availability == .active)
     endStep(succeeds ? .succeeded : .failed)
     advance()
-    #expect(state.runningBatches.isEmpty && (state.nodes["a"]?.availability == .drained) == succeeds)
+    #expect(state.batches.running.isEmpty && (state.nodes["a"]?.availability == .drained) == succeeds)
   }
 
   @Test("no second move takes the place of a batch's while its service starts")
@@ -273,7 +273,7 @@ struct BatchTests {
       advance()
     }
     #expect(batch.outcome?.verdict == .succeeded)
-    #expect(state.pinnedNode(of: shopWeb) == "c" && state.volumeSplit(of: shopWeb) == nil)
+    #expect(state.pins.pinnedNode(of: shopWeb) == "c" && state.pins.volumeSplit(of: shopWeb) == nil)
   }
 
   @Test(

@@ -42,7 +42,8 @@ struct CopyTests {
     let run = replica.state.appliedIndex
     replica.accept(.backup("staging", .finish(run: run, BackupOutcome(.succeeded, "copied"))))
     #expect(
-      replica.state.isStoppedForRestore(stack: "staging") && !replica.state.isStoppedForRestore(stack: "shop")
+      replica.state.backups.isStoppedForRestore(stack: "staging")
+        && !replica.state.backups.isStoppedForRestore(stack: "shop")
     )
     replica.accept(.backup("staging", .replace(run: run)))
     start("staging")

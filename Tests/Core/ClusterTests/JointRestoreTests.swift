@@ -76,9 +76,9 @@ struct JointRestoreTests {
   mutating func marks() throws {
     replica.accept(.volume(.backup(name, .begin(BackupRequest(.backup)))))
     for point in [nil, Self.point(1), nil, nil] { step(at: point) }
-    #expect(volume.run?.phase == .lastMarking && state.volumeHold(on: app) != nil)
+    #expect(volume.run?.phase == .lastMarking && state.storage.volumeHold(on: app) != nil)
     for point in [Self.point(2), nil, nil] { step(at: point) }
-    #expect(state.neededPoints(of: try #require(state.databases["db"])) == [Self.point(2)])
+    #expect(state.backups.neededPoints(of: try #require(state.databases["db"])) == [Self.point(2)])
     #expect(
       RestorePoint(text: Self.point(2).text) == Self.point(2) && RestorePoint(text: "1:s:a'b:1:0/1") == nil)
   }
@@ -87,14 +87,14 @@ struct JointRestoreTests {
   mutating func together() {
     stage(1)
     #expect(database.run?.request.point == Self.point(5) && database.run?.request.history == "db-1")
-    #expect(state.tasks.count == 1 && state.volumeHold(on: app) == nil)
+    #expect(state.tasks.count == 1 && state.storage.volumeHold(on: app) == nil)
     finishDatabase()
     #expect(
       state.tasks.isEmpty && replica.apply(.backup("db", .replace(run: database.run?.id ?? 0))).isRefused)
     step()
     #expect(volume.run?.phase == .opening && database.run?.phase == .opening)
     step()
-    #expect(state.isStoppedForRestore(stack: "shop"))
+    #expect(state.backups.isStoppedForRestore(stack: "shop"))
     take(.initializing(primary: "a"), .solo(primary: "a"))
     #expect([volume, database].allSatisfy { $0.lastRestore?.outcome.verdict == .succeeded })
   }
@@ -120,8 +120,8 @@ struct JointRestoreTests {
       replica.accept(.deploy(stack))
     }
     #expect([volume, database].allSatisfy { $0.run == nil && $0.lastRestore?.outcome.verdict != .succeeded })
-    #expect(state.databases["db"]?.primary != nil && state.volumeHold(on: app) == nil)
-    #expect(!state.isStoppedForRestore(stack: "shop"))
+    #expect(state.databases["db"]?.primary != nil && state.storage.volumeHold(on: app) == nil)
+    #expect(!state.backups.isStoppedForRestore(stack: "shop"))
   }
 
   @Test("a volume that cannot be installed keeps its services from the replaced database")
@@ -130,7 +130,9 @@ struct JointRestoreTests {
     step()
     step(.failed)
     take(.initializing(primary: "a"), .solo(primary: "a"))
-    #expect(state.volumeHold(on: app) != nil && replica.apply(.volume(.backup(name, restore()))) == .accepted)
+    #expect(
+      state.storage.volumeHold(on: app) != nil
+        && replica.apply(.volume(.backup(name, restore()))) == .accepted)
   }
 
   @Test("the database goes to the earliest point of its restored volumes", arguments: [3, 8] as [UInt64])

@@ -94,7 +94,7 @@ private struct Game {
 
   /// A deployer mostly repeats what is deployed, and otherwise changes one key.
   private mutating func declarations(for stack: Stack, isAdmin: Bool) -> [VolumeSpecification]? {
-    let deployed = replica.state.volumeSpecifications(ofStack: stack.name)
+    let deployed = replica.state.volumes.specifications(ofStack: stack.name)
     guard isAdmin ? deployed == nil || chance(oneIn: 3) : chance(oneIn: 3) else { return deployed }
     let settings = (try? Schedule("@daily")).map { BackupSettings(repository: "/backups", schedule: $0) }
     var volume =

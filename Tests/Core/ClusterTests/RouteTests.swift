@@ -63,7 +63,9 @@ struct RouteTests {
   /// The chain of each host. A worker must come to the same.
   private var served: [String?] {
     let chains = [state, WorkerProjection(state).state(for: "a")].map { state in
-      state.routedHosts.map { state.pair(from: $0.source)?.chain.text }
+      state.certificates.routedHosts(of: state.services).map {
+        state.certificates.pair(from: $0.source, in: state.secrets)?.chain.text
+      }
     }
     #expect(chains[0] == chains[1])
     return chains[0]
@@ -106,7 +108,8 @@ struct RouteTests {
     #expect(refusal(.deploy(shop()), by: "ci") == "")
     replica.accept(.deploy(shop()))
     #expect(
-      state.httpChallenges.isEmpty && state.certificates.values[0].nextOrderMilliseconds(at: 8_000) == nil)
+      state.certificates.httpChallenges.isEmpty
+        && state.certificates.values[0].nextOrderMilliseconds(at: 8_000) == nil)
     replica.accept(.deploy(site()))
     #expect(served == ["chain 1"] && state.certificates.values[0].nextOrderMilliseconds(at: 1_000) == 6_000)
     replica.accept(.deploy(shop()), .deploy(site("blog")))
@@ -127,7 +130,7 @@ struct RouteTests {
       replica.accept(.deploy(site(covering: domain)))
       issue(0, as: name)
       #expect(replica.apply(.deploy(site(covering: domain))) == .unchanged)
-      #expect(served == before && state.httpChallenges.count == (domain == nil ? 1 : 0))
+      #expect(served == before && state.certificates.httpChallenges.count == (domain == nil ? 1 : 0))
       issue(number + 1, as: name)
       #expect(served == ["chain \(number + 1)"] && state.certificates.keys == [name])
     }
@@ -242,7 +245,7 @@ struct RouteTests {
     issue(1)
     var stack = site()
     stack.certificates = state.certificates.values.map(\.specification)
-    stack.certificates?[0].keys = state.keys(of: state.certificates.values[0])
+    stack.certificates?[0].keys = state.tls.keys(of: state.certificates.values[0])
     replica = Self.cluster()
     #expect(refusal(.deploy(stack), by: "ci").contains("an admin has to import"))
     replica.accept(.deploy(stack))
@@ -267,7 +270,7 @@ struct RouteTests {
       refusal(.deploy(stack), by: "ci").hasSuffix(
         "the unknown label tercet.route needs a privileged deployer"))
     replica.accept(.deploy(stack), .raise(.current))
-    #expect(state.routedHosts.isEmpty && state.certificates.isEmpty)
+    #expect(state.certificates.routedHosts(of: state.services).isEmpty && state.certificates.isEmpty)
     #expect([Intent.deploy(site()), edit(site())].allSatisfy { $0.requiredLevel == .routesHosts })
   }
 }

@@ -137,7 +137,8 @@ struct StateAccessTests {
     let again = ManagerMember(id: 4, name: "b", zone: "b", address: "10.0.0.2")
     #expect(replica.apply(redeem(again)).isRefused)
     replica.accept(.managerStep(.release(node: "b")))
-    #expect(peers() == [] && replica.state.hasOneManager && replica.state.diagnosticForForgetting("b") == nil)
+    #expect(
+      peers() == [] && replica.state.nodes.hasOneManager && replica.state.diagnosticForForgetting("b") == nil)
     replica.accept(redeem(again))
     #expect(peers() == [], "the old machine may still run")
     replica.accept(.managerStep(.disk(again.node, Incarnation(high: 4, low: 1))))

@@ -53,7 +53,8 @@ struct StateCertificateTests {
   }
 
   private func mounted(_ state: State) -> [String?] {
-    state.services[shopWeb].map { state.secretFiles(of: $0.specification.template).map(\.content.text) } ?? []
+    state.services[shopWeb].map { state.secrets.files(of: $0.specification.template).map(\.content.text) }
+      ?? []
   }
 
   private func reason(_ outcome: Outcome) -> String {
@@ -64,7 +65,7 @@ struct StateCertificateTests {
   func selfSigned() {
     var replica = Replica(withRolesAt: .current)
     replica.accept(.deploy(stack()))
-    #expect(replica.state.awaitsCertificate(stack().services[0].template))
+    #expect(replica.state.secrets.awaitsCertificate(stack().services[0].template))
     replica.accept(prepare)
     #expect(mounted(replica.state) == ["chain 0", "key 0"])
     issue(1, in: &replica)
@@ -165,7 +166,7 @@ struct StateCertificateTests {
     #expect(replica.apply(wider, by: "root") == .accepted)
 
     let certificate = try #require(replica.state.certificates["shop/site"])
-    let keys = replica.state.keys(of: certificate)
+    let keys = replica.state.tls.keys(of: certificate)
     let exported = Intent.deploy(stack { $0.keys = keys })
     var other = Replica(withRolesAt: .current)
     #expect(reason(other.apply(exported, by: "root")).contains("an admin has to import"))
@@ -183,8 +184,9 @@ struct StateCertificateTests {
     let projection = WorkerProjection(replica.state)
     let (busy, idle) = (projection.state(for: "a"), projection.state(for: "w"))
     #expect(mounted(busy) == ["chain 1", "key 1"] && idle.secrets.isEmpty)
-    #expect(idle.httpChallenges == [HTTPChallenge(domains: ["www.shop.test"], thumbprint: "t")])
-    #expect(try State(decoding: idle.encoded()).httpChallenges == idle.httpChallenges)
+    #expect(idle.certificates.httpChallenges == [HTTPChallenge(domains: ["www.shop.test"], thumbprint: "t")])
+    #expect(
+      try State(decoding: idle.encoded()).certificates.httpChallenges == idle.certificates.httpChallenges)
     #expect(busy.certificates["shop/site"]?.accountKey == nil)
   }
 }

@@ -100,7 +100,7 @@ struct StateImageTests {
       #expect(web.revision > before)
       complete()
     }
-    #expect(Set(replica.state.retainedImages.map(\.image.pin)) == [Self.pin("2"), Self.pin("3")])
+    #expect(Set(replica.state.services.retainedImages.map(\.image.pin)) == [Self.pin("2"), Self.pin("3")])
     for digit: Character in ["2", "3"] {
       replica.accept(.rollBack(shopWeb))
       #expect(replica.apply(.rollBack(shopWeb)) == .unchanged)

@@ -50,9 +50,9 @@ struct StateOneOffTests {
     let plan = try #require(replica.state.networkPlan(for: "a") { _, _ in false })
     #expect(plan.tasks == [task.id] && plan.views.first?.records["web"]?.count == 1)
     replica.accept(.network(.release([task.id])))
-    #expect(replica.state.interface(of: task.id) != nil)
+    #expect(replica.state.network?.interface(of: task.id) != nil)
     replica.accept(.oneOff(.end([task.id])), .network(.release([task.id])))
-    #expect(replica.state.interface(of: task.id) == nil)
+    #expect(replica.state.network?.interface(of: task.id) == nil)
   }
 
   @Test("a service's first task is pinned to the data that a one-off container wrote")

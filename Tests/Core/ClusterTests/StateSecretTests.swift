@@ -25,7 +25,7 @@ struct StateSecretTests {
   }
 
   private var mounted: [String?] {
-    replica.state.services[shopWeb].map { replica.state.secretFiles(of: $0.specification.template) }?
+    replica.state.services[shopWeb].map { replica.state.secrets.files(of: $0.specification.template) }?
       .map(\.content.text) ?? []
   }
 

@@ -43,7 +43,7 @@ struct StateVolumeTests {
     ])
   func mounts(mount: Mount, pins: Bool) {
     #expect(
-      Self.replica(shop(Self.mounting(mount), replicas: 1)).state.pinnedNode(of: shopWeb)
+      Self.replica(shop(Self.mounting(mount), replicas: 1)).state.pins.pinnedNode(of: shopWeb)
         == (pins ? "b" : nil))
   }
 
@@ -61,9 +61,9 @@ struct StateVolumeTests {
   func droppedVolume() {
     var replica = Self.replica()
     replica.accept(.deploy(shop(replicas: 1)))
-    #expect(replica.state.pinnedNode(of: shopWeb) == "b")
+    #expect(replica.state.pins.pinnedNode(of: shopWeb) == "b")
     replica.accept(.rollout(shopWeb, revision: 6, .completed))
-    #expect(replica.state.pinnedNode(of: shopWeb) == nil)
+    #expect(replica.state.pins.pinnedNode(of: shopWeb) == nil)
   }
 
   @Test(
@@ -87,6 +87,6 @@ struct StateVolumeTests {
     }
     replica.accept(
       .deploy(Stack(name: "shop", services: others)), .remove(stack: "shop"), .deploy(Self.stack))
-    #expect(replica.state.pinnedNode(of: shopWeb) == (excess == 0 ? "b" : nil))
+    #expect(replica.state.pins.pinnedNode(of: shopWeb) == (excess == 0 ? "b" : nil))
   }
 }

@@ -75,10 +75,10 @@ struct VolumeDataTests {
     let update = Edit(
       .service(changed, stack: "shop", login: nil, restarts: false), version: state.version(ofService: zeo))
     replica.accept(.edit(update))
-    #expect(state.volumeSpecifications(ofStack: "shop") == stack.volumes)
+    #expect(state.volumes.specifications(ofStack: "shop") == stack.volumes)
     #expect(replica.apply(.edit(Edit(.removeSecret(SecretID(.secret, "shop_key"))))).isRefused)
     let volume = try #require(state.volumes["shop/data"])
-    #expect(state.effectiveSpecification(of: volume).backup?.passphrase == "words")
+    #expect(state.secrets.effectiveSpecification(of: volume).backup?.passphrase == "words")
     #expect(try State(decoding: state.encoded()) == state)
   }
 
@@ -88,7 +88,7 @@ struct VolumeDataTests {
   mutating func stop(succeeds: Bool) {
     redeploy { $0.stops = true }
     begin(.backup)
-    #expect(backups.run?.node == "a" && state.volumeHold(on: zeo) == nil)
+    #expect(backups.run?.node == "a" && state.storage.volumeHold(on: zeo) == nil)
     end("", "")
     #expect(state.tasks.values.map(\.service) == [shopWeb] && start(zeo, on: "a").isRefused)
     end("", as: succeeds ? .succeeded : .failed)
@@ -141,10 +141,10 @@ struct VolumeDataTests {
     replica.accept(.health(node: "a", .lost))
     #expect(begin(.restore).isRefused && begin(.restore, on: "b") == .accepted)
     end("no backup", as: .failed)
-    #expect(state.pinnedNode(of: zeo) == "a" && state.staleCopies.isEmpty)
+    #expect(state.pins.pinnedNode(of: zeo) == "a" && state.staleCopies.isEmpty)
     begin(.restore, on: "b")
     end("restored", "", "")
-    #expect(state.pinnedNode(of: zeo) == "b" && start(zeo, on: "b").isRefused)
+    #expect(state.pins.pinnedNode(of: zeo) == "b" && start(zeo, on: "b").isRefused)
     begin(.restore, of: "shop/blobs")
     end("restored", "", "")
     #expect(start(zeo, on: "b") == .accepted)
@@ -159,7 +159,7 @@ struct VolumeDataTests {
     #expect(begin(.backup).isRefused)
     end("", "", "")
     #expect(
-      state.pinnedNode(of: zeo) == "a" && start(zeo, on: "a").isRefused && start(zeo, on: "b").isRefused)
+      state.pins.pinnedNode(of: zeo) == "a" && start(zeo, on: "a").isRefused && start(zeo, on: "b").isRefused)
     #expect(try State(decoding: state.encoded()) == state)
     end("")
     #expect(start(zeo, on: "b") == .accepted && replica.apply(.volume(.move(zeo, to: "a"))).isRefused)
@@ -176,7 +176,7 @@ struct VolumeDataTests {
     stack.services[2].template.mounts.append(Mount(kind: .bind, source: "/srv/more", target: "/more"))
     replica.accept(byDeploy ? .deploy(stack) : .volume(.cancelMove(zeo)))
     #expect(replica.apply(.volume(.endStep(step, BackupOutcome(.succeeded, "")))).isRefused)
-    #expect(state.pinnedNode(of: zeo) == "a" && state.volumeHold(on: zeo) == nil)
+    #expect(state.pins.pinnedNode(of: zeo) == "a" && state.storage.volumeHold(on: zeo) == nil)
     #expect(state.staleCopies.values.map(\.node) == (phases == 3 ? ["b"] : []))
   }
 
@@ -200,10 +200,10 @@ struct VolumeDataTests {
   mutating func updateCommand() {
     stack.services[2].updateCommands = UpdateCommands(after: ["true"])
     replica.accept(.deploy(stack))
-    #expect(state.users(of: ["shop_data"], writing: true).count == 2)
+    #expect(state.services.users(of: ["shop_data"], writing: true).count == 2)
     replica.accept(.volume(.move(zeo, to: "b")))
     end("", "", "", "")
-    #expect(state.pinnedNode(of: zeo) == "b")
+    #expect(state.pins.pinnedNode(of: zeo) == "b")
   }
 
   @Test("a move is refused if a reader could not follow, and a tmpfs with the volume's name is no user")
@@ -216,7 +216,7 @@ struct VolumeDataTests {
     #expect(replica.apply(.volume(.move(zeo, to: "b"))).isRefused)
     reader.template.mounts = [Mount(kind: .temporary, source: "shop_data", target: "/data")]
     replica.accept(.deploy(Stack(name: "third", services: [reader])), .remove(stack: "other"))
-    #expect(state.users(of: ["shop_data"]) == [zeo])
+    #expect(state.services.users(of: ["shop_data"]) == [zeo])
     replica.accept(.volume(.move(zeo, to: "b")))
   }
 
@@ -275,18 +275,18 @@ struct VolumeDataTests {
       #expect(!replica.apply(.deploy(stack)).isRefused)
       end("", "")
     }
-    #expect(state.pinnedNode(of: zeo) == "a")
-    #expect(state.pinnedNode(of: ServiceName(stack: "shop", service: "files")) == "b")
+    #expect(state.pins.pinnedNode(of: zeo) == "a")
+    #expect(state.pins.pinnedNode(of: ServiceName(stack: "shop", service: "files")) == "b")
   }
 
   @Test("after a backup, the next one must find it, and the other nodes look for the directory")
   mutating func repository() throws {
-    #expect(state.repositorySteps(on: "b").isEmpty)
+    #expect(state.storage.repositorySteps(on: "b").isEmpty)
     begin(.backup)
     end("backup 20260105-020000 of 1 MB")
-    #expect(state.repositorySteps(on: "a").isEmpty)
+    #expect(state.storage.repositorySteps(on: "a").isEmpty)
     #expect(
-      state.repositorySteps(on: "b").map(\.work) == [
+      state.storage.repositorySteps(on: "b").map(\.work) == [
         .findRepository(directory: "/backups", volume: "shop/data")
       ])
     begin(.backup)

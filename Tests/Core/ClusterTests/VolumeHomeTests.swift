@@ -104,7 +104,7 @@ struct VolumeHomeTests {
   }
 
   private func mounts(_ mark: VolumeMark, as volume: String, on node: String) throws -> Bool {
-    let verdict = try #require(state.proof(ofVolume: volume, on: node)).verdict(on: mark)
+    let verdict = try #require(state.storage.proof(ofVolume: volume, on: node)).verdict(on: mark)
     return verdict == .fits || verdict == .needsMark
   }
 
@@ -116,7 +116,7 @@ struct VolumeHomeTests {
       "app pages", "proxy uploads", "tidy pages uploads", backups: ["pages", "uploads"], imported: true)
     #expect(run(.restore, "pages") == .accepted && run(.restore, "uploads") == .accepted)
     #expect(homes("pages", "uploads") == ["a", "a"])
-    #expect([app, proxy, tidy].allSatisfy { state.pinnedNode(of: $0) == "a" })
+    #expect([app, proxy, tidy].allSatisfy { state.pins.pinnedNode(of: $0) == "a" })
   }
 
   @Test("a reader moves with the volume, and takes its own along")
@@ -137,7 +137,7 @@ struct VolumeHomeTests {
     start(app, on: "b")
     let second = state.services[app]?.revision
     try deploy("app first")
-    #expect(state.pinnedNode(of: app) == "a" && state.pinnedNode(of: app, revision: second) == "b")
+    #expect(state.pins.pinnedNode(of: app) == "a" && state.pins.pinnedNode(of: app, revision: second) == "b")
     #expect(!start(app, on: "b") && start(app, on: "a"))
   }
 
@@ -148,7 +148,7 @@ struct VolumeHomeTests {
     try deploy("app pages", "proxy uploads")
     #expect(start(app, on: "a") && start(proxy, on: "b"))
     try deploy("app pages uploads:ro", "proxy uploads")
-    #expect(state.volumeSplit(of: app)?.contains("pages on a, uploads on b") == true)
+    #expect(state.pins.volumeSplit(of: app)?.contains("pages on a, uploads on b") == true)
     #expect(!start(app, on: "a") && !start(app, on: "b") && state.tasks.count == 2)
     move(app, to: node)
     #expect(homes("pages", "uploads") == [node, node] && start(app, on: node))
@@ -160,7 +160,7 @@ struct VolumeHomeTests {
   mutating func separateCopy(volume: String, constraint: String, isSeparate: Bool) throws {
     try deploy("app \(volume)\(constraint)", "proxy \(volume) @b")
     start(app, on: "a")
-    #expect(start(proxy, on: "b") == isSeparate && state.pinnedNode(of: app) == "a")
+    #expect(start(proxy, on: "b") == isSeparate && state.pins.pinnedNode(of: app) == "a")
   }
 
   @Test("a name with the service's placeholder connects no services")
@@ -192,7 +192,7 @@ struct VolumeHomeTests {
     #expect(try State(decoding: state.encoded()) == state)
     #expect(WorkerProjection(state).state(for: "a").localVolumes["data"]?.formerBackups == nil)
     try deploy("app data", backups: ["data"])
-    #expect(state.volumes["shop/data"] == before && state.pinnedNode(of: app) == "b")
+    #expect(state.volumes["shop/data"] == before && state.pins.pinnedNode(of: app) == "b")
   }
 
   @Test("an upgrade adopts the pins of running, moved and removed services, and changes no task")
@@ -219,7 +219,7 @@ struct VolumeHomeTests {
     replica.accept(
       .deploy(Stack(name: "other", services: [try #require(state.services[proxy]).specification])))
     #expect(!start(proxy, on: "b") && start(ServiceName(stack: "other", service: "proxy"), on: "b"))
-    #expect(state.pinGroup(of: app) == [app, proxy])
+    #expect(state.pins.pinGroup(of: app) == [app, proxy])
   }
 
   @Test("a constraint does not take replicas away from a volume with backups")
@@ -227,7 +227,7 @@ struct VolumeHomeTests {
     try deploy("app data @a", backups: ["data"], replicas: 2)
     start(app, on: "a")
     try deploy("app data @b", backups: ["data"], replicas: 2)
-    #expect(state.volumeSplit(of: app) != nil && !start(app, on: "b"))
+    #expect(state.pins.volumeSplit(of: app) != nil && !start(app, on: "b"))
     replica.accept(.scale(app, replicas: 1))
     move(app, to: "b")
     replica.accept(.scale(app, replicas: 2))
@@ -256,7 +256,7 @@ struct VolumeHomeTests {
     for mark in others { #expect(try mounts(mark, as: "data", on: "a")) }
     #expect(replica.apply(.volume(.accept(source: "data", node: "c"))).isRefused)
     replica.accept(.volume(.accept(source: "data", node: "b")))
-    #expect(state.tasks.isEmpty && state.pinnedNode(of: app) == "b")
+    #expect(state.tasks.isEmpty && state.pins.pinnedNode(of: app) == "b")
   }
 
   @Test(
@@ -265,7 +265,7 @@ struct VolumeHomeTests {
   mutating func sentData(isCancelled: Bool) throws {
     try deploy("app data")
     start(app, on: "a")
-    let unsent = try #require(state.proof(ofVolume: "data", on: "a")).epoch
+    let unsent = try #require(state.storage.proof(ofVolume: "data", on: "a")).epoch
     replica.accept(.volume(.move(app, to: "b")))
     endSteps(atMost: 2)
     let sent = try #require(state.volumePlan(on: "a").steps.first?.proofs.first).epoch
@@ -284,7 +284,7 @@ struct VolumeHomeTests {
     start(app, on: "a")
     let before = replica
     move(app, to: "b")
-    let moved = try #require(state.proof(ofVolume: "data", on: "b"))
+    let moved = try #require(state.storage.proof(ofVolume: "data", on: "b"))
     #expect(try moved.oldest == moved.epoch && mounts(.epoch(moved.epoch), as: "data", on: "a"))
     replica = before
     #expect(try !mounts(.epoch(moved.epoch), as: "data", on: "b"))

@@ -116,7 +116,7 @@ struct BackupTests {
       scene.database.backups.run != nil && !scene.controllers.problems.contains { $0.code == .restoreOverdue }
     )
     scene.act(after: .seconds(1))
-    #expect(scene.state.isStoppedForRestore(stack: "shop") == stops)
+    #expect(scene.state.backups.isStoppedForRestore(stack: "shop") == stops)
     #expect(scene.controllers.problems.contains { $0.code == .restoreOverdue } == stops)
   }
 

@@ -101,7 +101,7 @@ struct JobTests {
     let old = scene.task(1)
     scene.silence("a1")
     pass(5)
-    #expect(phases == [.running, .running] && scene.state.isSuperseded(old))
+    #expect(phases == [.running, .running] && scene.state.workloads.isSuperseded(old))
     scene.speak("a1")
     pass(0)
     #expect(phases == [.replaced, .running] && scene.places == ["b1"])

@@ -45,16 +45,20 @@ struct RelocationTests {
       var scene = start
       scene.act()
       #expect(scene.database.mode == .sync(primary: "a", secondary: "b"))
-      #expect(String(describing: scene.state.relocation(of: scene.database)).contains(remedy))
+      #expect(
+        String(describing: scene.database.relocation(among: scene.state.nodes, at: scene.state.featureLevel))
+          .contains(remedy))
     }
   }
 
   @Test("a manager stays while it has the primary, or the copy that a failover needs")
   func removal() {
     var scene = Scene.replicated()
-    #expect(scene.state.databaseConflict(ofRemoving: "a")?.contains("tercet node drain a") == true)
-    #expect(scene.state.databaseConflict(ofRemoving: "b") == nil)
+    #expect(
+      scene.state.databases.conflict(ofRemoving: "a", among: scene.state.nodes)?.contains(
+        "tercet node drain a") == true)
+    #expect(scene.state.databases.conflict(ofRemoving: "b", among: scene.state.nodes) == nil)
     scene.accept(.health(node: "a", .lost))
-    #expect(scene.state.databaseConflict(ofRemoving: "b") != nil)
+    #expect(scene.state.databases.conflict(ofRemoving: "b", among: scene.state.nodes) != nil)
   }
 }

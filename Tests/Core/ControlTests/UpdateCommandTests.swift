@@ -294,15 +294,15 @@ struct UpdateCommandTests {
     pass()
     let node = try #require(running(Self.before).first).node
     end(Self.before, succeeded: false)
-    #expect(scene.state.pinnedNode(of: .web) == node)
+    #expect(scene.state.pins.pinnedNode(of: .web) == node)
     scene.accept(.release(.web, from: node))
-    #expect(scene.state.pinnedNode(of: .web) == nil)
+    #expect(scene.state.pins.pinnedNode(of: .web) == nil)
   }
 
   @Test("the jobs come and go with the labels, and are no part of the stack's file")
   mutating func lifetime() {
     scene.accept(Self.deploy("web:1"))
-    #expect(scene.state.declaredServices(ofStack: "shop").map(\.name) == ["web"])
+    #expect(scene.state.services.declared(inStack: "shop").map(\.name) == ["web"])
     let taken = Service(name: Self.before.service, template: TaskTemplate(image: "other:1"))
     #expect(scene.apply(.deploy(Stack(name: "shop", services: [taken]))).isRefused)
     scene.accept(Self.deploy("web:1") { $0.updateCommands = nil })

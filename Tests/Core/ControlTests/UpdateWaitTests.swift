@@ -30,7 +30,8 @@ struct UpdateWaitTests {
     let state = scene.state
     let tasks = state.tasks.values.filter { !$0.isDone }.map { task -> String in
       let image = state.services[task.service]?.template(of: task.revision)?.image ?? ""
-      let name = state.updatedService(of: task.service).map { $0.service + "!" } ?? task.service.service
+      let name =
+        state.services.updatedService(of: task.service).map { $0.service + "!" } ?? task.service.service
       return "\(name)=\(image.suffix(1))"
     }
     return tasks.sorted().joined(separator: " ")

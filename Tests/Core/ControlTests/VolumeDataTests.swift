@@ -72,7 +72,8 @@ struct VolumeDataTests {
       scene.act(after: .seconds(6))
     }
     let outcome = try #require(scene.state.volumeMoves[store]?.outcome)
-    #expect(outcome.verdict == (serves ? .succeeded : .failed) && scene.state.pinnedNode(of: store) == "b1")
+    #expect(
+      outcome.verdict == (serves ? .succeeded : .failed) && scene.state.pins.pinnedNode(of: store) == "b1")
     #expect(serves || outcome.message.contains("`tercet move shop/store a1`"))
   }
 
@@ -80,10 +81,10 @@ struct VolumeDataTests {
     "replicas that a restore has stopped return to a drained node only if no other takes them",
     arguments: [["b1"], ["a1", "b1"]])
   mutating func returning(drained: [String]) throws {
-    let services = scene.state.declaredServices(ofStack: "shop")
+    let services = scene.state.services.declared(inStack: "shop")
     let web = Service(name: "web", template: TaskTemplate(image: "web:1"), mode: .replicated(2))
     var stack = Stack(name: "shop", services: services + [web])
-    stack.volumes = scene.state.volumeSpecifications(ofStack: "shop")
+    stack.volumes = scene.state.volumes.specifications(ofStack: "shop")
     scene.accept(.deploy(stack))
     scene.settle()
     scene.accept(.volume(.backup("shop/data", .begin(BackupRequest(.restore)))))

@@ -37,7 +37,7 @@ struct VolumeTests {
     scene.change(.stateful { $0.labels = [Setting("tercet.movable", "true")] })
     #expect(scene.places == ["a1"])
     scene.change(.stateful())
-    #expect(scene.state.pinnedNode(of: .web) == "a1")
+    #expect(scene.state.pins.pinnedNode(of: .web) == "a1")
   }
 
   @Test("a crash loop does not move it")

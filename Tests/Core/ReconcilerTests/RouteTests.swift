@@ -90,7 +90,10 @@ struct RouteTests {
   mutating func reports() throws {
     _ = try balance()
     try commit(secret("crt", 2))
-    let (digests, outdated) = (state.routedHosts.compactMap(state.digest), report())
+    let hosts = state.certificates.routedHosts(of: state.services)
+    let (digests, outdated) = (
+      hosts.compactMap { state.certificates.digest(of: $0, in: state.secrets) }, report()
+    )
     _ = try balance()
     let (current, refused) = (report(), report(refusing: ["a.test"]))
     #expect(digests.count == 2 && current.routes == digests && !outdated.routes.contains(digests[0]))

@@ -61,7 +61,7 @@ struct Site {
   /// Starts the container of a service's task.
   func start(_ stack: String, _ service: String) async throws -> Container {
     let task = try #require(state.tasks(of: ServiceName(stack: stack, service: service)).first)
-    let interface = try #require(state.interface(of: task.id))
+    let interface = try #require(state.network?.interface(of: task.id))
     return try await Container(interface)
   }
 }

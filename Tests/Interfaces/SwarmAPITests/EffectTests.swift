@@ -90,7 +90,7 @@ struct EffectTests {
     try scene.update("/services/t_web", query: "&rollback=previous")
     let name = ServiceName(stack: "t", service: "web")
     #expect(try scene.service("t/web").template.image == "web:2")
-    #expect(scene.view.state.latestRun(.before, of: name)?.phase == .waiting)
+    #expect(scene.view.state.workloads.latestRun(.before, of: name)?.phase == .waiting)
   }
 
   @Test("every update of a job runs it again, also while it runs", arguments: ["once", "everywhere"])

@@ -100,7 +100,7 @@ struct StepwiseCommandTests {
         for step in moves + state.volumes.values.compactMap(\.backups.run?.stepID) {
           manager.decide(.volume(.endStep(step, BackupOutcome(.succeeded, ""))))
         }
-        return state.pinnedNode(of: web) == "b" && state.volumeHold(on: web) == nil
+        return state.pins.pinnedNode(of: web) == "b" && state.storage.volumeHold(on: web) == nil
       }
       // No task starts here.
       #expect(try await run.code == 4)

@@ -43,7 +43,7 @@ struct VolumeCommandTests {
       #expect(try await ana.tercet("release", "shop/none", "-y").errors.contains("no service shop/none"))
       let unconfirmed = try await ana.tercet("release", "shop/web")
       #expect(unconfirmed.code == 1 && unconfirmed.errors.contains("leave the data in /srv/files behind?"))
-      #expect(await manager.view().state.pinnedNode(of: Self.web) == "a")
+      #expect(await manager.view().state.pins.pinnedNode(of: Self.web) == "a")
       let released = try await ana.tercet("release", "shop/web", "-y", "--detach", "--json")
       #expect(released.code == 0 && released.output.contains(#""outcome":"accepted""#))
       #expect(try await ana.tercet("release", "shop/web", "-y").errors.contains("is not pinned"))
@@ -63,7 +63,7 @@ struct VolumeCommandTests {
         try await ana.tercet("move", "shop/web", "b").errors.contains("the move of shop/web is under way"))
       #expect(try await ana.tercet("move", "shop/web", "--cancel").code == 0)
       #expect(try await !ana.tercet("status", "--json").output.contains("preparing node b"))
-      #expect(await manager.view().state.pinnedNode(of: Self.web) == "a")
+      #expect(await manager.view().state.pins.pinnedNode(of: Self.web) == "a")
     }
   }
 
@@ -73,7 +73,7 @@ struct VolumeCommandTests {
     try await Operator.withManager(manager) { ana async throws in
       let refused = try await ana.tercet("release", "shop/web", "--restore", "-y")
       #expect(refused.code == 1 && refused.errors.contains("no volume of shop/web has `x-backup`"))
-      #expect(await manager.view().state.pinnedNode(of: Self.web) == "a")
+      #expect(await manager.view().state.pins.pinnedNode(of: Self.web) == "a")
     }
   }
 

@@ -63,7 +63,7 @@ struct VolumeObstacleTests {
         for running in state.volumeMoves.values where running.phase != .ended {
           manager.decide(.volume(.endStep(running.stepID, BackupOutcome(.succeeded, ""))))
         }
-        for batch in state.runningBatches where state.due(in: batch) != nil {
+        for batch in state.batches.running where state.due(in: batch) != nil {
           manager.decide(.volume(.advanceBatch(batch.id, summary: "")))
         }
         return state.localVolumes.values.allSatisfy { $0.home(on: "d") != nil } && state.operations.isEmpty
@@ -76,7 +76,7 @@ struct VolumeObstacleTests {
   @Test("a mismatch ends a wait when a new task has failed, and not after the data was accepted")
   func mismatch() async throws {
     let manager = Self.scene(nodes: ["a"])
-    let proof = try #require(await manager.view().state.proof(ofVolume: "on-a", on: "a"))
+    let proof = try #require(await manager.view().state.storage.proof(ofVolume: "on-a", on: "a"))
     let confirmation = try #require(VolumeSighting(proof: proof, mark: .epoch(proof.epoch)).confirmation)
     let index = manager.decide(.volume(.confirm(confirmation, node: "a"))).index
     func progress(since index: UInt64) async -> tercet.Progress {

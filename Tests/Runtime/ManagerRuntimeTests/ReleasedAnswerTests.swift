@@ -95,7 +95,7 @@ struct ReleasedAnswerTests {
     )
     #expect(before.backups.lastGoodBackup != nil && before.backups.lastGoodDrill != nil)
     #expect(before.backups.lastGoodBackup != after.backups.lastGoodBackup)
-    #expect(snapshot.holder(of: before) != state.holder(of: after))
+    #expect(snapshot.storage.holder(of: before) != state.storage.holder(of: after))
     let web = ServiceName(stack: "store", service: "web")
     #expect(snapshot.services[web]?.specification.updateCommands != nil)
     #expect(snapshot.services[web]?.revision != state.services[web]?.revision)
@@ -187,8 +187,8 @@ struct ReleasedAnswerTests {
     #expect(token.pin == fingerprint(of: try release.text("throw-away-keys/authority.pem")))
     let hash = fingerprint(of: token.secret)
     let end = try #require(answers.state.access.tokens[hash]).expiresMilliseconds
-    #expect(answers.state.refusal(ofToken: hash, request: "new", time: end - 1) == nil)
-    #expect(answers.state.refusal(ofToken: hash, request: "new", time: end) != nil)
+    #expect(answers.state.access.refusal(ofToken: hash, request: "new", time: end - 1) == nil)
+    #expect(answers.state.access.refusal(ofToken: hash, request: "new", time: end) != nil)
   }
 
   @Test("the comparison finds a missing entry", arguments: ReleaseFixture.sinceLevel7)

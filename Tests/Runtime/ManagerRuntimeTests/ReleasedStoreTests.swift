@@ -71,7 +71,7 @@ struct ReleasedStoreTests {
     }
     let found = state.stacks.map { name in
       Stack(
-        name: name, services: state.declaredServices(ofStack: name),
+        name: name, services: state.services.declared(inStack: name),
         databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
         purger: state.purgers[name]
       ).withoutBackupSecrets

@@ -112,7 +112,7 @@ struct CertificateStories {
     simulation.issuer?.closedAccounts = accounts
     simulation.submit(.certificate("example/site", .renew), to: 0)
     #expect(simulation.run(within: .seconds(60)) { $0.certificate?.issued?.serial != serial })
-    #expect(Set(simulation.newestState?.httpChallenges.map(\.thumbprint) ?? []).count == 1)
+    #expect(Set(simulation.newestState?.certificates.httpChallenges.map(\.thumbprint) ?? []).count == 1)
     #expect(simulation.issuer?.accounts.count == 2 && simulation.violation == nil)
   }
 

@@ -60,7 +60,7 @@ struct PlacementCheckerTests {
   mutating func start(machine: Int, broken: Invariant) {
     let launch = TaskLaunch(
       task: tasks[0], template: TaskTemplate(image: "shop:1"), networks: [], cluster: state.cluster,
-      network: state.interface(of: tasks[1].id))
+      network: state.network?.interface(of: tasks[1].id))
     simulation.checkInterface(of: launch, on: machine)
     #expect(simulation.violation?.invariant == broken)
   }

@@ -86,7 +86,6 @@ extension State {
     case .deploy, .edit, .secret, .remove, .rollBack, .raise: break
     default: return
     }
-    guard featureLevel >= .remembersWithheldSecrets else { return }
     let candidates = secrets.values.filter { $0.stack == nil && $0.current != nil && !$0.isWithheld }
     guard !candidates.isEmpty else { return }
     let uses = stacks.map { (stack: $0, effects: Set(Reach(of: $0, in: self).uses)) }

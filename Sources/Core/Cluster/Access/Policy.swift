@@ -95,7 +95,8 @@ public struct Policy {
     }
     var after = before
     let trial = Proposal(request: nil, origin: "", wallClockMilliseconds: 0, intent: intent)
-    if case .refused(let reason) = after.perform(trial, at: before.appliedIndex + 1) {
+    after.appliedIndex += 1
+    if case .refused(let reason) = after.perform(trial) {
       return .invalid(reason: reason)
     }
     if let reason = refusal(ofNewServicesIn: after, ownership) { return forbid(reason) }
@@ -134,7 +135,7 @@ public struct Policy {
         "volume \(name) is shared with another stack or bound to the host, which needs a privileged deployer"
     case .deploy(let request):
       let kept = (request.volumes ?? []).filter { $0.backup != nil }.map(\.name)
-      let dropped = before.volumeSpecifications(ofStack: stack)?.first {
+      let dropped = before.volumes.specifications(ofStack: stack)?.first {
         $0.backup != nil && !kept.contains($0.name)
       }
       return dropped.map { "volume \($0.name): removing its backup needs a privileged deployer" }
@@ -147,7 +148,7 @@ public struct Policy {
     let changed = (request.secrets ?? []).filter {
       $0.isTemplate && before.secrets[$0.id]?.current != $0.version
     }
-    let shared = changed.first { before.services(using: $0.id).contains { !grant.stacks.contains($0.stack) } }
+    let shared = changed.first { before.services.using($0.id).contains { !grant.stacks.contains($0.stack) } }
     return shared.map { "another stack mounts \($0.id), so an admin has to deploy it as a template" }
   }
 
@@ -174,7 +175,7 @@ public struct Policy {
       }
     }
     let volumes = after.volumes.values.filter {
-      before.withSecretValues($0.specification) != after.withSecretValues($0.specification)
+      before.secrets.withSecretValues($0.specification) != after.secrets.withSecretValues($0.specification)
     }
     let stacks = services.map(\.0.stack) + databases.map(\.1.stack) + volumes.map(\.stack)
     return Set(stacks + certificates.map(\.stack)).subtracting([stack]).sorted()

@@ -42,7 +42,7 @@ struct Reach {
     }
     for (name, var service) in state.services where name.stack == stack {
       // As in `State.launch`, the placeholders of an update command are those of its service.
-      if let owner = state.updatedService(of: name),
+      if let owner = state.services.updatedService(of: name),
         let labels = state.services[owner]?.specification.labels
       {
         (service.specification.name, service.specification.labels) = (owner.service, labels)
@@ -56,7 +56,7 @@ struct Reach {
       }
       desired += Self.items(effects, of: "database \(name)")
     }
-    for host in state.routedHosts(ofStack: stack) {
+    for host in state.certificates.routedHosts(of: state.services, inStack: stack) {
       desired += Self.items([.route(host: host.host, host.settings)], of: "route \(host.host)")
     }
     for certificate in state.certificates.values.filter({ $0.stack == stack && !$0.isStandIn }).map(
@@ -65,8 +65,8 @@ struct Reach {
       let effects = certificate.effects { state.secrets[$0]?.current }
       desired += Self.items(effects, of: "certificate \(certificate.name)")
     }
-    for volume in state.volumeSpecifications(ofStack: stack) ?? [] {
-      desired += Self.items(state.withSecretValues(volume).effects, of: "volume \(volume.name)")
+    for volume in state.volumes.specifications(ofStack: stack) ?? [] {
+      desired += Self.items(state.secrets.withSecretValues(volume).effects, of: "volume \(volume.name)")
     }
     desired += Self.items(state.purgers[stack]?.effects ?? [], of: "the purger")
     desired += Self.items(state.ingresses[stack]?.specification.effects ?? [], of: "x-ingress")

@@ -48,37 +48,20 @@ extension State {
   func record(ofStack stack: String) -> StackRecord {
     var record = stackRecords[stack] ?? StackRecord()
     if featureLevel < .recordsStackVolumes {
-      record.add(pinnedVolumes(of: stack) + mountedVolumes(of: stack))
+      record.add(volumeRecords.pinnedVolumes(of: stack) + services.mountedVolumes(of: stack))
     }
     return record
   }
 
-  /// Why a service's volumes cannot be recorded; nil if they can.
-  func volumeNameRefusal(of service: Service, inStack stack: String) -> String? {
-    guard featureLevel >= .recordsStackVolumes else { return nil }
-    let name = ServiceName(stack: stack, service: service.name)
-    for mount in service.template.mounts {
-      guard case .volume = mount.kind else { continue }
-      let volume = VolumeName(
-        filling: mount.source, image: service.template.image, of: name, labels: service.labels)
-      if volume.isTooLong {
-        return "service \(service.name): the name of volume \(mount.source.prefix(63)) has more than "
-          + "\(StackRecord.maximumNameBytes) bytes, with its placeholders filled in"
-      }
-    }
-    return nil
-  }
-
   /// Updates the records after an intent that was not refused.
   mutating func recordStacks(after intent: Intent) {
-    guard featureLevel >= .recordsStackVolumes else { return }
     switch intent {
-    case .deploy(let stack): add(mountedVolumes(of: stack.name), toRecordOf: stack.name)
+    case .deploy(let stack): add(services.mountedVolumes(of: stack.name), toRecordOf: stack.name)
     case .edit(let edit):
-      if let stack = edit.deployedStack { add(mountedVolumes(of: stack), toRecordOf: stack) }
+      if let stack = edit.deployedStack { add(services.mountedVolumes(of: stack), toRecordOf: stack) }
     case .raise:
       for stack in knownStacks {
-        add(pinnedVolumes(of: stack) + mountedVolumes(of: stack), toRecordOf: stack)
+        add(volumeRecords.pinnedVolumes(of: stack) + services.mountedVolumes(of: stack), toRecordOf: stack)
       }
     default: break
     }
@@ -91,11 +74,13 @@ extension State {
     record.add(volumes)
     stackRecords[stack] = record
   }
+}
 
+extension ServiceMap {
   /// The volumes of all retained revisions.
-  private func mountedVolumes(of stack: String) -> [StackRecord.Volume] {
+  fileprivate func mountedVolumes(of stack: String) -> [StackRecord.Volume] {
     var volumes: [StackRecord.Volume] = []
-    for (name, service) in services where name.stack == stack {
+    for (name, service) in self where name.stack == stack {
       for template in service.revisions.map(\.template) {
         for mount in template.mounts where !mount.source.isEmpty {
           guard case .volume = mount.kind else { continue }
@@ -109,20 +94,27 @@ extension State {
     }
     return volumes
   }
+}
 
-  /// Includes the volumes of removed services. Their options are not known.
-  private func pinnedVolumes(of stack: String) -> [StackRecord.Volume] {
-    volumeRecords.values.filter { $0.service.stack == stack }.flatMap { record in
-      record.volumes.filter { !$0.hasPrefix("/") }.compactMap { source -> StackRecord.Volume? in
-        let volume = VolumeName(filling: source, image: "", of: record.service, labels: [])
-        return volume.isTooLong ? nil : StackRecord.Volume(name: volume.prefix, isPattern: volume.isPattern)
+extension Service {
+  /// Why a service's volumes cannot be recorded; nil if they can.
+  func volumeNameRefusal(inStack stack: String) -> String? {
+    let name = ServiceName(stack: stack, service: self.name)
+    for mount in template.mounts {
+      guard case .volume = mount.kind else { continue }
+      let volume = VolumeName(
+        filling: mount.source, image: template.image, of: name, labels: labels)
+      if volume.isTooLong {
+        return "service \(self.name): the name of volume \(mount.source.prefix(63)) has more than "
+          + "\(StackRecord.maximumNameBytes) bytes, with its placeholders filled in"
       }
     }
+    return nil
   }
 }
 
 extension VolumeName {
-  fileprivate var isTooLong: Bool { self.prefix.utf8.count > StackRecord.maximumNameBytes }
+  var isTooLong: Bool { self.prefix.utf8.count > StackRecord.maximumNameBytes }
 }
 
 extension StackRecord: WireRecord {

@@ -10,27 +10,24 @@ extension PlanningState {
 }
 
 extension State {
-  /// A used or expired token is remembered this long after its end, so that its holder is told why it fails.
-  private static let tokenMemoryMilliseconds: Int64 = 86_400_000
-
-  mutating func change(_ change: AccessChange, at index: Index, time: Int64) -> Outcome {
+  mutating func change(_ change: AccessChange, time: Int64) -> Outcome {
     let before = access
     switch change {
     case .grant(let name, let grant, let key):
-      if let reason = refusal(of: grant, for: name) { return .refused(reason: reason) }
-      setGrant(grant, of: name, key: key)
+      if let reason = access.refusal(of: grant, for: name) { return .refused(reason: reason) }
+      access.setGrant(grant, of: name, key: key)
     case .revoke(let name):
-      if let reason = refusal(of: .admin, for: name) { return .refused(reason: reason) }
+      if let reason = access.refusal(of: .admin, for: name) { return .refused(reason: reason) }
       let grant = access.operators[name]?.grant ?? .admin
       access.operators[name] = OperatorRecord(grant: grant, keys: [], wasRevoked: true)
-      removeTokens(of: name)
+      access.removeTokens(of: name)
     case .addToken(let token):
-      return add(token, time: time)
+      return access.add(token, time: time)
     case .removeToken(let id):
       access.tokens.removeAll { $1.id == id }
       if access == before { return .refused(reason: "there is no token \(id)") }
     case .redeem(let redemption):
-      return redeem(redemption, at: index, time: time)
+      return redeem(redemption, time: time)
     case .removeWorker(let name):
       guard let worker = access.worker(named: name) else {
         return .refused(reason: "there is no worker \(name)")
@@ -38,7 +35,7 @@ extension State {
       access.workers[worker.node] = nil
       access.removedWorkers = (access.removedWorkers + [worker.node]).sorted()
     case .moveWorker(let id, let address):
-      return move(worker: id, to: address, at: index)
+      return move(worker: id, to: address)
     case .storeAuthority(let key):
       access.authorityKey = key
     case .certificateLifetime(let seconds):
@@ -50,74 +47,16 @@ extension State {
     return access == before ? .unchanged : .accepted
   }
 
-  private func refusal(of grant: Grant, for name: String) -> String? {
-    guard isValidName(name) else { return "an operator's name has letters, digits, -, _ or ." }
-    guard access.operators.has(name) || access.operators.count < Access.maximumOperators else {
-      return "the cluster lists at most \(Access.maximumOperators) operators"
-    }
-    return grant.error
-  }
-
-  private mutating func setGrant(_ grant: Grant, of name: String, key: String?) {
-    var record = access.operators[name] ?? OperatorRecord(grant: grant)
-    // An unused token would bring the old rights back.
-    if record.grant != grant || !access.operators.has(name) && grant != .admin { removeTokens(of: name) }
-    record.grant = grant
-    if let key, !record.keys.contains(key) { record.keys.append(key) }
-    access.operators[name] = record
-  }
-
-  /// Removes the unused tokens that are for this operator, or were created by this operator.
-  private mutating func removeTokens(of name: String) {
-    access.tokens.removeAll { _, token in
-      guard token.usedBy == nil else { return false }
-      if case .operator(name, _) = token.purpose { return true }
-      return token.creator == name
-    }
-  }
-
-  // MARK: Tokens
-
-  private mutating func add(_ token: JoinToken, time: Int64) -> Outcome {
-    guard access.authorityKey != nil else {
-      return .refused(reason: "the managers cannot issue certificates; run `tercet authority import` first")
-    }
-    if case .operator(let name, let grant) = token.purpose, let reason = refusal(of: grant, for: name) {
-      return .refused(reason: reason)
-    }
-    guard !access.tokens.has(token.hash) else { return .refused(reason: "this token exists already") }
-    var tokens = access.tokens
-    tokens.removeAll { $1.expiresMilliseconds < time - Self.tokenMemoryMilliseconds }
-    if tokens.count >= Access.maximumTokens {
-      tokens.removeAll { $1.usedBy != nil || $1.expiresMilliseconds <= time }
-    }
-    guard tokens.count < Access.maximumTokens else {
-      return .refused(reason: "there are \(tokens.count) unused tokens; see `tercet token ls`")
-    }
-    tokens[token.hash] = token
-    access.tokens = tokens
-    return .accepted
-  }
-
-  /// Why a token cannot be used for a request; nil if it can.
-  ///
-  /// - Parameter time: milliseconds since 1970.
-  public func refusal(ofToken hash: String, request: String, time: Int64) -> String? {
-    guard let token = access.tokens[hash] else { return "the token is not known, or was removed" }
-    if let user = token.usedBy, user != request { return "the token was used already" }
-    return time < token.expiresMilliseconds ? nil : "the token has expired"
-  }
-
-  private mutating func redeem(_ redemption: Redemption, at index: Index, time: Int64) -> Outcome {
-    if let reason = refusal(ofToken: redemption.tokenHash, request: redemption.request, time: time) {
+  private mutating func redeem(_ redemption: Redemption, time: Int64) -> Outcome {
+    if let reason = access.refusal(ofToken: redemption.tokenHash, request: redemption.request, time: time) {
       return .refused(reason: reason)
     }
     guard let token = access.tokens[redemption.tokenHash], token.usedBy == nil else { return .unchanged }
     switch (token.purpose, redemption.node) {
     case (.operator(let name, let grant), nil):
-      if let reason = refusal(of: grant, for: name) { return .refused(reason: reason) }
+      if let reason = access.refusal(of: grant, for: name) { return .refused(reason: reason) }
       access.tokens.update(token.hash) { $0.usedBy = redemption.request }
-      setGrant(grant, of: name, key: redemption.key)
+      access.setGrant(grant, of: name, key: redemption.key)
     case (.worker, let node?):
       if let reason = refusal(ofJoining: node, asWorker: true, replacing: nil) {
         return .refused(reason: reason)
@@ -127,7 +66,7 @@ extension State {
       if let reason = refusal(ofJoining: node, asWorker: false, replacing: old) {
         return .refused(reason: reason)
       }
-      let outcome = change(ManagerChange(adding: node, removing: old), at: index)
+      let outcome = managers.begin(ManagerChange(adding: node, removing: old), beside: access, in: log)
       if outcome.isRefused { return outcome }
     default:
       return .refused(reason: "the token is for \(token.purpose.summary)")
@@ -161,5 +100,66 @@ extension State {
       }
     }
     return nil
+  }
+}
+
+extension Access {
+  /// A used or expired token is remembered this long after its end, so that its holder is told why it fails.
+  private static let tokenMemoryMilliseconds: Int64 = 86_400_000
+
+  func refusal(of grant: Grant, for name: String) -> String? {
+    guard isValidName(name) else { return "an operator's name has letters, digits, -, _ or ." }
+    guard operators.has(name) || operators.count < Self.maximumOperators else {
+      return "the cluster lists at most \(Self.maximumOperators) operators"
+    }
+    return grant.error
+  }
+
+  mutating func setGrant(_ grant: Grant, of name: String, key: String?) {
+    var record = operators[name] ?? OperatorRecord(grant: grant)
+    // An unused token would bring the old rights back.
+    if record.grant != grant || !operators.has(name) && grant != .admin { removeTokens(of: name) }
+    record.grant = grant
+    if let key, !record.keys.contains(key) { record.keys.append(key) }
+    operators[name] = record
+  }
+
+  /// Removes the unused tokens that are for this operator, or were created by this operator.
+  mutating func removeTokens(of name: String) {
+    tokens.removeAll { _, token in
+      guard token.usedBy == nil else { return false }
+      if case .operator(name, _) = token.purpose { return true }
+      return token.creator == name
+    }
+  }
+
+  mutating func add(_ token: JoinToken, time: Int64) -> Outcome {
+    guard authorityKey != nil else {
+      return .refused(reason: "the managers cannot issue certificates; run `tercet authority import` first")
+    }
+    if case .operator(let name, let grant) = token.purpose, let reason = refusal(of: grant, for: name) {
+      return .refused(reason: reason)
+    }
+    guard !tokens.has(token.hash) else { return .refused(reason: "this token exists already") }
+    var tokens = self.tokens
+    tokens.removeAll { $1.expiresMilliseconds < time - Self.tokenMemoryMilliseconds }
+    if tokens.count >= Self.maximumTokens {
+      tokens.removeAll { $1.usedBy != nil || $1.expiresMilliseconds <= time }
+    }
+    guard tokens.count < Self.maximumTokens else {
+      return .refused(reason: "there are \(tokens.count) unused tokens; see `tercet token ls`")
+    }
+    tokens[token.hash] = token
+    self.tokens = tokens
+    return .accepted
+  }
+
+  /// Why a token cannot be used for a request; nil if it can.
+  ///
+  /// - Parameter time: milliseconds since 1970.
+  public func refusal(ofToken hash: String, request: String, time: Int64) -> String? {
+    guard let token = tokens[hash] else { return "the token is not known, or was removed" }
+    if let user = token.usedBy, user != request { return "the token was used already" }
+    return time < token.expiresMilliseconds ? nil : "the token has expired"
   }
 }

@@ -111,7 +111,7 @@ public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var target: Specification?
   /// This node has a server of a copy's source with every commit.
   public var hasSourceServer = false
-  /// `State.neededPoints(of:)`.
+  /// `DatabaseBackups.neededPoints(of:)`.
   public var neededPoints: [RestorePoint] = []
   /// The cluster's, for `BackupOutcome.limited(to:)`.
   public var featureLevel = FeatureLevel.current

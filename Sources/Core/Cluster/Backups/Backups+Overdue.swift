@@ -23,10 +23,9 @@ extension Backups {
   }
 }
 
-extension State {
+extension DatabaseBackups {
   /// Keeps `Backups.awaitedSinceMilliseconds` after an accepted intent.
   mutating func recordAwaitedBackups(time: Int64) {
-    guard featureLevel >= .auditsBackups else { return }
     for (name, database) in databases {
       if database.specification.backup == nil, database.backups.awaitedSinceMilliseconds != nil {
         databases.update(name) { $0.backups.awaitedSinceMilliseconds = nil }
@@ -34,6 +33,11 @@ extension State {
         databases.update(name) { $0.backups.awaitedSinceMilliseconds = time }
       }
     }
+  }
+}
+
+extension Storage {
+  mutating func recordAwaitedBackups(time: Int64) {
     for volume in volumes.values
     where volume.specification.backup != nil && volume.backups.beginsWaiting && !isNew(volume) {
       volumes.update(volume.name) { $0.backups.awaitedSinceMilliseconds = time }

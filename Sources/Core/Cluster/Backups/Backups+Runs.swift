@@ -83,7 +83,7 @@ extension Backups {
     _ settings: BackupSettings?, isHistoryBroken: Bool, hasOtherData: Bool = false, time: Int64
   ) -> Backups? {
     let isMoved = settings.map { $0.location != location } ?? false
-    let isRekeyed = generation.map { $0.cipher != State.hash(settings?.passphrase ?? "") } ?? false
+    let isRekeyed = generation.map { $0.cipher != LogContext.hash(settings?.passphrase ?? "") } ?? false
     let hasOtherSettings = settings.map { _ in isMoved || isRekeyed } ?? true
     let isOutdated = hasOtherSettings || isHistoryBroken || hasOtherData
     guard isMoved || isOutdated && (run?.id != nil || generation?.stanza != nil) else { return nil }

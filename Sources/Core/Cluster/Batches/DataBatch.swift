@@ -117,3 +117,17 @@ extension DataBatch.Goal: WireRecord {
     }
   }
 }
+
+extension [DataBatch] {
+  public var running: [DataBatch] { filter { $0.outcome == nil } }
+
+  /// The running batch that keeps the stack stopped.
+  public func recovery(of stack: String) -> DataBatch? {
+    running.first { $0.heldStacks.contains(stack) }
+  }
+
+  /// The running batch that takes the data off the node.
+  public func evacuation(of node: String) -> DataBatch? {
+    running.first { $0.goal == .evacuate(node: node) }
+  }
+}

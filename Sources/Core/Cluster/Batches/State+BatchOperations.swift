@@ -9,7 +9,7 @@ extension State {
 
   /// Their steps are listed too, and claim the data.
   var batchOperations: [ClusterOperation] {
-    runningBatches.map { batch in
+    batches.running.map { batch in
       let (kind, node): (ClusterOperation.Kind, String?) =
         switch batch.goal {
         case .recover: (.recovery, nil)

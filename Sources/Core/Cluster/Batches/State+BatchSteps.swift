@@ -30,12 +30,13 @@ extension State {
       case .recover(let stacks): stacks.compactMap { nextRestore(ofStack: $0, in: batch) }.first ?? .finish
       case .restore(let names, let request): nextRestore(of: names, request, in: batch)
       case .gather(let service, let node):
-        pinningNodes(of: service) == [node] ? .finish : moveStep(of: service, to: node)
+        pins.pinningNodes(of: service) == [node] ? .finish : moveStep(of: service, to: node)
       case .evacuate(let node): nextMove(off: node)
       }
     guard case .begin(let intent, let subject, _) = next else { return next }
     var trial = self
-    switch trial.perform(intent, for: batch, time: 0, at: appliedIndex + 1) {
+    trial.appliedIndex += 1
+    switch trial.perform(intent, for: batch, time: 0) {
     case .accepted: return next
     case .unchanged: return .fail("\(subject) has no data that could move")
     case .refused(let reason):
@@ -101,7 +102,7 @@ extension State {
       request.isJoint = true
       return restoreStep(of: volume, request)
     }
-    request.isJoint = volumes(matching: database).contains { $0.backups.restoredFrom != nil }
+    request.isJoint = backups.volumes(matching: database).contains { $0.backups.restoredFrom != nil }
     return .begin(.backup(name, .begin(request)), subject: name, summary: "restoring database \(name)")
   }
 
@@ -119,7 +120,7 @@ extension State {
     }
     guard let due else { return .finish }
     var own = request
-    (own.label, own.history, own.node) = (nil, nil, holder(of: first) ?? request.node)
+    (own.label, own.history, own.node) = (nil, nil, storage.holder(of: first) ?? request.node)
     if due.specification.procedure.database != first.specification.procedure.database { own.isJoint = false }
     return restoreStep(of: due.name, own)
   }
@@ -139,14 +140,16 @@ extension State {
     {
       return .wait("\(name) is moving to node \(move.to)")
     }
-    let pinned = services.keys.filter { updatedService(of: $0) == nil && pinningNodes(of: $0).contains(node) }
+    let pinned = services.keys.filter {
+      services.updatedService(of: $0) == nil && pins.pinningNodes(of: $0).contains(node)
+    }
     // The volumes of a split service join its others.
-    guard let service = pinned.first(where: { pinningNodes(of: $0).count > 1 }) ?? pinned.first else {
+    guard let service = pinned.first(where: { pins.pinningNodes(of: $0).count > 1 }) ?? pinned.first else {
       return .finish
     }
     let target =
-      pinningNodes(of: service).first { $0 != node && evacuation(of: $0) == nil }
-      ?? newNode(for: pinGroup(of: service, on: node), besides: node)
+      pins.pinningNodes(of: service).first { $0 != node && batches.evacuation(of: $0) == nil }
+      ?? storage.newNode(for: pins.pinGroup(of: service, on: node), besides: node)
     return target.map { moveStep(of: service, to: $0) } ?? .fail("no other node can take \(service)")
   }
 

@@ -1,30 +1,18 @@
 import Raft
 
 extension State {
-  public var runningBatches: [DataBatch] { batches.filter { $0.outcome == nil } }
-
-  /// The running batch that keeps the stack stopped.
-  public func recovery(of stack: String) -> DataBatch? {
-    runningBatches.first { $0.heldStacks.contains(stack) }
-  }
-
-  /// The running batch that takes the data off the node.
-  public func evacuation(of node: String) -> DataBatch? {
-    runningBatches.first { $0.goal == .evacuate(node: node) }
-  }
-
   // MARK: Intents
 
   /// A repeated command changes nothing, and follows the running batch.
-  mutating func beginBatch(_ goal: DataBatch.Goal, _ proposal: Proposal, at index: Index) -> Outcome {
-    guard !runningBatches.contains(where: { $0.goal == goal }) else { return .unchanged }
+  mutating func beginBatch(_ goal: DataBatch.Goal, _ proposal: Proposal) -> Outcome {
+    guard !batches.running.contains(where: { $0.goal == goal }) else { return .unchanged }
     let time = proposal.wallClockMilliseconds
-    var batch = DataBatch(id: index, goal: goal, origin: proposal.origin)
+    var batch = DataBatch(id: appliedIndex, goal: goal, origin: proposal.origin)
     if case .recover(let names) = goal { batch.heldStacks = heldStacks.filter { names.contains($0) } }
     if let reason = refusal(ofNew: batch) { return .refused(reason: reason) }
-    for stack in batch.heldStacks { _ = hold(stack: stack, true, by: .recovery, time: time, at: index) }
+    for stack in batch.heldStacks { _ = hold(stack: stack, true, by: .recovery, time: time) }
     batches.append(batch)
-    _ = advanceBatch(index, time: time, at: index)
+    _ = advanceBatch(appliedIndex, time: time)
     return .accepted
   }
 
@@ -34,7 +22,7 @@ extension State {
       if let name = names.first(where: { !stacks.contains($0) }) {
         return "there is no stack \(name.prefix(63))"
       }
-      return names.first { recovery(of: $0) != nil }.map {
+      return names.first { batches.recovery(of: $0) != nil }.map {
         "stack \($0) is being recovered; see `tercet operation ls`"
       }
     case (.restore(_, let request), _) where !request.isInPlace: return "a batch restores only in place"
@@ -44,19 +32,19 @@ extension State {
     }
   }
 
-  mutating func advanceBatch(_ id: Index, time: Int64, at index: Index) -> Outcome {
+  mutating func advanceBatch(_ id: Index, time: Int64) -> Outcome {
     guard var batch = batches.first(where: { $0.id == id }), let next = due(in: batch) else {
       return .refused(reason: "batch \(id) has moved on")
     }
     switch next {
     case .begin(let intent, let subject, let summary):
-      _ = perform(intent, for: batch, time: time, at: index)
-      batch.step = DataBatch.Step(id: index, subject: subject, summary: summary)
+      _ = perform(intent, for: batch, time: time)
+      batch.step = DataBatch.Step(id: appliedIndex, subject: subject, summary: summary)
     case .finish:
       batch.outcome = finalOutcome(of: batch)
-      for stack in batch.heldStacks { _ = hold(stack: stack, false, by: .recovery, time: time, at: index) }
+      for stack in batch.heldStacks { _ = hold(stack: stack, false, by: .recovery, time: time) }
       if case .evacuate(let node) = batch.goal,
-        case .refused(let reason) = perform(.drain(node: node), for: batch, time: time, at: index)
+        case .refused(let reason) = perform(.drain(node: node), for: batch, time: time)
       {
         batch.outcome = BackupOutcome(.failed, reason)
       }
@@ -80,15 +68,15 @@ extension State {
   }
 
   /// A step that can no longer be cancelled runs to its end.
-  mutating func cancelBatch(_ id: Index, because reason: String, time: Int64, at index: Index) -> Outcome {
-    guard var batch = runningBatches.first(where: { $0.id == id }) else { return .unchanged }
-    cancelStep(of: batch, time: time, at: index)
+  mutating func cancelBatch(_ id: Index, because reason: String, time: Int64) -> Outcome {
+    guard var batch = batches.running.first(where: { $0.id == id }) else { return .unchanged }
+    cancelStep(of: batch, time: time)
     (batch.step, batch.outcome) = (nil, BackupOutcome(.cancelled, reason))
     store(batch)
     return .accepted
   }
 
-  private mutating func cancelStep(of batch: DataBatch, time: Int64, at index: Index) {
+  private mutating func cancelStep(of batch: DataBatch, time: Int64) {
     guard let step = batch.step else { return }
     let moved = volumeMoves.first { $1.id == step.id }?.0
     let cancel: Intent =
@@ -96,18 +84,18 @@ extension State {
       ?? (volumes.has(step.subject)
         ? .volume(.backup(step.subject, .cancel)) : .backup(step.subject, .cancel))
     if moved != nil || restores(of: step).contains(where: { $0.name == step.subject && $0.runs(step) }) {
-      _ = perform(cancel, for: batch, time: time, at: index)
+      _ = perform(cancel, for: batch, time: time)
       endBrokenJointRestores(time: time)
     }
   }
 
   /// The other stacks must not stay stopped because an operator has given up on this one.
-  private mutating func drop(_ stack: String, from batch: DataBatch, time: Int64, at index: Index) {
+  private mutating func drop(_ stack: String, from batch: DataBatch, time: Int64) {
     var batch = batch
     if let subject = batch.step?.subject,
       volumes[subject]?.stack ?? databases[subject]?.stack ?? stack == stack
     {
-      cancelStep(of: batch, time: time, at: index)
+      cancelStep(of: batch, time: time)
       batch.step = nil
     }
     batch.heldStacks.removeAll { $0 == stack }
@@ -117,13 +105,13 @@ extension State {
   }
 
   /// It also takes back a drain that still moves the node's data.
-  mutating func activate(_ node: String, time: Int64, at index: Index) -> Outcome {
-    let outcome = setAvailability(node, .active)
-    guard !outcome.isRefused, let batch = evacuation(of: node) else { return outcome }
-    return cancelBatch(batch.id, because: "\(node) was activated meanwhile", time: time, at: index)
+  mutating func activate(_ node: String, time: Int64) -> Outcome {
+    let outcome = nodes.setAvailability(node, .active)
+    guard !outcome.isRefused, let batch = batches.evacuation(of: node) else { return outcome }
+    return cancelBatch(batch.id, because: "\(node) was activated meanwhile", time: time)
   }
 
-  mutating func perform(_ intent: Intent, for batch: DataBatch, time: Int64, at index: Index) -> Outcome {
+  mutating func perform(_ intent: Intent, for batch: DataBatch, time: Int64) -> Outcome {
     // A drain waits for restores that have begun to take services to its node, so it must not keep the rest away.
     var drained: String?
     if case .restore(_, let request) = batch.goal, !batch.finished.isEmpty {
@@ -131,8 +119,7 @@ extension State {
     }
     if let drained { nodes.update(drained) { $0.availability = .active } }
     defer { if let drained { nodes.update(drained) { $0.availability = .drained } } }
-    return perform(
-      Proposal(request: nil, origin: batch.origin, wallClockMilliseconds: time, intent: intent), at: index)
+    return perform(Proposal(request: nil, origin: batch.origin, wallClockMilliseconds: time, intent: intent))
   }
 
   /// The batch that has changed last is the last, so the oldest result goes first.
@@ -145,16 +132,15 @@ extension State {
   // MARK: The end of a step
 
   /// Takes a step's result in the entry that ends it, before a later run can replace it.
-  mutating func recordBatches(after proposal: Proposal, at index: Index) {
-    guard !proposal.intent.isPurge else { return }
+  mutating func recordBatches(after proposal: Proposal) {
     let time = proposal.wallClockMilliseconds
-    for var batch in runningBatches {
+    for var batch in batches.running {
       if case .recovery = proposal.intent {
         // Lost entries may have finished it, and the data may have taken writes since.
         batch.outcome = BackupOutcome(.failed, "the cluster was recovered meanwhile")
         store(batch)
       } else if let stack = batch.heldStacks.first(where: { !heldStacks.contains($0) }) {
-        drop(stack, from: batch, time: time, at: index)
+        drop(stack, from: batch, time: time)
       } else if let step = batch.step, let outcome = outcome(of: step, in: batch) {
         if outcome.verdict == .succeeded {
           batch.finished.append(step)

@@ -1,5 +1,3 @@
-import Raft
-
 // MARK: Purges
 
 extension State {
@@ -16,11 +14,11 @@ extension State {
       ? nil : "a purge names 1 to \(maximumPurges) URLs, bans or keys, not \(count)"
   }
 
-  mutating func purge(_ requested: [Purge], proposedAt wallClock: Int64, at index: Index) -> Outcome {
+  mutating func purge(_ requested: [Purge], proposedAt wallClock: Int64) -> Outcome {
     let flaw = Self.diagnostic(ofCount: requested.count) ?? requested.lazy.compactMap(\.flaw).first
     if let flaw { return .refused(reason: flaw) }
     let dropped = purges.append(
-      PurgeQueue.Batch(index: index, purges: requested, wallClockMilliseconds: wallClock),
+      PurgeQueue.Batch(index: appliedIndex, purges: requested, wallClockMilliseconds: wallClock),
       boundsBytes: featureLevel >= .boundsPurgeBytes)
     for batch in dropped { noteDropped(batch) }
     // Without caches nothing needs to be kept.
@@ -67,18 +65,18 @@ extension State {
   }
 
   /// Updates the node's own cache to match its description.
-  mutating func setCache(of description: NodeDescription, at index: Index) {
+  mutating func setCache(of description: NodeDescription) {
     caches.removeAll { name, cache in
       cache.task == nil && cache.node == description.name && name != description.cache
     }
     if let cache = description.cache, caches[cache]?.node != description.name {
-      caches[cache] = Cache(name: cache, node: description.name, position: index, isNew: true)
+      caches[cache] = Cache(name: cache, node: description.name, position: appliedIndex, isNew: true)
     }
     trimPurges()
   }
 
   /// Registers each desired task of a cache service as a cache, and removes the caches of other tasks.
-  mutating func setServiceCaches(at index: Index) {
+  mutating func setServiceCaches() {
     let labelled = services.keys.filter(isCache)
     let desired = tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     let known = caches.values.compactMap(\.task).sorted()
@@ -89,9 +87,10 @@ extension State {
     for task in desired where !known.contains(task.id) {
       // A purger's cache cannot be flushed, and need not be when its container is yet to start.
       let isEmpty =
-        task.id.placedAt == index && services[task.service].map { $0.specification.cachePort == nil } == true
+        task.id.placedAt == appliedIndex
+        && services[task.service].map { $0.specification.cachePort == nil } == true
       caches[task.containerName] = Cache(
-        name: task.containerName, node: task.node, position: index, isNew: !isEmpty, task: task.id)
+        name: task.containerName, node: task.node, position: appliedIndex, isNew: !isEmpty, task: task.id)
     }
     trimPurges()
   }

@@ -1,194 +1,45 @@
-import Raft
-
-// MARK: Reading
-
-extension PlanningState {
-  /// The current content of a secret.
-  public func content(of id: SecretID) -> SecretContent? {
-    secrets[id].flatMap { $0.content(of: $0.current) }
-  }
-
-  /// The challenges that every load balancer answers.
-  public var httpChallenges: [HTTPChallenge] { certificates.values.compactMap(\.httpChallenge) }
-
-  /// The service that keeps the load balancers from reading HTTP on port 80.
-  public var serviceBlockingChallenges: ServiceName? {
-    services.first { _, service in
-      service.specification.template.ports.contains { port in
-        port.published == HTTPChallenge.port && port.transport == .tcp
-          && (port.mode == .host || service.specification.declaredProtocols[port.target] == .tcp)
-      }
-    }?.0
-  }
-}
-
 extension State {
-  /// The certificate that provides a secret.
-  public func certificate(providing id: SecretID) -> CertificateState? {
-    certificates.values.first { $0.files.contains(id) }
-  }
-
-  /// Its `x-certificates`; nil if it has none.
-  public func certificateSpecifications(ofStack stack: String) -> [CertificateSpecification]? {
-    let own = declaredCertificates.filter { $0.stack == stack }.map(\.specification)
-    return own.isEmpty ? nil : own
-  }
-
-  /// For an export; nil before the account exists.
-  public func keys(of certificate: CertificateState) -> CertificateKeys? {
-    guard let accountKey = certificate.accountKey, let thumbprint = certificate.thumbprint else { return nil }
-    var keys = CertificateKeys(accountKey: accountKey, thumbprint: thumbprint, bundle: nil)
-    if let leaf = certificate.leaf, let pair = pair(from: .certificate(certificate.name)) {
-      keys.bundle = CertificateBundle(chain: pair.chain, key: pair.key, leaf: leaf)
-    }
-    return keys
-  }
-
-  /// Whether it waits for `CertificateChange.prepare`.
-  public func needsKeys(_ certificate: CertificateState) -> Bool {
-    certificate.needsAccount || needsSelfSigned(certificate)
-  }
-
-  private func needsSelfSigned(_ certificate: CertificateState) -> Bool {
-    guard let leaf = certificate.leaf else {
-      return certificate.isForRoute
-        ? certificate.pair == nil : certificate.files.contains { content(of: $0) == nil }
-    }
-    return leaf.directory == nil && leaf.domains != certificate.specification.domains
-  }
-
-  /// Whether a task has to wait for a certificate's first, self-signed pair.
-  public func awaitsCertificate(_ template: TaskTemplate) -> Bool {
-    template.secrets?.contains { $0.version == nil && content(of: $0.id) == nil } == true
-  }
-
-  /// The services that mount its chain or key, sorted.
-  public func services(using certificate: CertificateState) -> [ServiceName] {
-    Set(certificate.files.flatMap { services(using: $0) }).sorted()
-  }
-
   /// The tasks of a service that may run with an earlier pair. A job's next run gets the new one by itself.
   public func tasks(of name: ServiceName, predating certificate: CertificateState) -> [Task] {
     isJob(name) ? [] : tasks(of: name).filter { !$0.isDone && $0.id.placedAt < certificate.replacedAt }
   }
-}
 
-// MARK: Orders
-
-extension State {
-  mutating func change(certificate name: String, _ change: CertificateChange, at index: Index, time: Int64)
-    -> Outcome
-  {
-    guard var certificate = certificates[name] else {
-      return .refused(reason: "there is no certificate \(name.prefix(130)); see `tercet certificate ls`")
+  /// Declares the stack's certificates and deploys it with them, all or nothing.
+  mutating func deployWithCertificates(_ stack: Stack, time: Int64) -> Outcome {
+    guard
+      stack.certificates != nil || !certificates.isEmpty || stack.hasRoutes || services.routedService != nil
+    else {
+      return deployWithSecrets(stack, time: time)
     }
-    let ended = Outcome.refused(reason: "the order of certificate \(name) has ended")
-    switch change {
-    case .renew:
-      guard certificate.specification.directory != nil else {
-        let remedy = certificate.isForRoute ? "name one in `tercet.route.directory`" : "add `directory` to it"
-        return .refused(reason: "certificate \(name) has no issuer; \(remedy), and deploy")
-      }
-      if certificate.order == nil { certificate.isRequested = true }
-    case .prepare(let keys):
-      if let error = keys.error { return .refused(reason: "certificate \(name): \(error)") }
-      adopt(sharingAccount(keys, with: certificate), for: &certificate, at: index, time: time)
-    case .begin(let node):
-      guard certificate.order == nil, certificate.specification.directory != nil, !needsKeys(certificate)
-      else { return .refused(reason: "certificate \(name) cannot be ordered now") }
-      var order = CertificateState.Order(id: index, node: node)
-      order.omittedDomains = certificate.domainsToOmit(at: time)
-      (certificate.order, certificate.issuerDelayMilliseconds) = (order, 0)
-      (certificate.orderedMilliseconds, certificate.isRequested) = (time, false)
-    case .issue(let id, let bundle):
-      guard let order = certificate.order, order.id == id else { return ended }
-      if let error = bundle.error { return .refused(reason: "certificate \(name): \(error)") }
-      install(bundle, for: &certificate, at: index, time: time)
-      (certificate.order, certificate.resultIndex) = (nil, index)
-      removeStandIns(for: certificate)
-      if order.omittedDomains.isEmpty {
-        certificate.forgetFailures()
-      } else {
-        // The omitted domains remain a problem, and their back-off continues.
-        (certificate.failedDomains, certificate.lapsedDomains) = (order.omittedDomains, order.omittedDomains)
-      }
-    case .fail(let id, let reason):
-      return self.change(
-        certificate: name, .reject(order: id, OrderRejection(reason: reason)), at: index, time: time)
-    case .reject(let id, let rejection):
-      guard let order = certificate.order, order.id == id else { return ended }
-      (certificate.order, certificate.resultIndex) = (nil, index)
-      certificate.note(rejection, of: order, at: time)
-      certificates[name] = certificate
-      if let account = rejection.closedAccount {
-        retireAccount(account, at: certificate.specification.directory)
-      }
-      return .accepted
-    case .advise(let serial, let renewal):
-      guard certificate.issued?.serial == serial, let planned = certificate.renewalMilliseconds else {
-        return .refused(reason: "certificate \(name) has been replaced")
-      }
-      if renewal < planned { certificate.advisedMilliseconds = renewal }
+    let before = self
+    let outcome =
+      tls.declareCertificates(of: stack, time: time).map { Outcome.refused(reason: $0) }
+      ?? deployWithSecrets(stack, time: time)
+    var result = outcome
+    if !outcome.isRefused,
+      let reason = settleRoutes(
+        ofStack: stack.name, after: before, imported: stack.certificates ?? [], time: time)
+        ?? tls.orderObstacle(in: stack)
+    {
+      result = .refused(reason: reason)
     }
-    guard certificate != certificates[name] else { return .unchanged }
-    certificates[name] = certificate
-    return .accepted
+    guard !result.isRefused else {
+      self = before
+      return result
+    }
+    return certificates == before.certificates ? result : .accepted
   }
 
-  /// Takes the parts that the certificate lacks. An issued certificate gives way only to one that lasts longer.
-  mutating func adopt(
-    _ keys: CertificateKeys, for certificate: inout CertificateState, at index: Index, time: Int64
-  ) {
-    if certificate.needsAccount {
-      (certificate.accountKey, certificate.thumbprint) = (keys.accountKey, keys.thumbprint)
-      certificate.isAccountRetired = false
-    }
-    guard let bundle = keys.bundle else { return }
-    let isBetter =
-      bundle.leaf.directory == nil
-      ? needsSelfSigned(certificate)
-      : bundle.leaf.notAfterMilliseconds > certificate.issued?.notAfterMilliseconds ?? 0
-    if isBetter { install(bundle, for: &certificate, at: index, time: time) }
-  }
-
-  /// The pair is exempt from `maximumSecretBytes`: a renewal must not fail for lack of room.
-  private mutating func install(
-    _ bundle: CertificateBundle, for certificate: inout CertificateState, at index: Index, time: Int64
-  ) {
-    for (id, content) in zip(certificate.files, [bundle.chain, bundle.key]) {
-      if secrets.has(id) { certificate.replacedAt = index }
-      var secret = StoredSecret(id)
-      (secret.current, secret.stack) = (bundle.leaf.serial, certificate.stack)
-      secret.updatedMilliseconds = time
-      secret.versions = [StoredSecret.Version(version: bundle.leaf.serial, content: content)]
-      secrets[id] = secret
-    }
-    if certificate.isForRoute {
-      (certificate.pair, certificate.replacedAt) = (
-        CertificatePair(chain: bundle.chain, key: bundle.key), index
-      )
-    }
-    (certificate.leaf, certificate.advisedMilliseconds) = (bundle.leaf, nil)
-  }
-}
-
-extension CertificateState {
-  fileprivate mutating func note(_ rejection: OrderRejection, of order: Order, at time: Int64) {
-    failures += 1
-    (failedNode, failure) = (order.node, String(rejection.reason.prefix(500)))
-    noteFailed(rejection.domains, in: order)
-    guard rejection.retryAfterMilliseconds > 0 else { return }
-    let limit = Self.longestIssuerDelayMilliseconds
-    let elapsed = min(max(time &- orderedMilliseconds, 0), limit)
-    issuerDelayMilliseconds = elapsed + min(rejection.retryAfterMilliseconds, limit)
-  }
-
-  /// The part that a worker's load balancer needs.
-  var challengePart: CertificateState {
-    var shared = CertificateSpecification(name: specification.name, domains: [], email: "")
-    if specification.usesHTTPChallenge { (shared.domains, shared.directory) = (specification.domains, "") }
-    var result = CertificateState(shared, stack: stack)
-    result.thumbprint = thumbprint
-    return result
+  /// Completes any change of a stack's services: checks the resulting routes, and gives them their certificates.
+  ///
+  /// - Parameter imported: may hold the keys of an export.
+  /// - Returns: a refusal, after which the state is to be discarded.
+  mutating func settleRoutes(
+    ofStack stack: String, after old: State, imported: [CertificateSpecification] = [],
+    time: Int64
+  ) -> String? {
+    guard services.routedService != nil || old.services.routedService != nil else { return nil }
+    return tls.routeError(inStack: stack) ?? tls.routeConflict(after: stack, databases: databases)
+      ?? tls.provideCertificates(toStack: stack, after: old.tls, imported: imported, time: time)
   }
 }

@@ -69,10 +69,9 @@ public struct DatabaseTransition: Hashable, Sendable {
   }
 }
 
-extension State {
+extension DatabaseMap {
   /// Records the mode that an accepted intent has left its database in.
   mutating func recordTransition(after proposal: Proposal, at index: Index) {
-    guard featureLevel >= .recordsTransitions else { return }
     let name: String
     var reason: DatabaseTransition.Reason? = .requested
     switch proposal.intent {
@@ -84,7 +83,7 @@ extension State {
       (name, reason) = (database, change.transitionReason)
     default: return
     }
-    databases.update(name) { database in
+    update(name) { database in
       database.transitions.append(
         DatabaseTransition(
           index: index, wallClockMilliseconds: proposal.wallClockMilliseconds, epoch: database.epoch,

@@ -1,33 +1,13 @@
 import Raft
 
 extension State {
-  /// Puts a specification in force, except for changed parameters, which wait for Postgres to validate them.
-  mutating func deploy(_ specification: DatabaseSpecification, of stack: String, at index: Index) {
-    let name = specification.name
-    let known = databases[name]
-    let epoch = (removedDatabases[name]?.epoch ?? 0) + 1
-    var database = known ?? Database(specification: specification, stack: stack, epoch: epoch, mode: .waiting)
-    let (inForce, desired) = (known?.specification.parameters ?? [], specification.parameters)
-    database.specification = specification
-    if featureLevel < .validatesParameters || desired == inForce || desired.isEmpty {
-      database.parameterChange = nil
-    } else {
-      database.specification.parameters = inForce
-      // Rejected parameters are validated again: a missing library may have been installed.
-      if database.parameterChange?.parameters != desired || database.parameterChange?.rejection != nil {
-        database.parameterChange = ParameterChange(id: index, parameters: desired)
-      }
-    }
-    databases[name] = database
-  }
-
-  mutating func change(database name: String, _ change: DatabaseChange, at index: Index) -> Outcome {
+  mutating func change(database name: String, _ change: DatabaseChange) -> Outcome {
     guard let before = databases[name] else { return .refused(reason: "there is no database \(name)") }
     var database = before
     let refusal: String?
     switch change {
-    case .restart(let nodes): refusal = database.restart(nodes, at: index)
-    case .reinit(let node): refusal = refusalToReinit(database) ?? database.reinit(node, at: index)
+    case .restart(let nodes): refusal = database.restart(nodes, at: appliedIndex)
+    case .reinit(let node): refusal = refusalToReinit(database) ?? database.reinit(node, at: appliedIndex)
     case .cancelReinit: refusal = database.cancelReinit()
     case .failed(let epoch): refusal = database.change(in: epoch) { $0.condition = .failed }
     case .conflict(let epoch, let node):
@@ -37,7 +17,7 @@ extension State {
       refusal = database.change(in: epoch) { $0.lineage.acknowledge(position) }
     case .pause: refusal = database.pause()
     case .resume: (database.isPaused, refusal) = (false, nil)
-    case .maintenance(let change): refusal = database.take(change, at: index)
+    case .maintenance(let change): refusal = database.take(change, at: appliedIndex)
     case .validated(let verdict): refusal = database.take(verdict)
     case .completed(let id, let node):
       refusal = database.complete(id, on: node)

@@ -1,5 +1,3 @@
-import Raft
-
 // MARK: Reading
 
 extension State {
@@ -34,12 +32,12 @@ extension State {
 
 extension State {
   /// All or nothing.
-  mutating func perform(edit: Edit, at index: Index, time: Int64) -> Outcome {
+  mutating func perform(edit: Edit, time: Int64) -> Outcome {
     var next = self
-    let outcome = next.attempt(edit, at: index, time: time)
+    let outcome = next.attempt(edit, time: time)
     guard !outcome.isRefused else { return outcome }
     if case .service(let name) = edit.object,
-      let reason = next.settleRoutes(ofStack: name.stack, after: self, at: index, time: time)
+      let reason = next.settleRoutes(ofStack: name.stack, after: self, time: time)
     {
       return .refused(reason: reason)
     }
@@ -47,7 +45,7 @@ extension State {
     return outcome
   }
 
-  private mutating func attempt(_ edit: Edit, at index: Index, time: Int64) -> Outcome {
+  private mutating func attempt(_ edit: Edit, time: Int64) -> Outcome {
     func conflict(_ object: String, _ current: UInt64?) -> Outcome? {
       if current == edit.version { return nil }
       if edit.version == nil { return .refused(reason: "\(object) already exists") }
@@ -63,19 +61,19 @@ extension State {
       if isReplaced(name) { return .unchanged }
       if let refusal = conflict("service \(name)", version(ofService: name)) { return refusal }
       guard edit.document == nil else {
-        return write(service, as: name, login: login, restarts: restarts, edit, at: index, time: time)
+        return write(service, as: name, login: login, restarts: restarts, edit, time: time)
       }
-      let outcome = deployAlone(service, as: name, login: login, at: index)
-      guard restarts, !outcome.isRefused, services[name]?.revision != index else { return outcome }
-      guard service.job != nil else { return isJob(name) ? outcome : restart(name, at: index) }
-      return isJob(name) ? change(job: name, .run, proposedAt: time, at: index) : outcome
+      let outcome = deployAlone(service, as: name, login: login)
+      guard restarts, !outcome.isRefused, services[name]?.revision != appliedIndex else { return outcome }
+      guard service.job != nil else { return isJob(name) ? outcome : workloads.restart(name) }
+      return isJob(name) ? change(job: name, .run, proposedAt: time) : outcome
     case .rollBack(let name):
       return conflict("service \(name)", version(ofService: name)) ?? rollBack(name)
     case .removeService(let name):
-      guard services.has(name), updatedService(of: name) == nil else {
+      guard services.has(name), services.updatedService(of: name) == nil else {
         return .refused(reason: "there is no service \(name)")
       }
-      removeService(name)
+      workloads.removeService(name)
       allocateAddresses()
       updateMembership(ofStack: name.stack)
       return .accepted
@@ -85,17 +83,17 @@ extension State {
       if !isRepeated, let refusal = conflict(secret.id.description, version(ofSecret: secret.id)) {
         return refusal
       }
-      return put(secret, stack: stack, labels: labels, at: index, time: time)
+      return put(secret, stack: stack, labels: labels, time: time)
     case .removeSecret(let id):
       let stack = secrets[id]?.stack
-      let outcome = change(SecretChange.remove(id), at: index, time: time)
+      let outcome = change(SecretChange.remove(id), time: time)
       objectLabels[id.description] = nil
       if let stack { updateMembership(ofStack: stack) }
       return outcome
     case .network(let name, let labels):
       return create(network: name, ObjectLabels(labels: labels, isInternal: edit.isInternal))
     case .removeNetwork(let name):
-      if let user = services(onNetwork: name).first {
+      if let user = services.onNetwork(name).first {
         return .refused(reason: "network \(name) is in use by service \(user)")
       }
       guard labels(ofNetwork: name) != nil else { return .unchanged }
@@ -104,33 +102,31 @@ extension State {
       return .accepted
     case .node(let labels, let availability):
       if let refusal = conflict("node \(labels.node)", version(ofNode: labels.node)) { return refusal }
-      let outcome = change(labels)
+      let outcome = nodes.change(labels)
       guard let availability, !outcome.isRefused else { return outcome }
-      return setAvailability(labels.node, availability) == .unchanged ? outcome : .accepted
+      return nodes.setAvailability(labels.node, availability) == .unchanged ? outcome : .accepted
     }
   }
 
   /// An edit of a service from `FeatureLevel.recordsObjects` on.
   private mutating func write(
-    _ service: Service, as name: ServiceName, login: RegistryLogin?, restarts: Bool, _ edit: Edit,
-    at index: Index, time: Int64
+    _ service: Service, as name: ServiceName, login: RegistryLogin?, restarts: Bool, _ edit: Edit, time: Int64
   ) -> Outcome {
     let known = services[name]
     // Returning to the revision itself keeps the tasks that still run it. If that is refused, it is deployed anew.
     if edit.isRollback, let known, known.rollbackTarget.flatMap(known.template(of:)) == service.template {
       _ = rollBack(name)
     }
-    let outcome = deployAlone(
-      service, as: name, login: login, keepsPin: false, in: edit.deployment, at: index)
+    let outcome = deployAlone(service, as: name, login: login, keepsPin: false, in: edit.deployment)
     guard !outcome.isRefused, let known else { return outcome }
     if restarts, service.job?.runsOnDeploy == false {
-      return isJob(name) ? change(job: name, .run, proposedAt: time, at: index) : outcome
+      return isJob(name) ? change(job: name, .run, proposedAt: time) : outcome
     }
     services.update(name) {
       // A new revision also runs a job again, after the run that is active.
-      if restarts, $0.revision == known.revision { $0.begin($0.specification.template, at: index) }
+      if restarts, $0.revision == known.revision { $0.begin($0.specification.template, at: appliedIndex) }
       // A version that is deployed anew may never have had its `tercet.before-update`, so it is an update then.
-      if edit.isRollback, $0.revision == index, $0.gate == .open {
+      if edit.isRollback, $0.revision == appliedIndex, $0.gate == .open {
         $0.rollout?.phase = .rollingBack(.requested)
       }
     }
@@ -143,14 +139,16 @@ extension State {
   /// - Parameter keepsPin: whether a template that is unchanged but for a missing pin keeps the deployed one.
   private mutating func deployAlone(
     _ service: Service, as name: ServiceName, login: RegistryLogin?, keepsPin: Bool = true,
-    in deployment: UInt64? = nil, at index: Index
+    in deployment: UInt64? = nil
   ) -> Outcome {
-    let others = declaredServices(ofStack: name.stack).filter { $0.name != name.service }
+    let others = services.declared(inStack: name.stack).filter { $0.name != name.service }
     var draft = Stack(name: name.stack, services: others + [service])
     draft.images = login.map { StackImages(logins: [$0]) }
-    do throws(SecretRefusal) { draft = try resolved(draft) } catch { return .refused(reason: error.reason) }
+    do throws(SecretRefusal) { draft = try secrets.resolved(draft, certificates: certificates) } catch {
+      return .refused(reason: error.reason)
+    }
     if network?.isActive != true { draft = draft.withUDPOnHosts }
-    guard let stack = assigningPorts(in: draft) else {
+    guard let stack = ports.assigningPorts(in: draft) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
     if let reason = refusal(of: stack, isWhole: false) ?? imageRefusal(of: stack) {
@@ -160,16 +158,17 @@ extension State {
     let pinned = takeImages(of: stack)
     let former = services
     for own in (keepsPin ? pinned : stack).services where own.name == name.service {
-      deploy(own, as: name, at: index)
+      workloads.deploy(own, as: name)
     }
     // A scale or a new label ends no wait.
     let isDeployed =
       deployment != nil || former[name]?.specification.template != services[name]?.specification.template
-    holdDependents(among: isDeployed ? [name.service] : [], of: name.stack, after: former, in: deployment)
+    workloads.holdDependents(
+      among: isDeployed ? [name.service] : [], of: name.stack, after: former, in: deployment)
     // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.
     if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
-    if serviceBlockingChallenges == name,
-      let certificate = declaredCertificates.first(where: { $0.specification.usesHTTPChallenge })
+    if services.serviceBlockingChallenges == name,
+      let certificate = certificates.declared.first(where: { $0.specification.usesHTTPChallenge })
     {
       return .refused(
         reason: "certificate \(certificate.name) needs HTTP on port 80; publish it as an ordinary port")
@@ -184,7 +183,7 @@ extension State {
 
   /// New content is rolled out to the services that use the secret.
   private mutating func put(
-    _ secret: SecretDefinition, stack: String?, labels: [Setting], at index: Index, time: Int64
+    _ secret: SecretDefinition, stack: String?, labels: [Setting], time: Int64
   ) -> Outcome {
     let id = secret.id
     if let reason = Self.refusal(ofLabels: labels) { return .refused(reason: reason) }
@@ -204,14 +203,14 @@ extension State {
           "\(id) exists with other content, from \(owner); declare it `external`, or give it another name")
     }
     // Only the operator API checks that a new passphrase opens the backups.
-    if let database = databases(using: id).first {
+    if let database = databases.using(id).first {
       return .refused(reason: "\(id) is used by database \(database); change it with `tercet`")
     }
-    if let volume = volumes(using: id).first {
+    if let volume = volumes.using(id).first {
       return .refused(reason: "\(id) is used by volume \(volume); change it with `tercet`")
     }
     secrets.update(id) { $0.stack = nil }
-    let outcome = change(SecretChange.create(secret, replaces: true), at: index, time: time)
+    let outcome = change(SecretChange.create(secret, replaces: true), time: time)
     secrets.update(id) { $0.stack = stack }
     if let stack { updateMembership(ofStack: stack) }
     return outcome
@@ -243,7 +242,7 @@ extension State {
     let hasParts =
       services.keys.contains { $0.stack == stack } || databases.values.contains { $0.stack == stack }
       || secrets.values.contains { $0.stack == stack } || purgers.has(stack) || ingresses.has(stack)
-      || certificateSpecifications(ofStack: stack) != nil || volumeSpecifications(ofStack: stack) != nil
+      || certificates.specifications(ofStack: stack) != nil || volumes.specifications(ofStack: stack) != nil
     if !hasParts {
       _ = remove(stack: stack)
     } else if !stacks.contains(stack) {

@@ -48,34 +48,30 @@ extension State {
 
 // MARK: Recording
 
-extension State {
-  /// The objects before an entry.
-  struct Objects {
-    let services: SortedMap<ServiceName, ServiceState>
-    let secrets: SortedMap<SecretID, StoredSecret>
-    let nodes: SortedMap<String, Node>
-  }
+typealias ObjectRecordMap = SortedMap<String, ObjectRecord>
 
-  /// Nil if nothing is to be recorded. The frequent intents that change no object spare the state a copy.
-  func objects(before intent: Intent) -> Objects? {
-    switch intent {
-    case .purge, .cachePositions, .elapsed, .assign, .databaseChange(_, .acknowledged): nil
-    default:
-      featureLevel < .recordsObjects ? nil : Objects(services: services, secrets: secrets, nodes: nodes)
-    }
-  }
+/// The objects at one index.
+struct Objects {
+  let index: Index
+  let services: ServiceMap
+  let secrets: SecretMap
+  let nodes: NodeMap
+  let createdNetworks: [String]
+}
 
-  /// Keeps `objectRecords` in step with the objects, whichever intent changed those.
-  mutating func recordObjects(since old: Objects, _ proposal: Proposal, _ outcome: Outcome) {
-    let (write, time) = (Write(proposal.intent, outcome), proposal.wallClockMilliseconds)
+extension ObjectRecordMap {
+  /// Keeps the records in step with the objects, whichever intent changed those.
+  mutating func record(_ objects: Objects, since old: Objects, _ proposal: Proposal, _ outcome: Outcome) {
+    let (services, secrets, nodes) = (objects.services, objects.secrets, objects.nodes)
+    let (write, entry) = (Write(proposal.intent, outcome), (objects.index, proposal.wallClockMilliseconds))
     let (written, document) = (write?.object, write?.document)
-    if written != nil || services != old.services { recordServices(since: old.services, write, at: time) }
+    if written != nil || services != old.services { record(services, since: old.services, write, at: entry) }
     if written != nil || secrets != old.secrets {
       for id in old.secrets.keys where secrets[id]?.current == nil { forget(.secret(id)) }
       for (id, new) in secrets where new.current != nil {
         let (known, isWritten) = (old.secrets[id]?.current, written == .secret(id))
         guard isWritten || known != new.current else { continue }
-        touch(.secret(id), isNew: known == nil, at: time) { $0.document = isWritten ? document : nil }
+        touch(.secret(id), isNew: known == nil, at: entry) { $0.document = isWritten ? document : nil }
       }
     }
     if nodes != old.nodes {
@@ -83,23 +79,23 @@ extension State {
       for (name, new) in nodes {
         let known = old.nodes[name]
         guard known?.availability != new.availability || known?.labels != new.labels else { continue }
-        touch(.node(name), isNew: known == nil, at: time) { _ in }
+        touch(.node(name), isNew: known == nil, at: entry) { _ in }
       }
     }
     guard case .network(let name)? = written, outcome == .accepted else { return }
-    guard labels(ofNetwork: name) != nil else { return forget(.network(name)) }
-    touch(.network(name), isNew: true, at: time) { $0.document = document }
+    guard objects.createdNetworks.contains(name) else { return forget(.network(name)) }
+    touch(.network(name), isNew: true, at: entry) { $0.document = document }
   }
 
-  private mutating func recordServices(
-    since old: SortedMap<ServiceName, ServiceState>, _ write: Write?, at time: Int64
+  private mutating func record(
+    _ services: ServiceMap, since old: ServiceMap, _ write: Write?, at entry: (index: Index, time: Int64)
   ) {
     for name in old.keys where !services.has(name) { forget(.service(name)) }
     for (name, new) in services {
       let (known, isWritten) = (old[name]?.specification, write?.object == .service(name))
       let isChanged = known != new.specification
       guard isWritten || isChanged || old[name]?.revision != new.revision else { continue }
-      touch(.service(name), isNew: known == nil, at: time) {
+      touch(.service(name), isNew: known == nil, at: entry) {
         let (earlier, isOfDeploy) = ($0, write?.deployingStack == name.stack)
         if isWritten {
           ($0.previous, $0.previousDocument, $0.document) = (known, $0.document, write?.document)
@@ -114,16 +110,16 @@ extension State {
     }
   }
 
-  private mutating func forget(_ object: ObjectName) { objectRecords[object.key] = nil }
+  private mutating func forget(_ object: ObjectName) { self[object.key] = nil }
 
   private mutating func touch(
-    _ object: ObjectName, isNew: Bool, at time: Int64, _ change: (inout ObjectRecord) -> Void
+    _ object: ObjectName, isNew: Bool, at entry: (index: Index, time: Int64),
+    _ change: (inout ObjectRecord) -> Void
   ) {
     let key = object.key
-    if !objectRecords.has(key) { objectRecords[key] = ObjectRecord(createdMilliseconds: isNew ? time : 0) }
-    let version = appliedIndex
-    objectRecords.update(key) { record in
-      (record.version, record.updatedMilliseconds) = (version, time)
+    if !has(key) { self[key] = ObjectRecord(createdMilliseconds: isNew ? entry.time : 0) }
+    update(key) { record in
+      (record.version, record.updatedMilliseconds) = entry
       change(&record)
     }
   }

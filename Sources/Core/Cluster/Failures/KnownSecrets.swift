@@ -6,8 +6,8 @@ package struct KnownSecrets: Equatable, Sendable {
     let text: String
   }
 
-  private let stored: SortedMap<SecretID, StoredSecret>
-  private let services: SortedMap<ServiceName, ServiceState>
+  private let stored: SecretMap
+  private let services: ServiceMap
   private var others: [Value] = []
 
   package init(_ state: State) {

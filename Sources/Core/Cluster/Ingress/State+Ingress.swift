@@ -29,67 +29,7 @@ extension PlanningState {
 }
 
 extension State {
-  func ingressRefusal(of stack: Stack) -> String? {
-    guard let ingress = stack.ingress else { return nil }
-    if let error = ingress.error { return "x-ingress: \(error)" }
-    guard stack.services.contains(where: { $0.job == nil && !$0.visitorPorts.isEmpty }) else {
-      return "x-ingress: no service of stack \(stack.name) publishes a port"
-    }
-    for address in ingress.interfaceAddresses {
-      guard let owner = owner(of: address, besides: stack.name) else { continue }
-      return "x-ingress: \(address.host) belongs to \(owner); choose an unused address"
-    }
-    return nil
-  }
-
-  private func owner(of address: IPPrefix, besides stack: String) -> String? {
-    for node in nodes.values where IPPrefix(node.description.address)?.address == address.address {
-      return "node \(node.name)"
-    }
-    if let range = network?.range, range.contains(address.address) {
-      return "the cluster network's range, \(range)"
-    }
-    for (other, ingress) in ingresses where other != stack {
-      if ingress.specification.interfaceAddresses.contains(where: { $0.address == address.address }) {
-        return "stack \(other)"
-      }
-    }
-    return nil
-  }
-
-  func ingressConflict(with range: IPPrefix) -> String? {
-    for (stack, ingress) in ingresses {
-      for address in ingress.specification.interfaceAddresses
-      where range.contains(address.address) {
-        return "the range \(range) contains \(address.host), the ingress of stack \(stack); "
-          + "choose another with `tercet network enable --range`"
-      }
-    }
-    return nil
-  }
-
-  /// Returns whether anything changed. The holder stays when the addresses change.
-  mutating func deployIngress(of stack: Stack) -> Bool {
-    guard ingresses[stack.name]?.specification != stack.ingress else { return false }
-    let old = ingresses[stack.name]
-    ingresses[stack.name] = stack.ingress.map { specification in
-      var new = IngressState(
-        specification: specification, holder: old?.holder, generation: old?.generation ?? 0)
-      guard let old else { return new }
-      if specification.rateLimit != nil { new.attemptMilliseconds = old.attemptMilliseconds }
-      if old.handover?.isRerouting == true { new.handover = old.handover }
-      if specification.addresses != old.specification.addresses { new.handover?.nextHops = [] }
-      return new
-    }
-    if let old, featureLevel >= .probesAddresses {
-      ingresses.update(stack.name) { $0.noteUnprobed(after: old) }
-    }
-    return true
-  }
-
-  mutating func change(
-    ingress stack: String, _ change: IngressChange, proposedAt time: Int64, at index: Index
-  ) -> Outcome {
+  mutating func change(ingress stack: String, _ change: IngressChange, proposedAt time: Int64) -> Outcome {
     guard var ingress = ingresses[stack] else {
       return .refused(reason: "stack \(stack) has no ingress; add `x-ingress` to its file")
     }
@@ -112,7 +52,7 @@ extension State {
       }
       (ingress.holder, ingress.handover, ingress.requestedHolder) = (node, handover, nil)
       // The index keeps it rising when an ingress is removed and added again.
-      ingress.generation = max(generation &+ 1, index)
+      ingress.generation = max(generation &+ 1, appliedIndex)
     case .rerouted(let generation):
       if generation == ingress.generation { ingress.handover?.isRerouting = false }
     case .steady(let generation):
@@ -140,5 +80,64 @@ extension State {
     }
     guard node.health == .ready else { return "node \(name) is lost" }
     return node.availability == .active ? nil : "node \(name) is drained; run `tercet activate \(name)` first"
+  }
+}
+
+extension IngressMap {
+  func refusal(of stack: Stack, nodes: NodeMap, range: IPPrefix?) -> String? {
+    guard let ingress = stack.ingress else { return nil }
+    if let error = ingress.error { return "x-ingress: \(error)" }
+    guard stack.services.contains(where: { $0.job == nil && !$0.visitorPorts.isEmpty }) else {
+      return "x-ingress: no service of stack \(stack.name) publishes a port"
+    }
+    for address in ingress.interfaceAddresses {
+      guard let owner = owner(of: address, besides: stack.name, nodes: nodes, range: range) else { continue }
+      return "x-ingress: \(address.host) belongs to \(owner); choose an unused address"
+    }
+    return nil
+  }
+
+  private func owner(of address: IPPrefix, besides stack: String, nodes: NodeMap, range: IPPrefix?) -> String?
+  {
+    for node in nodes.values where IPPrefix(node.description.address)?.address == address.address {
+      return "node \(node.name)"
+    }
+    if let range, range.contains(address.address) { return "the cluster network's range, \(range)" }
+    for (other, ingress) in self where other != stack {
+      if ingress.specification.interfaceAddresses.contains(where: { $0.address == address.address }) {
+        return "stack \(other)"
+      }
+    }
+    return nil
+  }
+
+  func conflict(with range: IPPrefix) -> String? {
+    for (stack, ingress) in self {
+      for address in ingress.specification.interfaceAddresses
+      where range.contains(address.address) {
+        return "the range \(range) contains \(address.host), the ingress of stack \(stack); "
+          + "choose another with `tercet network enable --range`"
+      }
+    }
+    return nil
+  }
+
+  /// Returns whether anything changed. The holder stays when the addresses change.
+  mutating func deploy(_ stack: Stack, at level: FeatureLevel) -> Bool {
+    guard self[stack.name]?.specification != stack.ingress else { return false }
+    let old = self[stack.name]
+    self[stack.name] = stack.ingress.map { specification in
+      var new = IngressState(
+        specification: specification, holder: old?.holder, generation: old?.generation ?? 0)
+      guard let old else { return new }
+      if specification.rateLimit != nil { new.attemptMilliseconds = old.attemptMilliseconds }
+      if old.handover?.isRerouting == true { new.handover = old.handover }
+      if specification.addresses != old.specification.addresses { new.handover?.nextHops = [] }
+      return new
+    }
+    if let old, level >= .probesAddresses {
+      update(stack.name) { $0.noteUnprobed(after: old) }
+    }
+    return true
   }
 }

@@ -38,28 +38,8 @@ extension State {
 
   /// For the present holder.
   public func rerouting(ofStack stack: String) -> Rerouting {
-    let all = reroutingJobs(ofStack: stack).map(rerouting(by:))
+    let all = reroutingJobs(ofStack: stack).map(jobs.rerouting(by:))
     return all.first { if case .failed = $0 { true } else { false } } ?? all.first { $0 != .done } ?? .done
-  }
-
-  private func rerouting(by job: ServiceName) -> Rerouting {
-    let history = jobs[job]?.runs ?? []
-    // Every later run is told the present holder too, whatever has started it.
-    let runs = history[(history.lastIndex { $0.trigger == .ingress } ?? 0)...]
-    if runs.contains(where: { $0.phase == .succeeded }) { return .done }
-    guard let run = runs.last(where: \.phase.isActive) else {
-      let reason = runs.last { $0.phase == .stopped || $0.phase == .failed }?.reason ?? "it has not run"
-      return .failed(job: job, reason: "\(reason); repeat it with `tercet job run \(job)`", task: nil)
-    }
-    if run.phase == .waiting, run.reason.isUnplaceable {
-      return .failed(job: job, reason: run.reason.description, task: nil)
-    }
-    let failure = run.latestTasks.first {
-      $0.phase != .running && $0.phase != .succeeded && $0.attempt >= Rerouting.toleratedFailures
-    }
-    guard let failure else { return .pending(job: job, reason: run.reason.description) }
-    return .failed(
-      job: job, reason: "attempt \(failure.attempt + 1) failed on \(failure.node)", task: failure)
   }
 
   /// Whether the visitors go to no working node until the jobs have succeeded.
@@ -89,11 +69,27 @@ extension State {
       return isReached && (network?.isActive != true || isPublisher)
     }
   }
+}
 
-  /// Counts the start of a job's tasks against the rate limit of its stack's ingress.
-  mutating func countAttempts(_ count: Int, of job: ServiceName, at milliseconds: Int64) {
-    guard reroutes(job) else { return }
-    ingresses.update(job.stack) { $0.countAttempts(count, at: milliseconds) }
+extension JobMap {
+  fileprivate func rerouting(by job: ServiceName) -> Rerouting {
+    let history = self[job]?.runs ?? []
+    // Every later run is told the present holder too, whatever has started it.
+    let runs = history[(history.lastIndex { $0.trigger == .ingress } ?? 0)...]
+    if runs.contains(where: { $0.phase == .succeeded }) { return .done }
+    guard let run = runs.last(where: \.phase.isActive) else {
+      let reason = runs.last { $0.phase == .stopped || $0.phase == .failed }?.reason ?? "it has not run"
+      return .failed(job: job, reason: "\(reason); repeat it with `tercet job run \(job)`", task: nil)
+    }
+    if run.phase == .waiting, run.reason.isUnplaceable {
+      return .failed(job: job, reason: run.reason.description, task: nil)
+    }
+    let failure = run.latestTasks.first {
+      $0.phase != .running && $0.phase != .succeeded && $0.attempt >= Rerouting.toleratedFailures
+    }
+    guard let failure else { return .pending(job: job, reason: run.reason.description) }
+    return .failed(
+      job: job, reason: "attempt \(failure.attempt + 1) failed on \(failure.node)", task: failure)
   }
 }
 

@@ -2,18 +2,18 @@ import Raft
 
 // MARK: Databases
 
-extension State {
-  func checkDatabases(_ check: InvariantCheck) {
+extension DatabaseBackups {
+  func checkInvariants(_ check: InvariantCheck) {
     for (name, database) in databases {
       check(database.specification.name == name, "a database is stored under its name")
       check(
         database.epoch > removedDatabases[name]?.epoch ?? 0,
         "a database's epoch is above that of a removed one of its name")
-      database.checkInvariants(at: appliedIndex, check)
+      database.checkInvariants(at: log.index, check)
     }
   }
 
-  func checkDatabaseTransition(from old: State, _ check: InvariantCheck) {
+  func checkTransition(from old: Self, _ check: InvariantCheck) {
     databases.forEachKept(from: old.databases) { $0.checkTransition(from: $1, check) }
     // A node tells the data of a removed database from that of a new one by the epoch alone.
     let ended = old.databases.filter { !databases.has($0.0) }

@@ -54,9 +54,9 @@ extension State {
 
 // MARK: Ingresses
 
-extension State {
-  func checkIngresses(_ check: InvariantCheck) {
-    for ingress in ingresses.values {
+extension IngressMap {
+  func checkInvariants(outside range: IPPrefix?, _ check: InvariantCheck) {
+    for ingress in values {
       check(
         (ingress.holder == nil) == (ingress.generation == 0), "an ingress has a holder from generation 1 on")
       if let former = ingress.handover?.node {
@@ -67,10 +67,10 @@ extension State {
         check(requested != ingress.holder, "the requested holder is not the holder")
       }
     }
-    let addresses = ingresses.values.flatMap(\.specification.interfaceAddresses)
+    let addresses = values.flatMap(\.specification.interfaceAddresses)
     check(addresses.map(\.host).isUnique, "an address belongs to one ingress")
-    if let range = network?.range {
-      check(ingressConflict(with: range) == nil, "no ingress has an address of the cluster network")
+    if let range {
+      check(conflict(with: range) == nil, "no ingress has an address of the cluster network")
     }
   }
 }

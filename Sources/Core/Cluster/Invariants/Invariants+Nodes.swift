@@ -2,9 +2,9 @@ import Raft
 
 // MARK: Nodes, managers and access
 
-extension State {
-  func checkNodes(_ check: InvariantCheck) {
-    for (name, node) in nodes {
+extension NodeMap {
+  func checkInvariants(_ check: InvariantCheck) {
+    for (name, node) in self {
       check(node.name == name, "a node is stored under its name")
       check(
         node.isDrainedForShutdown == nil || node.availability == .drained,

@@ -25,14 +25,16 @@ extension State {
   func checkPorts(_ check: InvariantCheck) {
     // An earlier rollback could return to a port that was taken.
     guard featureLevel >= .checksPortsOnRollback else { return }
-    let reserved = Self.managerPorts + databases.values.map(\.specification.port)
+    let reserved = PublishedPorts.ofManagers + databases.values.map(\.specification.port)
     var ports = reserved.map { Port(target: $0, published: $0, transport: .tcp) }
     for service in services.values { ports += service.specification.template.ports }
     ports.sort { ($0.published, $0.transport.rawValue) < ($1.published, $1.transport.rawValue) }
     check(
-      !zip(ports, ports.dropFirst()).contains { conflicts($0, with: $1) },
+      !zip(ports, ports.dropFirst()).contains { self.ports.conflicts($0, with: $1) },
       "a port has one owner, unless all its owners have it as a host port")
-    check(routeConflict(after: "") == nil, "a route shares its ports and its host with no other owner")
+    check(
+      tls.routeConflict(after: "", databases: databases) == nil,
+      "a route shares its ports and its host with no other owner")
   }
 }
 
@@ -73,10 +75,10 @@ extension State {
         check(
           nodes[task.node]?.takesTasks == true || old.returnNodes(of: task.service).contains(task.node),
           "a new task is on a node that takes tasks")
-        check(volumeStop(of: task.service) == nil, "a service that is held gets no task")
+        check(storage.volumeStop(of: task.service) == nil, "a service that is held gets no task")
         if old.featureLevel >= .pinsVolumes {
           check(
-            old.hasData(for: task.service, revision: task.revision, on: task.node),
+            old.pins.hasData(for: task.service, revision: task.revision, on: task.node),
             "a new task is with its data")
         }
         continue
@@ -89,8 +91,8 @@ extension State {
 
 // MARK: Jobs
 
-extension State {
-  func checkJobs(_ check: InvariantCheck) {
+extension Workloads {
+  func checkInvariants(_ check: InvariantCheck) {
     let declared = services.keys.filter { services[$0]?.isJob == true }
     check(jobs.keys == declared, "exactly the services that are jobs have a job's state")
     for name in services.keys where services[name]?.gate != .open || services[name]?.wait != nil {
@@ -123,8 +125,8 @@ extension JobState {
 
 // MARK: Volumes and secrets
 
-extension State {
-  func checkVolumes(_ check: InvariantCheck) {
+extension Storage {
+  func checkInvariants(_ check: InvariantCheck) {
     for (name, volume) in localVolumes {
       let homes = volume.homes.map(\.node)
       check(
@@ -151,12 +153,14 @@ extension State {
     for (name, move) in volumeMoves {
       check(
         move.phase == .ended
-          ? move.outcome != nil : move.isInstalled || pinningNodes(of: name).contains(move.from),
+          ? move.outcome != nil : move.isInstalled || pins.pinningNodes(of: name).contains(move.from),
         "a service stays pinned to its old node until its move has an outcome")
     }
   }
+}
 
-  func checkSecrets(_ check: InvariantCheck) {
+extension Certificates {
+  func checkInvariants(_ check: InvariantCheck) {
     for (id, secret) in secrets {
       check(
         secret.id == id && !secret.versions.isEmpty && secret.versions.map(\.version).isUnique,

@@ -61,7 +61,7 @@ extension State {
     if changed.volumes {
       check(old.stackRecords.keys.allSatisfy(stackRecords.has), "a stack's record is never removed")
     }
-    if changed.databases { checkDatabaseTransition(from: old, check) }
+    if changed.databases { backups.checkTransition(from: old.backups, check) }
     if changed.network || changed.tasks { checkNetworkTransition(from: old, check) }
     if changed.ingresses {
       ingresses.forEachKept(from: old.ingresses) { $0.checkTransition(from: $1, check) }
@@ -72,23 +72,23 @@ extension State {
   private func checkParts(_ changed: ChangedParts, since index: Index, _ check: InvariantCheck) {
     if changed.managers { managers.checkInvariants(check) }
     if changed.access { access.checkInvariants(check) }
-    if changed.nodes { checkNodes(check) }
+    if changed.nodes { nodes.checkInvariants(check) }
     if changed.stacks || changed.services || changed.databases || changed.ingresses || changed.secrets {
       checkStacks(check)
     }
     if changed.services { for (name, service) in services { service.checkInvariants(as: name, check) } }
     if changed.services || changed.databases { checkPorts(check) }
     if changed.tasks || changed.services || changed.nodes { checkTasks(check) }
-    if changed.jobs || changed.services { checkJobs(check) }
-    if changed.volumes || changed.services || changed.nodes { checkVolumes(check) }
-    if changed.databases { checkDatabases(check) }
-    if changed.secrets || changed.services { checkSecrets(check) }
+    if changed.jobs || changed.services { workloads.checkInvariants(check) }
+    if changed.volumes || changed.services || changed.nodes { storage.checkInvariants(check) }
+    if changed.databases { backups.checkInvariants(check) }
+    if changed.secrets || changed.services { tls.checkInvariants(check) }
     if changed.network || changed.nodes || changed.tasks || changed.services || changed.databases
       || changed.stacks
     {
       checkNetwork(check)
     }
-    if changed.ingresses || changed.network { checkIngresses(check) }
+    if changed.ingresses || changed.network { ingresses.checkInvariants(outside: network?.range, check) }
     if changed.cacheMembers || changed.nodes || changed.tasks || changed.services || changed.stacks {
       checkCacheMembers(check)
     }

@@ -51,7 +51,7 @@ extension JobState {
   }
 }
 
-extension State {
+extension Workloads {
   /// The job's state with its events up to date; nil if they are already.
   func recordingEvents(of job: Job, _ name: ServiceName, at milliseconds: Int64) -> JobState? {
     let ingress = job.runsAfterIngressMove == true ? ingresses[name.stack] : nil
@@ -66,26 +66,6 @@ extension State {
     }
     state.ingressGeneration = generation
     return state
-  }
-
-  /// A task's environment. A job on events also learns its run's trigger and the present holder of the ingress.
-  public func environment(_ own: [Setting], of task: Task) -> [Setting] {
-    guard let job = services[task.service]?.specification.job, job.hasEvents else { return own }
-    var added = SortedMap<String, String>()
-    added["TERCET_JOB_TRIGGER"] = run(of: task).map { "\($0.trigger)" }
-    if let ingress = ingresses[task.service.stack], let holder = ingress.holder, let node = nodes[holder] {
-      added["TERCET_INGRESS_NODE"] = node.name
-      added["TERCET_INGRESS_ZONE"] = node.zone
-      added["TERCET_INGRESS_NODE_ADDRESS"] = node.description.address
-      added["TERCET_INGRESS_ADDRESSES"] = ingress.specification.addresses.joined(separator: " ")
-      added["TERCET_INGRESS_GENERATION"] = String(ingress.generation)
-      for label in node.labels {
-        let name = label.name.uppercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" }
-        added["TERCET_INGRESS_LABEL_" + String(name)] = label.value
-      }
-    }
-    let settings: [Setting] = added.map { Setting($0.0, $0.1) }
-    return (own.filter { !added.has($0.name) } + settings).sortedByName()
   }
 }
 

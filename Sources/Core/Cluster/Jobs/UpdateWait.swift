@@ -17,7 +17,7 @@ public struct UpdateWait: Hashable, Sendable {
 
 // MARK: Reading
 
-extension State {
+extension Workloads {
   /// Describes a service's wait; nil if it has none. One that is stuck needs an operator.
   public func updateWait(of name: ServiceName) -> (reason: String, isStuck: Bool)? {
     guard let wait = services[name]?.wait else { return nil }
@@ -94,16 +94,16 @@ extension State {
 
 // MARK: Applying intents
 
-extension State {
+extension Workloads {
   /// Closes the gates of the services that have to wait for others, after some of a stack have been deployed.
   ///
   /// - Parameter former: the services before this entry.
   mutating func holdDependents(
-    among deployed: Set<String>, of stack: String, after former: SortedMap<ServiceName, ServiceState>,
+    among deployed: Set<String>, of stack: String, after former: ServiceMap,
     in deployment: UInt64? = nil
   ) {
-    guard featureLevel >= .holdsDependents else { return }
-    let names = services.keys.filter { $0.stack == stack && updatedService(of: $0) == nil }
+    guard log.level >= .holdsDependents else { return }
+    let names = services.keys.filter { $0.stack == stack && services.updatedService(of: $0) == nil }
     let owing = names.filter(owesCommand)
     for name in names {
       guard var service = services[name] else { continue }
@@ -132,7 +132,7 @@ extension State {
 
   /// Whether a later service of a deployment may bring a command for this one's update. The label may be new.
   private func mayFollow(
-    _ name: ServiceName, among names: [ServiceName], in former: SortedMap<ServiceName, ServiceState>
+    _ name: ServiceName, among names: [ServiceName], in former: ServiceMap
   ) -> Bool {
     names.contains {
       $0 != name
@@ -143,10 +143,10 @@ extension State {
 
   /// A run that was refused or cancelled halfway may not have reached a service with a command. Another version of that
   /// service's image then goes on waiting.
-  mutating func end(deployment: UInt64, of stack: String) -> Outcome {
+  mutating func end(deployment: UInt64, of stack: String, records: ObjectRecordMap) -> Outcome {
     let waiting = services.keys.filter { $0.stack == stack && services[$0]?.wait?.deployment == deployment }
-    let unwritten = declaredServices(ofStack: stack).filter {
-      let record = record(of: .service(ServiceName(stack: stack, service: $0.name)))
+    let unwritten = services.declared(inStack: stack).filter {
+      let record = records[ObjectName.service(ServiceName(stack: stack, service: $0.name)).key]
       return $0.updateCommands?.before != nil
         && (record?.version ?? 0 <= deployment || record?.awaitsWrite == true)
     }
@@ -168,7 +168,7 @@ extension State {
   /// Opens gates and pauses rollouts by the results of the awaited commands, whichever intent ended those.
   ///
   /// - Parameter gated: the services before their own commands have opened any gate.
-  mutating func recordUpdateWaits(since gated: SortedMap<ServiceName, ServiceState>) {
+  mutating func recordUpdateWaits(since gated: ServiceMap) {
     for place in services.values.indices {
       guard var wait = services.values[place].wait else { continue }
       let name = services.keys[place]

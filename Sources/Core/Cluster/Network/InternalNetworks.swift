@@ -7,10 +7,6 @@ extension State {
     return Set(declared + createdInternalNetworks).sorted()
   }
 
-  public func services(onNetwork name: String) -> [ServiceName] {
-    services.filter { $0.1.specification.template.networks(inStack: $0.0.stack).contains(name) }.map(\.0)
-  }
-
   mutating func updateInternalNetworks() {
     let names = Set(internalNetworks + (network?.internalNetworks ?? []).filter(isDraining)).sorted()
     network?.internalNetworks = names
@@ -19,20 +15,10 @@ extension State {
   /// Whether the network has containers, but no service.
   private func isDraining(network name: String) -> Bool {
     network?.attachments.values.contains { $0.networks.contains(name) } == true
-      && services(onNetwork: name).isEmpty
+      && services.onNetwork(name).isEmpty
   }
 }
 
 extension Stack {
   public var hasInternalNetworks: Bool { services.contains { !$0.internalNetworks.isEmpty } }
-
-  /// As programs below `FeatureLevel.isolatesNetworks` read its file.
-  public var withoutInternalNetworks: Stack {
-    var stack = self
-    for place in services.indices where !services[place].internalNetworks.isEmpty {
-      stack.services[place].endpoint?.internalNetworks = nil
-      if stack.services[place].endpoint == ServiceEndpoint() { stack.services[place].endpoint = nil }
-    }
-    return stack
-  }
 }

@@ -3,10 +3,10 @@
 package struct NetworkPlanner: Equatable, Sendable {
   /// The parts of the state that it reads. Most entries change none of them.
   private struct Parts: Equatable {
-    let nodes: SortedMap<String, Node>
-    let services: SortedMap<ServiceName, ServiceState>
-    let tasks: SortedMap<TaskID, Task>
-    let oneOffs: SortedMap<TaskID, Task>
+    let nodes: NodeMap
+    let services: ServiceMap
+    let tasks: TaskMap
+    let oneOffs: TaskMap
     let providedNames: [ServiceName]
     let providedServices: [ProvidedService]
     let databasePorts: [Int]

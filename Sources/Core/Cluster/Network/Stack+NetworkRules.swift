@@ -20,23 +20,6 @@ extension Stack {
   }
 }
 
-extension Intent {
-  /// Older programs accept `app_protocol`, `endpoint_mode`, `internal` and `depends_on` and ignore them, and so does
-  /// a cluster that still has one.
-  public func adapted(to level: FeatureLevel) -> Intent {
-    guard level < .holdsDependents, case .deploy(var stack) = self else { return self }
-    for index in stack.services.indices { stack.services[index].dependencies = nil }
-    guard level < .isolatesNetworks else { return .deploy(stack) }
-    stack = stack.withoutInternalNetworks
-    guard level < .balancesUDP else { return .deploy(stack) }
-    // Older nodes would open a balanced UDP port for TCP.
-    stack = stack.withUDPOnHosts
-    guard level < .clusterNetwork, stack.refusalWithoutNetwork == nil else { return .deploy(stack) }
-    for index in stack.services.indices { stack.services[index].endpoint = nil }
-    return .deploy(stack.withoutFormerlyIgnoredKeys)
-  }
-}
-
 extension State {
   /// Why the cluster network cannot serve a stack; nil if it can.
   func networkRefusal(of stack: Stack) -> String? {

@@ -21,21 +21,15 @@ extension Port {
   func isSameListener(_ other: Port) -> Bool { published == other.published && transport == other.transport }
 }
 
-extension State {
+extension ServiceMap {
   /// Why the cluster network must stay; nil if no service has a route or a balanced UDP port.
   var forwardedPortUse: String? {
     if let routedService {
       return "the routes of \(routedService) need the cluster network; remove them first"
     }
-    return services.first { $0.1.specification.template.ports.contains(where: \.isForwarded) }.map {
+    return first { $0.1.specification.template.ports.contains(where: \.isForwarded) }.map {
       "\($0.0) publishes a UDP port through the cluster network; remove it, or give the port `mode: host`"
     }
-  }
-
-  /// Whether two services cannot both have these ports. The scheduler keeps host ports apart.
-  func conflicts(_ port: Port, with other: Port) -> Bool {
-    port.isSameListener(other)
-      && !(featureLevel >= .sharesHostPorts && port.mode == .host && other.mode == .host)
   }
 
   /// The other services that publish one of a service's host ports, each with such a port.
@@ -43,7 +37,7 @@ extension State {
     let own = ports.filter { $0.mode == .host }
     guard !own.isEmpty else { return [] }
     var rivals: [(service: ServiceName, port: Int)] = []
-    for (other, service) in services where other != name {
+    for (other, service) in self where other != name {
       let shared = service.specification.template.ports.first { own.contains(where: $0.isSameListener) }
       if let shared { rivals.append((other, shared.published)) }
     }

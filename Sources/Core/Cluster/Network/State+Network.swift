@@ -1,16 +1,14 @@
-import Raft
-
 // MARK: Changes of the cluster network
 
 extension State {
-  mutating func change(_ change: NetworkChange, at index: Index) -> Outcome {
+  mutating func change(_ change: NetworkChange) -> Outcome {
     switch change {
     case .enable(let settings): return enableNetwork(settings)
     case .disable:
       guard network != nil else { return .unchanged }
-      if let reason = networkUse ?? forwardedPortUse { return .refused(reason: reason) }
+      if let reason = networkUse ?? services.forwardedPortUse { return .refused(reason: reason) }
       network = nil
-    case .join: return joinNetwork(at: index)
+    case .join: return joinNetwork()
     case .activate(let settings):
       guard network?.settings == settings else {
         return .refused(reason: "the network settings have changed")
@@ -70,14 +68,14 @@ extension State {
       return "the range \(new.range) overlaps the address of node \(node.name), \(node.description.address); "
         + "choose another with `tercet network enable --range`"
     }
-    if let reason = ingressConflict(with: new.range) { return reason }
+    if let reason = ingresses.conflict(with: new.range) { return reason }
     guard services.count + providedServices.count <= new.servicePool.capacity else {
       return "the range \(new.range) is too small for the cluster's services; choose a larger one"
     }
     return new.portConflict(services.values.map(\.specification), databases.values.map(\.specification))
   }
 
-  private mutating func joinNetwork(at index: Index) -> Outcome {
+  private mutating func joinNetwork() -> Outcome {
     guard network?.isActive == true else {
       return .refused(reason: "the cluster network is not active; run `tercet network enable` first")
     }
@@ -86,7 +84,7 @@ extension State {
       return .refused(reason: "the rollout of \(name) is paused; deploy its stack again first")
     }
     let ready = pending.filter { services[$0]?.rollout?.isMoving != true }
-    for name in ready { services.update(name) { $0.begin($0.specification.template, at: index) } }
+    for name in ready { services.update(name) { $0.begin($0.specification.template, at: appliedIndex) } }
     return ready.isEmpty ? .unchanged : .accepted
   }
 
@@ -139,35 +137,11 @@ extension PlanningState {
 }
 
 extension State {
-  /// Gives new nodes a subnet and new services an address, frees those of removed ones, and notes the internal networks.
   mutating func allocateAddresses() {
-    guard var network else { return }
-    network.nodes.removeAll { name, _ in !nodes.has(name) }
-    network.publicKeys.removeAll { name, _ in !nodes.has(name) }
-    network.attachments.removeAll { !nodes.has($1.node) }
-    for (name, node) in nodes where !network.nodes.has(name) {
-      guard node.description.runsContainers || node.description.runsBalancer else { continue }
-      network.nodes[name] = network.freeSubnet.map { AddressPool(subnet: $0) }
-    }
-    let names = services.keys + providedServices.map(\.name)
-    network.serviceAddresses.removeAll { name, _ in !names.contains(name) }
-    for name in names where !network.serviceAddresses.has(name) {
-      network.serviceAddresses[name] = network.servicePool.next(besides: network.serviceAddresses.values)
-    }
-    self.network = network
+    guard network != nil else { return }
+    let (known, names) = (nodes, serviceNames)
+    network?.allocate(to: known, and: names)
     updateInternalNetworks()
-  }
-
-  /// Why a node cannot address so many more tasks, to follow its name; nil if it can.
-  ///
-  /// - Parameter attached: the number of the node's attachments, if the caller has counted them.
-  public func addressShortage(on node: String, adding count: Int, attached: Int? = nil) -> String? {
-    guard let network, network.isActive else { return nil }
-    guard let capacity = network.nodes[node]?.capacity else {
-      return "has no subnet: the cluster network holds \(ClusterNetwork.maximumNodes) nodes"
-    }
-    let used = attached ?? network.attachments.values.count { $0.node == node }
-    return used + count > capacity ? "has used all \(capacity) addresses of its subnet" : nil
   }
 
   /// Gives a new task its address. `addressShortage` has been checked.
@@ -194,14 +168,43 @@ extension State {
   private func networks(of task: Task) -> [String] {
     services[task.service]?.template(of: task.revision)?.networks(inStack: task.service.stack) ?? []
   }
+}
 
-  /// Nil for a task that is not on the cluster network.
+extension ClusterNetwork {
+  /// Gives new nodes a subnet and new services an address, and frees those of removed ones.
+  fileprivate mutating func allocate(to known: NodeMap, and names: [ServiceName]) {
+    nodes.removeAll { name, _ in !known.has(name) }
+    publicKeys.removeAll { name, _ in !known.has(name) }
+    attachments.removeAll { !known.has($1.node) }
+    for (name, node) in known where !nodes.has(name) {
+      guard node.description.runsContainers || node.description.runsBalancer else { continue }
+      nodes[name] = freeSubnet.map { AddressPool(subnet: $0) }
+    }
+    serviceAddresses.removeAll { name, _ in !names.contains(name) }
+    for name in names where !serviceAddresses.has(name) {
+      serviceAddresses[name] = servicePool.next(besides: serviceAddresses.values)
+    }
+  }
+
+  /// Why a node cannot address so many more tasks, to follow its name; nil if it can.
+  ///
+  /// - Parameter attached: the number of the node's attachments, if the caller has counted them.
+  public func addressShortage(on node: String, adding count: Int, attached: Int? = nil) -> String? {
+    guard isActive else { return nil }
+    guard let capacity = nodes[node]?.capacity else {
+      return "has no subnet: the cluster network holds \(ClusterNetwork.maximumNodes) nodes"
+    }
+    let used = attached ?? attachments.values.count { $0.node == node }
+    return used + count > capacity ? "has used all \(capacity) addresses of its subnet" : nil
+  }
+
+  /// Nil for a task that is not on the cluster
   public func interface(of task: TaskID) -> TaskInterface? {
-    guard let network, let attachment = network.attachments[task],
-      let subnet = network.nodes[attachment.node]?.subnet
+    guard let attachment = attachments[task],
+      let subnet = nodes[attachment.node]?.subnet
     else { return nil }
     return TaskInterface(
-      address: attachment.address, subnet: subnet, mtu: network.settings.mtu,
+      address: attachment.address, subnet: subnet, mtu: settings.mtu,
       isTransitional: attachment.isTransitional)
   }
 }
@@ -209,5 +212,3 @@ extension State {
 extension DatabaseSpecification {
   var providedServices: [ProvidedService] { service.map { [$0, $0.replica] } ?? [] }
 }
-
-// MARK: Traffic between nodes

@@ -88,43 +88,62 @@ public struct ManagerRoster: Hashable, Sendable {
   public var isEmpty: Bool { joined.isEmpty && removed.isEmpty && excluded.isEmpty && change == nil }
 }
 
-extension State {
+extension ManagerRoster {
   /// Allows one change at a time. Removing the manager that is being added cancels that change.
-  mutating func change(_ change: ManagerChange, at index: Index) -> Outcome {
-    if let begun = managers.change {
+  mutating func begin(_ change: ManagerChange, beside access: Access, in log: LogContext) -> Outcome {
+    if let begun = self.change {
       guard change.adding == nil, let id = change.removing, id == begun.change.adding?.node else {
         return .refused(
           reason: "\(begun.change.summary) is under way since entry \(begun.index): one change at a time")
       }
-      guard featureLevel < .abandonsManagerChanges else {
-        managers.change?.isTakenBack = true
+      guard log.level < .abandonsManagerChanges else {
+        self.change?.isTakenBack = true
         return .accepted
       }
-      managers.change = nil
-      managers.joined[id] = nil
-      managers.remove(id)
+      self.change = nil
+      joined[id] = nil
+      remove(id)
       return .accepted
     }
-    if let member = change.adding, let reason = diagnostic(about: member, replacing: change.removing) {
+    if let member = change.adding,
+      let reason = diagnostic(about: member, replacing: change.removing, beside: access)
+    {
       return .refused(reason: reason)
     }
-    if let id = change.removing, managers.removed.contains(id) { return .unchanged }
+    if let id = change.removing, removed.contains(id) { return .unchanged }
     guard change.adding != nil || change.removing != nil else { return .unchanged }
-    if let member = change.adding { managers.joined[member.node] = .init(member: member) }
-    managers.change = .init(index: index, change: change)
+    if let member = change.adding { joined[member.node] = .init(member: member) }
+    self.change = .init(index: log.index, change: change)
     return .accepted
   }
 
-  private func diagnostic(about member: ManagerMember, replacing old: NodeID?) -> String? {
+  private func diagnostic(about member: ManagerMember, replacing old: NodeID?, beside access: Access)
+    -> String?
+  {
     if let diagnostic = member.diagnostic { return diagnostic }
-    if managers.removed.contains(member.node) || managers.joined[member.node] != nil {
+    if removed.contains(member.node) || joined[member.node] != nil {
       return "the identity \(member.id) was used before; a manager that joins has one of its own"
     }
     if access.worker(named: member.name) != nil { return "a worker is called \(member.name) already" }
-    let namesake = managers.joined.values.first { $0.member.name == member.name && $0.member.node != old }
+    let namesake = joined.values.first { $0.member.name == member.name && $0.member.node != old }
     return namesake.map { "manager \($0.member.id) is called \(member.name) already" }
   }
 
+  mutating func exclude(_ id: NodeID) {
+    guard !excluded.contains(id) else { return }
+    excluded.append(id)
+    excluded.sort()
+  }
+
+  fileprivate mutating func remove(_ id: NodeID) {
+    excluded.removeAll { $0 == id }
+    guard !removed.contains(id) else { return }
+    removed.append(id)
+    removed.sort()
+  }
+}
+
+extension State {
   mutating func take(_ step: ManagerStep) -> Outcome {
     switch step {
     case .disk(let id, let disk):
@@ -161,21 +180,6 @@ extension State {
       managers.remove(id)
     }
     return .accepted
-  }
-}
-
-extension ManagerRoster {
-  mutating func exclude(_ id: NodeID) {
-    guard !excluded.contains(id) else { return }
-    excluded.append(id)
-    excluded.sort()
-  }
-
-  fileprivate mutating func remove(_ id: NodeID) {
-    excluded.removeAll { $0 == id }
-    guard !removed.contains(id) else { return }
-    removed.append(id)
-    removed.sort()
   }
 }
 

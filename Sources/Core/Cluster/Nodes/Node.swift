@@ -82,5 +82,7 @@ public struct Node: Hashable, Sendable {
   public var name: String { description.name }
   public var zone: String { description.zone }
   /// Whether new tasks may be placed on it.
-  public var takesTasks: Bool { availability == .active && health == .ready && description.runsContainers }
+  public var takesTasks: Bool { availability == .active && isUp }
+  /// Whether it can run a container, even if it is drained.
+  var isUp: Bool { health == .ready && description.runsContainers }
 }

@@ -34,9 +34,9 @@ extension Node {
   public func label(_ name: String) -> String? { assignedLabels?[name] ?? description.labels[name] }
 }
 
-extension State {
+extension NodeMap {
   mutating func change(_ change: LabelChange) -> Outcome {
-    guard let node = nodes[change.node] else { return .refused(reason: "there is no node \(change.node)") }
+    guard let node = self[change.node] else { return .refused(reason: "there is no node \(change.node)") }
     var labels = node.assignedLabels ?? []
     for name in change.remove where labels[name] == nil && node.description.labels[name] != nil {
       return .refused(reason: "label \(name) comes from tercetd.yaml on node \(node.name); remove it there")
@@ -50,13 +50,13 @@ extension State {
     }
     let assigned = labels.isEmpty ? nil : labels.sortedByName()
     guard assigned != node.assignedLabels else { return .unchanged }
-    nodes.update(node.name) { $0.assignedLabels = assigned }
+    update(node.name) { $0.assignedLabels = assigned }
     return .accepted
   }
 
   /// Only a label that a constraint can name is of use.
   private static func refusal(of label: Setting) -> String? {
-    guard max(label.name.utf8.count, label.value.utf8.count) <= LabelChange.maximumBytes else {
+    guard Swift.max(label.name.utf8.count, label.value.utf8.count) <= LabelChange.maximumBytes else {
       return "a label's name and value may have at most \(LabelChange.maximumBytes) bytes each"
     }
     let isPlain = label.name.unicodeScalars.allSatisfy {

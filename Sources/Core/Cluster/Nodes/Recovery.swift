@@ -27,7 +27,7 @@ extension State {
       managers.exclude(id)
     }
     if featureLevel >= .compensatesLostEntries { compensateLostEntries() }
-    abandonRunsAfterRecovery()
+    workloads.abandonRunsAfterRecovery()
     if featureLevel >= .countsRecoveries { recoveries &+= 1 }
     return .accepted
   }

@@ -4,7 +4,7 @@ import Raft
 
 extension State {
   /// A manager has reported another address than before.
-  mutating func follow(_ description: NodeDescription, from old: String, at index: Index) {
+  mutating func follow(_ description: NodeDescription, from old: String) {
     guard featureLevel >= .movesNodes, description.address != old else { return }
     // During a replacement two managers share the name. An address that differed before is a forwarded one.
     if managers.change == nil {
@@ -14,17 +14,17 @@ extension State {
         }
       }
     }
-    replaceTasks(on: description, thatName: old, at: index)
+    replaceTasks(on: description, thatName: old)
     // Postgres opens its sockets only at its start. A standby restarts by itself, and after a refusal the status
     // shows the pending restart.
     for (name, database) in databases where database.primary == description.name {
-      _ = change(database: name, .restart(nodes: [description.name]), at: index)
+      _ = change(database: name, .restart(nodes: [description.name]))
     }
   }
 
   /// Starts a rolling replacement of the services whose tasks on the node were given its former address. A new revision
   /// would run a finished task again, and continue a paused rollout.
-  private mutating func replaceTasks(on node: NodeDescription, thatName old: String, at index: Index) {
+  private mutating func replaceTasks(on node: NodeDescription, thatName old: String) {
     var former = node
     former.address = old
     for (name, service) in services where !isJob(name) && service.rollout?.isPaused != true {
@@ -33,11 +33,11 @@ extension State {
         guard task.node == node.name, let template = service.template(of: task.revision) else { return false }
         return template.filled(for: task, on: former) != template.filled(for: task, on: node)
       }
-      if isOutdated, !own.contains(where: \.isDone) { _ = restart(name, at: index) }
+      if isOutdated, !own.contains(where: \.isDone) { _ = workloads.restart(name) }
     }
   }
 
-  mutating func move(worker id: NodeID, to address: String, at index: Index) -> Outcome {
+  mutating func move(worker id: NodeID, to address: String) -> Outcome {
     guard let worker = access.workers[id] else {
       return .refused(reason: "there is no worker \(id.rawValue)")
     }
@@ -60,9 +60,7 @@ extension State {
     }
     access.workers.update(id) { $0.address = address }
     nodes.update(worker.name) { $0.description.address = address }
-    if let node = nodes[worker.name]?.description {
-      replaceTasks(on: node, thatName: worker.address, at: index)
-    }
+    if let node = nodes[worker.name]?.description { replaceTasks(on: node, thatName: worker.address) }
     return .accepted
   }
 }

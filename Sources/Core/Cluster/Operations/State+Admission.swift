@@ -53,7 +53,7 @@ extension State {
   ///   alone, whose data may be about to be replaced, and a drill also a drained node.
   public func obstacle(to intent: Intent, isScheduled: Bool = false) -> String? {
     guard let applicant = applicant(for: intent, isScheduled: isScheduled) else { return nil }
-    let steps = runningBatches.compactMap(\.step?.id)
+    let steps = batches.running.compactMap(\.step?.id)
     for other in operations
     where other.claims.contains(where: applicant.resources.contains)
       && !applicant.takesPrecedence(
@@ -86,8 +86,9 @@ extension State {
     case .volume(.backup(let name, .begin(let request))):
       return volumes[name].map { applicant(for: request, of: $0, isScheduled: isScheduled) }
     case .volume(.move(let name, let node)):
-      let group = pinGroup(of: name, on: departure(of: name, to: node))
-      return Applicant(kind: .volumeMove, resources: storageNames(of: group, on: nil).map { .volume($0) })
+      let group = pins.pinGroup(of: name, on: storage.departure(of: name, to: node))
+      return Applicant(
+        kind: .volumeMove, resources: pins.storageNames(of: group, on: nil).map { .volume($0) })
     case .volume(.accept(let source, _)): return Applicant(resources: [.volume(source)])
     // The remedies of last resort, and the steps and cancellations of operations.
     case .takeOver, .release, .forget, .recovery, .database, .backup, .volume, .rollout, .assign, .done,
@@ -121,20 +122,19 @@ extension State {
 
   private func applicant(for request: BackupRequest, of database: Database, isScheduled: Bool) -> Applicant {
     let name = database.specification.name
-    var applicant = Applicant(
-      kind: request.databaseKind, resources: [.backups(database: name)])
+    var applicant = Applicant(kind: request.databaseKind, resources: [.backups(database: name)])
     if request.isInPlace || isScheduled { applicant.resources.append(.database(name)) }
     applicant.add(
-      request, on: node(for: request, of: database), scheduledIn: isScheduled ? database.stack : nil)
-    if let source = source(of: request) { applicant.resources.append(.stack(source.stack)) }
+      request, on: backups.node(for: request, of: database), scheduledIn: isScheduled ? database.stack : nil)
+    if let source = backups.source(of: request) { applicant.resources.append(.stack(source.stack)) }
     return applicant
   }
 
   private func applicant(for request: BackupRequest, of volume: VolumeState, isScheduled: Bool) -> Applicant {
     var applicant = Applicant(kind: request.volumeKind, resources: [.volume(volume.specification.source)])
     applicant.add(
-      request, on: request.node ?? holder(of: volume), scheduledIn: isScheduled ? volume.stack : nil)
-    if request.isJoint, let database = database(of: volume) {
+      request, on: request.node ?? storage.holder(of: volume), scheduledIn: isScheduled ? volume.stack : nil)
+    if request.isJoint, let database = backups.database(of: volume) {
       let name = database.specification.name
       applicant.resources += [.backups(database: name), .database(name)]
       if let primary = database.primary, nodes[primary]?.health == .ready { applicant.nodes.append(primary) }

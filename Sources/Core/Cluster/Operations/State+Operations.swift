@@ -118,7 +118,7 @@ extension State {
       .volumeMove, "\(name)", since: move.id, "\(move.phase)",
       claims: move.storage.map { .volume($0.source) }, on: [move.from, move.to])
     (moving.deadline, moving.isIrreversible) = (deadline(of: move), move.isInstalled)
-    if move.stopsServices { addStop(of: users(of: move.storage.map(\.source)), to: &moving) }
+    if move.stopsServices { addStop(of: services.users(of: move.storage.map(\.source)), to: &moving) }
     return moving
   }
 
@@ -148,9 +148,10 @@ extension State {
     (running.deadline, running.isIrreversible) = (deadline(of: run, volume), run.phase == .opening)
     if volume.isBeingReplaced {
       running.claims.append(.stack(volume.stack))
-      addStop(of: services.keys.filter { $0.stack == volume.stack } + users(of: [source]), to: &running)
+      addStop(
+        of: services.keys.filter { $0.stack == volume.stack } + services.users(of: [source]), to: &running)
     } else if run.phase.keepsServicesStopped {
-      addStop(of: users(of: [source], writing: true), to: &running)
+      addStop(of: services.users(of: [source], writing: true), to: &running)
     }
     return running
   }

@@ -5,11 +5,7 @@ import WireFormat
 
 extension State {
   /// The nodes to which the service's stopped tasks may return even if they are drained; empty if none is stopped.
-  public func returnNodes(of name: ServiceName) -> [String] {
-    guard let vacated = vacatedNodes[name] else { return [] }
-    // A move or a restore may have taken its data to another node.
-    return pinnedNode(of: name, revision: services[name]?.admitted?.revision).map { [$0] } ?? vacated.nodes
-  }
+  public func returnNodes(of name: ServiceName) -> [String] { vacatedNodes.returnNodes(of: name, pins) }
 
   public func servicesReturning(to node: String) -> [ServiceName] {
     vacatedNodes.keys.filter { returnNodes(of: $0).contains(node) }
@@ -17,7 +13,7 @@ extension State {
 
   /// Whether a new task of the service may be placed on the node.
   public func takesTask(of name: ServiceName, on node: String) -> Bool {
-    guard let host = nodes[node], host.health == .ready, host.description.runsContainers else { return false }
+    guard let host = nodes[node], host.isUp else { return false }
     return host.availability == .active || returnNodes(of: name).contains(node)
   }
 
@@ -60,6 +56,16 @@ extension State {
         vacatedNodes[name] = nil
       }
     }
+  }
+}
+
+extension SortedMap<ServiceName, Vacancies> {
+  func returnNodes(of name: ServiceName, _ pins: @autoclosure () -> any VolumePins) -> [String] {
+    guard let vacated = self[name] else { return [] }
+    // A move or a restore may have taken its data to another node.
+    let pins = pins()
+    return pins.pinnedNode(of: name, revision: pins.services[name]?.admitted?.revision).map { [$0] }
+      ?? vacated.nodes
   }
 }
 

@@ -25,12 +25,10 @@ public struct RoutedHost: Hashable, Sendable {
   }
 }
 
-extension PlanningState {
-  /// Sorted by host.
-  public var routedHosts: [RoutedHost] { routedHosts(ofStack: nil) }
+extension CertificateMap {
 
-  /// Those of one stack, or of all.
-  public func routedHosts(ofStack stack: String?) -> [RoutedHost] {
+  /// Those of one stack, or of all; sorted.
+  public func routedHosts(of services: ServiceMap, inStack stack: String? = nil) -> [RoutedHost] {
     var hosts = SortedMap<String, RoutedHost>()
     for (name, service) in services where name.stack == stack ?? name.stack {
       for route in service.specification.routes {
@@ -45,11 +43,11 @@ extension PlanningState {
       }
     }
     guard !hosts.isEmpty else { return [] }
-    let declared = declaredCertificates
+    let declared = self.declared
     hosts.updateAll { host in
       if !host.settings.pair.isEmpty {
         host.source = .secrets(host.settings.pairSecrets)
-      } else if certificates[host.certificateName]?.isForRoute == true {
+      } else if self[host.certificateName]?.isForRoute == true {
         host.source = .certificate(host.certificateName)
       } else {
         host.source = .certificate(declared.best(for: host)?.name ?? host.certificateName)
@@ -59,26 +57,23 @@ extension PlanningState {
   }
 
   /// Nil until the leader has made a new certificate's first keys.
-  public func pair(from source: RoutedHost.Source) -> CertificatePair? {
-    if case .certificate(let name) = source, let pair = certificates[name]?.pair { return pair }
-    let contents = files(of: source).compactMap { content(of: $0) }
+  public func pair(from source: RoutedHost.Source, in secrets: SecretMap) -> CertificatePair? {
+    if case .certificate(let name) = source, let pair = self[name]?.pair { return pair }
+    let contents = files(of: source).compactMap { secrets.content(of: $0) }
     return contents.count == 2 ? CertificatePair(chain: contents[0], key: contents[1]) : nil
   }
 
   /// `Report.routes` has it once the node serves the host's present routes with its present certificate.
-  public func digest(of host: RoutedHost) -> UInt64? {
-    pair(from: host.source).map { RoutedHost.digest(of: host.routes, chain: $0.chain.bytes) }
+  public func digest(of host: RoutedHost, in secrets: SecretMap) -> UInt64? {
+    pair(from: host.source, in: secrets).map { RoutedHost.digest(of: host.routes, chain: $0.chain.bytes) }
   }
 
   func files(of source: RoutedHost.Source) -> [SecretID] {
     switch source {
     case .secrets(let ids): ids
-    case .certificate(let name): certificates[name]?.files ?? []
+    case .certificate(let name): self[name]?.files ?? []
     }
   }
-
-  /// Those from `x-certificates`.
-  var declaredCertificates: [CertificateState] { certificates.values.filter { !$0.isForRoute } }
 }
 
 extension [CertificateState] {

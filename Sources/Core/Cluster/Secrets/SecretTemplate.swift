@@ -59,13 +59,13 @@ extension SecretContent {
   }
 }
 
-extension State {
+extension SecretMap {
   /// Checks the service's templates for an imaginary task, so that no task gets a file with an action left in it.
   func checkTemplates(of service: Service) throws(SecretRefusal) {
     guard let mounts = service.template.secrets, mounts.contains(where: \.isTemplate) else { return }
     // A certificate's files have no content until it is issued.
     let files = mounts.map {
-      SecretFileContent(mount: $0, content: secrets[$0.id]?.content(of: $0.version) ?? SecretContent([]))
+      SecretFileContent(mount: $0, content: self[$0.id]?.content(of: $0.version) ?? SecretContent([]))
     }
     let values = SecretTemplate(
       placeholders: .sample(image: service.template.image, serviceLabels: service.labels),
@@ -73,21 +73,6 @@ extension State {
     for file in files where file.mount.isTemplate {
       guard let error = file.content.templateError ?? values.error(in: file.content) else { continue }
       throw SecretRefusal("service \(service.name): \(file.mount.id): \(error)")
-    }
-  }
-
-  /// The same for the services that are about to get a secret's new version.
-  func checkTemplates(using secret: SecretDefinition, besides stack: String?) throws(SecretRefusal) {
-    let isForTercet =
-      volumes(using: secret.id).contains { volumes[$0]?.stack != stack }
-      || certificates.values.contains {
-        $0.stack != stack && $0.specification.usedSecrets.contains(secret.id)
-      }
-    if secret.isTemplate, isForTercet { throw .template(secret.id) }
-    for name in services(using: secret.id) where name.stack != stack {
-      guard var service = services[name]?.specification else { continue }
-      service.template.setVersion(secret.version, of: secret.id)
-      try checkTemplates(of: service)
     }
   }
 }

@@ -17,7 +17,7 @@ extension State {
     let hosts = tasks(of: name).map(\.node)
     func rank(_ node: Node) -> (Int, Int, Int, String) {
       (
-        node.takesTasks ? 0 : 1, previousNode(of: name, slot: 1) == node.name ? 0 : 1,
+        node.takesTasks ? 0 : 1, pins.previousNode(of: name, slot: 1) == node.name ? 0 : 1,
         hosts.contains(node.name) ? 0 : 1, node.name
       )
     }
@@ -30,9 +30,11 @@ extension State {
     guard let constraints = services[name]?.specification.placement.constraints else {
       return "there is no service \(name)"
     }
-    if let pinned = pinnedNode(of: name), pinned != node { return "the data of \(name) is on node \(pinned)" }
-    if let reason = volumeHold(on: name) { return reason }
-    if services[name].map({ mountsStaleCopy($0.specification.template, on: node) }) == true {
+    if let pinned = pins.pinnedNode(of: name), pinned != node {
+      return "the data of \(name) is on node \(pinned)"
+    }
+    if let reason = storage.volumeHold(on: name) { return reason }
+    if services[name].map({ storage.mountsStaleCopy($0.specification.template, on: node) }) == true {
       return "node \(node) has not set its old data aside yet"
     }
     if let reason = oneOffRefusal(on: node) { return reason }
@@ -45,11 +47,11 @@ extension State {
     guard let node = nodes[name] else { return "there is no node \(name)" }
     guard node.description.runsContainers else { return "node \(name) runs no containers" }
     guard node.health == .ready else { return "node \(name) is lost" }
-    return addressShortage(on: name, adding: 1).map { "node \(name) \($0)" }
+    return network?.addressShortage(on: name, adding: 1).map { "node \(name) \($0)" }
   }
 
-  mutating func change(_ change: OneOffChange, at index: Index) -> Outcome {
-    let id = TaskID(placedAt: index, recoveries: recoveries, ordinal: 0)
+  mutating func change(_ change: OneOffChange) -> Outcome {
+    let id = log.taskID(0)
     switch change {
     case .run(let name, let node):
       if let reason = oneOffRefusal(of: name, on: node) { return .refused(reason: reason) }
@@ -57,8 +59,7 @@ extension State {
       let task = Task(id: id, service: name, slot: 0, node: node, revision: revision, attempt: 0)
       oneOffs[id] = task
       attach(task, to: services[name]?.specification.template.networks(inStack: name.stack) ?? [])
-      // The service's first task must find the data that the command writes.
-      volumeRecords.update(name) { if $0.slots.isEmpty { $0.slots[1] = node } }
+      storage.recordCommand(of: name, on: node)
     case .attach(let node, let networks):
       guard network?.isActive == true else { return .refused(reason: "the cluster network is not active") }
       guard let first = networks.first else { return .refused(reason: "no network was named") }
@@ -77,7 +78,7 @@ extension State {
 
   /// The stack that the network is named after, or else the only one that uses it.
   private func owner(ofNetwork network: String) -> String? {
-    let names = Set(services(onNetwork: network).map(\.stack)).sorted()
+    let names = Set(services.onNetwork(network).map(\.stack)).sorted()
     return names.last { network.hasPrefix($0 + "_") } ?? (names.count == 1 ? names[0] : nil)
   }
 }

@@ -1,5 +1,3 @@
-import Raft
-
 // MARK: Rollback and restart by an operator
 
 extension ServiceState {
@@ -23,34 +21,23 @@ extension State {
     guard let target = service.rollbackTarget, let template = service.template(of: target) else {
       return .refused(reason: "\(name) has no earlier version to roll back to; deploy the one that you want")
     }
-    if let holder = holder(ofPortsOf: target, of: name) {
+    if let holder = ports.holder(ofPortsOf: target, of: name) {
       return .refused(reason: "\(name) cannot roll back: \(holder)")
     }
     // As in Docker, a second rollback undoes the first; but never to a version that did not finish rolling out.
     let hasFinished = service.wait == nil && service.rollout?.phase ?? .completed == .completed
     service.rollbackRevision = hasFinished ? service.revision : nil
-    service.rollout = Rollout(
-      from: service.revision, to: target, phase: .rollingBack(.requested))
+    service.rollout = Rollout(from: service.revision, to: target, phase: .rollingBack(.requested))
     (service.previousRevision, service.gate) = (target, .open)
     service.restore(target, template)
     if service.wait.take() != nil { jobs.update(name) { $0.withdrawDeploy(returningTo: target) } }
     services[name] = service
-    retireUnusedCertificates()
+    tls.retireUnusedCertificates()
     for (other, state) in services
     where other.stack == name.stack && state.wait?.services.contains(name.service) == true {
       // One without an earlier version goes on waiting.
       _ = rollBack(other)
     }
-    return .accepted
-  }
-
-  /// Replaces every task under the update policy, with the same template and image.
-  mutating func restart(_ name: ServiceName, at index: Index) -> Outcome {
-    guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
-    guard !isJob(name) else {
-      return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
-    }
-    services.update(name) { $0.begin($0.specification.template, at: index) }
     return .accepted
   }
 }

@@ -6,16 +6,18 @@ extension State {
   /// Updates the stack's services and databases to match the file. A service whose template changed gets a
   /// new revision and a rollout. A service that is no longer in the file is removed with its tasks. A
   /// database that is no longer in the file stays, to protect its data.
-  mutating func deploy(_ stack: Stack, at index: Index) -> Outcome {
-    guard var stack = assigningPorts(in: assigningDatabasePorts(in: stack)) else {
+  mutating func deploy(_ stack: Stack) -> Outcome {
+    guard var stack = ports.assigningPorts(in: ports.assigningDatabasePorts(in: stack)) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
     if featureLevel >= .balancesUDP, network?.isActive != true { stack = stack.withUDPOnHosts }
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
     if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
-    if let reason = ingressRefusal(of: stack) { return .refused(reason: reason) }
-    if let reason = volumeRefusal(of: stack) { return .refused(reason: reason) }
-    let changesVolumes = declareVolumes(of: stack)
+    if let reason = ingresses.refusal(of: stack, nodes: nodes, range: network?.range) {
+      return .refused(reason: reason)
+    }
+    if let reason = volumes.refusal(of: stack) { return .refused(reason: reason) }
+    let changesVolumes = storage.declareVolumes(of: stack)
     let logins = registryLogins
     stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers, jobs)
@@ -25,17 +27,18 @@ extension State {
     }
     let desired = Set(stack.services.map(\.name))
     let gone = services.keys.filter { $0.stack == stack.name && !desired.contains($0.service) }
-    for name in gone where updatedService(of: name) == nil { removeService(name) }
+    for name in gone where services.updatedService(of: name) == nil { workloads.removeService(name) }
     for service in stack.services {
-      deploy(service, as: ServiceName(stack: stack.name, service: service.name), at: index)
+      workloads.deploy(service, as: ServiceName(stack: stack.name, service: service.name))
     }
-    holdDependents(among: desired, of: stack.name, after: before.0)
+    workloads.holdDependents(among: desired, of: stack.name, after: before.0)
     for specification in stack.databases {
-      deploy(specification, of: stack.name, at: index)
+      let epoch = (removedDatabases[specification.name]?.epoch ?? 0) + 1
+      databases.deploy(specification, of: stack.name, firstEpoch: epoch, in: log)
     }
     purgers[stack.name] = stack.purger
     allocateAddresses()
-    if deployIngress(of: stack) { return .accepted }
+    if ingresses.deploy(stack, at: featureLevel) { return .accepted }
     guard registryLogins == logins, !changesVolumes else { return .accepted }
     return (services, databases, stacks, purgers, jobs) == before ? .unchanged : .accepted
   }
@@ -52,95 +55,21 @@ extension State {
         return "service \(service.name): replicas must be from 0 to \(Service.maximumReplicas), not \(count)"
       }
       if let reason = service.rangeError { return reason }
-      if let reason = updateCommandRefusal(of: service, in: stack) { return reason }
+      if let reason = workloads.updateCommandRefusal(of: service, in: stack) { return reason }
       if let reason = placeholderRefusal(of: service) { return reason }
-      if let reason = volumeNameRefusal(of: service, inStack: stack.name) { return reason }
-      if let reason = portConflict(of: service, in: stack) { return reason }
+      if featureLevel >= .recordsStackVolumes, let reason = service.volumeNameRefusal(inStack: stack.name) {
+        return reason
+      }
+      if let reason = ports.conflict(of: service, in: stack) { return reason }
     }
     if isWhole, let reason = stack.jobRefusal { return reason }
     for specification in stack.databases {
-      if let reason = refusal(of: specification, of: stack.name) { return reason }
-    }
-    return databaseConflict(in: stack) ?? networkRefusal(of: stack) ?? nameRefusal(of: stack)
-  }
-
-  /// A published port belongs to one service in the cluster, unless all have it as a host port.
-  private func portConflict(of service: Service, in stack: Stack) -> String? {
-    func conflict(_ port: Port, _ other: TaskTemplate) -> Bool {
-      other.ports.contains { conflicts(port, with: $0) }
-    }
-    var published: [(number: Int, transport: Port.Transport)] = []
-    for port in service.template.ports {
-      if port.transport == .tcp, let holder = holder(ofPort: port.published, in: stack) {
-        return "port \(port.published) of \(stack.name)/\(service.name) is used by \(holder)"
-      }
-      if published.contains(where: { $0 == (port.published, port.transport) }) {
-        return "port \(port.published) is published twice by \(stack.name)/\(service.name)"
-      }
-      published.append((port.published, port.transport))
-      let here = stack.services.first { $0.name != service.name && conflict(port, $0.template) }
-      let elsewhere = services.first {
-        $0.0.stack != stack.name && conflict(port, $0.1.specification.template)
-      }
-      if let holder = here.map({ "\(stack.name)/\($0.name)" }) ?? elsewhere?.0.description {
-        return "port \(port.published) of \(stack.name)/\(service.name) is published by \(holder)"
-      }
-    }
-    return nil
-  }
-
-  /// Describes a conflict over a port that an earlier revision of a service published and that is now taken;
-  /// nil if there is none.
-  public func holder(ofPortsOf revision: UInt64, of name: ServiceName) -> String? {
-    for port in services[name]?.template(of: revision)?.ports ?? [] {
-      if port.isNeededByRoutes,
-        let other = services.first(where: { $0.0 != name && !$0.1.specification.routes.isEmpty })
+      if let reason = databases.refusal(of: specification, of: stack.name, beside: services, at: featureLevel)
       {
-        return "port \(port.published) is used by the routes of \(other.0)"
-      }
-      let service = services.first { other, service in
-        other != name && service.specification.template.ports.contains { conflicts(port, with: $0) }
-      }
-      let database = databases.values.first {
-        port.transport == .tcp && $0.specification.port == port.published
-      }
-      if let holder = service?.0.description ?? database.map({ "database \($0.specification.name)" }) {
-        return "port \(port.published) is used by \(holder)"
+        return reason
       }
     }
-    return nil
-  }
-
-  /// The managers or the database that listen on a port. A single failed bind would block every change to the
-  /// load balancer.
-  private func holder(ofPort port: Int, in stack: Stack) -> String? {
-    if Self.managerPorts.contains(port) { return "the managers" }
-    let all = stack.databases + databases.values.map(\.specification)
-    return all.first { $0.port == port }.map { "database \($0.name)" }
-  }
-
-  /// The service that publishes a port and is no part of the stack.
-  func publisher(ofPort port: Int, besides stack: String) -> ServiceName? {
-    services.first { name, service in
-      name.stack != stack
-        && service.specification.template.ports.contains { $0.published == port && $0.transport == .tcp }
-    }?.0
-  }
-
-  mutating func deploy(_ service: Service, as name: ServiceName, at index: Index) {
-    let former = services[name]
-    defer { deployUpdateCommands(of: name, after: former, at: index) }
-    guard var state = former else {
-      services[name] = ServiceState(specification: service, revision: index)
-      return
-    }
-    let isRetry = featureLevel >= .retriesRollouts && state.rollout?.isPaused == true
-    let changed =
-      isRetry || state.specification.template != service.template
-      || service.routes.changesPorts(of: state.specification.routes)
-    state.specification = service
-    if changed { state.begin(service.template, at: index) } else { state.recordRoutes() }
-    services[name] = state
+    return stack.databaseConflict ?? networkRefusal(of: stack) ?? nameRefusal(of: stack)
   }
 
   mutating func remove(stack: String) -> Outcome {
@@ -151,13 +80,13 @@ extension State {
           "stack \(stack) holds the database \(database.specification.name); Tercet does not delete data. "
           + "Run `tercet db remove \(database.specification.name)` first")
     }
-    if let reason = refusal(ofReplacingVolumesOf: stack, by: []) { return .refused(reason: reason) }
-    if let reason = removeCertificates(of: stack) { return .refused(reason: reason) }
+    if let reason = volumes.refusal(ofReplacingVolumesOf: stack, by: []) { return .refused(reason: reason) }
+    if let reason = tls.removeCertificates(of: stack) { return .refused(reason: reason) }
     certificates.removeAll { $1.stack == stack }
-    removeVolumes(ofStack: stack)
+    storage.removeVolumes(ofStack: stack)
     heldStacks.removeAll { $0 == stack }
     holdOwners[stack] = nil
-    for name in services.keys where name.stack == stack { removeService(name) }
+    for name in services.keys where name.stack == stack { workloads.removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
     ingresses[stack] = nil
@@ -165,31 +94,6 @@ extension State {
     registryLogins[stack] = nil
     allocateAddresses()
     return .accepted
-  }
-
-  mutating func removeService(_ name: ServiceName) {
-    for job in UpdateCommands.Stage.allCases.map({ $0.job(of: name) }) where updatedService(of: job) != nil {
-      removeService(job)
-    }
-    services[name] = nil
-    tasks.removeAll { $1.service == name }
-  }
-
-  mutating func scale(_ name: ServiceName, to replicas: Int) -> Outcome {
-    guard let service = services[name] else { return .refused(reason: "there is no service \(name)") }
-    guard (0...Service.maximumReplicas).contains(replicas) else {
-      return .refused(reason: "replicas must be from 0 to \(Service.maximumReplicas), not \(replicas)")
-    }
-    guard service.specification.job == nil else {
-      return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
-    }
-    switch service.specification.mode {
-    case .global: return .refused(reason: "\(name) is global: it runs once on every node that fits")
-    case .replicated(replicas): return .unchanged
-    case .replicated:
-      services.update(name) { $0.specification.mode = .replicated(replicas) }
-      return .accepted
-    }
   }
 }
 
@@ -270,13 +174,12 @@ extension ServiceState {
 extension State {
   /// Replaces tasks atomically. A decision based on an outdated state is refused, and the controller decides
   /// again.
-  mutating func assign(remove: [TaskID], add: [Assignment], at index: Index) -> Outcome {
+  mutating func assign(remove: [TaskID], add: [Assignment]) -> Outcome {
     guard remove.allSatisfy({ tasks.has($0) }) else {
       return .refused(reason: "a task to be removed is gone already")
     }
     for assignment in add {
-      guard let service = services[assignment.service], service.keeps(assignment.revision)
-      else {
+      guard let service = services[assignment.service], service.keeps(assignment.revision) else {
         return .refused(reason: "\(assignment.service) has no revision \(assignment.revision) any more")
       }
       guard service.gate == .open || assignment.revision != service.revision else {
@@ -285,11 +188,12 @@ extension State {
       guard takesTask(of: assignment.service, on: assignment.node) else {
         return .refused(reason: "node \(assignment.node) takes no tasks")
       }
-      if let reason = pinConflict(of: assignment) { return .refused(reason: reason) }
-      if let reason = volumeStop(of: assignment.service) {
+      if let reason = pins.pinConflict(of: assignment) { return .refused(reason: reason) }
+      if let reason = storage.volumeStop(of: assignment.service) {
         return .refused(reason: "\(assignment.service) cannot start: \(reason)")
       }
-      if let shortage = addressShortage(on: assignment.node, adding: add.count { $0.node == assignment.node })
+      if let shortage = network?.addressShortage(
+        on: assignment.node, adding: add.count { $0.node == assignment.node })
       {
         return .refused(reason: "node \(assignment.node) \(shortage)")
       }
@@ -297,34 +201,15 @@ extension State {
     let removed = remove.compactMap { tasks[$0] }
     for task in remove { tasks[task] = nil }
     for (ordinal, assignment) in add.enumerated() {
-      let id = TaskID(placedAt: index, recoveries: recoveries, ordinal: ordinal)
+      let id = log.taskID(ordinal)
       tasks[id] = Task(
         id: id, service: assignment.service, slot: assignment.slot, node: assignment.node,
         revision: assignment.revision, attempt: assignment.attempt)
       attach(id)
     }
     recordVacancies(removed: removed, added: add)
-    forgetUnusedRevisions()
+    workloads.forgetUnusedRevisions(oneOffs: oneOffs)
     return .accepted
-  }
-
-  mutating func finish(_ done: [TaskID], hasFailed: Bool) -> Outcome {
-    guard done.allSatisfy({ tasks.has($0) }) else {
-      return .refused(reason: "a task that is done is gone already")
-    }
-    let unfinished = done.filter { tasks[$0]?.isDone == false }
-    for task in unfinished { tasks.update(task) { ($0.isDone, $0.hasFailed) = (true, hasFailed) } }
-    return unfinished.isEmpty ? .unchanged : .accepted
-  }
-
-  private mutating func forgetUnusedRevisions() {
-    for (name, service) in services where service.revisions.count > 2 {
-      let used = (tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision)
-      let named = [service.revision, service.previousRevision, service.rollbackRevision]
-      let unused = service.revisions.map(\.number).filter { !named.contains($0) && !used.contains($0) }
-      guard !unused.isEmpty else { continue }
-      services.update(name) { service in service.revisions.removeAll { unused.contains($0.number) } }
-    }
   }
 
   mutating func advance(_ name: ServiceName, revision: UInt64, _ event: RolloutEvent) -> Outcome {
@@ -347,7 +232,8 @@ extension State {
       guard let template = service.template(of: rollout.from) else {
         return .refused(reason: "\(name) has no revision to roll back to")
       }
-      if featureLevel >= .checksPortsOnRollback, let holder = holder(ofPortsOf: rollout.from, of: name) {
+      if featureLevel >= .checksPortsOnRollback, let holder = ports.holder(ofPortsOf: rollout.from, of: name)
+      {
         return .refused(reason: holder)
       }
       service.restore(rollout.from, template)
@@ -357,7 +243,7 @@ extension State {
     }
     service.rollout = rollout
     services[name] = service
-    if case .rollBack = event { retireUnusedCertificates() }
+    if case .rollBack = event { tls.retireUnusedCertificates() }
     return .accepted
   }
 }

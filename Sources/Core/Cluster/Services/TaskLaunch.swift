@@ -48,14 +48,14 @@ extension State {
     if task.isOneOff { template = template.withoutTraffic }
     // An update command gets its service's values for placeholders, and so its volumes.
     var subject = task
-    subject.service = updatedService(of: task.service) ?? task.service
+    subject.service = services.updatedService(of: task.service) ?? task.service
     let labels = services[subject.service]?.specification.labels ?? []
     var launch = TaskLaunch(
       task: task, template: template.filled(for: subject, on: node, serviceLabels: labels),
       networks: template.networks(inStack: task.service.stack), cluster: cluster,
-      network: interface(of: task.id))
+      network: network?.interface(of: task.id))
     launch.template.environment = environment(launch.template.environment, of: task)
-    launch.secrets = secretFiles(of: template)
+    launch.secrets = secrets.files(of: template)
     if launch.secrets.contains(where: \.mount.isTemplate) {
       let values = SecretTemplate(
         placeholders: TemplateContext(task: task, node: node, image: template.image, serviceLabels: labels),
@@ -64,12 +64,32 @@ extension State {
         launch.secrets[place].content = values.render(file.content)
       }
     }
-    launch.volumes = proofs(for: launch.template, on: task.node)
+    launch.volumes = storage.proofs(for: launch.template, on: task.node)
     launch.login = login(forImage: template.image, ofStack: task.service.stack)
     launch.startsOnce = !task.isOneOff && startsOnce(task.service)
-    let trigger = run(of: task)?.trigger
+    let trigger = workloads.run(of: task)?.trigger
     launch.isBackground = trigger == .schedule || trigger == .outage
     return launch
+  }
+
+  /// A task's environment. A job on events also learns its run's trigger and the present holder of the ingress.
+  public func environment(_ own: [Setting], of task: Task) -> [Setting] {
+    guard let job = services[task.service]?.specification.job, job.hasEvents else { return own }
+    var added = SortedMap<String, String>()
+    added["TERCET_JOB_TRIGGER"] = workloads.run(of: task).map { "\($0.trigger)" }
+    if let ingress = ingresses[task.service.stack], let holder = ingress.holder, let node = nodes[holder] {
+      added["TERCET_INGRESS_NODE"] = node.name
+      added["TERCET_INGRESS_ZONE"] = node.zone
+      added["TERCET_INGRESS_NODE_ADDRESS"] = node.description.address
+      added["TERCET_INGRESS_ADDRESSES"] = ingress.specification.addresses.joined(separator: " ")
+      added["TERCET_INGRESS_GENERATION"] = String(ingress.generation)
+      for label in node.labels {
+        let name = label.name.uppercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" }
+        added["TERCET_INGRESS_LABEL_" + String(name)] = label.value
+      }
+    }
+    let settings: [Setting] = added.map { Setting($0.0, $0.1) }
+    return (own.filter { !added.has($0.name) } + settings).sortedByName()
   }
 }
 

@@ -37,8 +37,8 @@ extension SettingsChange: WireRecord {
 }
 
 extension State {
-  mutating func change(_ change: SettingsChange, at index: Index) -> Outcome {
+  mutating func change(_ change: SettingsChange) -> Outcome {
     if case .initialize = change, featureLevel > .first { return .unchanged }
-    return settings.apply(change, at: index)
+    return settings.apply(change, at: appliedIndex)
   }
 }

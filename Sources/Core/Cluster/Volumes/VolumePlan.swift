@@ -1,5 +1,3 @@
-import Raft
-
 /// All work of one node on volumes. The driver starts missing steps and ends unlisted ones.
 public struct VolumePlan: Hashable, Sendable {
   public var steps: [VolumeStep] = []
@@ -132,29 +130,60 @@ extension ResourceID {
 // MARK: A node's plan
 
 extension State {
+  public func volumePlan(on node: String) -> VolumePlan {
+    storage.plan(on: node, job: job(for:_:), image: imageRequest(of:))
+  }
+
+  private func job(for run: BackupRun, _ volume: VolumeState) -> VolumeJob {
+    var job = VolumeJob(
+      stack: volume.stack,
+      run: volume.backups.work(for: run, of: secrets.effectiveSpecification(of: volume), in: self))
+    job.service = storage.commandService(of: volume)
+    job.restorePoint = run.restorePoint
+    job.lastLabel = volume.backups.lastGoodBackup?.label
+    guard run.request.kind == .drill, let name = job.service, let revision = services[name]?.revision
+    else { return job }
+    // The entry that began the run placed no task, so the ID is free.
+    let id = TaskID(placedAt: run.id, recoveries: recoveries, ordinal: 0)
+    job.check = launch(
+      of: Task(id: id, service: name, slot: 0, node: run.node, revision: revision, attempt: 0),
+      cluster: cluster)
+    job.check?.networks = ["none"]
+    job.check?.volumes = []
+    job.check?.template.mounts.removeAll { $0.kind != .temporary && $0.source != volume.specification.source }
+    return job
+  }
+}
+
+extension Storage {
   /// Whether any node has had work on volumes, or may get some.
   public var hasVolumeData: Bool {
     !volumes.isEmpty || !volumeMoves.isEmpty || !staleCopies.isEmpty || !localVolumes.isEmpty
   }
 
-  public func volumePlan(on node: String) -> VolumePlan {
+  /// - Parameters:
+  ///   - job: describes a run to the driver.
+  ///   - image: a service's present image.
+  fileprivate func plan(
+    on node: String, job: (BackupRun, VolumeState) -> VolumeJob, image: (ServiceName) -> ImageRequest?
+  ) -> VolumePlan {
     var plan = VolumePlan()
     plan.watched = watchedProofs(on: node)
     for volume in volumes.values {
       guard let run = volume.backups.run, run.node == node else { continue }
       plan.tokens.append(run.token)
-      if let step = step(of: run, volume) { plan.steps.append(step) }
+      if let step = step(of: run, volume, job: job) { plan.steps.append(step) }
     }
     for (name, move) in volumeMoves where move.isTransferring && [move.from, move.to].contains(node) {
       plan.tokens.append(move.token)
-      if let step = step(of: move, name, on: node) { plan.steps.append(step) }
+      if let step = step(of: move, name, on: node, image: image) { plan.steps.append(step) }
     }
     for copy in staleCopies.values where copy.node == node {
       let names = copy.storage.map(\.source)
       var step = VolumeStep(
         id: copy.stepID, token: copy.token, subject: "the old data of \(names.joined(separator: ", "))",
         storage: copy.storage, work: .setAside)
-      step.awaitedServices = users(of: names)
+      step.awaitedServices = services.users(of: names)
       plan.steps.append(step)
     }
     return plan
@@ -172,19 +201,21 @@ extension State {
     }
   }
 
-  private func step(of run: BackupRun, _ volume: VolumeState) -> VolumeStep? {
+  private func step(of run: BackupRun, _ volume: VolumeState, job: (BackupRun, VolumeState) -> VolumeJob)
+    -> VolumeStep?
+  {
     let work: VolumeStep.Work
     switch (run.request.kind, run.phase) {
     case (_, .waiting), (_, .marking), (_, .staged), (_, .stopping), (_, .lastMarking): return nil
     case (.backup, .working):
-      work = .backUp(job(for: run, volume), volume.specification.procedure.stops ? .first : .whole)
-    case (_, .lastPass): work = .backUp(job(for: run, volume), .last)
-    case (_, .finishing): work = .backUp(job(for: run, volume), .finish)
-    case (_, .working): work = .restore(job(for: run, volume))
+      work = .backUp(job(run, volume), volume.specification.procedure.stops ? .first : .whole)
+    case (_, .lastPass): work = .backUp(job(run, volume), .last)
+    case (_, .finishing): work = .backUp(job(run, volume), .finish)
+    case (_, .working): work = .restore(job(run, volume))
     case (_, .opening): work = .install
     }
     var step = VolumeStep(
-      id: run.stepID, token: run.token, subject: "volume \(volume.name)", storage: [storage(of: volume)],
+      id: run.stepID, token: run.token, subject: "volume \(volume.name)", storage: [mount(of: volume)],
       work: work)
     let source = volume.specification.source
     if run.phase == .opening {
@@ -195,10 +226,10 @@ extension State {
     if run.phase == .working, run.request.isInPlace, run.request.node != nil,
       localVolumes[source]?.home(on: run.node) == nil
     {
-      step.boundPaths = boundPaths(of: users(of: [source], writing: true))
+      step.boundPaths = boundPaths(of: services.users(of: [source], writing: true))
     }
     if run.phase == .lastPass || run.phase == .opening {
-      step.awaitedServices = users(of: [source], writing: run.phase == .lastPass)
+      step.awaitedServices = services.users(of: [source], writing: run.phase == .lastPass)
     }
     return step
   }
@@ -207,7 +238,7 @@ extension State {
   private func boundPaths(of group: [ServiceName]) -> [String] {
     let mounts = group.compactMap { services[$0] }.flatMap(\.liveTemplates).flatMap(\.mounts)
     let written = mounts.filter { !$0.isReadOnly && $0.isLocalStorage }.map(\.storageName)
-    let brought = (written + storageNames(of: group, on: nil)).map { $0 + "/" }
+    let brought = (written + pins.storageNames(of: group, on: nil)).map { $0 + "/" }
     let paths = mounts.filter { $0.kind == .bind && !$0.isEngineSocket }.map(\.storageName).filter { path in
       !path.utf8.contains(UInt8(ascii: "{"))
         && !brought.contains { (path + "/").hasPrefix($0) || $0.hasPrefix(path + "/") }
@@ -215,27 +246,9 @@ extension State {
     return Set(paths).sorted()
   }
 
-  private func job(for run: BackupRun, _ volume: VolumeState) -> VolumeJob {
-    var job = VolumeJob(
-      stack: volume.stack,
-      run: volume.backups.work(for: run, of: effectiveSpecification(of: volume), in: self))
-    job.service = commandService(of: volume)
-    job.restorePoint = run.restorePoint
-    job.lastLabel = volume.backups.lastGoodBackup?.label
-    guard run.request.kind == .drill, let name = job.service, let revision = services[name]?.revision
-    else { return job }
-    // The entry that began the run placed no task, so the ID is free.
-    let id = TaskID(placedAt: run.id, recoveries: recoveries, ordinal: 0)
-    job.check = launch(
-      of: Task(id: id, service: name, slot: 0, node: run.node, revision: revision, attempt: 0),
-      cluster: cluster)
-    job.check?.networks = ["none"]
-    job.check?.volumes = []
-    job.check?.template.mounts.removeAll { $0.kind != .temporary && $0.source != volume.specification.source }
-    return job
-  }
-
-  private func step(of move: VolumeMove, _ name: ServiceName, on node: String) -> VolumeStep? {
+  private func step(
+    of move: VolumeMove, _ name: ServiceName, on node: String, image: (ServiceName) -> ImageRequest?
+  ) -> VolumeStep? {
     var step = VolumeStep(
       id: move.stepID, token: move.token, subject: "the move of \(name)", storage: move.storage,
       work: .install)
@@ -246,11 +259,7 @@ extension State {
     switch (move.phase, node == move.to) {
     case (.installing, true): step.proofs.removeAll { !$0.isHome }
     case (_, true):
-      let images = move.services.compactMap { name in
-        (services[name]?.specification.template).map {
-          ImageRequest($0.image, pin: $0.imagePin, login: login(forImage: $0.image, ofStack: name.stack))
-        }
-      }
+      let images = move.services.compactMap(image)
       step.proofs.removeAll(where: \.isHome)
       step.boundPaths = boundPaths(of: move.services)
       (step.id, step.work) = (move.receiverStepID, .receive(from: move.from, images: images))
@@ -259,7 +268,7 @@ extension State {
       step.work = .send(to: move.to, isLast: move.phase == .stopping)
     case (_, false): return nil
     }
-    if move.stopsServices { step.awaitedServices = users(of: move.storage.map(\.source)) }
+    if move.stopsServices { step.awaitedServices = services.users(of: move.storage.map(\.source)) }
     return step
   }
 }

@@ -31,10 +31,10 @@ public struct WorkerProjection: Sendable {
     for (name, database) in state.databases { shared.databases[name] = database.routingPart }
     for (name, certificate) in state.certificates { shared.certificates[name] = certificate.challengePart }
     self.shared = shared
-    (full, routedHosts) = (state, state.routedHosts)
+    (full, routedHosts) = (state, state.certificates.routedHosts(of: state.services))
     // The node masks a failed update command's output with its secrets.
     let tasks = state.tasks.values.filter {
-      !$0.isDone || $0.hasFailed && state.updatedService(of: $0.service) != nil
+      !$0.isDone || $0.hasFailed && state.services.updatedService(of: $0.service) != nil
     }
     tasksByNode = Dictionary(grouping: tasks + state.oneOffs.values, by: \.node)
     awaitingImages = state.services.keys.filter { state.awaitedImage(of: $0) != nil }
@@ -54,12 +54,12 @@ public struct WorkerProjection: Sendable {
       guard let service = full.services[task.service], let template = service.template(of: task.revision)
       else { continue }
       result.services.update(task.service) { $0.reveal(task.revision, of: service) }
-      if let owner = full.updatedService(of: task.service),
+      if let owner = full.services.updatedService(of: task.service),
         let updated = full.services[owner]?.specification
       {
         result.services.update(owner) { $0.specification.labels = updated.labelsForWorkers }
       }
-      for file in full.secretFiles(of: template) { result.add(file) }
+      for file in full.secrets.files(of: template) { result.add(file) }
       addLogin(for: template.image, of: task.service.stack, to: &result)
       servesSwarmAPI = servesSwarmAPI || template.mounts.contains(where: \.isEngineSocket)
     }
@@ -74,7 +74,7 @@ public struct WorkerProjection: Sendable {
       addLogin(for: service.template.image, of: name.stack, to: &result)
     }
     if full.nodes[node]?.description.runsBalancer == true { addRouteKeys(to: &result) }
-    if full.hasVolumeData { addVolumes(on: node, to: &result) }
+    if full.storage.hasVolumeData { addVolumes(on: node, to: &result) }
     // Traefik routes by the labels of all services.
     for (name, service) in full.services where servesSwarmAPI {
       result.services.update(name) { $0.specification.labels = service.specification.labelsForWorkers }
@@ -85,8 +85,8 @@ public struct WorkerProjection: Sendable {
   /// Every load balancer ends TLS for all routes. It gets the pairs in use, and no account.
   private func addRouteKeys(to result: inout State) {
     for source in routedHosts.map(\.source) {
-      for id in full.files(of: source) {
-        guard let content = full.content(of: id) else { continue }
+      for id in full.certificates.files(of: source) {
+        guard let content = full.secrets.content(of: id) else { continue }
         result.add(SecretFileContent(mount: SecretMount(id, target: ""), content: content))
       }
       guard case .certificate(let name) = source, let certificate = full.certificates[name] else { continue }
@@ -103,14 +103,14 @@ public struct WorkerProjection: Sendable {
     var (storage, started): ([Mount], [ServiceName]) = ([], [])
     for var volume in full.volumes.values where volume.specification.backup != nil {
       let run = volume.backups.run
-      guard run?.node == node || full.holder(of: volume) == node else { continue }
+      guard run?.node == node || full.storage.holder(of: volume) == node else { continue }
       if run?.node == node {
-        storage.append(full.storage(of: volume))
-        if run?.request.kind == .drill, let service = full.commandService(of: volume) {
+        storage.append(full.storage.mount(of: volume))
+        if run?.request.kind == .drill, let service = full.storage.commandService(of: volume) {
           started.append(service)
         }
       }
-      volume.specification = full.withSecretValues(volume.specification)
+      volume.specification = full.secrets.withSecretValues(volume.specification)
       result.volumes[volume.name] = volume
     }
     for (name, move) in full.volumeMoves where [move.from, move.to].contains(node) {
@@ -126,10 +126,10 @@ public struct WorkerProjection: Sendable {
     for name in started {
       guard let service = full.services[name] else { continue }
       result.services.update(name) { $0.reveal(service.revision, of: service) }
-      for file in full.secretFiles(of: service.specification.template) { result.add(file) }
+      for file in full.secrets.files(of: service.specification.template) { result.add(file) }
       addLogin(for: service.specification.template.image, of: name.stack, to: &result)
     }
-    for name in full.users(of: storage.map(\.source)) {
+    for name in full.services.users(of: storage.map(\.source)) {
       guard let service = full.services[name] else { continue }
       result.services.update(name) {
         $0.specification.template.mounts = service.specification.template.mounts

@@ -49,7 +49,7 @@ extension Controllers {
       return failure("the primary moved away from \(run.node) meanwhile")
     }
     if run.request.isInPlace, database.primary != nil,
-      let reason = input.state.refusalToRestore(run.request, database, on: run.node)
+      let reason = input.state.backups.refusalToRestore(run.request, database, on: run.node)
     {
       return failure(reason)
     }
@@ -77,7 +77,7 @@ extension Controllers {
       guard let report = input.reports[node.name], report.appliedIndex >= index else { return false }
       // Such a report lists no orphans, although they run on.
       if report.lacksEngine, node.description.runsContainers,
-        services.contains(where: { state.pinnedNode(of: $0) ?? node.name == node.name })
+        services.contains(where: { state.pins.pinnedNode(of: $0) ?? node.name == node.name })
       {
         return false
       }

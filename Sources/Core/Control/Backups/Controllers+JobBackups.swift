@@ -4,10 +4,10 @@ extension Controllers {
   /// Why a job's run must wait for a backup or a restore; nil if it need not. It begins the backup that the run needs.
   func backupHold(of run: JobRun, _ plan: JobPlan, _ pass: inout ControllerPass) -> String? {
     let input = plan.input
-    if input.state.isStoppedForRestore(stack: plan.name.stack) {
+    if input.state.backups.isStoppedForRestore(stack: plan.name.stack) {
       return "its stack is stopped for a restore"
     }
-    if let reason = input.state.volumeHold(on: plan.name) { return reason }
+    if let reason = input.state.storage.volumeHold(on: plan.name) { return reason }
     guard let name = plan.service.specification.labels[Service.backupFirstLabel] else { return nil }
     let request = BackupChange.begin(BackupRequest(.backup))
     let backups: Backups
@@ -16,7 +16,7 @@ extension Controllers {
       backups = database.backups
       (kind, begin, isReady) = ("database", .backup(name, request), readyPrimary(of: database, input) != nil)
     } else if let volume = input.state.volumes[name], volume.specification.backup != nil {
-      if input.state.isNew(volume) || plan.precedesFirstVersion(writing: volume) { return nil }
+      if input.state.storage.isNew(volume) || plan.precedesFirstVersion(writing: volume) { return nil }
       backups = volume.backups
       (kind, begin, isReady) = (
         "volume", .volume(.backup(name, request)), readyHolder(of: volume, input) != nil

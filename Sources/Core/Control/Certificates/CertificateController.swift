@@ -27,7 +27,7 @@ extension Controllers {
         if certificate.order == nil { running += 1 }
         pass.propose(.certificate(certificate.name, change))
       }
-      for service in input.state.services(using: certificate) where !restarted.contains(service) {
+      for service in input.state.tls.services(using: certificate) where !restarted.contains(service) {
         guard isRestartDue(of: service, for: certificate, input, &pass) else { continue }
         restarted.append(service)
         pass.propose(.restart(service))
@@ -48,7 +48,7 @@ extension Controllers {
       let isOverdue = now &- certificate.orderedMilliseconds > limit
       return isOverdue ? .fail(order: order.id, reason: "the manager reported no result") : nil
     }
-    guard !input.state.needsKeys(certificate), certificate.nextOrderMilliseconds(at: now) == now else {
+    guard !input.state.tls.needsKeys(certificate), certificate.nextOrderMilliseconds(at: now) == now else {
       return nil
     }
     if let limit = balancerWait(for: certificate, input),

@@ -12,7 +12,7 @@ extension Controllers {
     guard database.parameterChange == nil else { return nil }
     // Use the first preferred zone that has a ready node, and wait for that node's driver to report.
     for zone in database.specification.zones {
-      guard let node = input.state.databaseHost(in: zone) else { continue }
+      guard let node = input.state.nodes.databaseHost(in: zone) else { continue }
       return isFree(name, on: node, input) ? node : nil
     }
     pass.note(
@@ -66,7 +66,8 @@ extension Controllers {
     guard server.synchronousStandby == nil else { return nil }
     let primaryZone = input.state.nodes[primary]?.zone
     for zone in database.specification.zones where zone != primaryZone {
-      guard let node = input.state.databaseHost(in: zone), isFree(name, on: node, input), copies.mayJoin(node)
+      guard let node = input.state.nodes.databaseHost(in: zone), isFree(name, on: node, input),
+        copies.mayJoin(node)
       else {
         continue
       }

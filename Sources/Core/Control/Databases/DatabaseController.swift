@@ -113,7 +113,7 @@ extension Controllers {
     if mustReplaceDamaged(secondary, of: copies, primary, &pass) { return .solo(primary: primary) }
     // A drained or misplaced primary switches over, provided that the secondary can take over.
     let isMisplaced =
-      input.state.relocation(of: database) == .switchOver
+      database.relocation(among: input.state.nodes, at: input.state.featureLevel) == .switchOver
       && !input.onlyOutsideReaches(primary, not: secondary)
     if input.state.nodes[primary]?.availability == .drained || isMisplaced,
       input.silence(of: secondary) < settings.nodeLostAfter,
@@ -141,7 +141,8 @@ extension Controllers {
 
   /// A secondary that is to leave stays while a failover may need it.
   func releasesSecondary(_ copies: DatabaseCopies, of primary: String, _ input: ControllerInput) -> Bool {
-    input.state.relocation(of: copies.database) == .release && copies.serves(on: primary)
+    copies.database.relocation(among: input.state.nodes, at: input.state.featureLevel) == .release
+      && copies.serves(on: primary)
       && copies.lack(of: primary) == nil && input.age(of: primary) < settings.suspectAfter
   }
 

@@ -62,7 +62,7 @@ extension Controllers {
     let isStopping =
       input.state.nodes[former]?.availability == .drained && seen?.hasConnections == true
       && input.state.publishers(ofStack: stack).contains { publisher in
-        input.state.pinnedNode(of: publisher.name) != former
+        input.state.pins.pinnedNode(of: publisher.name) != former
           && report?.containers(of: publisher.name).contains { !$0.phase.hasEnded } == true
       }
     return timers.hasHeld(

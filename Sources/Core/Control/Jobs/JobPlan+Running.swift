@@ -28,7 +28,9 @@ extension JobPlan {
     let goesOn = !later.contains { $0.phase == .waiting || !$0.tasks.isEmpty }
     let retries = goesOn ? tasks.filter { mayRetry($0, of: run) } : []
     if isRunning || goesOn && !(retries.isEmpty && unstarted.isEmpty) {
-      guard goesOn, outageHold(of: run) == nil, input.state.volumeHold(on: name) == nil else { return }
+      guard goesOn, outageHold(of: run) == nil, input.state.storage.volumeHold(on: name) == nil else {
+        return
+      }
       start(retries, and: unstarted, of: run, &scheduler, &timers, &pass)
     } else if run.trigger.isEvent, !goesOn, tasks.contains(where: { $0.phase != .succeeded }) {
       propose(.finish(run: run.number, .replaced, reason: .replacedByEvent), &pass)

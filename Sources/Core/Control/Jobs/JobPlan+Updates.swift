@@ -29,7 +29,7 @@ extension ControllerInput {
   /// A job's service, in the version that may run. An update command is confined to the node that has its service's data.
   func service(ofJob name: ServiceName) -> ServiceState? {
     var service = state.services[name].map { $0.admitted ?? $0 }
-    if let owner = state.updatedService(of: name), let node = state.pinnedNode(of: owner) {
+    if let owner = state.services.updatedService(of: name), let node = state.pins.pinnedNode(of: owner) {
       service?.specification.placement.constraints.append(
         Constraint(attribute: .id, isEqual: true, value: node))
     }
@@ -40,20 +40,20 @@ extension ControllerInput {
 extension JobPlan {
   /// Why a run must wait for an update, or an update command for anything else; nil if it need not.
   func updateHold(of run: JobRun) -> JobRun.Reason? {
-    guard let owner = input.state.updatedService(of: name) else {
+    guard let owner = input.state.services.updatedService(of: name) else {
       // Other runs take the previous version meanwhile.
       guard run.trigger == .deploy || service.gate == .beforeFirstVersion else { return nil }
-      return input.state.updateWait(of: name).map { .other($0.reason) }
+      return input.state.workloads.updateWait(of: name).map { .other($0.reason) }
     }
-    if name == UpdateCommands.Stage.before.job(of: owner), input.state.awaitsEarlierCommand(owner) {
-      return input.state.updateWait(of: owner).map { .other($0.reason) }
+    if name == UpdateCommands.Stage.before.job(of: owner), input.state.workloads.awaitsEarlierCommand(owner) {
+      return input.state.workloads.updateWait(of: owner).map { .other($0.reason) }
     }
     if run.trigger == .deploy, name == UpdateCommands.Stage.after.job(of: owner), !isRolledOut(owner) {
       return .awaitsRollout
     }
     // Both commands of a service may change the same data.
     for other in UpdateCommands.Stage.allCases.map({ $0.job(of: owner) })
-    where other != name && input.state.updatedService(of: other) != nil {
+    where other != name && input.state.services.updatedService(of: other) != nil {
       let isRunning = input.state.jobs[other]?.runs.contains { $0.phase == .running } == true
       if isRunning || input.hasOrphan(of: other, slot: 1) { return "it waits for job \(other)" }
     }
@@ -72,16 +72,16 @@ extension JobPlan {
   /// Whether this is an update command before any service has run on the volume. A backup's commands would need one.
   func precedesFirstVersion(writing volume: VolumeState) -> Bool {
     let (state, source) = (input.state, [volume.specification.source])
-    let writers = state.users(of: source, writing: true).filter { !state.isJob($0) }
+    let writers = state.services.users(of: source, writing: true).filter { !state.isJob($0) }
     return volume.backups.lastGoodBackup == nil
-      && state.updatedService(of: name).map(writers.contains) == true
+      && state.services.updatedService(of: name).map(writers.contains) == true
       && writers.allSatisfy { state.services[$0]?.gate == .beforeFirstVersion }
   }
 
   /// Whether this is an update command that has waited for a restore from another cluster's backups. Those still hold
   /// the data, and this cluster makes none until an operator asks, while the service cannot start.
   func followsRecovery(_ run: JobRun, of backups: Backups) -> Bool {
-    input.state.updatedService(of: name) != nil && run.trigger == .deploy && backups.isGuest
+    input.state.services.updatedService(of: name) != nil && run.trigger == .deploy && backups.isGuest
       && backups.stoppedAt > run.index
   }
 

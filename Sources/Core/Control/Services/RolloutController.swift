@@ -191,7 +191,7 @@ extension ServicePlan {
 
   /// Replaces a place's task with the new revision. Returns false if no node has capacity, or its volumes.
   private mutating func replace(_ place: Place, _ pass: inout ControllerPass) -> Bool {
-    guard input.state.volumeSplit(of: name) == nil else { return false }
+    guard input.state.pins.volumeSplit(of: name) == nil else { return false }
     let task = place.tasks[0].task
     // An ended task need not wait for its successor.
     if case .ended? = place.tasks[0].phase {
@@ -215,7 +215,7 @@ extension ServicePlan {
     case (.proceed, _): return false
     case (.rollBack, .updating):
       // Two services on one port would block every update of the load balancers.
-      if let holder = input.state.holder(ofPortsOf: rollout.from, of: name) {
+      if let holder = input.state.ports.holder(ofPortsOf: rollout.from, of: name) {
         report(.paused(reason: "\(reason); it does not go back, because \(holder)"))
       } else {
         report(.rollBack(reason: reason))

@@ -97,8 +97,8 @@ struct Scheduler {
     >
   {
     let revision = revision ?? service.revision
-    let group = input.state.pinGroup(of: input.state.updatedService(of: name) ?? name)
-    let previous = slot.flatMap { input.state.previousNode(of: name, slot: $0) }
+    let group = input.state.pins.pinGroup(of: input.state.services.updatedService(of: name) ?? name)
+    let previous = slot.flatMap { input.state.pins.previousNode(of: name, slot: $0) }
     let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state.nodes)
     var reasons: [String] = []
     var best: Rank?
@@ -114,7 +114,7 @@ struct Scheduler {
     }
     guard let best else { return .failure(Unplaceable(service: name, reasons: reasons)) }
     count(name, on: best.name)
-    if input.state.featureLevel >= .locatesVolumes, input.state.sharesVolumes(name) {
+    if input.state.featureLevel >= .locatesVolumes, input.state.pins.sharesVolumes(name) {
       assumed = assumed ?? input.state
       assumed?.assume(Assignment(service: name, slot: slot ?? 1, node: best.name, revision: revision))
     }
@@ -136,7 +136,7 @@ struct Scheduler {
     pass.check(placed.isConsistent, "a node's load is the sum over its tasks")
     for (node, count) in added {
       pass.check(
-        input.state.addressShortage(on: node, adding: count) == nil,
+        input.state.network?.addressShortage(on: node, adding: count) == nil,
         "a node gets no more tasks than it has addresses")
     }
   }
@@ -160,14 +160,14 @@ struct Scheduler {
 
   /// Why a node has no address for one more task; nil when it has.
   func addressShortage(on node: String) -> String? {
-    input.state.addressShortage(
+    input.state.network?.addressShortage(
       on: node, adding: (added[node] ?? 0) + 1, attached: placed.attachments(on: node))
   }
 
   /// The obstacles that also apply to a task that has its address already.
   func misfit(of name: ServiceName, _ service: ServiceState, revision: UInt64, on node: Node) -> String? {
-    if !input.state.hasData(for: name, revision: revision, on: node.name)
-      || assumed?.hasData(for: name, revision: revision, on: node.name) == false
+    if !input.state.pins.hasData(for: name, revision: revision, on: node.name)
+      || assumed?.pins.hasData(for: name, revision: revision, on: node.name) == false
     {
       return "does not hold its data"
     }
@@ -193,7 +193,7 @@ struct Scheduler {
 
   /// Names another service that has one of this service's host ports on the node; nil if none has.
   func takenPort(of name: ServiceName, _ service: ServiceState, on node: String) -> String? {
-    input.state.rivals(of: name, for: service.specification.template.ports)
+    input.state.services.rivals(of: name, for: service.specification.template.ports)
       .first { nodes(of: $0.service).contains(node) }
       .map { "has its port \($0.port) in use by \($0.service)" }
   }
@@ -217,7 +217,7 @@ struct Scheduler {
       guard otherName != name, other.isSingle, other.template.sharesVolume(with: service.template) else {
         return false
       }
-      let host = input.state.pinnedNode(of: otherName) ?? nodes(of: otherName).last
+      let host = input.state.pins.pinnedNode(of: otherName) ?? nodes(of: otherName).last
       return host.map { $0 != node.name } ?? !node.satisfies(other.placement.constraints)
     }
   }
@@ -227,9 +227,9 @@ struct Scheduler {
     previous: String?
   ) -> Rank {
     Rank(
-      isAvoided: avoids(node.name, for: name) || input.state.releasedNode(of: name) == node.name ? 1 : 0,
+      isAvoided: avoids(node.name, for: name) || input.state.pins.releasedNode(of: name) == node.name ? 1 : 0,
       separations: separations(of: name, service.specification, on: node)
-        + group.count { !input.state.fits($0, on: node.name) },
+        + group.count { !input.state.services.fits($0, on: input.state.nodes[node.name]) },
       isCutOff: input.site(of: name.stack)?.other.zone == node.zone,
       zone: spread.zones[node.zone] ?? 0,
       labels: spread.labels.map { $0.counts[node.label($0.name)] ?? 0 },

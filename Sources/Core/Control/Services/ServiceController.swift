@@ -7,9 +7,10 @@ extension Controllers {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (position, (name, service)) in input.state.services.enumerated() where !service.isJob {
-      guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeStop(of: name) == nil,
+      guard !input.state.backups.isStoppedForRestore(stack: name.stack),
+        input.state.storage.volumeStop(of: name) == nil,
         let survey = taskCache.survey(
-          at: position, pinnedTo: input.state.pinnedNode(of: name, revision: service.admitted?.revision))
+          at: position, pinnedTo: input.state.pins.pinnedNode(of: name, revision: service.admitted?.revision))
       else { continue }
       failingPlacements.observe(survey, at: input.now)
       // A second reference would make the plan's first change copy the scheduler's tables.
@@ -129,7 +130,7 @@ struct ServicePlan: ~Copyable {
         "a task goes to an active, ready node with an engine")
       pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
       pass.check(
-        input.state.hasData(for: name, revision: task.revision, on: task.node),
+        input.state.pins.hasData(for: name, revision: task.revision, on: task.node),
         "a pinned service's task goes to its data"
       )
       pass.check(task.slot >= 1 && task.attempt >= 0, "slots count from 1, and attempts from 0")

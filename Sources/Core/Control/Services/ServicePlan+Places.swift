@@ -234,7 +234,7 @@ extension ServicePlan {
     let isHopeless =
       (failsAgain || isAtLimit || entry.mayRecover && service.mayRunTwice && policy.order == .startFirst)
       && service.rollout?.isMoving == true
-      && input.state.volumeSplit(of: name) == nil
+      && input.state.pins.volumeSplit(of: name) == nil
     let revision = isHopeless ? service.revision : revision(inPlaceOf: task)
     // Rare failures must not exhaust the limit, or a new leader could not tell the slot from an abandoned
     // one.

@@ -42,7 +42,7 @@ enum Standing: Hashable {
 }
 
 extension TaskIndex {
-  /// - Parameter pinned: see `State.pinnedNode(of:)`.
+  /// - Parameter pinned: see `VolumePins.pinnedNode(of:)`.
   func standing(of task: Task, in service: ServiceState, pinnedTo pinned: String?) -> Standing {
     // A done task does not depend on its node's health.
     if task.isDone, service.specification.isOver(succeeded: !task.hasFailed) {
@@ -86,7 +86,7 @@ extension TaskIndex {
 extension ControllerInput {
   func standing(of task: Task, in service: ServiceState) -> Standing {
     index.standing(
-      of: task, in: service, pinnedTo: state.pinnedNode(of: task.service, revision: service.revision))
+      of: task, in: service, pinnedTo: state.pins.pinnedNode(of: task.service, revision: service.revision))
   }
 
   /// Whether an orphaned container of a slot still runs, on `fixed` or on any node. A stop-first service

@@ -84,7 +84,7 @@ struct ZoneProspect: Sendable {
     _ name: ServiceName, _ service: ServiceState, _ nodes: [Node], _ scheduler: Scheduler
   ) {
     let input = scheduler.input
-    let (hosts, pinned) = (scheduler.nodes(of: name), input.state.pinnedNode(of: name))
+    let (hosts, pinned) = (scheduler.nodes(of: name), input.state.pins.pinnedNode(of: name))
     if let pinned {
       if !nodes.contains(where: { $0.name == pinned }) { lacks.append("the volumes of \(name)") }
       return

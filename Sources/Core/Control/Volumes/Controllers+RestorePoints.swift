@@ -14,7 +14,7 @@ extension Controllers {
   mutating func awaitsDatabase(
     _ run: BackupRun, _ volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Bool {
-    guard let database = input.state.database(of: volume) else { return false }
+    guard let database = input.state.backups.database(of: volume) else { return false }
     let backups = database.backups
     let needsBackup = backups.lacksBackup || backups.needsBackup
     if let other = backups.run {
@@ -34,7 +34,9 @@ extension Controllers {
   mutating func restorePoint(
     for run: BackupRun, _ volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> BackupOutcome? {
-    guard let database = input.state.database(of: volume) else { return BackupOutcome(.succeeded, "") }
+    guard let database = input.state.backups.database(of: volume) else {
+      return BackupOutcome(.succeeded, "")
+    }
     let (name, isLast) = (database.specification.name, run.phase == .lastMarking)
     func warning(_ reason: String) -> BackupOutcome {
       var outcome = BackupOutcome(.succeeded, "")

@@ -4,7 +4,7 @@ import Raft
 extension Controllers {
   /// Begins the volumes' backups and drills that are due, and moves runs and moves on when a node has done its part.
   mutating func decideVolumes(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    guard input.state.hasVolumeData else { return }
+    guard input.state.storage.hasVolumeData else { return }
     for volume in input.state.volumes.values where volume.specification.backup != nil {
       if let run = volume.backups.run {
         if let outcome = end(of: run, volume, input, &pass) {
@@ -18,12 +18,12 @@ extension Controllers {
       if let outcome = end(of: move, input, &pass) { pass.propose(.volume(.endStep(move.stepID, outcome))) }
     }
     for (node, report) in input.reports {
-      for mark in report.markedVolumes where input.state.awaits(mark, from: node) {
+      for mark in report.markedVolumes where input.state.storage.awaits(mark, from: node) {
         pass.propose(.volume(.confirm(mark, node: node)))
       }
     }
     for name in input.state.services.keys {
-      guard let reason = input.state.volumeSplit(of: name) else { continue }
+      guard let reason = input.state.pins.volumeSplit(of: name) else { continue }
       pass.note(.volumesSplit, "\(name) gets no new task: \(reason)", subject: "\(name)")
     }
     for copy in input.state.staleCopies.values {
@@ -60,8 +60,8 @@ extension Controllers {
       return outcome(of: run.stepID, on: run.node, input)
     }
     if let loss = loss(of: run.node, input) { return loss }
-    if isBackup, run.phase != .finishing, !state.dataNodes(ofVolume: source[0]).contains(run.node),
-      run.phase == .working || state.holder(of: volume) == nil
+    if isBackup, run.phase != .finishing, !state.storage.dataNodes(ofVolume: source[0]).contains(run.node),
+      run.phase == .working || state.storage.holder(of: volume) == nil
     {
       return BackupOutcome(.failed, "its services left node \(run.node) meanwhile")
     }
@@ -72,20 +72,20 @@ extension Controllers {
     }
     switch run.phase {
     case .waiting:
-      return state.runningExcludedJob(of: volume) != nil || awaitsDatabase(run, volume, input, &pass)
+      return state.storage.runningExcludedJob(of: volume) != nil || awaitsDatabase(run, volume, input, &pass)
         ? nil : done
     case .marking, .lastMarking: return restorePoint(for: run, volume, input, &pass)
     case .staged: return nil
     case .stopping:
       // After the replacement, each half waits for its node.
-      if let partner = state.partner(of: run)?.run,
+      if let partner = state.backups.partner(of: run)?.run,
         [run.node, partner.node].contains(where: { input.silence(of: $0) >= settings.nodeHeardWithin })
       {
         return nil
       }
       let own = isBackup ? [] : state.services.keys.filter { $0.stack == volume.stack }
-      let stopped = own + state.users(of: source, writing: isBackup)
-      let isQuiet = state.runningCommand(on: source, writing: isBackup) == nil
+      let stopped = own + state.services.users(of: source, writing: isBackup)
+      let isQuiet = state.storage.runningCommand(on: source, writing: isBackup) == nil
       return isQuiet && hasStopped(stopped, since: volume.backups.stoppedAt, input) ? done : nil
     case .working, .lastPass, .finishing, .opening:
       guard let outcome = outcome(of: run.stepID, on: run.node, input) else { return nil }
@@ -93,17 +93,17 @@ extension Controllers {
         return outcome
       }
       // The stop is next.
-      if let reason = state.obstacle(toStoppingWritersOf: volume, on: run.node) {
+      if let reason = state.storage.obstacle(toStoppingWritersOf: volume, on: run.node) {
         return BackupOutcome(.failed, reason)
       }
-      return state.runningCommand(on: source, writing: true) == nil ? done : nil
+      return state.storage.runningCommand(on: source, writing: true) == nil ? done : nil
     }
   }
 
   private mutating func due(for volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> BackupRequest.Kind?
   {
-    guard let plan = volume.specification.backup, !input.state.isNew(volume),
+    guard let plan = volume.specification.backup, !input.state.storage.isNew(volume),
       let node = readyHolder(of: volume, input)
     else {
       return nil
@@ -116,12 +116,13 @@ extension Controllers {
   /// The node on which a backup could begin now.
   func readyHolder(of volume: VolumeState, _ input: ControllerInput) -> String? {
     guard !volume.awaitsRestore,
-      let node = input.state.holder(of: volume), input.state.nodes[node]?.health == .ready,
+      let node = input.state.storage.holder(of: volume), input.state.nodes[node]?.health == .ready,
       input.report(of: node, within: settings.nodeHeardWithin)?.lacksEngine == false,
-      input.state.obstacle(toStoppingWritersOf: volume, on: node) == nil
+      input.state.storage.obstacle(toStoppingWritersOf: volume, on: node) == nil
     else { return nil }
     // Docker creates the volume with the first container, and a command needs one that runs.
-    let isStarting = input.state.users(of: [volume.specification.source], writing: true).contains { name in
+    let isStarting = input.state.services.users(of: [volume.specification.source], writing: true).contains {
+      name in
       input.index.tasks(of: name).contains { [nil, .preparing].contains(input.phase(of: $0)) }
     }
     return isStarting ? nil : node
@@ -147,7 +148,7 @@ extension Controllers {
     if let reason = lackOfRoom(for: move, input) {
       return BackupOutcome(.failed, "node \(move.to) \(reason)")
     }
-    let isBusy = input.state.runningCommand(on: move.storage.map(\.source)) != nil
+    let isBusy = input.state.storage.runningCommand(on: move.storage.map(\.source)) != nil
     return move.phase == .copying && (isBusy || input.state.nodes[move.to]?.health != .ready)
       ? nil : outcome
   }
@@ -156,7 +157,7 @@ extension Controllers {
   private func start(after move: VolumeMove, isLate: Bool, _ input: ControllerInput) -> BackupOutcome? {
     let state = input.state
     var isServing = true
-    for name in move.services where !state.awaitsOperator(name) {
+    for name in move.services where !state.storage.awaitsOperator(name) {
       guard let service = state.services[name]?.admitted, state.desiredTasks(of: service) > 0 else {
         continue
       }
@@ -167,7 +168,7 @@ extension Controllers {
       if serves, input.silence(of: move.to) < settings.nodeHeardWithin { continue }
       isServing = false
       var cause = isLate ? "it was not ready in time" : nil
-      if !state.fits(name, on: move.to) { cause = "its constraints exclude that node" }
+      if !state.services.fits(name, on: state.nodes[move.to]) { cause = "its constraints exclude that node" }
       let isLeft = tasks.allSatisfy { input.standing(of: $0, in: service).isFailed }
       if isLeft, state.nodes[move.to]?.availability == .drained, state.returnNodes(of: name).isEmpty {
         cause = "that node is drained"

@@ -33,13 +33,13 @@ extension Database {
 
   fileprivate func work(for run: BackupRun, in state: State) -> BackupWork {
     var work = backups.work(for: run, of: effectiveSpecification, in: state)
-    work.neededPoints = state.neededPoints(of: self)
+    work.neededPoints = state.backups.neededPoints(of: self)
     return work
   }
 
   fileprivate func copyWork(for run: BackupRun, in state: State) -> BackupWork? {
     var work: BackupWork
-    if let original = state.source(of: run.request) {
+    if let original = state.backups.source(of: run.request) {
       work = original.work(for: run, in: state)
       work.hasSourceServer = original.completeCopies.contains(run.node)
     } else if let source = run.request.source, source.repository != nil {
@@ -79,8 +79,10 @@ extension Database {
     var archive = ArchiveWork(database: specification.name, settings: settings)
     archive.expectsBackup = !backups.needsBackup && backups.run?.request.kind != .backup
     if backups.run?.request.kind == .drill { archive.drill = backups.run?.token }
-    archive.restorePoints = state.volumes(matching: self).compactMap(\.backups.run).filter(\.phase.isMarking)
-      .map(\.stepID)
+    archive.restorePoints = state.backups.volumes(matching: self).compactMap(\.backups.run).filter(
+      \.phase.isMarking
+    )
+    .map(\.stepID)
     return archive
   }
 }

@@ -86,7 +86,7 @@ struct DatabaseReconciler: Sendable {
     guard stop != nil || !seen.isBusy || isToTakeOver else { return nil }
     // Another manager may have heard of commits that the log has not recorded.
     if stop == nil, turn.memory.proof != .given, seen.primary == nil, database.mayServe(on: node),
-      turn.copies.acknowledged != nil, others.isEmpty, state.hasReadyManager(besides: node)
+      turn.copies.acknowledged != nil, others.isEmpty, state.nodes.hasReadyManager(besides: node)
     {
       return nil
     }

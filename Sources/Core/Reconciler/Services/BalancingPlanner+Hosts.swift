@@ -20,10 +20,10 @@ extension BalancingPlanner {
     var result: [Balancing.Certificate] = []
     // Looked up only, never iterated.
     var places: [RoutedHost.Source: Int] = [:]
-    for host in state.routedHosts {
+    for host in state.certificates.routedHosts(of: state.services) {
       if let place = places[host.source] {
         result[place].hosts.append(host.host)
-      } else if let pair = state.pair(from: host.source) {
+      } else if let pair = state.certificates.pair(from: host.source, in: state.secrets) {
         places[host.source] = result.count
         result.append(
           .init(name: host.host, hosts: [host.host], chain: pair.chain.bytes, key: pair.key.bytes))

@@ -3,9 +3,11 @@ import Cluster
 extension [Balancing.Frontend] {
   /// With the HTTP challenges on port 80, which is opened for them and for the routes' redirects if no service publishes it.
   func answeringChallenges(of state: some PlanningState) -> [Balancing.Frontend] {
-    let challenges = state.httpChallenges
+    let challenges = state.certificates.httpChallenges
     let routed = filter { !$0.routes.isEmpty }
-    guard !challenges.isEmpty || !routed.isEmpty, state.serviceBlockingChallenges == nil else { return self }
+    guard !challenges.isEmpty || !routed.isEmpty, state.services.serviceBlockingChallenges == nil else {
+      return self
+    }
     var frontends = self
     if !contains(where: { $0.port == HTTPChallenge.port }) {
       var own = Balancing.Frontend(

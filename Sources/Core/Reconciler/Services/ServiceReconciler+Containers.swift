@@ -48,21 +48,21 @@ extension ServiceReconciler {
   private func mayLaunch(_ task: Task, among tasks: [OwnTask], _ state: State, _ facts: LocalFacts) -> Bool {
     guard !awaitsNetwork(task.id, state, facts),
       let template = state.services[task.service]?.template(of: task.revision),
-      !state.awaitsCertificate(template), !state.mountsStaleCopy(template, on: node),
+      !state.secrets.awaitsCertificate(template), !state.storage.mountsStaleCopy(template, on: node),
       state.featureLevel < .locatesVolumes
-        || state.hasData(for: task.service, revision: task.revision, on: node)
+        || state.pins.hasData(for: task.service, revision: task.revision, on: node)
     else { return false }
     // The port is free when the container that had it is gone.
     if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
       return false
     }
-    for rival in state.rivals(of: task.service, for: template.ports) where hasOrphan(of: rival.service, tasks)
-    {
+    for rival in state.services.rivals(of: task.service, for: template.ports)
+    where hasOrphan(of: rival.service, tasks) {
       return false
     }
     if !template.localVolumes.isEmpty, awaitsPredecessor(of: task, tasks, state) { return false }
     // A renamed service must not write to its volume beside its former self.
-    return !state.formerWriters(besides: task.service).contains { hasOrphan(of: $0, tasks) }
+    return !state.pins.formerWriters(besides: task.service).contains { hasOrphan(of: $0, tasks) }
   }
 
   /// Whether a container must wait for the load balancer before it is stopped. It may get traffic under the

@@ -34,6 +34,6 @@ extension ServiceReconciler {
         $0.container.condition = .exited(code: -1, outOfMemory: false, message: "its container was removed")
       }
     }
-    return startedJobs.has(task.id) || state.isSuperseded(task)
+    return startedJobs.has(task.id) || state.workloads.isSuperseded(task)
   }
 }

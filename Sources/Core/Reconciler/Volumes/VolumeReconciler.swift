@@ -23,13 +23,13 @@ struct VolumeReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    guard state.hasVolumeData || applied != nil, state.nodes[node]?.description.runsContainers == true
+    guard state.storage.hasVolumeData || applied != nil, state.nodes[node]?.description.runsContainers == true
     else {
       return
     }
     var plan = state.volumePlan(on: node)
     plan.steps.removeAll { !hasEnded($0.awaitedServices, state, pass.facts) }
-    plan.steps += state.repositorySteps(on: node)
+    plan.steps += state.storage.repositorySteps(on: node)
     if plan != applied { desired.append(.volumes(plan)) }
   }
 

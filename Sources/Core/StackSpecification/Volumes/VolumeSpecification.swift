@@ -7,7 +7,7 @@ public struct VolumeSpecification: Hashable, Codable, Sendable {
   public var name: String
   /// The name that Docker knows it by.
   public var source: String
-  /// Nil for a disposable volume. The values of secrets are not filled in: see `State.effectiveSpecification`.
+  /// Nil for a disposable volume. The values of secrets are not filled in: see `SecretMap`.
   public var backup: BackupSettings?
   public var procedure: BackupProcedure
   /// True only in a stack that `tercet cluster import` submits: a volume that is new to the cluster keeps its

@@ -46,7 +46,7 @@ struct Diagnosis {
     let state = reader.state
     let databases = status.databases.filter { $0.backup?.problems.isEmpty == true }
     let volumes = (status.volumes ?? []).filter { $0.backup != nil && $0.problems.isEmpty }
-      .compactMap { state.volumes[$0.name] }.filter { !state.isNew($0) }
+      .compactMap { state.volumes[$0.name] }.filter { !state.storage.isNew($0) }
     return databases.compactMap { problem("database", $0.name, state.databases[$0.name]?.backups) }
       + volumes.compactMap { problem("volume", $0.name, $0.backups) }
   }
@@ -120,7 +120,7 @@ struct Diagnosis {
   private var volumes: [Problem] {
     let held = (status.heldStacks ?? []).map { stack in
       let remedy =
-        reader.state.recovery(of: stack) == nil
+        reader.state.batches.recovery(of: stack) == nil
         ? "repeat the interrupted command, or start it as it is with `tercet cluster resume \(stack)`"
         : "`tercet operation ls` shows its recovery"
       return Problem(

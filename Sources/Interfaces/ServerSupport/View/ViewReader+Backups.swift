@@ -83,13 +83,14 @@ extension ViewReader {
     status.sharingFailure = sharingFailure(of: volume)
     status.overdue = overdueJob(of: volume) ?? status.overdue
     // No node has an empty name, so all homes count.
-    let connected = state.volumes(restoredWith: volume, on: "")
+    let connected = state.storage.volumes(restoredWith: volume, on: "")
     if !connected.isEmpty { status.connectedVolumes = connected }
     return status
   }
 
   private func overdueJob(of volume: VolumeState) -> String? {
-    guard let run = volume.backups.run, run.phase == .waiting, let job = state.runningExcludedJob(of: volume),
+    guard let run = volume.backups.run, run.phase == .waiting,
+      let job = state.storage.runningExcludedJob(of: volume),
       view.wallClockMilliseconds - run.startedMilliseconds
         > volume.specification.procedure.timeLimit.milliseconds
     else { return nil }
@@ -114,7 +115,7 @@ extension ViewReader {
   }
 
   private func progress(ofDatabaseOf volume: VolumeState) -> String {
-    guard let database = state.database(of: volume) else { return "starting" }
+    guard let database = state.backups.database(of: volume) else { return "starting" }
     let name = database.specification.name
     return run(of: database).map { "waiting for the \($0.kind) of database \(name): \($0.progress)" }
       ?? "waiting for database \(name)"
@@ -123,7 +124,8 @@ extension ViewReader {
   private func progress(of run: BackupRun, _ volume: VolumeState) -> String {
     switch run.phase {
     case .waiting:
-      state.runningExcludedJob(of: volume).map { "waiting for job \($0)" } ?? progress(ofDatabaseOf: volume)
+      state.storage.runningExcludedJob(of: volume).map { "waiting for job \($0)" }
+        ?? progress(ofDatabaseOf: volume)
     case .staged: progress(ofDatabaseOf: volume)
     case .marking, .lastMarking: "making a restore point in its database"
     case .stopping: "stopping its services"

@@ -4,7 +4,9 @@ import Manager
 
 extension ViewReader {
   var certificates: [CertificateStatus] {
-    let hosts = Dictionary(grouping: state.routedHosts) { certificate(of: $0)?.name }
+    let hosts = Dictionary(grouping: state.certificates.routedHosts(of: state.services)) {
+      certificate(of: $0)?.name
+    }
     return listedCertificates.map { certificate in
       var status = certificateStatus(certificate)
       status.hosts = hosts[certificate.name]?.map(\.host)
@@ -32,7 +34,7 @@ extension ViewReader {
       status.lastError =
         "on \(certificate.failedNode): " + disclose(certificate.failure, ofStack: certificate.stack)
     }
-    let services = state.services(using: certificate)
+    let services = state.tls.services(using: certificate)
     status.services = services.map(\.description)
     status.outdatedServices = services.filter { isOutdated($0, certificate) }.map(\.description)
     return status
@@ -83,7 +85,7 @@ extension ViewReader {
     // An update that never ends holds the restart up too.
     let age = view.wallClockMilliseconds - (state.secrets[chain]?.updatedMilliseconds ?? 0)
     let isOverdue = age > min(max((certificate.leaf?.lifetimeMilliseconds ?? 0) / 12, 60_000), 3_600_000)
-    for service in state.services(using: certificate) where isOutdated(service, certificate) {
+    for service in state.tls.services(using: certificate) where isOutdated(service, certificate) {
       switch state.services[service]?.rollout?.phase {
       case .paused?, .rolledBack?: break
       default: guard isOverdue else { continue }

@@ -37,7 +37,7 @@ extension ViewReader {
     if let text = heldRequests(of: name) { status.summary += "; \(text)" }
     if status.promotionObstacle != nil { status.replicated = false }
     if case .conflict = database.condition { status.replicated = false }
-    if database.specification.zones.count > 1, state.hasOneManager { status.awaitsSecondMachine = true }
+    if database.specification.zones.count > 1, state.nodes.hasOneManager { status.awaitsSecondMachine = true }
     status.port = database.specification.port
     if let seen = database.members.first.flatMap({ observation(of: name, on: $0) }),
       !seen.isSetUp(for: database.specification)
@@ -65,7 +65,7 @@ extension ViewReader {
 
   private func relocation(of database: Database) -> DatabaseStatus.Relocation? {
     let leaving = database.members.filter { state.nodes[$0].map(database.belongs(on:)) == false }
-    if case .blocked(let reason) = state.relocation(of: database) {
+    if case .blocked(let reason) = database.relocation(among: state.nodes, at: state.featureLevel) {
       return .init(nodes: leaving, obstacle: reason)
     }
     guard leaving.isEmpty else { return .init(nodes: leaving) }

@@ -19,7 +19,7 @@ extension ViewReader {
       let certificates = state.certificates.values.filter { $0.stack == stack.name && !$0.isStandIn }.map {
         certificate in
         var specification = certificate.specification
-        specification.keys = state.keys(of: certificate)
+        specification.keys = state.tls.keys(of: certificate)
         return specification
       }
       stack.certificates = certificates.isEmpty ? nil : certificates
@@ -73,7 +73,7 @@ extension ViewReader {
     let mounts = state.services.values.flatMap(\.specification.template.mounts)
     let read = Set(mounts.filter { $0.isReadOnly && $0.isLocalStorage }.map(\.source))
     return unprotected.map { "\($0.hasPrefix("/") ? "host path" : "volume") \($0) has no backup" }
-      + read.filter { state.users(of: [$0], writing: true).isEmpty }.sorted().map {
+      + read.filter { state.services.users(of: [$0], writing: true).isEmpty }.sorted().map {
         "\($0) is mounted from the nodes"
       }
   }

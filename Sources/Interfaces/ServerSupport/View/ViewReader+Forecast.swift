@@ -17,7 +17,9 @@ extension ViewReader {
       PlacementForecast.Finding(kind: .service, name: $0.service.service, reason: $0.reason)
     }
     // On one machine, a database's second zone is yet to come.
-    let affected = stack.databases.filter { !state.hasOneManager || !$0.zones.contains(where: runsDatabases) }
+    let affected = stack.databases.filter {
+      !state.nodes.hasOneManager || !$0.zones.contains(where: runsDatabases)
+    }
     let databases = affected.flatMap { database in
       database.zones.filter { !runsDatabases($0) }.map {
         PlacementForecast.Finding(

@@ -19,7 +19,7 @@ extension ViewReader {
       let job = service.job
     else { return nil }
     let once: JobStatus.Kind = service.mode == .global ? .globalJob : .replicatedJob
-    let asked: JobStatus.Kind = state.updatedService(of: name) == nil ? .disabled : .update
+    let asked: JobStatus.Kind = state.services.updatedService(of: name) == nil ? .disabled : .update
     let unscheduled: JobStatus.Kind = job.runsOnDeploy ? once : job.hasEvents ? .event : asked
     var status = JobStatus(
       name: name.description, kind: job.schedule != nil ? .cron : unscheduled,
@@ -64,7 +64,9 @@ extension ViewReader {
     if let last = status.last, [.failed, .replaced, .missed].contains(last.state) {
       add(.jobFailed, last.summary)
     }
-    let wait = ServiceName(status.name).flatMap { state.updateWait(of: state.updatedService(of: $0) ?? $0) }
+    let wait = ServiceName(status.name).flatMap {
+      state.workloads.updateWait(of: state.services.updatedService(of: $0) ?? $0)
+    }
     for run in record.activeRuns {
       if run.phase == .waiting, run.reason != .unstated, run.reason != .awaitsRollout, wait?.isStuck != false,
         now - run.due >= Self.noticeableWaitSeconds

@@ -21,7 +21,7 @@ extension ViewReader {
   private func soleVoterWarning(_ voter: String, spares: [String]) -> String {
     let hasCopies = state.databases.values.allSatisfy { $0.completeCopies != [voter] }
     let cost =
-      hasCopies && !state.services.keys.contains { state.pinnedNode(of: $0) == voter }
+      hasCopies && !state.services.keys.contains { state.pins.pinnedNode(of: $0) == voter }
       ? "stops the cluster until you run `tercetd recover` on \(spares.joined(separator: " or "))"
       : costOfLosing(voter)
     return spares.count == 1
@@ -40,7 +40,7 @@ extension ViewReader {
       let proviso = settings.bucket == nil ? " (all of it, if \(settings.repository) is on \(node))" : ""
       return "about a minute of commits to database \(name)\(proviso)"
     }
-    let pinned = state.services.keys.filter { state.pinnedNode(of: $0) == node }
+    let pinned = state.services.keys.filter { state.pins.pinnedNode(of: $0) == node }
     if !pinned.isEmpty {
       losses.append("the volumes of " + pinned.map(\.description).joined(separator: ", "))
     }

@@ -14,10 +14,14 @@ extension ViewReader {
       for route in service.specification.routes { owners[route] = name }
     }
     var outlines: [RoutedHost.Source: CertificateOutline] = [:]
-    return state.routedHosts(ofStack: stack).flatMap { host -> [RouteStatus] in
-      let (digest, certificate) = (state.digest(of: host), certificate(of: host))
+    return state.certificates.routedHosts(of: state.services, inStack: stack).flatMap {
+      host -> [RouteStatus] in
+      let (digest, certificate) = (
+        state.certificates.digest(of: host, in: state.secrets), certificate(of: host)
+      )
       if certificate?.leaf == nil, outlines[host.source] == nil {
-        outlines[host.source] = state.pair(from: host.source)?.chain.text.flatMap(CertificateOutline.init)
+        outlines[host.source] = state.certificates.pair(from: host.source, in: state.secrets)?.chain.text
+          .flatMap(CertificateOutline.init)
       }
       return host.routes.sorted { $0.path < $1.path }.map { route in
         var status = RouteStatus(route, service: owners[route]?.description ?? "")
@@ -37,7 +41,7 @@ extension ViewReader {
   func certificate(of host: RoutedHost) -> CertificateState? {
     switch host.source {
     case .certificate(let name): state.certificates[name]
-    case .secrets(let files): files.first.flatMap { state.certificate(providing: $0) }
+    case .secrets(let files): files.first.flatMap { state.certificates.providing($0) }
     }
   }
 

@@ -11,7 +11,7 @@ extension ViewReader {
 
   /// The secrets that a stack's file defines, without their content; nil if there are none.
   func secretDefinitions(ofStack name: String) -> [SecretDefinition]? {
-    let own = state.secrets.values.filter { $0.stack == name && state.certificate(providing: $0.id) == nil }
+    let own = state.secrets.values.filter { $0.stack == name && state.certificates.providing($0.id) == nil }
       .compactMap { secret in
         secret.current.map { SecretDefinition(secret.id, version: $0, content: nil) }
       }

@@ -17,7 +17,7 @@ extension ViewReader {
       desired: state.desiredTasks(of: service), serving: tasks.count { isReady($0, service) },
       converged: isConverged(name, service), rollout: service.rollout.map(RolloutStatus.init),
       tasks: tasks.map { self.status(of: $0, service) }, pin: pin(of: name, service))
-    if let reason = status.rollout?.reason ?? state.updateWait(of: name)?.reason {
+    if let reason = status.rollout?.reason ?? state.workloads.updateWait(of: name)?.reason {
       status.rollout?.reason = disclose(reason, ofStack: name.stack)
     }
     status.volumeObstacle = volumeObstacle(of: name, in: state)
@@ -35,7 +35,7 @@ extension ViewReader {
       zone: zone(of: task.node), revision: task.revision,
       image: service.template(of: task.revision)?.image ?? "",
       desired: task.revision == service.revision || state.isJob(task.service), phase: phase, message: message,
-      placedMilliseconds: state.run(of: task)?.startedMilliseconds ?? placedMilliseconds(task.id))
+      placedMilliseconds: state.workloads.run(of: task)?.startedMilliseconds ?? placedMilliseconds(task.id))
   }
 
   private func phase(of task: Task) -> (TaskStatus.Phase, message: String?) {

@@ -94,13 +94,13 @@ extension ViewReader {
   package func stack(named name: String) -> Stack? {
     guard state.stacks.contains(name) else { return nil }
     var stack = Stack(
-      name: name, services: state.declaredServices(ofStack: name),
+      name: name, services: state.services.declared(inStack: name),
       databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
       purger: state.purgers[name])
     stack.ingress = state.ingresses[name]?.specification
     stack.secrets = secretDefinitions(ofStack: name)
-    stack.certificates = state.certificateSpecifications(ofStack: name)
-    stack.volumes = state.volumeSpecifications(ofStack: name)
+    stack.certificates = state.certificates.specifications(ofStack: name)
+    stack.volumes = state.volumes.specifications(ofStack: name)
     return stack
   }
 

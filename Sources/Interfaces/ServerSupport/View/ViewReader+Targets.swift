@@ -14,7 +14,8 @@ extension ViewReader {
       let labels = MonitoringLabels(service.specification.labels)
       guard let port = labels.metricsPort else { return [] }
       return state.tasks(of: name).compactMap { task in
-        guard let address = state.interface(of: task.id)?.address, let phase = report(of: task.id)?.phase,
+        guard let address = state.network?.interface(of: task.id)?.address,
+          let phase = report(of: task.id)?.phase,
           phase != .preparing, !phase.hasEnded
         else { return nil }
         return ScrapeTarget(

@@ -22,9 +22,9 @@ extension ViewReader {
     var volume = VolumeList.Volume(
       name: source.hasPrefix("/") ? source : status?.name ?? source, source: source)
     let homes = state.localVolumes[source]?.homes ?? []
-    let users = state.users(of: [source]).filter { state.updatedService(of: $0) == nil }
-    let writers = state.users(of: [source], writing: true)
-    volume.nodes = Set(homes.map(\.node) + state.dataNodes(ofVolume: source)).sorted()
+    let users = state.services.users(of: [source]).filter { state.services.updatedService(of: $0) == nil }
+    let writers = state.services.users(of: [source], writing: true)
+    volume.nodes = Set(homes.map(\.node) + state.storage.dataNodes(ofVolume: source)).sorted()
     volume.writers = users.filter(writers.contains).map(\.description)
     volume.readers = users.filter { !writers.contains($0) }.map(\.description)
     (volume.disposable, volume.backedUp) = (status?.disposable == true, status?.backup != nil)
@@ -38,7 +38,7 @@ extension ViewReader {
   private func activity(on source: String, users: [ServiceName]) -> String? {
     let moving = state.volumeMoves.values.filter { $0.phase != .ended }.flatMap(\.storage)
     if moving.contains(where: { $0.source == source }) { return "it is moving" }
-    let declared = state.backedUpVolume(source: source)
+    let declared = state.volumes.backedUp(source: source)
     if declared?.backups.run?.request.isInPlace == true { return "it is being restored" }
     if declared?.awaitsRestore == true { return "it awaits a restore" }
     return users.contains { state.heldStacks.contains($0.stack) } ? "its stack is stopped for a restore" : nil

@@ -3,14 +3,14 @@ import Cluster
 
 extension ViewReader {
   func pin(of name: ServiceName, _ service: ServiceState) -> PinStatus? {
-    guard let node = state.pinnedNode(of: name).flatMap({ state.nodes[$0] }) else { return nil }
+    guard let node = state.pins.pinnedNode(of: name).flatMap({ state.nodes[$0] }) else { return nil }
     let done = state.tasks(of: name).count { $0.isDone && $0.revision == service.revision }
     var pin = PinStatus(
-      node: node.name, volumes: state.pinningVolumes(of: name),
-      sharedWith: state.pinGroup(of: name).filter { $0 != name && state.pinnedNode(of: $0) != nil }
+      node: node.name, volumes: state.pins.pinningVolumes(of: name),
+      sharedWith: state.pins.pinGroup(of: name).filter { $0 != name && state.pins.pinnedNode(of: $0) != nil }
         .map(\.description),
       waiting: done < state.desiredTasks(of: service) ? obstacle(for: service.specification, on: node) : nil)
-    guard state.volumeSplit(of: name) != nil else { return pin }
+    guard state.pins.volumeSplit(of: name) != nil else { return pin }
     pin.elsewhere = [:]
     for volume in pin.volumes {
       let homes = (state.localVolumes[volume]?.homes ?? []).filter { $0.role != .spread }.map(\.node)
@@ -34,7 +34,7 @@ extension ViewReader {
     }
     let isMoving = state.volumeMoves.values.contains { $0.isTransferring && $0.services.contains(name) }
     return isMoving
-      ? nil : state.volumeSplit(of: name).map { VolumeObstacle(code: .volumesSplit, message: $0) }
+      ? nil : state.pins.volumeSplit(of: name).map { VolumeObstacle(code: .volumesSplit, message: $0) }
   }
 
   /// A node's report that it will not mount one of the service's volumes.
@@ -47,7 +47,7 @@ extension ViewReader {
         // Without a confirmed mark an operator has accepted the data, and the report is out of date.
         guard let source = problem.subject, template.mounts(anyOf: [source]),
           state.localVolumes[source]?.home(on: node)?.confirmedEpoch ?? 0 > 0,
-          state.pinnedNode(of: name) == node || state.volumeSplit(of: name) != nil
+          state.pins.pinnedNode(of: name) == node || state.pins.volumeSplit(of: name) != nil
             || state.tasks(of: name).contains(where: { $0.node == node })
         else { continue }
         return (node, problem)
@@ -87,8 +87,8 @@ extension ViewReader {
 
   private func status(named name: String, _ stack: String, _ source: String) -> VolumeStatus {
     var status = VolumeStatus(name: name, stack: stack, source: source)
-    status.services = state.users(of: [source], writing: true).map(\.description)
-    status.nodes = state.dataNodes(ofVolume: source)
+    status.services = state.services.users(of: [source], writing: true).map(\.description)
+    status.nodes = state.storage.dataNodes(ofVolume: source)
     return status
   }
 
@@ -99,16 +99,17 @@ extension ViewReader {
       return status
     }
     status.backup = backupStatus(of: volume, in: settings)
-    (status.obstacle, status.awaitsRestore) = (state.backupObstacle(of: volume), volume.awaitsRestore)
+    (status.obstacle, status.awaitsRestore) = (state.storage.backupObstacle(of: volume), volume.awaitsRestore)
     status.database = volume.specification.procedure.database
-    status.spareNode = state.newNode(for: state.group(of: volume), besides: state.holder(of: volume))
+    status.spareNode = state.storage.newNode(
+      for: state.storage.group(of: volume), besides: state.storage.holder(of: volume))
     return status
   }
 
   func progress(ofStep id: String, on node: String, using storage: [String]) -> String {
     guard let report = freshReport(of: node) else { return progress(onSilent: node) }
     let step = report.volumeSteps.first { $0.id == id }
-    if step?.outcome != nil, let service = state.runningCommand(on: storage) {
+    if step?.outcome != nil, let service = state.storage.runningCommand(on: storage) {
       return "waiting for the running command of \(service)"
     }
     return step.flatMap { $0.progress.isEmpty ? nil : $0.progress } ?? "starting"

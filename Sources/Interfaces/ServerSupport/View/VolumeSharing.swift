@@ -25,7 +25,7 @@ struct VolumeSharing {
 
   private func isMeantToDiffer(_ source: String) -> Bool {
     if source.contains("{"), source.contains(".Task.") || source.contains(".Node.") { return true }
-    return state.backedUpVolume(source: source) == nil
+    return state.volumes.backedUp(source: source) == nil
       && state.volumes.values.contains { $0.specification.source == source }
   }
 
@@ -34,16 +34,16 @@ struct VolumeSharing {
     state.services.compactMap { name, deployed in
       let service = deployed.specification
       guard service.template.mounts(anyOf: [source]), !service.isMovable,
-        state.updatedService(of: name) == nil,
-        state.volumeSplit(of: name) == nil
+        state.services.updatedService(of: name) == nil,
+        state.pins.volumeSplit(of: name) == nil
       else { return nil }
       let fitting = state.nodes.values.filter {
-        $0.description.runsContainers && state.fits(name, on: $0.name)
+        $0.description.runsContainers && state.services.fits(name, on: state.nodes[$0.name])
       }
       guard !fitting.isEmpty else { return nil }
       return User(
         name: name, service: service, writes: service.template.localVolumes.contains(source),
-        nodes: Set(state.pinnedNode(of: name).map { [$0] } ?? fitting.map(\.name)))
+        nodes: Set(state.pins.pinnedNode(of: name).map { [$0] } ?? fitting.map(\.name)))
     }
   }
 

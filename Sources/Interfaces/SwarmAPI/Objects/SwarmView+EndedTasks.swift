@@ -52,7 +52,7 @@ extension SwarmView {
     let current = Set(state.tasks.keys.map(\.description))
     return EndedTask.latest(tasks).compactMap { task in
       guard let name = ServiceName(task.service), state.services.has(name),
-        state.updatedService(of: name) == nil, !current.contains(task.id)
+        state.services.updatedService(of: name) == nil, !current.contains(task.id)
       else { return nil }
       return (task, name)
     }

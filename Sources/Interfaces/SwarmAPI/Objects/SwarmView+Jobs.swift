@@ -21,7 +21,7 @@ extension SwarmView {
     guard job.runsOnDeploy, let run = currentRun(of: name) else {
       return JSON(["State": "completed", "Message": "the job runs on its schedule or events"])
     }
-    if let wait = state.updateWait(of: name), wait.isStuck {
+    if let wait = state.workloads.updateWait(of: name), wait.isStuck {
       return ["State": "paused", "Message": wait.reason]
     }
     if run.phase.isActive { return nil }
@@ -33,7 +33,7 @@ extension SwarmView {
   func updateStatus(ofCommandAfter service: NamedService) -> JSON? {
     let stage = UpdateCommands.Stage.after
     guard service.state.rollout?.phase ?? .completed == .completed,
-      let run = state.latestRun(stage, of: service.name),
+      let run = state.workloads.latestRun(stage, of: service.name),
       run.phase.isActive || run.hasFailed
     else { return nil }
     let message =

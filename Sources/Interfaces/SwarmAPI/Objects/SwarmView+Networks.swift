@@ -46,7 +46,7 @@ extension SwarmView {
   func isInternal(network name: String) -> Bool {
     if state.internalNetworks.contains(name) { return true }
     let written = WrittenDocument(state.record(of: .network(name))?.document)?.specification
-    return written?["Internal"] == .bool(true) && state.services(onNetwork: name).isEmpty
+    return written?["Internal"] == .bool(true) && state.services.onNetwork(name).isEmpty
   }
 
   /// With the options that it was created with, although most have no effect.
@@ -103,7 +103,7 @@ extension SwarmView {
   func labels(ofNetwork name: String) -> [String: String] {
     if let created = state.labels(ofNetwork: name) { return created.dictionary }
     // `docker stack deploy` must create a network anew that only ending containers are on.
-    guard !state.services(onNetwork: name).isEmpty else { return [:] }
+    guard !state.services.onNetwork(name).isEmpty else { return [:] }
     let stack = state.stacks.filter { name.hasPrefix($0 + "_") }.max { $0.count < $1.count }
     return stack.map { [Self.stackLabel: $0] } ?? [:]
   }

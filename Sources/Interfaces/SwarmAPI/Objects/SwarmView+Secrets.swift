@@ -53,7 +53,7 @@ extension SwarmView {
     let isOfCertificate = state.certificates.values.contains {
       $0.files.contains(secret.id) || $0.specification.usedSecrets.contains(secret.id)
     }
-    if !isOfCertificate, state.databases(using: secret.id).isEmpty, state.volumes(using: secret.id).isEmpty {
+    if !isOfCertificate, state.databases.using(secret.id).isEmpty, state.volumes.using(secret.id).isEmpty {
       labels[Self.stackLabel] = secret.stack
     }
     return labels

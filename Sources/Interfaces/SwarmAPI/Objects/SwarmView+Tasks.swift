@@ -80,7 +80,7 @@ extension SwarmView {
 
   private func document(_ task: Task, of service: NamedService, specification: JSON) -> JSON {
     let status = status(of: task)
-    let run = state.run(of: task)
+    let run = state.workloads.run(of: task)
     let ports = service.state.ports(of: task.revision).filter { $0.mode == .host }.map(\.swarmDocument)
     let exitCode = status.error.flatMap(ContainerObservation.exitCode)
     // Nodes do not report the process.

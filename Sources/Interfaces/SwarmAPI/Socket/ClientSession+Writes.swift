@@ -86,7 +86,7 @@ extension ClientSession {
   /// does it later.
   func end(_ deployment: StackDeployment?) async {
     guard let deployment, case let swarm = await peersView(),
-      swarm.state.awaits(deployment: deployment.id, of: deployment.stack)
+      swarm.state.workloads.awaits(deployment: deployment.id, of: deployment.stack)
     else { return }
     // A client in a container may be gone, and with it the proof of its name.
     let origin = (try? await author(in: swarm).get()) ?? "docker/\(swarm.view.node)"

@@ -81,11 +81,11 @@ final class NodeEngine: EngineGateway {
   }
 
   func storedImages(in state: State) async throws -> ImageList {
-    list(try await engine.storedImages(retained: state.retainedImages))
+    list(try await engine.storedImages(retained: state.services.retainedImages))
   }
 
   func pruneImages(in state: State) async throws -> ImageList {
-    list(try await engine.pruneImages(retained: state.retainedImages, unusedFor: .zero))
+    list(try await engine.pruneImages(retained: state.services.retainedImages, unusedFor: .zero))
   }
 
   // MARK: Volumes

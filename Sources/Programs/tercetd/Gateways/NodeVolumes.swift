@@ -51,7 +51,7 @@ struct NodeVolumes {
   }
 
   private func copies(of source: String) async throws -> [VolumeCopy] {
-    let proof = state.proof(ofVolume: source, on: node)
+    let proof = state.storage.proof(ofVolume: source, on: node)
     func mismatch(_ mark: VolumeMark) -> String? {
       guard let proof, proof.isHome, case .mismatch(let reason) = proof.verdict(on: mark) else { return nil }
       return reason

@@ -11,7 +11,8 @@ extension ManagerRuntime {
     let applied = try await submit(.oneOff(change), request: .random(), origin: "docker/\(node)")
     if case .refused(let reason) = applied.outcome { throw NotAttached(description: reason) }
     let state = await view().state
-    guard let id = state.oneOff(placedAt: applied.index)?.id, let interface = state.interface(of: id) else {
+    guard let id = state.oneOff(placedAt: applied.index)?.id, let interface = state.network?.interface(of: id)
+    else {
       throw NotAttached()
     }
     try await drivers.network?.waitUntilAttached(id)

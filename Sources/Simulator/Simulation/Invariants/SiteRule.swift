@@ -73,7 +73,7 @@ extension ClusterSimulation {
   private func opportunity(of index: Int, _ state: State) -> SiteRule.Opportunity? {
     let name = machines[index].name
     guard machines[index].configuration.node.runsBalancer,
-      siteServices(in: state).allSatisfy({ state.pinnedNode(of: $0) ?? name == name })
+      siteServices(in: state).allSatisfy({ state.pins.pinnedNode(of: $0) ?? name == name })
     else { return nil }
     let known = site.opportunities[index]
     if let known, known.isBinding, site.troubledAt < known.since { return known }
@@ -105,7 +105,7 @@ extension ClusterSimulation {
       !isStoreRefused(in: state), !isRateLimited
     else { return false }
     return siteServices(in: state).allSatisfy {
-      !state.isStoppedForRestore(stack: $0.stack) && state.volumeStop(of: $0) == nil
+      !state.backups.isStoppedForRestore(stack: $0.stack) && state.storage.volumeStop(of: $0) == nil
         && state.services[$0]?.admitted != nil
     }
       && siteDatabases(in: state).allSatisfy {

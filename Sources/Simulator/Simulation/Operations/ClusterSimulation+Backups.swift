@@ -162,7 +162,7 @@ extension ClusterSimulation {
 
   mutating func checkFreshBackup(before task: Task) {
     guard let (database, since) = operations.backupFirst, task.id.placedAt > since,
-      let run = newestState?.run(of: task),
+      let run = newestState?.workloads.run(of: task),
       (backups.lastMilliseconds[database, default: 0] + backups.clockLeadMilliseconds) / 1_000 < run.due
     else { return }
     violate(.backupBeforeJob, "\(task.containerName) starts without a backup made since it was due")

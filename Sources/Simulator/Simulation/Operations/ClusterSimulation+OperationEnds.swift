@@ -9,7 +9,7 @@ extension ClusterSimulation {
 
   /// Whether a hold, a backup, a restore or a move keeps the service from running.
   func isStoppedOnPurpose(_ service: ServiceName, in state: State) -> Bool {
-    state.isStoppedForRestore(stack: service.stack) || state.volumeStop(of: service) != nil
+    state.backups.isStoppedForRestore(stack: service.stack) || state.storage.volumeStop(of: service) != nil
   }
 
   /// A drain is no excuse: it would have left the service running. The goals check that the new task serves.
@@ -92,7 +92,7 @@ extension ClusterSimulation {
     for _ in 0..<30 where isGoingOn {
       guard let state = newestState else { break }
       let intents = decisions(in: state)
-      guard !intents.isEmpty || operationShortfall != nil || !state.runningBatches.isEmpty else { break }
+      guard !intents.isEmpty || operationShortfall != nil || !state.batches.running.isEmpty else { break }
       if let leader { for intent in intents { submit(intent, to: leader) } }
       if !intents.isEmpty { decidedAt = now }
       run(for: .seconds(2))
@@ -121,7 +121,7 @@ extension ClusterSimulation {
   }
 
   private func decisions(in state: State) -> [Intent] {
-    var intents: [Intent] = state.heldStacks.filter { state.recovery(of: $0) == nil }.map {
+    var intents: [Intent] = state.heldStacks.filter { state.batches.recovery(of: $0) == nil }.map {
       .volume(.hold(stack: $0, false, owner: .recovery))
     }
     for (name, database) in state.databases {
@@ -155,11 +155,11 @@ extension ClusterSimulation {
     }
     // Every move of the ingress waits for this job, which waits for the store.
     if state.reroutes(ExampleStack.repair), isStoreRefused(in: state),
-      let node = state.pinnedNode(of: ExampleStack.store)
+      let node = state.pins.pinnedNode(of: ExampleStack.store)
     {
       intents.append(.volume(.accept(source: ExampleStack.storeVolume, node: node)))
     }
-    if let store = state.backedUpVolume(source: ExampleStack.storeVolume), store.awaitsRestore,
+    if let store = state.volumes.backedUp(source: ExampleStack.storeVolume), store.awaitsRestore,
       store.backups.run == nil
     {
       intents.append(.volume(.backup(store.name, .begin(BackupRequest(.restore)))))

@@ -99,7 +99,7 @@ extension ClusterSimulation {
     }.map(\.service)
     let absent = move.services.first {
       state.services.has($0) && !state.isJob($0) && !isStoppedOnPurpose($0, in: state)
-        && state.volumeSplit(of: $0) == nil && !served.contains($0)
+        && state.pins.volumeSplit(of: $0) == nil && !served.contains($0)
     }
     return absent.map { "\($0) has not been healthy on \(move.to)" }
   }
@@ -112,7 +112,7 @@ extension ClusterSimulation {
     case .restore(let names, _):
       return names.first { state.volumes[$0]?.awaitsRestore == true }.map { "\($0) awaits a restore" }
     case .gather(let service, let node):
-      return state.volumeSplit(of: service) == nil && state.pinnedNode(of: service) == node
+      return state.pins.volumeSplit(of: service) == nil && state.pins.pinnedNode(of: service) == node
         ? nil : "not all its data is on \(node)"
     case .evacuate(let node):
       guard state.nodes[node]?.availability == .drained else { return "\(node) is not drained" }

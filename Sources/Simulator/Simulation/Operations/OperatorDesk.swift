@@ -32,14 +32,14 @@ extension State {
   fileprivate func deployedStack(_ name: String) -> Stack {
     let restored = databases.keys.map { DatabaseOperation.restoredName(of: $0) }
     var stack = Stack(
-      name: name, services: declaredServices(ofStack: name),
+      name: name, services: services.declared(inStack: name),
       databases: databases.filter { $0.1.stack == name && !restored.contains($0.0) }.map(\.1.specification))
-    let own = secrets.values.filter { $0.stack == name && certificate(providing: $0.id) == nil }
+    let own = secrets.values.filter { $0.stack == name && certificates.providing($0.id) == nil }
       .compactMap { secret in secret.current.map { SecretDefinition(secret.id, version: $0, content: nil) } }
     stack.secrets = own.isEmpty ? nil : own
     stack.ingress = ingresses[name]?.specification
-    stack.certificates = certificateSpecifications(ofStack: name)
-    stack.volumes = volumeSpecifications(ofStack: name)
+    stack.certificates = certificates.specifications(ofStack: name)
+    stack.volumes = volumes.specifications(ofStack: name)
     return stack
   }
 }

@@ -89,7 +89,7 @@ extension ClusterSimulation {
     issuer?.daemons[index] = daemon
     for (_, intent) in daemon.results { submit(intent, to: index) }
     for certificate in view.state.certificates.values where view.leadership.isLeader {
-      guard view.state.needsKeys(certificate) else { continue }
+      guard view.state.tls.needsKeys(certificate) else { continue }
       issuer?.keysMade += 1
       let keys = CertificateKeys(
         accountKey: SecretContent([1]), thumbprint: "account-\(issuer?.keysMade ?? 0)",

@@ -91,7 +91,7 @@ extension ClusterSimulation {
     model.calls[task] = launch.template.environment["TERCET_INGRESS_NODE"]
     // The limit counts tasks as the leader starts them. The call follows within a second, unless faults hold it up.
     // Without a time limit, the log has the time of a run's first attempt only.
-    let logged = isDrawn && launch.task.attempt == 0 ? newestState?.run(of: launch.task) : nil
+    let logged = isDrawn && launch.task.attempt == 0 ? newestState?.workloads.run(of: launch.task) : nil
     let time = logged?.startedMilliseconds ?? wallMilliseconds(of: leader ?? index)
     let period = Int64(Self.rateLimit.period.milliseconds)
     model.callMilliseconds = model.callMilliseconds.filter { abs(time - $0) + 1_000 < period } + [time]
@@ -157,7 +157,7 @@ extension ClusterSimulation {
       !machines[primary].balancer.isDown, let logged = newest({ $0.state.ingresses })?.values.first,
       // Otherwise the primary may come to the holder, which `siteIsServed` judges.
       newestDatabases?.values.allSatisfy({ $0.primary == name }) == true,
-      newest({ $0.state.pinnedNode(of: ExampleStack.store) ?? name }) == name
+      newest({ $0.state.pins.pinnedNode(of: ExampleStack.store) ?? name }) == name
     else {
       ingress.strandedSince = nil
       return

@@ -29,7 +29,9 @@ struct UpdateCommandModel: Sendable {
   func shortfall(in state: State) -> String? {
     guard let web = state.services[ExampleStack.web], web.rollout?.isPaused != true else { return nil }
     for stage in UpdateCommands.Stage.allCases {
-      guard let run = state.latestRun(stage, of: ExampleStack.web) else { return "\(stage.label) has no run" }
+      guard let run = state.workloads.latestRun(stage, of: ExampleStack.web) else {
+        return "\(stage.label) has no run"
+      }
       if run.phase.isActive { return "run \(run.number) of \(stage.label) is \(run.phase): \(run.reason)" }
       let work = Work(stage: stage, image: web.specification.template.image)
       if run.phase == .succeeded, web.rollout?.phase ?? .completed == .completed, !succeeded.contains(work) {
@@ -98,7 +100,7 @@ extension ClusterSimulation {
     if let other = others.first, !isWrittenOff(task.id, on: index) {
       violate(.updateCommandsRunOnce, "\(task.containerName) starts beside \(other.name)")
     }
-    if let state = newestState, let run = state.run(of: task) {
+    if let state = newestState, let run = state.workloads.run(of: task) {
       if let first = updateCommands?.firstTasks.updateValue(task.id, forKey: "\(task.service) \(run.number)")
       {
         violate(.updateCommandsRunOnce, "\(task.containerName) repeats the work of task \(first)")

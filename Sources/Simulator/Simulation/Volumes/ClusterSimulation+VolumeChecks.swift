@@ -86,7 +86,7 @@ extension ClusterSimulation {
   /// The driver asks Docker too, but the core has to wait for the services that it knows of.
   mutating func checkStopped(for step: VolumeStep, on index: Int) {
     for user in containers(blocking: step, on: index) {
-      let known = newestState?.users(of: step.storage.map(\.source), writing: true) ?? []
+      let known = newestState?.services.users(of: step.storage.map(\.source), writing: true) ?? []
       guard known.contains(user.task.service), currentVolumePlan(on: index)?.steps.contains(step) == true
       else { continue }
       violate(.oneVolumeWriter, "\(machines[index].name) begins \(step.id) beside \(user.task.containerName)")

@@ -70,14 +70,14 @@ extension ClusterSimulation {
     }
     return isSeen
       && reportedProblems.contains {
-        $0.code == .volumeMismatch && state.users(of: [$0.subject ?? ""]).contains(name)
+        $0.code == .volumeMismatch && state.services.users(of: [$0.subject ?? ""]).contains(name)
       }
   }
 
   /// The status derives an awaited restore and a waiting job from the state.
   func hasReasonToWait(_ name: ServiceName, in state: State) -> Bool {
     let awaited = state.volumes.values.filter(\.awaitsRestore).map(\.specification.source)
-    if state.users(of: awaited).contains(name) || hasMismatch(name, in: state) { return true }
+    if state.services.users(of: awaited).contains(name) || hasMismatch(name, in: state) { return true }
     let codes = reportedProblems.filter { $0.subject == name.description }.map(\.code)
     if codes.contains(.volumesSplit) { return true }
     // In a healthy cluster, only a constraint keeps a service from the node with its data.

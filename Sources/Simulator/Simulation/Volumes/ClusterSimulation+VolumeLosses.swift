@@ -53,7 +53,7 @@ extension ClusterSimulation {
     for volume in knownVolumes(in: state) {
       let writers = state.tasks.values.filter {
         state.services[$0.service]?.template(of: $0.revision)?.mounts(anyOf: [volume], writing: true) == true
-          && state.users(of: [volume], writing: true).contains($0.service)
+          && state.services.users(of: [volume], writing: true).contains($0.service)
       }
       giveUp(volume, for: Set(writers.map(\.node)).count == 1 ? machine(named: writers[0].node) : nil)
     }
@@ -66,8 +66,10 @@ extension ClusterSimulation {
 
   /// The volumes that these services mount, and all that other services connect to them.
   private func connectedVolumes(of services: [ServiceName], in state: State) -> [String] {
-    let mounted = knownVolumes(in: state).filter { state.users(of: [$0]).contains(where: services.contains) }
-    let users = state.users(of: mounted)
+    let mounted = knownVolumes(in: state).filter {
+      state.services.users(of: [$0]).contains(where: services.contains)
+    }
+    let users = state.services.users(of: mounted)
     return users.allSatisfy(services.contains) ? mounted : connectedVolumes(of: users, in: state)
   }
 }
@@ -107,10 +109,10 @@ extension ClusterSimulation {
     guard let state = newestState, let rollout = state.services[user]?.rollout, rollout.to < rollout.from
     else { return }
     func fitting(_ name: ServiceName) -> Set<String> {
-      Set(state.nodes.keys.filter { state.fits(name, on: $0) })
+      Set(state.nodes.keys.filter { state.services.fits(name, on: state.nodes[$0]) })
     }
     let own = fitting(user)
-    let writers = state.users(of: [volume], writing: true).map(fitting)
+    let writers = state.services.users(of: [volume], writing: true).map(fitting)
     if !own.isEmpty, writers.contains(where: { !$0.isEmpty && $0.isDisjoint(with: own) }) {
       volumes[volume].hasSeparateCopies = true
     }
@@ -143,9 +145,9 @@ extension ClusterSimulation {
       volumes.openings[volume] = nil
       guard result.outcome.verdict == .succeeded else { continue }
       giveUp(volume, for: node)
-      for other in connectedVolumes(of: state.users(of: [volume]), in: state) where other != volume {
+      for other in connectedVolumes(of: state.services.users(of: [volume]), in: state) where other != volume {
         let hasData = !volumes[other].allows(VolumeHistory.empty)
-        if state.backedUpVolume(source: other)?.awaitsRestore == true {
+        if state.volumes.backedUp(source: other)?.awaitsRestore == true {
           giveUp(other)
           if hasData { volumes[other].newest = [] }
         } else if run.request.abandonsData, !hasData || volumes.holders(of: other) != [node] {

@@ -31,11 +31,13 @@ extension ClusterSimulation {
     let name = "\(service.stack)/\(volume.name)"
     var intent: Intent?
     switch operation {
-    case .move where state.volumeSplit(of: service) != nil:
-      intent = (node ?? state.pinnedNode(of: service)).map { .volume(.beginBatch(.gather(service, on: $0))) }
+    case .move where state.pins.volumeSplit(of: service) != nil:
+      intent = (node ?? state.pins.pinnedNode(of: service)).map {
+        .volume(.beginBatch(.gather(service, on: $0)))
+      }
     case .move: intent = .volume(.move(service, to: node))
     case .cancelMove: intent = .volume(.cancelMove(service))
-    case .release: intent = state.pinnedNode(of: service).map { .release(service, from: $0) }
+    case .release: intent = state.pins.pinnedNode(of: service).map { .release(service, from: $0) }
     case .protect, .protectJointly:
       var volume = volume
       if operation == .protectJointly { volume.procedure.database = ExampleStack.database }
@@ -52,10 +54,11 @@ extension ClusterSimulation {
       intent = .volume(.backup(name, .begin(request)))
     case .restoreElsewhere:
       var request = BackupRequest(.restore)
-      request.node = node ?? state.newNode(for: state.users(of: [volume.source]), besides: home)
+      request.node =
+        node ?? state.storage.newNode(for: state.services.users(of: [volume.source]), besides: home)
       request.abandonsData = true
-      let group = state.volumes[name].map(state.group(of:))
-      let others = state.volumes.values.filter { $0.name != name && state.group(of: $0) == group }
+      let group = state.volumes[name].map(state.storage.group(of:))
+      let others = state.volumes.values.filter { $0.name != name && state.storage.group(of: $0) == group }
       intent = .volume(.beginBatch(.restore(volumes: [name] + others.map(\.name), request)))
     }
     return intent.map { [submit($0, to: index)] } ?? []

@@ -26,7 +26,7 @@ extension PlanningState {
       }
       return pin.digest != nil || pin.isPushed || pin.ids[node] != nil
     }
-    return isKnown == true && pinnedNode(of: name) ?? writtenHome(of: name) ?? node == node
+    return isKnown == true && pins.pinnedNode(of: name) ?? writtenHome(of: name) ?? node == node
   }
 
   /// A worker does not know the mounts of the services that run elsewhere.
@@ -40,13 +40,6 @@ extension PlanningState {
 
 extension State {
   public func logins(ofStack stack: String) -> [RegistryLogin] { registryLogins[stack]?.logins ?? [] }
-
-  /// The images that no node may prune: those of every revision that runs or can be rolled back to.
-  public var retainedImages: [(service: ServiceName, image: ImageRequest)] {
-    services.flatMap { name, service in
-      service.revisions.map { (name, ImageRequest($0.template.image, pin: $0.template.imagePin)) }
-    }
-  }
 
   func imageRefusal(of stack: Stack) -> String? {
     let pins =
@@ -87,7 +80,7 @@ extension State {
     guard !offered.isEmpty else { return }
     let images =
       stack.services.map(\.template.image)
-      + retainedImages.filter { $0.service.stack == stack.name }.map(\.image.name)
+      + services.retainedImages.filter { $0.service.stack == stack.name }.map(\.image.name)
     let kept = Set(images.map { ImageName($0).registry }).sorted().compactMap { registry in
       offered.first { $0.registry == registry }
     }

@@ -56,7 +56,7 @@ public struct LocalVolume: Hashable, Sendable {
 
   public func home(on node: String) -> Home? { homes.first { $0.node == node } }
 
-  /// - Parameter floor: see `State.epochFloor`.
+  /// - Parameter floor: see `LogContext.epochFloor`.
   mutating func issueEpoch(atLeast floor: UInt64) -> UInt64 {
     lastEpoch = max(lastEpoch &+ 1, floor)
     return lastEpoch

@@ -8,7 +8,7 @@ extension JobCommand {
     static let configuration = CommandConfiguration(
       abstract: "Shows the output of a job's latest run, or of an earlier one.",
       discussion: """
-        The output of the last \(State.runsWithLogs) runs is kept, and that of the last failed one. Exit code 1 if \
+        The output of the last \(Workloads.runsWithLogs) runs is kept, and that of the last failed one. Exit code 1 if \
         a node of the run cannot be reached.
 
         Examples:
@@ -56,7 +56,7 @@ extension JobCommand {
     private func tasks(of name: ServiceName, among runs: [JobRunStatus]) throws -> [JobRunStatus.Task] {
       let history = "see `tercet job history \(name)`"
       // A task that was stopped, as at its time limit, has no container. Its node archives the last few of a slot.
-      let recent = runs.flatMap(\.tasks).suffix(State.runsWithLogs).map(\.id)
+      let recent = runs.flatMap(\.tasks).suffix(Workloads.runsWithLogs).map(\.id)
       func hasOutput(_ task: JobRunStatus.Task) -> Bool {
         task.hasLogs || task.state == .stopped && recent.contains(task.id)
       }

@@ -1,0 +1,78 @@
+// A host whose certificate gets another origin keeps its present pair until the new one is issued. Visitors would
+// otherwise see a self-signed one meanwhile.
+
+extension Certificates {
+  /// Adds, changes and removes the certificates that follow from a stack's routes. Returns a refusal.
+  mutating func provideCertificates(
+    toStack stack: String, after old: Certificates, imported: [CertificateSpecification],
+    time: Int64
+  ) -> String? {
+    let declared = certificates.declared
+    var trusted = SortedMap<String, CertificatePair>()
+    for host in old.certificates.routedHosts(of: old.services, inStack: stack) {
+      trusted[host.host] = old.trustedPair(of: host)
+    }
+    certificates.removeAll {
+      $1.stack == stack && $1.isStandIn && $1.issued?.notAfterMilliseconds ?? .max < time
+    }
+    for host in certificates.routedHosts(of: services, inStack: stack) where host.settings.pair.isEmpty {
+      let (name, entry) = (host.certificateName, declared.best(for: host))
+      let isNameTaken = certificates[name]?.isForRoute == false
+      var specification = host.settings.certificate(for: host.host)
+      if let entry {
+        guard entry.specification.directory != nil, !entry.isIssued(for: host.host), trusted.has(host.host),
+          !isNameTaken
+        else {
+          if !isNameTaken { certificates[name] = nil }
+          continue
+        }
+        specification.directory = nil
+      }
+      guard !isNameTaken else { return "certificate \(name) does not cover the host of that name; rename it" }
+      specification.keys = imported.first { $0.isForRoute == true && $0.name == host.host }?.keys
+      if let error = specification.error(inStack: stack) { return "certificate \(name): \(error)" }
+      var certificate = certificates[name] ?? CertificateState(specification.withoutKeys, stack: stack)
+      certificate.isStandIn = entry != nil
+      if certificate.pair == nil, certificate.isStandIn || specification.directory != nil {
+        certificate.pair = trusted[host.host]
+      }
+      declare(specification, as: certificate, time: time)
+    }
+    retireUnusedCertificates()
+    return nil
+  }
+
+  /// An issued certificate outlasts its route, without renewals, unless another stack takes the host. Docker's client
+  /// moves a host between services in two steps, and issuers allow few orders for one name.
+  mutating func retireUnusedCertificates() {
+    // Looked up only, never iterated.
+    let hosts = Dictionary(certificates.routedHosts(of: services).map { ($0.host, $0) }) { $1 }
+    for var certificate in certificates.values where certificate.isForRoute {
+      let host = hosts[certificate.specification.name]
+      guard host?.source != .certificate(certificate.name) else { continue }
+      (certificate.isStandIn, certificate.isRequested) = (true, false)
+      (certificate.specification.directory, certificate.specification.authority) = (nil, nil)
+      certificate.order = nil
+      certificate.forgetFailures()
+      let isKept = certificate.issued != nil && host?.stack ?? certificate.stack == certificate.stack
+      certificates[certificate.name] = isKept ? certificate : nil
+    }
+  }
+
+  /// Nil if it is known to be self-signed, or to lack the host.
+  private func trustedPair(of host: RoutedHost) -> CertificatePair? {
+    if case .certificate(let name) = host.source, let certificate = certificates[name],
+      certificate.leaf != nil,
+      !certificate.isIssued(for: host.host)
+    {
+      return nil
+    }
+    return certificates.pair(from: host.source, in: secrets)
+  }
+
+  mutating func removeStandIns(for certificate: CertificateState) {
+    certificates.removeAll {
+      $1.isStandIn && $1.stack == certificate.stack && certificate.isIssued(for: $1.specification.name)
+    }
+  }
+}

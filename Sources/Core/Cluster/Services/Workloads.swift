@@ -1,0 +1,79 @@
+/// The services with their revisions and tasks. Jobs and update commands are services too.
+public struct Workloads {
+  var services: ServiceMap
+  var jobs: JobMap
+  var tasks: TaskMap
+  let log: LogContext
+  let ingresses: IngressMap
+
+  mutating func deploy(_ service: Service, as name: ServiceName) {
+    let former = services[name]
+    defer { deployUpdateCommands(of: name, after: former) }
+    guard var state = former else {
+      services[name] = ServiceState(specification: service, revision: log.index)
+      return
+    }
+    let isRetry = log.level >= .retriesRollouts && state.rollout?.isPaused == true
+    let changed =
+      isRetry || state.specification.template != service.template
+      || service.routes.changesPorts(of: state.specification.routes)
+    state.specification = service
+    if changed { state.begin(service.template, at: log.index) } else { state.recordRoutes() }
+    services[name] = state
+  }
+
+  mutating func removeService(_ name: ServiceName) {
+    for job in UpdateCommands.Stage.allCases.map({ $0.job(of: name) })
+    where services.updatedService(of: job) != nil {
+      removeService(job)
+    }
+    services[name] = nil
+    tasks.removeAll { $1.service == name }
+  }
+
+  mutating func scale(_ name: ServiceName, to replicas: Int) -> Outcome {
+    guard let service = services[name] else { return .refused(reason: "there is no service \(name)") }
+    guard (0...Service.maximumReplicas).contains(replicas) else {
+      return .refused(reason: "replicas must be from 0 to \(Service.maximumReplicas), not \(replicas)")
+    }
+    guard service.specification.job == nil else {
+      return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
+    }
+    switch service.specification.mode {
+    case .global: return .refused(reason: "\(name) is global: it runs once on every node that fits")
+    case .replicated(replicas): return .unchanged
+    case .replicated:
+      services.update(name) { $0.specification.mode = .replicated(replicas) }
+      return .accepted
+    }
+  }
+
+  mutating func finish(_ done: [TaskID], hasFailed: Bool) -> Outcome {
+    guard done.allSatisfy({ tasks.has($0) }) else {
+      return .refused(reason: "a task that is done is gone already")
+    }
+    let unfinished = done.filter { tasks[$0]?.isDone == false }
+    for task in unfinished { tasks.update(task) { ($0.isDone, $0.hasFailed) = (true, hasFailed) } }
+    return unfinished.isEmpty ? .unchanged : .accepted
+  }
+
+  /// Replaces every task under the update policy, with the same template and image.
+  mutating func restart(_ name: ServiceName) -> Outcome {
+    guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
+    guard !jobs.has(name) else {
+      return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
+    }
+    services.update(name) { $0.begin($0.specification.template, at: log.index) }
+    return .accepted
+  }
+
+  mutating func forgetUnusedRevisions(oneOffs: TaskMap) {
+    for (name, service) in services where service.revisions.count > 2 {
+      let used = (tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision)
+      let named = [service.revision, service.previousRevision, service.rollbackRevision]
+      let unused = service.revisions.map(\.number).filter { !named.contains($0) && !used.contains($0) }
+      guard !unused.isEmpty else { continue }
+      services.update(name) { service in service.revisions.removeAll { unused.contains($0.number) } }
+    }
+  }
+}

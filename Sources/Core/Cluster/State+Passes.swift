@@ -1,0 +1,72 @@
+extension State {
+  var objects: Objects {
+    Objects(
+      index: appliedIndex, services: services, secrets: secrets, nodes: nodes,
+      createdNetworks: createdNetworks)
+  }
+
+  /// Lets each resource follow what an entry has changed in the others, whichever intent that was.
+  ///
+  /// A pass comes after all that write to what it reads. The order is part of the log's meaning, so changing it needs a
+  /// feature level. No pass writes to a part that stays the same, so that the part keeps sharing its storage with earlier
+  /// states and compares in constant time.
+  mutating func runPasses(after proposal: Proposal, _ outcome: Outcome, since oldObjects: Objects?) {
+    let (intent, time) = (proposal.intent, proposal.wallClockMilliseconds)
+    // Access records what the intent itself has declared.
+    if !outcome.isRefused, featureLevel >= .recordsStackVolumes { recordStacks(after: intent) }
+    if !outcome.isRefused, featureLevel >= .remembersWithheldSecrets { recordWithheldSecrets(after: intent) }
+    // Jobs follow their services, and the gates of updates follow the jobs' runs.
+    workloads.recordJobs(after: proposal)
+    workloads.recordUpdateCommands(after: proposal)
+    // The services and tasks are final now, and give the volumes their homes.
+    storage.recordVolumes(after: intent)
+    if case .accepted = outcome { endOperations(after: proposal) }
+    // Nothing changes tasks or revisions any more. These two passes keep only what those need.
+    if intent.movesTasks { setServiceCaches() }
+    secrets.forgetUnusedVersions(of: services, time: time)
+    // An object's version covers all that the passes have changed too.
+    if let oldObjects { objectRecords.record(objects, since: oldObjects, proposal, outcome) }
+  }
+
+  /// Ends the operations that an accepted intent has completed or made pointless.
+  private mutating func endOperations(after proposal: Proposal) {
+    let time = proposal.wallClockMilliseconds
+    let isRecovery = if case .recovery = proposal.intent { true } else { false }
+    // Runs end by their own database or volume first, and then because their partner has ended.
+    for source in backups.recordRuns(after: proposal) { flushCaches(sparing: source) }
+    storage.recordRuns(isRecovery: isRecovery, secrets: secrets, time: time)
+    endBrokenJointRestores(time: time)
+    // Those passes may have closed a history, which then awaits a backup.
+    if featureLevel >= .auditsBackups {
+      backups.recordAwaitedBackups(time: time)
+      storage.recordAwaitedBackups(time: time)
+    }
+    // A move needs the volumes' homes. An epoch stays reserved only for a move or a restore that goes on.
+    storage.checkMoves(isRecovery: isRecovery)
+    storage.cancelUnusedEpochs()
+    // A batch takes the result of its run or move in the entry that ends it.
+    recordBatches(after: proposal)
+    if featureLevel >= .recordsTransitions { databases.recordTransition(after: proposal, at: appliedIndex) }
+    // The list of operations is final now.
+    forgetFilledVacancies()
+    forgetEndedDeadlines()
+  }
+}
+
+extension Intent {
+  /// Whether it may change tasks or the labels of their services.
+  fileprivate var movesTasks: Bool {
+    switch self {
+    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release: true
+    default: false
+    }
+  }
+
+  /// False for the frequent intents that change no object, which spares the state a copy.
+  var mayChangeObjects: Bool {
+    switch self {
+    case .purge, .cachePositions, .elapsed, .assign, .databaseChange(_, .acknowledged): false
+    default: true
+    }
+  }
+}
