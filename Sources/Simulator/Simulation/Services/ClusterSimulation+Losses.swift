@@ -157,8 +157,9 @@ extension ClusterSimulation {
         continue
       }
       // Data from before an upgrade is recognised by its system identifier, and from before a restore by its epoch.
+      // The log has no identifier until new data has been reported.
       if let found = machines[index].databases[name]?.identifier,
-        found != database.systemIdentifier || copy.predatesRestore
+        found != database.systemIdentifier ?? found || copy.predatesRestore
       {
         continue
       }
