@@ -26,14 +26,19 @@ pytestmark = pytest.mark.lab(Shop())
 
 
 def memory_holds(machine, text):
-    """Whether the daemon's heap holds a text."""
+    """Whether the daemon's heap holds a text. The daemon may unmap a page at any time, and reading that one fails."""
     program = (
-        "import re, subprocess, sys\n"
+        "import errno, mmap, os, re, subprocess, sys\n"
         "pid = int(subprocess.check_output(['pgrep', '-ox', 'tercetd']))\n"
-        "memory = open(f'/proc/{pid}/mem', 'rb', 0)\n"
+        "memory = os.open(f'/proc/{pid}/mem', os.O_RDONLY)\n"
+        "def page(address):\n"
+        "    try: return os.pread(memory, mmap.PAGESIZE, address)\n"
+        "    except OSError as error:\n"
+        "        if error.errno != errno.EIO: raise\n"
+        "        return b''\n"
         "for start, end in re.findall(r'^(\\w+)-(\\w+) rw-p', open(f'/proc/{pid}/maps').read(), re.M):\n"
-        "    memory.seek(int(start, 16))\n"
-        "    if sys.argv[1].encode() in memory.read(int(end, 16) - int(start, 16)): print('found')\n"
+        "    pages = range(int(start, 16), int(end, 16), mmap.PAGESIZE)\n"
+        "    if sys.argv[1].encode() in b''.join(map(page, pages)): print('found')\n"
     )
     return "found" in lab.run("exec", machine, "/usr/bin/python3", "-c", program, text)
 
