@@ -43,16 +43,6 @@ extension State {
   /// The deployed stacks, and the removed ones that still have records.
   var knownStacks: [String] { Set(stacks + stackRecords.keys + volumeRecords.keys.map(\.stack)).sorted() }
 
-  /// Below `FeatureLevel.recordsStackVolumes` nothing is recorded, so the record is derived from the rest of the
-  /// state.
-  func record(ofStack stack: String) -> StackRecord {
-    var record = stackRecords[stack] ?? StackRecord()
-    if featureLevel < .recordsStackVolumes {
-      record.add(volumeRecords.pinnedVolumes(of: stack) + services.mountedVolumes(of: stack))
-    }
-    return record
-  }
-
   /// Updates the records after an intent that was not refused.
   mutating func recordStacks(after intent: Intent) {
     switch intent {
@@ -78,7 +68,7 @@ extension State {
 
 extension ServiceMap {
   /// The volumes of all retained revisions.
-  fileprivate func mountedVolumes(of stack: String) -> [StackRecord.Volume] {
+  func mountedVolumes(of stack: String) -> [StackRecord.Volume] {
     var volumes: [StackRecord.Volume] = []
     for (name, service) in self where name.stack == stack {
       for template in service.revisions.map(\.template) {

@@ -27,11 +27,7 @@ extension DatabaseMap {
           "database \(name): its locale stays \(known.specification.locale ?? "C.UTF-8"); for another, dump "
           + "it, run `tercet db remove \(name)`, deploy it again and import the dump"
       }
-      if level < .lowersDatabaseLimits,
-        let diagnostic = specification.diagnostic(asSuccessorOf: known.specification)
-      {
-        return "database \(name): \(diagnostic)"
-      }
+      if let reason = known.releasedRefusal(of: specification, at: level) { return reason }
     }
     let holder = values.first {
       $0.specification.name != name && $0.specification.port == specification.port
@@ -90,9 +86,8 @@ extension DatabaseMap {
   {
     guard var database = self[name] else { return .refused(reason: "there is no database \(name)") }
     if let reason = database.refusalWhilePaused { return .refused(reason: "database \(name): \(reason)") }
-    let recordsCommitPositions = level >= .recordsCommitPositions
     // The primary's own copy may be the one that lacks commits.
-    guard database.members.first != node || recordsCommitPositions && database.condition != .normal,
+    guard database.members.first != node || level >= .recordsCommitPositions && database.condition != .normal,
       database.systemIdentifier != nil
     else { return .refused(reason: "database \(name) is \(database.mode.summary)") }
     let reachableCopy = database.completeCopies.first { $0 != node && nodes[$0]?.health == .ready }
@@ -102,20 +97,17 @@ extension DatabaseMap {
     guard nodes[node]?.description.runsDatabases == true else {
       return .refused(reason: "node \(node) runs no databases")
     }
-    var abandoned = database.completeCopies.contains(node) ? [] : database.completeCopies
     // The mode does not show which copies are complete once one has been reverted.
-    if recordsCommitPositions {
-      abandoned = possibleCopies(of: database).filter { $0 != node && nodes.has($0) }
-    }
-    if recordsCommitPositions, database.isInDoubt { database.lineage.completeness = .complete }
-    if level >= .recordsLostCopies {
-      database.lineage.giveUp(abandoned, for: node)
-    } else {
-      database.lineage.completeness = abandoned.isEmpty ? .complete : .inDoubt
-    }
+    let abandoned = possibleCopies(of: database).filter { $0 != node && nodes.has($0) }
     // The other copy may have seen epochs that this log has lost, and would refuse its steps.
     if case .conflict = database.condition { database.epoch += 1_000 } else { database.epoch += 1 }
-    if recordsCommitPositions { database.lineage.begin(at: database.epoch) }
+    if level >= .recordsCommitPositions {
+      if database.isInDoubt { database.lineage.completeness = .complete }
+      database.lineage.giveUp(abandoned, for: node)
+      database.lineage.begin(at: database.epoch)
+    } else {
+      database.recordReleasedTakeover(on: node, at: level)
+    }
     database.mode = .solo(primary: node)
     self[name] = database
     return .accepted

@@ -58,28 +58,6 @@ extension DatabaseObservation {
   public var isReplayPaused: Bool { follower?.isReplayPaused == true }
   public var isMarkedAsStandby: Bool { contents.map { $0.role != .primary } ?? false }
 
-  /// Without the fields that a manager at `FeatureLevel.first` cannot read.
-  public var atFirstLevel: DatabaseObservation {
-    var plain = DatabaseObservation(
-      database: database, data: data, server: isBusy ? .busy(.unknown) : server, epoch: epoch)
-    if let contents {
-      plain.data = .present(
-        systemIdentifier: contents.systemIdentifier, timeline: contents.timeline, standby: isMarkedAsStandby,
-        shutdown: contents.shutdown)
-    }
-    if var primary {
-      for index in primary.standbys.indices { primary.standbys[index].replayed = nil }
-      plain.server = .primary(
-        position: primary.position, synchronousStandby: primary.synchronousStandby, standbys: primary.standbys
-      )
-    }
-    if reachesPrimary { plain.follower?.link = .unconfirmed }
-    plain.follower?.isReplayPaused = false
-    plain.follower?.replayDelay = nil
-    plain.follower?.isBlockedByReaders = false
-    return plain
-  }
-
   // MARK: Positions
 
   /// The end of the copy's WAL, which may lie inside a record; nil if it is unknown.

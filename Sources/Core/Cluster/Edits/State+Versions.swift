@@ -1,5 +1,4 @@
 import Raft
-import WireFormat
 
 // An object's version changes with everything that an edit can overwrite, and not with the progress of tasks.
 
@@ -10,39 +9,17 @@ extension State {
   public func record(of object: ObjectName) -> ObjectRecord? { objectRecords[object.key] }
 
   public func version(ofService name: ServiceName) -> UInt64? {
-    guard let service = services[name] else { return nil }
-    return version(of: .service(name), first: service.revision) {
-      // The revision stands for the template, which is secret.
-      var visible = service.specification
-      visible.template = TaskTemplate(image: String(service.revision))
-      return visible.encoded()
-    }
+    services[name].map { version(of: .service(name), first: $0.revision) }
   }
 
   public func version(ofSecret id: SecretID) -> UInt64? {
-    guard let secret = secrets[id], secret.current != nil else { return nil }
-    return version(of: .secret(id)) {
-      var writer = WireWriter()
-      writer.field(1, secret.updatedMilliseconds)
-      writer.repeated(2, labels(ofSecret: id))
-      return writer.bytes
-    }
+    secrets[id]?.current == nil ? nil : version(of: .secret(id))
   }
 
-  public func version(ofNode name: String) -> UInt64? {
-    guard let node = nodes[name] else { return nil }
-    return version(of: .node(name)) {
-      var writer = WireWriter()
-      writer.field(1, node.availability)
-      writer.repeated(2, node.labels)
-      return writer.bytes
-    }
-  }
+  public func version(ofNode name: String) -> UInt64? { nodes.has(name) ? version(of: .node(name)) : nil }
 
-  /// Below `FeatureLevel.recordsObjects` it is a hash of the content, cut to the 53 bits that every JSON reader
-  /// holds exactly.
-  private func version(of object: ObjectName, first: UInt64 = 1, content: () -> [UInt8]) -> UInt64 {
-    featureLevel >= .recordsObjects ? objectRecords[object.key]?.version ?? first : fnv1a(content()) >> 11
+  private func version(of object: ObjectName, first: UInt64 = 1) -> UInt64 {
+    featureLevel >= .recordsObjects ? record(of: object)?.version ?? first : releasedVersion(of: object)
   }
 }
 

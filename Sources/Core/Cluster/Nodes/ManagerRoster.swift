@@ -96,13 +96,8 @@ extension ManagerRoster {
         return .refused(
           reason: "\(begun.change.summary) is under way since entry \(begun.index): one change at a time")
       }
-      guard log.level < .abandonsManagerChanges else {
-        self.change?.isTakenBack = true
-        return .accepted
-      }
-      self.change = nil
-      joined[id] = nil
-      remove(id)
+      guard log.level >= .abandonsManagerChanges else { return cancelAtOnce(adding: id) }
+      self.change?.isTakenBack = true
       return .accepted
     }
     if let member = change.adding,
@@ -135,7 +130,8 @@ extension ManagerRoster {
     excluded.sort()
   }
 
-  fileprivate mutating func remove(_ id: NodeID) {
+  mutating func remove(_ id: NodeID) {
+    joined[id] = nil
     excluded.removeAll { $0 == id }
     guard !removed.contains(id) else { return }
     removed.append(id)
@@ -176,7 +172,6 @@ extension State {
         managers.change = .init(index: appliedIndex, change: ManagerChange(removing: new))
       }
       guard let id = isCompleted ? begun.change.removing : new else { break }
-      managers.joined[id] = nil
       managers.remove(id)
     }
     return .accepted

@@ -16,6 +16,23 @@ extension Intent {
 }
 
 extension Stack {
+  /// The stack without the keys that programs below `FeatureLevel.fullStackFormat` accept and ignore.
+  public var withoutFormerlyIgnoredKeys: Stack {
+    var stack = self
+    for index in services.indices {
+      var template = services[index].template
+      template.options?.hasTerminal = false
+      template.options?.keepsInputOpen = false
+      if template.options == ContainerOptions() { template.options = nil }
+      for mount in template.mounts.indices {
+        template.mounts[mount].options?.labels = []
+        if template.mounts[mount].options == MountOptions() { template.mounts[mount].options = nil }
+      }
+      stack.services[index].template = template
+    }
+    return stack
+  }
+
   /// As programs below `FeatureLevel.isolatesNetworks` read its file.
   public var withoutInternalNetworks: Stack {
     var stack = self

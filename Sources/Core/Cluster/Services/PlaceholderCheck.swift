@@ -35,18 +35,17 @@ public struct PlaceholderCheck {
   }
 }
 
-extension State {
-  /// Why a service's placeholders cannot be filled in, by the rules of the cluster's level; nil if they can.
-  func placeholderRefusal(of service: Service) -> String? {
-    let limit = featureLevel >= .limitsPlaceholders ? PlaceholderCheck.maximumBytes : .max
-    let unknown: [String]
-    if featureLevel >= .fullStackFormat {
-      let check = service.template.checkPlaceholders(serviceLabels: service.labels, limit: limit)
-      if check.isTooLarge { return PlaceholderCheck.tooLarge(service) }
-      unknown = check.unknown
-    } else {
-      unknown = service.template.placeholdersBeyondBasicSet()
+extension Service {
+  /// Why its placeholders cannot be filled in; nil if they can.
+  func placeholderRefusal(at level: FeatureLevel) -> String? {
+    guard level >= .limitsPlaceholders else {
+      return refusal(ofUnknown: releasedUnknownPlaceholders(at: level))
     }
-    return unknown.first.map { "service \(service.name): cannot evaluate the placeholder \($0)" }
+    let check = template.checkPlaceholders(serviceLabels: labels)
+    return check.isTooLarge ? PlaceholderCheck.tooLarge(self) : refusal(ofUnknown: check.unknown)
+  }
+
+  private func refusal(ofUnknown placeholders: [String]) -> String? {
+    placeholders.first.map { "service \(name): cannot evaluate the placeholder \($0)" }
   }
 }

@@ -56,7 +56,7 @@ extension State {
       }
       if let reason = service.rangeError { return reason }
       if let reason = workloads.updateCommandRefusal(of: service, in: stack) { return reason }
-      if let reason = placeholderRefusal(of: service) { return reason }
+      if let reason = service.placeholderRefusal(at: featureLevel) { return reason }
       if featureLevel >= .recordsStackVolumes, let reason = service.volumeNameRefusal(inStack: stack.name) {
         return reason
       }

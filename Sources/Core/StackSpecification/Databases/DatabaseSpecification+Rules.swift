@@ -41,21 +41,6 @@ extension DatabaseSpecification {
     else { return "`\(owner)` cannot own a database" }
     return nil
   }
-
-  /// Why it cannot replace an earlier specification; nil if no limit is lower than before. The rule applies
-  /// below `FeatureLevel.lowersDatabaseLimits`: older managers do not raise a standby's limits to its primary's.
-  package func diagnostic(asSuccessorOf old: DatabaseSpecification) -> String? {
-    for limit in DatabaseParameters.standbyLimits {
-      func value(_ specification: DatabaseSpecification) -> Int {
-        Int(specification.parameters[limit.name] ?? limit.value) ?? 0
-      }
-      if value(self) < value(old) {
-        return "\(limit.name) cannot be lowered: a standby needs as much as its primary has; leave it at "
-          + "\(value(old)) or more"
-      }
-    }
-    return nil
-  }
 }
 
 /// Whether a text is a network of IPv4 or IPv6 addresses with the length of its prefix, such as `10.0.0.0/8`.

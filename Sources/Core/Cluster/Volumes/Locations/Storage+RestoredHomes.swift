@@ -39,7 +39,6 @@ extension Storage {
 
   /// Why a restore on this node would cost other data; nil if it would not, or the operator has given that up.
   func loss(byRestoring volume: VolumeState, on node: String, _ request: BackupRequest) -> String? {
-    guard log.level >= .locatesVolumes else { return nil }
     for old in nodes(losing: volume, to: node) where !request.abandonsData || nodes[old]?.health == .ready {
       let lost = companions(of: volume, on: old).filter { !isReplaceable($0) }
       guard let service = services.users(of: lost, writing: true).first ?? services.users(of: lost).first
