@@ -12,8 +12,6 @@ public struct History: Hashable, Sendable {
   public static let intentCapacity = 1_000
   public static let purgeCapacity = 200
 
-  public init() {}
-
   /// All records after an index, in the log's order.
   public func records(after index: Index) -> [HistoryRecord] {
     (intents.filter { $0.index > index } + purges.filter { $0.index > index }).sorted { $0.index < $1.index }
@@ -51,8 +49,6 @@ public struct RequestLedger: Hashable, Sendable {
   /// Its order differs between managers, and must decide nothing.
   /// Invariant: one for each request in `order`, and at most `capacity`.
   package private(set) var answers: [RequestID: Answer] = [:]
-
-  public init() {}
 
   public subscript(request: RequestID) -> Answer? { answers[request] }
 

@@ -84,29 +84,6 @@ public struct WireReader: Sendable {
     return values
   }
 
-  /// One of a plain enumeration's cases, by its raw value.
-  @inlinable
-  public mutating func enumeration<Value: RawRepresentable<UInt64>>(
-    _ type: Value.Type = Value.self
-  ) throws(WireError) -> Value {
-    let raw = try uint()
-    guard let value = Value(rawValue: raw) else { throw .unknownKind(raw) }
-    return value
-  }
-
-  /// Texts that `WireWriter.optional` wrote.
-  public mutating func texts() throws(WireError) -> [String] {
-    var inner = try nested()
-    var values: [String] = []
-    while let field = try inner.next() {
-      switch field {
-      case 1: values.append(try inner.string())
-      default: throw inner.unknown(field)
-      }
-    }
-    return values
-  }
-
   /// Skips an unknown field. Safe only in data that is not stored.
   public mutating func skip() throws(WireError) {
     if pending & 7 == WireType.varint.rawValue { _ = try uint() } else { _ = try delimited() }
@@ -275,11 +252,6 @@ extension WireReader {
 
   /// The error for a case that this program does not know.
   public func unknownKind(_ number: Int) -> WireError { .unknownKind(UInt64(number)) }
-
-  /// Makes sure that nothing follows.
-  public func end() throws(WireError) {
-    guard isAtEnd else { throw .malformed("two kinds where one belongs") }
-  }
 }
 
 /// Why bytes could not be read.

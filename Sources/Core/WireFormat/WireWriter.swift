@@ -214,31 +214,6 @@ extension WireWriter {
   public mutating func bare(_ number: Int) {
     _ = beginRecord(number)
   }
-
-  /// A number that may be absent: nil is not written, 0 is.
-  public mutating func optional(_ number: Int, _ value: UInt64?) {
-    if let value { present(number, value) }
-  }
-
-  /// A signed number that may be absent: nil is not written, 0 is.
-  public mutating func optional(_ number: Int, _ value: Int64?) {
-    if let value { present(number, value) }
-  }
-
-  /// A truth value that may be absent: nil is not written, `false` is.
-  public mutating func optional(_ number: Int, _ value: Bool?) {
-    if let value { present(number, value ? 1 as UInt64 : 0) }
-  }
-
-  /// A text that may be absent: nil is not written, the empty text is.
-  public mutating func optional(_ number: Int, _ value: String?) {
-    if let value { present(number, value) }
-  }
-
-  /// Texts that may be absent: nil is not written, an empty list is. Read with `WireReader.texts()`.
-  public mutating func optional(_ number: Int, _ values: [String]?) {
-    if let values { record(number) { $0.repeated(1, values) } }
-  }
 }
 
 /// How a field's value is laid out.

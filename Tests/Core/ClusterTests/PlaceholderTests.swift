@@ -130,3 +130,13 @@ struct PlaceholderTests {
     return template.unknownPlaceholders()
   }
 }
+
+extension TaskTemplate {
+  /// The actions that cannot be evaluated, each once.
+  fileprivate func unknownPlaceholders(serviceLabels: [Setting] = []) -> [String] {
+    var known = Set<String>()
+    return checkPlaceholders(serviceLabels: serviceLabels, limit: .max).unknown.filter {
+      known.insert($0).inserted
+    }
+  }
+}

@@ -82,16 +82,20 @@ struct WireFormatTests {
 
   @Test("nothing, and something empty, are told apart")
   func presence() {
-    #expect(written { $0.optional(1, nil as String?) } == [])
-    #expect(written { $0.optional(1, "") } == [0x0a, 0])
-    #expect(written { $0.optional(1, nil as [String]?) } == [])
-    #expect(written { $0.optional(1, [] as [String]?) } == [0x0a, 0])
-    #expect(written { $0.optional(1, [""] as [String]?) } == [0x0a, 2, 0x0a, 0])
-    #expect(written { $0.optional(1, nil as UInt64?) } == [])
-    #expect(written { $0.optional(1, 0 as UInt64) } == [8, 0])
-    #expect(written { $0.optional(1, 0 as Int64) } == [8, 0])
-    #expect(written { $0.optional(1, nil as Bool?) } == [])
-    #expect(written { $0.optional(1, false) } == [8, 0])
+    func field<Value: WireValue>(_ value: Value?) -> [UInt8] {
+      var value = value
+      return WireCoder.encode { $0.field(1, &value) }
+    }
+    #expect(field(nil as String?) == [])
+    #expect(field("") == [0x0a, 0])
+    #expect(field(nil as WireBox<[String]>?) == [])
+    #expect(field(WireBox([String]())) == [0x0a, 0])
+    #expect(field(WireBox([""])) == [0x0a, 2, 0x0a, 0])
+    #expect(field(nil as UInt64?) == [])
+    #expect(field(0 as UInt64) == [8, 0])
+    #expect(field(0 as Int64) == [8, 0])
+    #expect(field(nil as Bool?) == [])
+    #expect(field(false) == [8, 0])
     #expect(written { $0.bare(1) } == [0x0a, 0])
   }
 
@@ -109,32 +113,23 @@ struct WireFormatTests {
     }
   }
 
-  private enum Colour: UInt64 { case red, green }
+  private enum Colour: UInt64, WireRepresentable { case red, green }
 
   @Test("a plain enumeration's unknown case is refused with its number")
   func enumeration() throws {
     var reader = WireReader(written { $0.field(1, Colour.green) })
     #expect(try reader.next() == 1)
-    #expect(try reader.enumeration(Colour.self) == .green)
+    #expect(try Colour.restoring(reader.uint()) == .green)
 
     var foreign = WireReader(written { $0.present(1, 2 as UInt64) })
     #expect(try foreign.next() == 1)
-    #expect(throws: WireError.unknownKind(2)) { try foreign.enumeration(Colour.self) }
+    #expect(throws: WireError.unknownKind(2)) { try Colour.restoring(foreign.uint()) }
   }
 
-  @Test("a record of one kind must have exactly one")
+  @Test("a record must have its kind, and a bare case no fields")
   func kinds() throws {
     var none = WireReader([] as [UInt8])
     #expect(throws: WireError.malformed("a shape is missing")) { try none.kind(of: "a shape") }
-
-    var two = WireReader(
-      written {
-        $0.bare(1)
-        $0.bare(2)
-      })
-    #expect(try two.kind(of: "a shape") == 1)
-    _ = try two.bare(())
-    #expect(throws: WireError.self) { try two.end() }
 
     var filled = WireReader(written { $0.record(1) { $0.field(4, true) } })
     #expect(try filled.kind(of: "a shape") == 1)

@@ -18,7 +18,7 @@ extension State {
         case .evacuate(let node): (.evacuation, node)
         }
       var operation = ClusterOperation(
-        .init(kind, batch.goal.subjects.joined(separator: ","), batch.id),
+        id: .init(kind, batch.goal.subjects.joined(separator: ","), batch.id),
         phase: batch.step?.summary ?? "waiting",
         claims: batch.heldStacks.map { .stack($0) }, nodes: node.map { [$0] } ?? [])
       (operation.owner, operation.deadline) = (batch.origin, deadline(of: batch))

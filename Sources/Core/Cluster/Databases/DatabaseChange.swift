@@ -83,8 +83,6 @@ public struct RemovedDatabase: Hashable, Sendable {
   /// Data last used at or below this epoch is retired. A new database of the same name begins above it.
   public var epoch: UInt64
 
-  public init(epoch: UInt64) { self.epoch = epoch }
-
   /// Whether a node still has the removed database's directory in place.
   public func isPresent(in seen: DatabaseObservation) -> Bool { seen.epoch > 0 && seen.epoch <= epoch }
 }

@@ -37,8 +37,6 @@ public struct Lineage: Hashable, Sendable {
     }
   }
 
-  public init() {}
-
   /// The nodes whose copies were given up, and have not been in sync since.
   public var formerCopies: [String] {
     if case .lacksCommits(let nodes) = completeness { nodes } else { [] }

@@ -79,9 +79,9 @@ public struct ClusterOperation: Hashable, Sendable {
   /// For display; no decision reads it.
   public var phase: String
   /// No other operation that claims or needs one of these begins, unless it takes precedence.
-  public var claims: [Resource]
+  public var claims: [Resource] = []
   /// The nodes that do its work, or to which its stopped services return.
-  public var nodes: [String]
+  public var nodes: [String] = []
   /// The origin of the entry that began it, such as `operator/ana`; nil if the history does not have that entry.
   public var owner: String?
   public var deadline: Deadline?
@@ -90,10 +90,6 @@ public struct ClusterOperation: Hashable, Sendable {
   public var heldStacks: [String] = []
   /// Its new data is in force, so it cannot be cancelled any more.
   public var isIrreversible = false
-
-  public init(_ id: ID, phase: String = "", claims: [Resource] = [], nodes: [String] = []) {
-    (self.id, self.phase, self.claims, self.nodes) = (id, phase, claims, nodes)
-  }
 
   public var kind: Kind { id.kind }
   public var subject: String { id.subject }

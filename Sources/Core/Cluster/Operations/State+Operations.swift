@@ -9,7 +9,7 @@ extension State {
     var list = serviceOperations + databases.values.flatMap(operations(of:)) + runOperations
     list += volumeMoves.compactMap(operation) + batchOperations + nodeOperations
     for stack in heldStacks where !list.contains(where: { $0.heldStacks.contains(stack) }) {
-      var hold = ClusterOperation(.init(.stackHold, stack), phase: "held", claims: [.stack(stack)])
+      var hold = ClusterOperation(id: .init(.stackHold, stack), phase: "held", claims: [.stack(stack)])
       (hold.owner, hold.stopsServices) = (holdOwners[stack].map { "\($0)" }, true)
       list.append(hold)
     }
@@ -22,7 +22,7 @@ extension State {
     claims: [ClusterOperation.Resource] = [], on nodes: [String]
   ) -> ClusterOperation {
     var operation = ClusterOperation(
-      .init(kind, subject, index), phase: phase, claims: claims, nodes: Set(nodes).sorted())
+      id: .init(kind, subject, index), phase: phase, claims: claims, nodes: Set(nodes).sorted())
     if index > 0, let record = history.intents.last(where: { $0.index <= index }), record.index == index {
       operation.owner = record.origin
     }
@@ -107,7 +107,7 @@ extension State {
     }
     if let vacuum = database.vacuum, vacuum.finishedAt == nil, database.specification.vacuumSchedule != nil {
       let id = ClusterOperation.ID(.vacuum, name, UInt64(clamping: vacuum.startedAt))
-      list.append(ClusterOperation(id, phase: "working", nodes: Array(database.members.prefix(1))))
+      list.append(ClusterOperation(id: id, phase: "working", nodes: Array(database.members.prefix(1))))
     }
     return list
   }

@@ -2,11 +2,6 @@
 public struct SecretFileContent: Hashable, Sendable {
   public var mount: SecretMount
   public var content: SecretContent
-
-  public init(mount: SecretMount, content: SecretContent) {
-    self.mount = mount
-    self.content = content
-  }
 }
 
 /// A secret in the state, with all versions that are still needed.

@@ -134,12 +134,6 @@ extension TaskTemplate {
     return check
   }
 
-  /// The actions that cannot be evaluated, such as `{{.Node.Colour}}`: each once, in the order of the template's
-  /// fields.
-  public func unknownPlaceholders(serviceLabels: [Setting] = []) -> [String] {
-    Self.unique(checkPlaceholders(serviceLabels: serviceLabels, limit: .max).unknown)
-  }
-
   /// The parts of a text that are the same for every task.
   public static func withoutPlaceholders(_ text: String) -> String { TextTemplate(text).fixedText }
 
@@ -147,17 +141,12 @@ extension TaskTemplate {
   func placeholdersBeyondBasicSet() -> [String] {
     let braced = (templates + labels.map(\.value)).filter(TextTemplate.mayHaveActions).flatMap(pieces).filter(
       \.isBraced)
-    return Self.unique(braced.filter { $0.placeholder?.isBasic != true }.map { String($0.text) })
+    return braced.filter { $0.placeholder?.isBasic != true }.map { String($0.text) }
   }
 
   /// All that are known, with their braces.
   public static var placeholders: [String] {
     Placeholder.allCases.map { "{{\($0.rawValue)}}" } + ["{{index .Service.Labels \"NAME\"}}"]
-  }
-
-  private static func unique(_ texts: [String]) -> [String] {
-    var known = Set<String>()
-    return texts.filter { known.insert($0).inserted }
   }
 
   private var templates: [String] {
