@@ -9,16 +9,16 @@ public struct Report: Hashable, Sendable {
   public var sequence: UInt64
   public var appliedIndex: Index
   /// Sorted by task.
-  public var tasks: [TaskReport]
-  public var databases: [DatabaseObservation]
+  public var tasks: [TaskReport] = []
+  public var databases: [DatabaseObservation] = []
   /// The databases' positions that the log does not have yet.
   public var acknowledged: [AcknowledgedPosition] = []
   /// Sorted by name.
-  public var caches: [CacheReport]
+  public var caches: [CacheReport] = []
   /// The node's problems. The leader adds those of its controllers.
-  public var problems: [Problem]
+  public var problems: [Problem] = []
   /// The results of pulling the images that stop-first updates wait for; sorted.
-  public var images: [ImageReport]
+  public var images: [ImageReport] = []
   /// The keys of the images whose pull or launch failed recently through a fault of the node; sorted.
   public var refusedImages: [String] = []
   /// As in `Observation.oneOffs`.
@@ -30,7 +30,7 @@ public struct Report: Hashable, Sendable {
   public var volumeSteps: [VolumeStepReport] = []
   public var markedVolumes: [VolumeConfirmation] = []
   /// The container engine does not answer, so `tasks` may be out of date.
-  public var lacksEngine: Bool
+  public var lacksEngine = false
   /// Nil if the node has no part in the cluster network.
   @Indirect public var network: NetworkReport?
   /// Nil if the node does not probe the outside, or has no result yet.
@@ -49,11 +49,5 @@ public struct Report: Hashable, Sendable {
     self.process = process
     self.sequence = sequence
     self.appliedIndex = appliedIndex
-    tasks = []
-    databases = []
-    caches = []
-    problems = []
-    images = []
-    lacksEngine = false
   }
 }

@@ -89,40 +89,40 @@ public struct TaskTemplate: Hashable, Codable, Sendable {
   /// Replaces the image's own command; nil keeps it.
   public var command: [String]?
   /// Sorted by name. Values may hold placeholders such as `{{.Node.Address}}`, see `Placeholders`.
-  public var environment: [Setting]
+  public var environment: [Setting] = []
   public var user: String?
   public var workingDirectory: String?
   public var hostname: String?
   /// On the containers. Sorted by name.
-  public var labels: [Setting]
-  public var mounts: [Mount]
+  public var labels: [Setting] = []
+  public var mounts: [Mount] = []
   /// Secrets and configs, sorted by target; nil if there are none.
   public var secrets: [SecretMount]?
   /// Names of the stack's networks; empty means the stack's default network.
-  public var networks: [String]
-  public var ports: [Port]
+  public var networks: [String] = []
+  public var ports: [Port] = []
   public var healthcheck: Healthcheck?
   /// How long a container may take to end after the stop signal before it is killed.
-  public var stopGracePeriod: Duration
+  public var stopGracePeriod: Duration = .seconds(10)
   /// Such as `SIGQUIT`; nil keeps the image's.
   public var stopSignal: String?
-  public var resources: Resources
+  public var resources = Resources()
   /// Run a small init as process 1; nil keeps the engine's default.
   public var runsInit: Bool?
-  public var isReadOnly: Bool
+  public var isReadOnly = false
   /// Paths, with Docker's options after a colon.
-  public var temporaryFilesystems: [String]
-  public var addedCapabilities: [String]
-  public var droppedCapabilities: [String]
-  public var sysctls: [Setting]
-  public var ulimits: [Ulimit]
+  public var temporaryFilesystems: [String] = []
+  public var addedCapabilities: [String] = []
+  public var droppedCapabilities: [String] = []
+  public var sysctls: [Setting] = []
+  public var ulimits: [Ulimit] = []
   /// Lines of /etc/hosts as `name:address`.
-  public var extraHosts: [String]
-  public var nameServers: [String]
+  public var extraHosts: [String] = []
+  public var nameServers: [String] = []
   public var logging: Logging?
   /// Bytes of /dev/shm; nil keeps the engine's default.
   public var sharedMemoryBytes: Int64?
-  public var securityOptions: [String]
+  public var securityOptions: [String] = []
   /// Nil if everything in it has its default.
   public var options: ContainerOptions?
 }
@@ -130,22 +130,6 @@ public struct TaskTemplate: Hashable, Codable, Sendable {
 extension TaskTemplate {
   public init(image: String) {
     self.image = image
-    environment = []
-    labels = []
-    mounts = []
-    networks = []
-    ports = []
-    stopGracePeriod = .seconds(10)
-    resources = Resources()
-    isReadOnly = false
-    temporaryFilesystems = []
-    addedCapabilities = []
-    droppedCapabilities = []
-    sysctls = []
-    ulimits = []
-    extraHosts = []
-    nameServers = []
-    securityOptions = []
   }
 }
 

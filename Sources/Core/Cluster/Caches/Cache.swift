@@ -21,7 +21,6 @@ public struct Cache: Hashable, Sendable {
     self.node = node
     self.position = position
     self.isNew = isNew
-    lackingSinceMilliseconds = nil
     self.task = task
   }
 }

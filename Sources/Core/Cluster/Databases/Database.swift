@@ -15,7 +15,7 @@ public struct Database: Hashable, Sendable {
   /// Invariant: a conflict is between the primary and another copy.
   public var condition = Condition.normal
   /// The epoch at which the present secondary began to follow: part of its standby name.
-  public var incarnation: UInt64
+  public var incarnation: UInt64 = 0
   /// Postgres' own identity of the data (pg_control), known once the first primary is up; every copy has it.
   public var systemIdentifier: UInt64?
   public var lineage = Lineage()
@@ -37,7 +37,6 @@ public struct Database: Hashable, Sendable {
     self.stack = stack
     self.epoch = epoch
     self.mode = mode
-    incarnation = 0
   }
 
   /// The replication mode. The strings are node names.

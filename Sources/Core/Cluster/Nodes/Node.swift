@@ -5,23 +5,23 @@ public struct NodeDescription: Hashable, Sendable {
   /// The node's own address, as other nodes and its containers reach it.
   public var address: String
   /// Sorted by name.
-  public var labels: [Setting]
-  public var operatingSystem: String
-  public var architecture: String
+  public var labels: [Setting] = []
+  public var operatingSystem = "linux"
+  public var architecture = "x86_64"
   /// Whether it holds the log (`manager`), in the words of Docker's `node.role`.
-  public var isManager: Bool
+  public var isManager = true
   /// Total CPU, in billionths of a processor.
-  public var nanoCPUs: Int64
+  public var nanoCPUs: Int64 = 0
   /// Total memory.
-  public var memoryBytes: Int64
+  public var memoryBytes: Int64 = 0
   /// The services that the node manages.
-  public var runsContainers: Bool
-  public var runsDatabases: Bool
-  public var runsBalancer: Bool
+  public var runsContainers = false
+  public var runsDatabases = false
+  public var runsBalancer = false
   /// The name of its Varnish, if it has one.
   public var cache: String?
   /// The program's version.
-  public var version: String
+  public var version = ""
   /// The public key of its ingress guard, which the leader adds from `Report.guardKey`. Empty until then, and
   /// in reports, which older programs must be able to read.
   public var guardKey: [UInt8] = []
@@ -30,17 +30,6 @@ public struct NodeDescription: Hashable, Sendable {
     self.name = name
     self.zone = zone
     self.address = address
-    labels = []
-    operatingSystem = "linux"
-    architecture = "x86_64"
-    isManager = true
-    nanoCPUs = 0
-    memoryBytes = 0
-    runsContainers = false
-    runsDatabases = false
-    runsBalancer = false
-    cache = nil
-    version = ""
   }
 
   /// A node without data. It is the preferred leader, so that losing a data zone needs no election.

@@ -25,7 +25,7 @@ public struct ContainerObservation: Hashable, Sendable {
   /// Where the node reaches its ports; nil before it runs.
   public var address: String?
   /// Milliseconds since 1970 by the engine's clock; 0 before it ran.
-  public var startedMilliseconds: Int64
+  public var startedMilliseconds: Int64 = 0
 
   public init(task: TaskID, name: String, container: String, condition: Condition, health: Health) {
     self.task = task
@@ -33,8 +33,6 @@ public struct ContainerObservation: Hashable, Sendable {
     self.container = container
     self.condition = condition
     self.health = health
-    address = nil
-    startedMilliseconds = 0
   }
 
   public var hasExited: Bool { if case .exited = condition { true } else { false } }

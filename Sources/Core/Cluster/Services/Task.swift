@@ -87,9 +87,7 @@ public struct ServiceState: Hashable, Sendable {
   public init(specification: Service, revision: UInt64) {
     self.specification = specification
     self.revision = revision
-    self.previousRevision = nil
     self.revisions = [Revision(number: revision, template: specification.template)]
-    self.rollout = nil
     recordRoutes()
   }
 

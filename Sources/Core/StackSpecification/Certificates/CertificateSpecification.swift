@@ -21,13 +21,13 @@ public struct CertificateSpecification: Hashable, Codable, Sendable {
 public struct DNSChallenge: Hashable, Codable, Sendable {
   public var provider: String
   /// Sorted by name.
-  public var environment: [Setting]
+  public var environment: [Setting] = []
   /// Further variables, each with the cluster's name of a secret. Sorted by name.
-  public var secrets: [Setting]
+  public var secrets: [Setting] = []
   /// `HOST` or `HOST:PORT`; empty for the manager's own.
-  public var resolvers: [String]
+  public var resolvers: [String] = []
   /// Whether the order waits until all authoritative name servers have the record.
-  public var checksPropagation: Bool
+  public var checksPropagation = true
 }
 
 /// A certificate's ACME account, and its chain with the key.
@@ -109,10 +109,6 @@ extension CertificateSpecification {
 extension DNSChallenge {
   public init(provider: String) {
     self.provider = provider
-    environment = []
-    secrets = []
-    resolvers = []
-    checksPropagation = true
   }
 }
 

@@ -3,14 +3,12 @@ public struct ImagePin: Hashable, Codable, Sendable {
   /// The manifest's digest in the registry; nil for an image that exists only on the nodes.
   public var digest: String?
   /// Image IDs by node, sorted. They may differ: each node may have built or imported the image itself.
-  public var ids: [Setting]
+  public var ids: [Setting] = []
   /// The image came from `tercet image push`. A node that lacks it may not run another image of that name.
-  public var isPushed: Bool
+  public var isPushed = false
 
   public init(digest: String) {
     self.digest = digest
-    ids = []
-    isPushed = false
   }
 
   public init(ids: [Setting], isPushed: Bool = false) {

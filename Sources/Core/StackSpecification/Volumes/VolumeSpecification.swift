@@ -9,7 +9,7 @@ public struct VolumeSpecification: Hashable, Codable, Sendable {
   public var source: String
   /// Nil for a disposable volume. The values of secrets are not filled in: see `SecretMap`.
   public var backup: BackupSettings?
-  public var procedure: BackupProcedure
+  public var procedure = BackupProcedure()
   /// True only in a stack that `tercet cluster import` submits: a volume that is new to the cluster keeps its
   /// services from starting until it is restored.
   public var awaitsRestore: Bool?
@@ -30,9 +30,9 @@ public struct BackupProcedure: Hashable, Codable, Sendable {
   public var after: [String]
   public var check: [String]
   /// The volume's writers stop for a last pass.
-  public var stops: Bool
+  public var stops = false
   /// For each command, and for the stop.
-  public var timeLimit: Duration
+  public var timeLimit: Duration = .seconds(600)
   /// The stack's jobs that never run during a backup.
   public var excludedJobs: [String]
   /// The database that refers to the volume's files, and is restored to the time of the volume's backup.
@@ -42,8 +42,6 @@ public struct BackupProcedure: Hashable, Codable, Sendable {
 extension BackupProcedure {
   public init() {
     (before, after, check, excludedJobs) = ([], [], [], [])
-    stops = false
-    timeLimit = .seconds(600)
   }
 
   public static let timeLimits = Duration.seconds(1)...Duration.seconds(86_400)
@@ -54,7 +52,6 @@ extension VolumeSpecification {
     self.name = name
     self.source = source
     self.backup = backup
-    procedure = BackupProcedure()
   }
 
   public var usedSecrets: [SecretID] { backup?.secretSettings.map(\.id) ?? [] }
