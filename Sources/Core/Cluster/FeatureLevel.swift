@@ -45,7 +45,7 @@ extension Stack {
       (.isolatesNetworks, hasInternalNetworks),
       (.backsUpDatabases, databases.contains { $0.backup != nil }),
       (.pinsImages, hasImageFields),
-      (.maintainsDatabases, hasMaintenance),
+      (.maintainsDatabases, databases.contains { $0.profile != nil || $0.vacuumSchedule != nil }),
       (.setsUpDatabases, databases.contains(where: \.hasSetup)),
       (.storesSecrets, hasSecrets),
       (.rendersSecrets, secrets?.contains(where: \.isTemplate) == true),

@@ -52,8 +52,6 @@ public struct RequestLedger: Hashable, Sendable {
 
   public subscript(request: RequestID) -> Answer? { answers[request] }
 
-  var answerCount: Int { answers.count }
-
   mutating func record(_ request: RequestID, _ answer: Answer) {
     guard answers.updateValue(answer, forKey: request) == nil else { return }
     order.append(request)

@@ -17,7 +17,7 @@ public struct State: Hashable, Sendable {
   public internal(set) var managers = ManagerRoster()
   /// The number of recoveries from a lost majority. Each one reuses the indices of lost entries.
   /// Invariant: it never falls.
-  var recoveries: UInt64 = 0
+  public internal(set) var recoveries: UInt64 = 0
   /// Invariant: each is stored under its name.
   public internal(set) var nodes = NodeMap()
   /// The stacks' names. Their services and databases are in the maps below.

@@ -181,10 +181,6 @@ public struct BackupObservation: Hashable, Sendable {
   public init() {}
 }
 
-extension ResourceID.Kind {
-  public static let backups = ResourceID.Kind("backups", failure: .backupFailed)
-}
-
 extension ResourceID {
-  public static var backups: Self { Self(kind: .backups, name: nil) }
+  public static let backups = Self(kind: Kind("backups", failure: .backupFailed), name: nil)
 }

@@ -88,10 +88,6 @@ public struct Edit: Hashable, Sendable {
   var deployedStack: String? {
     if case .service(_, let stack, _, _) = change { stack } else { nil }
   }
-
-  var changesSecret: Bool {
-    if case .secret = change { true } else { false }
-  }
 }
 
 /// The labels of a network, secret or config. Only Docker's clients read them.

@@ -80,10 +80,6 @@ public struct IngressPlan: Hashable, Sendable {
   }
 }
 
-extension ResourceID.Kind {
-  public static let ingress = ResourceID.Kind("ingress", failure: .ingressFailed)
-}
-
 extension ResourceID {
-  public static var ingress: Self { Self(kind: .ingress, name: nil) }
+  public static let ingress = Self(kind: Kind("ingress", failure: .ingressFailed), name: nil)
 }

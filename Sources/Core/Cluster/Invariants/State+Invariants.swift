@@ -161,7 +161,7 @@ extension RequestLedger {
     // An entry adds one request at most. A missing answer counts as one from the future.
     let indices = order.suffix(Int(clamping: applied - since + 1)).lazy.map { self[$0]?.index ?? .max }
     check(
-      order.count == answerCount && order.count <= Self.capacity && indices.ascends(through: applied),
+      order.count == answers.count && order.count <= Self.capacity && indices.ascends(through: applied),
       "the ledger has one answer for each of its requests, in the order of the log")
   }
 }

@@ -200,7 +200,7 @@ extension Workloads {
       let isRotation =
         switch proposal.intent {
         case .secret: true
-        case .edit(let edit): edit.changesSecret
+        case .edit(let edit): if case .secret = edit.change { true } else { false }
         case .deploy(let stack): stack.name != name.stack
         default: false
         }

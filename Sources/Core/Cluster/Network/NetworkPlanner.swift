@@ -254,14 +254,10 @@ extension State {
   /// A node's part of the cluster network; nil if it has none.
   ///
   /// - Parameter isHealthy: whether an attached task may get traffic.
-  public func networkPlan(for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool) -> NetworkPlan? {
-    networkPlan(for: node, isHealthy: isHealthy, mayServe: { _, _ in false })
-  }
-
   /// - Parameter mayServe: whether a task that is not healthy may be in its node's load balancer nevertheless.
   public func networkPlan(
     for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool,
-    mayServe: (TaskID, NetworkAttachment) -> Bool
+    mayServe: (TaskID, NetworkAttachment) -> Bool = { _, _ in false }
   ) -> NetworkPlan? {
     guard let network, var planner = NetworkPlanner(for: node, in: self) else { return nil }
     planner.health = network.attachments.map {

@@ -1,7 +1,4 @@
-extension ResourceID.Kind {
-  public static let network = ResourceID.Kind("network", label: "cluster network", failure: .networkFailed)
-}
-
 extension ResourceID {
-  public static var network: Self { Self(kind: .network, name: nil) }
+  public static let network = Self(
+    kind: Kind("network", label: "cluster network", failure: .networkFailed), name: nil)
 }

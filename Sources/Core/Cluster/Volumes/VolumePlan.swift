@@ -119,12 +119,8 @@ extension StaleCopy {
   public var stepID: String { "\(token)/old-data-on-\(node)" }
 }
 
-extension ResourceID.Kind {
-  public static let volumes = ResourceID.Kind("volumes", failure: .volumeFailed)
-}
-
 extension ResourceID {
-  public static var volumes: Self { Self(kind: .volumes, name: nil) }
+  public static let volumes = Self(kind: Kind("volumes", failure: .volumeFailed), name: nil)
 }
 
 // MARK: A node's plan

@@ -10,7 +10,7 @@ public struct StateDelta: Hashable, Sendable {
   /// The entries that are gone.
   private var removed: State
   /// Whether `changed` has the parts that are not maps. If not, nothing but the index and the purges has changed.
-  private var hasState = false
+  public private(set) var changesState = false
   private var hasAccess = false
   /// More purges wait than this delta holds.
   public private(set) var isBehind = false
@@ -24,10 +24,8 @@ public struct StateDelta: Hashable, Sendable {
     changed.appliedIndex = appliedIndex
   }
 
-  public var changesState: Bool { hasState }
-
   public mutating func addChanges(from old: State, to new: State) {
-    hasState = true
+    changesState = true
     (changed.featureLevel, changed.recoveries) = (new.featureLevel, new.recoveries)
     (changed.managers, changed.stacks, changed.settings) = (new.managers, new.stacks, new.settings)
     if old.access != new.access { (hasAccess, changed.access) = (true, new.access) }
@@ -78,7 +76,7 @@ public struct StateDelta: Hashable, Sendable {
 
   public func apply(to state: inout State, of node: String) {
     state.appliedIndex = changed.appliedIndex
-    if hasState { applyChanges(to: &state) }
+    if changesState { applyChanges(to: &state) }
     for batch in changed.purges.batches { _ = state.purges.append(batch, boundsBytes: true) }
     state.purges.last = changed.purges.last
     state.purges.droppedThrough = max(state.purges.droppedThrough, changed.purges.droppedThrough)
@@ -128,9 +126,6 @@ extension State {
   public func oldestCachePosition(on node: String) -> Index? {
     caches.values.lazy.filter { $0.node == node }.map(\.position).min()
   }
-
-  /// The number of recoveries from a lost majority. Indices are comparable only within one count.
-  public var recoveryCount: UInt64 { recoveries }
 }
 
 extension SortedMap {
@@ -166,9 +161,9 @@ extension StateDelta: WireRecord {
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &changed, required: "a delta's list of changes")
-    let removals = coder.value(2, hasState ? removed : nil)
+    let removals = coder.value(2, changesState ? removed : nil)
     coder.field(3, &hasAccess)
     coder.field(4, &isBehind)
-    (removed, hasState) = (removals ?? State(cluster: changed.cluster), removals != nil)
+    (removed, changesState) = (removals ?? State(cluster: changed.cluster), removals != nil)
   }
 }

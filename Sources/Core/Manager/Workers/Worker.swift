@@ -137,10 +137,10 @@ public struct Worker: Sendable {
       )
     }
     // A recovery reuses indices, so the reconciler's memory of them is wrong.
-    if confirmedAt != nil, latest.recoveryCount > state.recoveryCount {
+    if confirmedAt != nil, latest.recoveries > state.recoveries {
       return halt("the cluster was recovered from a lost majority: restart this worker", into: &effects)
     }
-    guard (latest.recoveryCount, latest.appliedIndex) >= (state.recoveryCount, state.appliedIndex) else {
+    guard (latest.recoveries, latest.appliedIndex) >= (state.recoveries, state.appliedIndex) else {
       return
     }
     if isAway(at: now) || sender != leadership {

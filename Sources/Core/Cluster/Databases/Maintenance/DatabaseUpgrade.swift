@@ -83,7 +83,3 @@ extension Database {
     return systemIdentifier == upgrade.oldIdentifier ? upgrade.newIdentifier : nil
   }
 }
-
-extension Stack {
-  var hasMaintenance: Bool { databases.contains { $0.profile != nil || $0.vacuumSchedule != nil } }
-}
