@@ -51,12 +51,10 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
 
   public var severity: Severity {
     switch kind {
-    case .requestsHeld: .info
-    case .holdTimedOut: .warning
-    case .actionFailed, .managerReverted, .hostRestored, .fenced: .warning
+    case .holdTimedOut, .actionFailed, .managerReverted, .hostRestored, .fenced: .warning
     case .managerQuarantined, .diskReplaced: .error
     case .leadershipChanged, .managerAdmitted, .managerIntroduced, .unknownManagerIgnored, .frameIgnored,
-      .proposalsIgnored, .workerContact:
+      .proposalsIgnored, .workerContact, .requestsHeld:
       .info
     }
   }

@@ -20,3 +20,10 @@ extension SortedMap {
     return result
   }
 }
+
+extension Array where Element: Comparable {
+  /// Adds an element to a sorted set.
+  mutating func insertSorted(_ element: Element) {
+    if !contains(element) { self = (self + [element]).sorted() }
+  }
+}

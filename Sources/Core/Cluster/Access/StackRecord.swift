@@ -60,9 +60,7 @@ extension State {
   private mutating func add(_ volumes: [StackRecord.Volume], toRecordOf stack: String) {
     // Without volumes a record matters only if the stack's prefix may extend another's, as `shop_old_` does `shop_`.
     guard !volumes.isEmpty || stack.utf8.contains(UInt8(ascii: "_")) else { return }
-    var record = stackRecords[stack] ?? StackRecord()
-    record.add(volumes)
-    stackRecords[stack] = record
+    stackRecords[stack, default: StackRecord()].add(volumes)
   }
 }
 

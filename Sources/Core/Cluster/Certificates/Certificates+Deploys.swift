@@ -63,8 +63,7 @@ extension Certificates {
       }
       guard certificate.stack == stack.name else { continue }
       if let id = certificate.specification.usedSecrets.first(where: { secrets.content(of: $0) == nil }) {
-        return "certificate \(certificate.name): \(id) does not exist; "
-          + "create it with `tercet \(id.kind.rawValue) create \(id.name) FILE`"
+        return "certificate \(certificate.name): \(SecretRefusal.missing(id).reason)"
       }
       for other in declared where other.name != certificate.name {
         guard let domain = certificate.domain(sharedWith: other) else { continue }

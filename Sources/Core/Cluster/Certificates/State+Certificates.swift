@@ -12,22 +12,21 @@ extension State {
       return deployWithSecrets(stack, time: time)
     }
     let before = self
-    let outcome =
+    var outcome =
       tls.declareCertificates(of: stack, time: time).map { Outcome.refused(reason: $0) }
       ?? deployWithSecrets(stack, time: time)
-    var result = outcome
     if !outcome.isRefused,
       let reason = settleRoutes(
         ofStack: stack.name, after: before, imported: stack.certificates ?? [], time: time)
         ?? tls.orderObstacle(in: stack)
     {
-      result = .refused(reason: reason)
+      outcome = .refused(reason: reason)
     }
-    guard !result.isRefused else {
+    guard !outcome.isRefused else {
       self = before
-      return result
+      return outcome
     }
-    return certificates == before.certificates ? result : .accepted
+    return certificates == before.certificates ? outcome : .accepted
   }
 
   /// Completes any change of a stack's services: checks the resulting routes, and gives them their certificates.

@@ -59,17 +59,12 @@ public struct Edit: Hashable, Sendable {
   }
 
   var requiredLevel: FeatureLevel {
-    if case .service(let service, _, _, _) = change, service.hasRouteFields { return .routesHosts }
-    if deployment != nil { return .holdsDependents }
-    if case .service(let service, _, _, _) = change, service.dependencies != nil { return .holdsDependents }
+    let service: Service? = if case .service(let service, _, _, _) = change { service } else { nil }
+    if service?.hasRouteFields == true { return .routesHosts }
+    if deployment != nil || service?.dependencies != nil { return .holdsDependents }
     if case .secret(let secret, _, _) = change, secret.isTemplate { return .rendersSecrets }
-    if case .service(let service, _, _, _) = change, service.updateCommands != nil {
-      return .runsUpdateCommands
-    }
-    if case .service(let service, _, _, _) = change, !service.internalNetworks.isEmpty {
-      return .isolatesNetworks
-    }
-    if isInternal { return .isolatesNetworks }
+    if service?.updateCommands != nil { return .runsUpdateCommands }
+    if isInternal || service?.internalNetworks.isEmpty == false { return .isolatesNetworks }
     return document != nil || isRollback ? .recordsObjects : .editsObjects
   }
 

@@ -243,10 +243,6 @@ extension State {
       services.keys.contains { $0.stack == stack } || databases.values.contains { $0.stack == stack }
       || secrets.values.contains { $0.stack == stack } || purgers.has(stack) || ingresses.has(stack)
       || certificates.specifications(ofStack: stack) != nil || volumes.specifications(ofStack: stack) != nil
-    if !hasParts {
-      _ = remove(stack: stack)
-    } else if !stacks.contains(stack) {
-      stacks = (stacks + [stack]).sorted()
-    }
+    if hasParts { stacks.insertSorted(stack) } else { _ = remove(stack: stack) }
   }
 }

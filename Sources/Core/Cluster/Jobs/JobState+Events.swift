@@ -20,9 +20,7 @@ extension JobState {
 
   /// The newest event wins: its run takes the place of those that have not started.
   mutating func appendEvent(_ trigger: JobRun.Trigger, cause: String, at milliseconds: Int64) {
-    for index in runs.indices where runs[index].phase == .waiting {
-      (runs[index].phase, runs[index].reason) = (.skipped, .replacedByEvent)
-    }
+    skipWaitingRuns(because: .replacedByEvent)
     append(trigger, due: milliseconds / 1_000, .waiting)
     runs[runs.count - 1].cause = cause
   }

@@ -83,9 +83,7 @@ extension Workloads {
       // The same file again repeats a command that has failed, but no other.
       let isOwed = stage == .after || former?.gate != .open
       guard isNewVersion || isOwed && latestRun(stage, of: name)?.hasFailed == true else { continue }
-      var state = jobs[job] ?? JobState()
-      state.appendDeploy(at: log.index, due: 0)
-      jobs[job] = state
+      jobs[job, default: JobState()].appendDeploy(at: log.index, due: 0)
       guard stage == .before, former?.gate ?? .open == .open else { continue }
       services.update(name) {
         $0.gate = former == nil ? .beforeFirstVersion : .beforeUpdate

@@ -46,13 +46,11 @@ public struct DrainStatus: Hashable, Sendable {
 
     public var phase: Phase {
       switch self {
-      case .movingTask, .runningJob, .stoppingContainer, .switchover, .leadershipTransfer: .moving
-      case .taskInRollout, .noSuccessor, .noPrimary, .noOtherLeader, .election: .waiting
-      case .unplacedTask, .pinnedService, .onlyCopy: .blocked
-      case .movingIngress: .moving
+      case .movingTask, .runningJob, .stoppingContainer, .switchover, .leadershipTransfer, .movingIngress:
+        .moving
+      case .taskInRollout, .noSuccessor, .noPrimary, .noOtherLeader, .election, .noIngressSuccessor: .waiting
+      case .unplacedTask, .pinnedService, .onlyCopy, .onlyIngressNode: .blocked
       case .operation(let operation): operation.stopsServices ? .moving : .waiting
-      case .noIngressSuccessor: .waiting
-      case .onlyIngressNode: .blocked
       }
     }
   }

@@ -124,18 +124,10 @@ extension ManagerRoster {
     return namesake.map { "manager \($0.member.id) is called \(member.name) already" }
   }
 
-  mutating func exclude(_ id: NodeID) {
-    guard !excluded.contains(id) else { return }
-    excluded.append(id)
-    excluded.sort()
-  }
-
   mutating func remove(_ id: NodeID) {
     joined[id] = nil
     excluded.removeAll { $0 == id }
-    guard !removed.contains(id) else { return }
-    removed.append(id)
-    removed.sort()
+    removed.insertSorted(id)
   }
 }
 

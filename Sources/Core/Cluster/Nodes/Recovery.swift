@@ -24,7 +24,7 @@ extension State {
     let joining = managers.change?.change.adding?.node
     managers.change = nil
     for id in recovery.excluded + [joining].compactMap(\.self) where id != recovery.survivor {
-      managers.exclude(id)
+      managers.excluded.insertSorted(id)
     }
     if featureLevel >= .compensatesLostEntries { compensateLostEntries() }
     workloads.abandonRunsAfterRecovery()
@@ -36,7 +36,7 @@ extension State {
   /// caches are flushed. Database servers may have seen later epochs and would refuse this log's steps, so
   /// the epochs jump ahead. A server that was promoted meanwhile has commits that this log's primary lacks.
   private mutating func compensateLostEntries() {
-    for name in caches.keys { caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) } }
+    flushCaches()
     let recordsCommitPositions = featureLevel >= .recordsCommitPositions
     for (name, database) in databases where database.systemIdentifier != nil {
       databases.update(name) {

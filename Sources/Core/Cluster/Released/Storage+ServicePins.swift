@@ -47,7 +47,7 @@ extension Storage {
     let (name, group) = (volume.name, group(of: volume))
     let writers = services.users(of: [volume.specification.source], writing: true)
     let old = dataNodes(ofVolume: volume.specification.source)
-    let isShared = writers.allSatisfy { services[$0]?.specification.isMovable == true }
+    let isShared = services.areMovable(writers)
     guard !old.contains(run.node) || old.count > 1, nodes.has(run.node) else { return false }
     let storage = mounts(named: pins.storageNames(of: group, on: nil), of: group)
     for node in old where node != run.node && !isShared {

@@ -90,9 +90,7 @@ extension SecretMap {
   func withSecretValues(_ volume: VolumeSpecification) -> VolumeSpecification {
     var result = volume
     for setting in volume.backup?.secretSettings ?? [] {
-      guard let secret = self[setting.id], let text = secret.content(of: secret.current)?.text else {
-        continue
-      }
+      guard let text = content(of: setting.id)?.text else { continue }
       result.backup?[keyPath: setting.value] = text
     }
     return result
@@ -100,9 +98,7 @@ extension SecretMap {
 
   func checkSecrets(of volume: VolumeSpecification) throws(SecretRefusal) {
     for id in volume.usedSecrets {
-      guard let secret = self[id], let content = secret.content(of: secret.current) else {
-        throw .missing(id)
-      }
+      guard let content = content(of: id) else { throw .missing(id) }
       guard content.text?.isEmpty == false else {
         throw SecretRefusal("volume \(volume.name.prefix(63)): \(id) must be UTF-8 text, and not blank")
       }

@@ -162,11 +162,7 @@ extension ServiceState {
   /// Rolls a secret's new version out.
   fileprivate mutating func mount(_ secret: SecretDefinition, at index: Index, mergesRevisions: Bool) {
     var template = specification.template
-    template.secrets = template.secrets?.map { mount in
-      var mount = mount
-      if mount.id == secret.id { mount.version = secret.version }
-      return mount
-    }
+    template.setVersion(secret.version, of: secret.id)
     guard template != specification.template else { return }
     specification.template = template
     guard mergesRevisions, revision == index else { return begin(template, at: index) }

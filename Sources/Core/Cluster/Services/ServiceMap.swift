@@ -1,6 +1,10 @@
 // Questions about the deployed services that need no other part of the state.
 
 extension ServiceMap {
+  func areMovable(_ names: [ServiceName]) -> Bool {
+    names.allSatisfy { self[$0]?.specification.isMovable == true }
+  }
+
   /// The services of all stacks that mount one of these volumes or host paths.
   public func users(of names: [String], writing: Bool = false) -> [ServiceName] {
     keys.filter { name in self[name]?.mounts(anyOf: names, writing: writing) == true }

@@ -11,8 +11,7 @@ extension State {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
     if featureLevel >= .balancesUDP, network?.isActive != true { stack = stack.withUDPOnHosts }
-    if let reason = refusal(of: stack) { return .refused(reason: reason) }
-    if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
+    if let reason = refusal(of: stack) ?? imageRefusal(of: stack) { return .refused(reason: reason) }
     if let reason = ingresses.refusal(of: stack, nodes: nodes, range: network?.range) {
       return .refused(reason: reason)
     }
@@ -21,10 +20,7 @@ extension State {
     let logins = registryLogins
     stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers, jobs)
-    if !stacks.contains(stack.name) {
-      stacks.append(stack.name)
-      stacks.sort()
-    }
+    stacks.insertSorted(stack.name)
     let desired = Set(stack.services.map(\.name))
     let gone = services.keys.filter { $0.stack == stack.name && !desired.contains($0.service) }
     for name in gone where services.updatedService(of: name) == nil { workloads.removeService(name) }

@@ -55,7 +55,7 @@ extension State {
     }
     if isHeld {
       stopTasks(ofStack: stack, time: time)
-      heldStacks = (heldStacks + [stack]).sorted()
+      heldStacks.insertSorted(stack)
       stopHeldServices()
     } else {
       heldStacks.removeAll { $0 == stack }

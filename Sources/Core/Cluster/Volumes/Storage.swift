@@ -47,7 +47,7 @@ public struct Storage {
     guard found.count > 1 else { return found.first }
     // The label says that all nodes see the same files.
     let writers = services.users(of: [volume.specification.source], writing: true)
-    guard writers.allSatisfy({ services[$0]?.specification.isMovable == true }) else { return nil }
+    guard services.areMovable(writers) else { return nil }
     return found.first { nodes[$0]?.health == .ready } ?? found.first
   }
 

@@ -74,9 +74,7 @@ extension Controllers {
     guard follows ? isHeard(secondary, input, &pass) : canTakeOver(copies, on: secondary, input, &pass) else {
       return follows ? .none : .wait
     }
-    var moves = outsideMoves[name] ?? OutsideMoves()
-    moves.record(from: database.epoch, at: input.now)
-    outsideMoves[name] = moves
+    outsideMoves[name, default: OutsideMoves()].record(from: database.epoch, at: input.now)
     return .move(
       follows ? .switching(from: primary, to: secondary) : .promoting(primary: secondary, from: primary))
   }

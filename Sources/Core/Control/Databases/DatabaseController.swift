@@ -9,8 +9,7 @@ extension Controllers {
     flapDampers.removeAll { name, _ in !input.state.databases.has(name) }
     outsideMoves.removeAll { name, _ in !input.state.databases.has(name) }
     for (name, database) in input.state.databases {
-      if !flapDampers.has(name) { flapDampers[name] = FlapDamper() }
-      flapDampers.update(name) { $0.observe(database, at: input.now) }
+      flapDampers[name, default: FlapDamper()].observe(database, at: input.now)
       decideParameters(of: database, input, &pass)
       decideRequest(of: database, input, &pass)
       noteUnreachablePrimary(database, input, &pass)

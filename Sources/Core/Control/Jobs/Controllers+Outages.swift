@@ -40,9 +40,7 @@ extension Controllers {
     for (key, database) in input.state.databases
     where database.stack == name.stack && database.specification.service?.name == name.service {
       guard let primary = database.primary else { continue }
-      var serves = false
-      if case .primary? = input.database(key, on: primary)?.server { serves = true }
-      candidates.append((primary, primary, serves))
+      candidates.append((primary, primary, input.database(key, on: primary)?.primary != nil))
     }
     // Requests outlast a shorter silence, so it is no outage.
     let limit = max(settings.nodeHeardWithin, settings.tolerance.extending(.zero))

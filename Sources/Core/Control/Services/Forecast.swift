@@ -78,11 +78,9 @@ public struct Forecast {
   /// Counts the tasks that can stay where they are or are done, and returns their number.
   private mutating func keepTasks(of name: ServiceName, _ service: ServiceState) -> Int {
     guard case .replicated(let desired) = service.specification.mode else {
-      for node in state.nodes.values
-      where node.takesTasks && node.satisfies(service.specification.placement.constraints) {
-        scheduler.keep(name, on: node.name)
-      }
-      return state.eligibleNodes(for: service.specification).count
+      let nodes = state.eligibleNodes(for: service.specification)
+      for node in nodes { scheduler.keep(name, on: node) }
+      return nodes.count
     }
     var slots: Set<Int> = []
     for task in state.tasks(of: name) where slots.count < desired && !slots.contains(task.slot) {

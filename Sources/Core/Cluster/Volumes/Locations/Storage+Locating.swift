@@ -140,7 +140,7 @@ extension Storage {
 
   /// No single replica writes to the volume any more. A home stays as it is unless one of the writers has used it.
   private mutating func loosenHomes(of name: String, writers: [ServiceName]) {
-    let isShared = writers.allSatisfy { services[$0]?.specification.isMovable == true }
+    let isShared = services.areMovable(writers)
     localVolumes.update(name) { volume in
       let used = volume.slots.filter { writers.contains($0.0.service) }.map(\.1)
       for home in volume.homes where used.contains(home.node) {

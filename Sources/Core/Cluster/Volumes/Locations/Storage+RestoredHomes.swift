@@ -5,12 +5,7 @@ extension Storage {
   func nodes(losing volume: VolumeState, to node: String) -> [String] {
     let source = volume.specification.source
     let writers = services.users(of: [source], writing: true)
-    let isShared =
-      !writers.isEmpty
-      && writers.allSatisfy {
-        services[$0]?.specification.isMovable == true
-      }
-    guard !isShared else { return [] }
+    guard writers.isEmpty || !services.areMovable(writers) else { return [] }
     let homes = localVolumes[source]?.homes.map(\.node) ?? []
     return Set(dataNodes(ofVolume: source) + homes).filter { $0 != node }.sorted()
   }
