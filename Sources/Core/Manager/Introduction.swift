@@ -46,15 +46,11 @@ extension Manager {
     raft.revert(of: peer.id) == nil ? contact.heard[peer.name] ?? .origin : .origin
   }
 
-  /// This manager's record in the log, if it joined an existing cluster.
-  private var ownEntry: ManagerMember? {
-    let joined = state.managers.joined[configuration.id]
-    return raft.isAdmitted && joined?.disk == disk ? joined?.member : nil
-  }
-
   /// A silent manager may be ignoring this one because it does not know it.
   mutating func introduceItself(at now: Instant, into effects: inout [Effect]) {
-    guard now >= nextIntroduction, let ownEntry else { return }
+    guard now >= nextIntroduction, let ownEntry = state.managers.joined[configuration.id]?.member else {
+      return
+    }
     managers.acquaintances.nextIntroduction = now + Self.introductionInterval
     let introduction = Introduction(member: ownEntry, applied: appliedPosition)
     let frame = PeerMessage.introduction(introduction).encoded()

@@ -120,13 +120,11 @@ extension Manager {
   public func view(at now: Instant) -> ClusterView {
     let statuses = managers.roster.map { peer in
       let isSelf = peer.id == configuration.id
-      let silence = now - (contact.heard[peer.name] ?? .origin)
       let quarantine = diagnostic(about: peer, at: now)
       let revert = quarantine == nil ? revertDiagnostic(about: peer, at: now) : nil
       return ClusterView.ManagerStatus(
         id: peer.id, name: peer.name, zone: peer.zone,
-        isReachable: isSelf
-          || (contact.heard[peer.name] != nil && silence < configuration.control.nodeLostAfter),
+        isReachable: isSelf || wasHeard(peer.name, at: now),
         appliedIndex: isSelf ? state.appliedIndex : reporting.reports[peer.name]?.appliedIndex,
         diagnostic: quarantine ?? revert, isReverted: revert != nil,
         isVoter: raft.membership.isVoter(peer.id), isSpare: isSpare(peer.id),

@@ -36,9 +36,7 @@ extension Manager {
   /// Nil if it was not heard recently. A program that predates feature levels announces none.
   private func understood(by id: NodeID, at now: Instant) -> FeatureLevel? {
     if id == configuration.id { return configuration.featureLevel }
-    guard let name = manager(id)?.name, let last = contact.heard[name],
-      now - last < configuration.control.nodeLostAfter
-    else { return nil }
+    guard let name = manager(id)?.name, wasHeard(name, at: now) else { return nil }
     guard let said = contact.levels[id], now - said.lastHeard < configuration.control.nodeLostAfter else {
       return .first
     }

@@ -87,9 +87,13 @@ extension Manager {
 
   func isHeard(_ id: NodeID, at now: Instant) -> Bool {
     guard id != configuration.id else { return true }
-    guard let name = manager(id)?.name, let last = contact.heard[name] else { return false }
+    guard let name = manager(id)?.name, wasHeard(name, at: now) else { return false }
     return managers.acquaintances.unrecognized[id] == nil && raft.revert(of: id) == nil
-      && now - last < configuration.control.nodeLostAfter
+  }
+
+  /// Whether any frame of the node has arrived recently.
+  func wasHeard(_ name: String, at now: Instant) -> Bool {
+    contact.heard[name].map { now - $0 < configuration.control.nodeLostAfter } ?? false
   }
 }
 
@@ -117,7 +121,7 @@ extension Manager {
     } else if let begun = state.managers.change {
       advance(begun, from: membership, at: now, into: &effects)
     } else if let node = nodeWithoutManager {
-      decide(.release(node: node), at: now, into: &effects)
+      decide(.managerStep(.release(node: node)), at: now, into: &effects)
     } else {
       change(to: assigningVotes(in: membership, at: now), at: now, into: &effects)
     }
@@ -139,7 +143,7 @@ extension Manager {
   ) {
     if isOver(begun, membership, at: now) {
       leading?.membershipWaitsSince = .never
-      decide(.abandoned(begun.index), at: now, into: &effects)
+      decide(.managerStep(.abandoned(begun.index)), at: now, into: &effects)
       return
     }
     if let new = begun.change.adding, !hasTakenItsPlace(new, in: begun.change) {
@@ -160,7 +164,7 @@ extension Manager {
     if desired != membership {
       change(to: desired, at: now, into: &effects)
     } else {
-      decide(.completed(begun.index), at: now, into: &effects)
+      decide(.managerStep(.completed(begun.index)), at: now, into: &effects)
     }
   }
 
@@ -192,7 +196,7 @@ extension Manager {
   private mutating func isReady(_ new: ManagerMember, at now: Instant, into effects: inout [Effect]) -> Bool {
     guard state.managers.joined[new.node]?.disk != nil else {
       if let disk = managers.acquaintances.disks[new.node] {
-        decide(.disk(new.node, disk), at: now, into: &effects)
+        decide(.managerStep(.disk(new.node, disk)), at: now, into: &effects)
       } else {
         managers.membershipProblem =
           "\(new.name) (\(new.id)) joins, and has not been heard yet: start it at \(new.address)"
@@ -239,10 +243,6 @@ extension Manager {
     leading?.membershipWaitsSince = .never
     stepRaft(
       .changeMembers(token: 0, voters: desired.voters, learners: desired.learners), at: now, into: &effects)
-  }
-
-  private mutating func decide(_ step: ManagerStep, at now: Instant, into effects: inout [Effect]) {
-    decide(.managerStep(step), at: now, into: &effects)
   }
 
   mutating func decide(_ intent: Intent, at now: Instant, into effects: inout [Effect]) {

@@ -58,8 +58,7 @@ extension Manager {
 
   /// The reason why a reverted manager waits, and the remedy; nil if it is not known to be reverted.
   func revertDiagnostic(about peer: Peer, at now: Instant) -> String? {
-    let isHeard = contact.heard[peer.name].map { now - $0 < configuration.control.nodeLostAfter } ?? false
-    guard isHeard || peer.id == configuration.id else { return nil }
+    guard wasHeard(peer.name, at: now) || peer.id == configuration.id else { return nil }
     let prefix = "it has returned from an older state of its disk, such as a snapshot"
     switch raft.revert(of: peer.id) {
     case nil:

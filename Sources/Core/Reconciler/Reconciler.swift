@@ -221,7 +221,7 @@ extension Action {
     case .balance: Self.balancerRetryKey
     case .database(let action): action.retryKey
     case .validateParameters(let specification, let change):
-      Self.retryKey(ofValidating: specification, change)
+      RetryKey(target: .databaseParameters(specification.name), word: "validate \(change)")
     case .backups: RetryKey(target: .backups, word: "plan")
     case .volumes: RetryKey(target: .volumes, word: "plan")
     case .cache(let action): Self.retryKey(ofCache: action.cache)

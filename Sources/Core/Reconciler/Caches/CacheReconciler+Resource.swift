@@ -2,8 +2,6 @@ import Cluster
 import Raft
 
 extension CacheReconciler: ResourceReconciler {
-  var problems: [Problem] { cacheProblems }
-
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {
     switch observation {
     case .cache(let seen):
@@ -21,10 +19,6 @@ extension CacheReconciler: ResourceReconciler {
     purge(state, at: pass.now, &desired)
   }
 
-  mutating func didStart(_ action: Action, at now: Instant) {
-    if case .cache(let action) = action { didBegin(action, at: now) }
-  }
-
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
     guard case .cache(let action) = action else {
       preconditionFailure("the cache reconciler started another resource's action")
@@ -34,10 +28,6 @@ extension CacheReconciler: ResourceReconciler {
     case .partial(let reason): noteGap(in: action, reason)
     case .failed, .refused: break
     }
-  }
-
-  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
-    report.caches = cacheReports(state)
   }
 }
 

@@ -156,7 +156,8 @@ package struct CacheReconciler: Sendable {
     return .purge(batches.flatMap(\.purges).folded, through: last.index)
   }
 
-  mutating func didBegin(_ action: CacheAction, at now: Instant) {
+  mutating func didStart(_ action: Action, at now: Instant) {
+    guard case .cache(let action) = action else { return }
     let count = if case .purge(let purges, _) = action.step { purges.count } else { 0 }
     cacheMemories.update(action.cache) { $0.batchingDelay.begin(after: count, at: now) }
   }
@@ -184,7 +185,7 @@ package struct CacheReconciler: Sendable {
     cacheMemories.update(action.cache) { $0.gap = gap }
   }
 
-  var cacheProblems: [Problem] {
+  var problems: [Problem] {
     cacheMemories.compactMap { name, memory in
       memory.gap.map {
         Problem(
@@ -227,8 +228,8 @@ package struct CacheReconciler: Sendable {
     }
   }
 
-  func cacheReports(_ state: State) -> [CacheReport] {
-    state.caches.values.compactMap { cache in
+  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
+    report.caches = state.caches.values.compactMap { cache in
       guard cache.node == node, let memory = cacheMemories[cache.name], let seen = memory.observation else {
         return nil
       }

@@ -84,10 +84,6 @@ extension Action {
   var expectsRefusal: Bool {
     if case .database(let action) = self, case .follow = action.step { true } else { false }
   }
-
-  static func retryKey(ofValidating specification: DatabaseSpecification, _ change: Index) -> RetryKey {
-    RetryKey(target: .databaseParameters(specification.name), word: "validate \(change)")
-  }
 }
 
 extension DatabaseAction {

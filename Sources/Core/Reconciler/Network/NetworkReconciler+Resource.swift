@@ -14,10 +14,6 @@ extension NetworkReconciler: ResourceReconciler {
     return network.observe(seen, at: now)
   }
 
-  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    configureNetwork(pass, state, &desired)
-  }
-
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
     guard case .network(let plan) = action else {
       preconditionFailure("the network reconciler started another resource's action")

@@ -72,7 +72,7 @@ struct NetworkReconciler: Sendable {
   /// Several probes fit into this time, so that one lost packet or a peer that has just returned raises no alarm.
   private static let tunnelTimeout = Duration.seconds(6)
 
-  mutating func configureNetwork(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     let others = pass.others
     let targets = dataPathTargets(state, others: others, pass.facts)
     if targets != network.dataPathTargets { network.dataPathTargets = targets }
