@@ -41,10 +41,10 @@ extension Stack {
   var requiredLevel: FeatureLevel {
     let jobs = services.compactMap(\.job)
     let features: [(level: FeatureLevel, isUsed: Bool)] = [
-      (.clusterNetwork, hasNetworkFields),
+      (.clusterNetwork, !providedServices.isEmpty || services.contains { $0.endpoint != nil }),
       (.isolatesNetworks, hasInternalNetworks),
       (.backsUpDatabases, databases.contains { $0.backup != nil }),
-      (.pinsImages, hasImageFields),
+      (.pinsImages, images != nil || services.contains { $0.template.imagePin != nil }),
       (.maintainsDatabases, databases.contains { $0.profile != nil || $0.vacuumSchedule != nil }),
       (.setsUpDatabases, databases.contains(where: \.hasSetup)),
       (.storesSecrets, hasSecrets),

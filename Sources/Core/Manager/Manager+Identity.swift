@@ -165,12 +165,4 @@ extension Manager {
     identity.lastReport = lastReport
     effects.append(.send(to: peer, PeerMessage.identity(identity).encoded()))
   }
-
-  /// The step of a quarantined manager: it refuses requests and only sends handshakes.
-  mutating func stepQuarantined(
-    _ input: Input, because reason: String, at now: Instant, into effects: inout [Effect]
-  ) {
-    refuse(input, because: reason, into: &effects)
-    sendHandshakes(at: now, into: &effects)
-  }
 }

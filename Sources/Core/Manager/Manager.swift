@@ -77,8 +77,9 @@ public struct Manager: Sendable {
       return
     }
     if let reason = managers.acquaintances.refusal {
-      stepQuarantined(input, because: reason, at: now, into: &effects)
-      return
+      // A quarantined manager refuses requests and only sends handshakes.
+      refuse(input, because: reason, into: &effects)
+      return sendHandshakes(at: now, into: &effects)
     }
     notePause(at: now)
     let firstEffect = effects.count

@@ -145,9 +145,6 @@ public struct WireReader: Sendable {
 
   mutating func skipRest() { position = limit }
 
-  /// The error for a field that this program does not know.
-  public func unknown(_ number: Int) -> WireError { .unknownField(number) }
-
   /// A bare varint, without a tag.
   public mutating func varint() throws(WireError) -> UInt64 {
     guard position < limit else { throw .truncated }
@@ -249,9 +246,6 @@ extension WireReader {
     if let field = try inner.next() { throw .unknownField(field) }
     return value
   }
-
-  /// The error for a case that this program does not know.
-  public func unknownKind(_ number: Int) -> WireError { .unknownKind(UInt64(number)) }
 }
 
 /// Why bytes could not be read.

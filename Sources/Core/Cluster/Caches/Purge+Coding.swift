@@ -48,7 +48,7 @@ struct PurgeList: WireCodable, WireValue {
       case 4: purges.append(.ban(expression: try reader.string()))
       case 5: purges.append(.key(name: try reader.string(), soft: false))
       case 6: purges.append(.key(name: try reader.string(), soft: true))
-      default: throw reader.unknown(field)
+      default: throw .unknownField(field)
       }
     }
   }

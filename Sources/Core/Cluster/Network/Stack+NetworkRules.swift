@@ -4,9 +4,6 @@ extension Stack {
     databases.flatMap(\.providedServices) + (purger.map { [$0.service] } ?? [])
   }
 
-  /// Whether it has fields that programs below `FeatureLevel.clusterNetwork` cannot read.
-  var hasNetworkFields: Bool { !providedServices.isEmpty || services.contains { $0.endpoint != nil } }
-
   fileprivate var aliases: [NetworkAlias] {
     services.flatMap { $0.endpoint?.aliases ?? [] } + providedServices.flatMap(\.aliases)
   }

@@ -145,10 +145,6 @@ extension State {
   }
 
   /// Gives a new task its address. `addressShortage` has been checked.
-  mutating func attach(_ id: TaskID) {
-    if let task = tasks[id] { attach(task, to: networks(of: task)) }
-  }
-
   mutating func attach(_ task: Task, to own: [String]) {
     guard var network, network.isActive, var pool = network.nodes[task.node] else { return }
     guard let address = pool.next(besides: network.attachments.values.lazy.map(\.address)) else {
@@ -165,7 +161,7 @@ extension State {
     self.network = network
   }
 
-  private func networks(of task: Task) -> [String] {
+  func networks(of task: Task) -> [String] {
     services[task.service]?.template(of: task.revision)?.networks(inStack: task.service.stack) ?? []
   }
 }

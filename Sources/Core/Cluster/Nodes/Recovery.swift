@@ -52,9 +52,7 @@ extension State {
     }
     guard featureLevel >= .adoptsNewData else { return }
     // Until new or restored data serves, its epoch identifies it. That jumps with the step that opens the data.
-    for (name, database) in databases where database.systemIdentifier == nil {
-      databases.update(name) { $0.lineage.completeness = .inDoubt }
-    }
+    databases.updateAll { if $0.systemIdentifier == nil { $0.lineage.completeness = .inDoubt } }
   }
 }
 

@@ -1,6 +1,7 @@
 // Questions about the deployed services that need no other part of the state.
 
 extension ServiceMap {
+  /// Whether all have `tercet.movable`, which says that every node sees the same files.
   func areMovable(_ names: [ServiceName]) -> Bool {
     names.allSatisfy { self[$0]?.specification.isMovable == true }
   }

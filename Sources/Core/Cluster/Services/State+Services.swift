@@ -198,10 +198,11 @@ extension State {
     for task in remove { tasks[task] = nil }
     for (ordinal, assignment) in add.enumerated() {
       let id = log.taskID(ordinal)
-      tasks[id] = Task(
+      let task = Task(
         id: id, service: assignment.service, slot: assignment.slot, node: assignment.node,
         revision: assignment.revision, attempt: assignment.attempt)
-      attach(id)
+      tasks[id] = task
+      attach(task, to: networks(of: task))
     }
     recordVacancies(removed: removed, added: add)
     workloads.forgetUnusedRevisions(oneOffs: oneOffs)

@@ -194,9 +194,7 @@ extension ServicePlan {
     guard input.state.pins.volumeSplit(of: name) == nil else { return false }
     let task = place.tasks[0].task
     // An ended task need not wait for its successor.
-    if case .ended? = place.tasks[0].phase {
-      drop(task)
-    } else if policy.order == .stopFirst {
+    if place.tasks[0].phase?.hasEnded == true || policy.order == .stopFirst {
       drop(task)
     } else {
       scheduler.release(task)

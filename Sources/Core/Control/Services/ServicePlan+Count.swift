@@ -12,12 +12,10 @@ extension ServicePlan {
       where places[..<index].contains(where: { $0.node == place.node }) {
         for entry in place.tasks where !remove.contains(entry.task.id) { drop(entry.task) }
       }
-      for node in input.state.nodes.values
-      where node.takesTasks && node.satisfies(service.specification.placement.constraints)
-        && !places.contains(where: { $0.node == node.name })
-      {
-        if policy.order == .stopFirst, input.hasOrphan(of: name, slot: 1, on: node.name) { continue }
-        _ = start(slot: 1, on: node.name, revision: revisionOfNewPlaces, &pass)
+      for node in input.state.eligibleNodes(for: service.specification)
+      where !places.contains(where: { $0.node == node }) {
+        if policy.order == .stopFirst, input.hasOrphan(of: name, slot: 1, on: node) { continue }
+        _ = start(slot: 1, on: node, revision: revisionOfNewPlaces, &pass)
       }
     }
   }

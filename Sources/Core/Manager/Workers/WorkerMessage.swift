@@ -89,7 +89,7 @@ extension WorkerMessage: WireCodable {
       try reader.expect(1)
       self = .answer(request, try reader.record(), appliedIndex: try reader.number(2))
     case 8: self = .managers(try reader.record())
-    case let other: throw reader.unknownKind(other)
+    case let other: throw .unknownKind(UInt64(other))
     }
     while try reader.next() != nil { try reader.skip() }
   }

@@ -21,8 +21,7 @@ extension DatabaseReconciler: ResourceReconciler {
     settings.databases = state.databases.keys
     settings.pollsDatabasesFast = state.databases.values.contains { database in
       // A switchover may wait seconds for requests. The driver polls fast by itself once it stops the server.
-      if case .switching = database.mode, state.holdsRequests { return false }
-      return database.isMoving
+      database.isMoving && !(database.isSwitching && state.holdsRequests)
     }
   }
 

@@ -17,15 +17,13 @@ extension [Balancing.Frontend] {
     }
     for place in frontends.indices where frontends[place].port == HTTPChallenge.port {
       frontends[place].challenges = challenges
-      for host in routed.flatMap(\.ingressAddresses) where !frontends[place].ingressAddresses.contains(host) {
-        frontends[place].ingressAddresses.append(host)
-      }
+      var hosts = routed.flatMap(\.ingressAddresses)
       // The domains may lead to the ingress of a stack that does not publish the port.
       for certificate in state.certificates.values where certificate.specification.usesHTTPChallenge {
-        for host in state.ingresses[certificate.stack]?.specification.interfaceAddresses.map(\.host) ?? []
-        where !frontends[place].ingressAddresses.contains(host) {
-          frontends[place].ingressAddresses.append(host)
-        }
+        hosts += state.ingresses[certificate.stack]?.specification.interfaceAddresses.map(\.host) ?? []
+      }
+      for host in hosts where !frontends[place].ingressAddresses.contains(host) {
+        frontends[place].ingressAddresses.append(host)
       }
     }
     return frontends

@@ -101,9 +101,7 @@ extension BackupSettings {
     text.utf8.count <= 1_024 && text.utf8.allSatisfy { $0 >= 32 && $0 != 127 }
       && text.utf8.first != 32 && text.utf8.last != 32
   }
-}
 
-extension BackupSettings {
   public var secretSettings: [SecretSetting<BackupSettings>] {
     let paths: [(WritableKeyPath<Self, String>, WritableKeyPath<Self, String?>)] = [
       (\.accessKey, \.accessKeySecret), (\.secretKey, \.secretKeySecret), (\.passphrase, \.passphraseSecret),

@@ -109,6 +109,4 @@ extension Stack {
     }
     return stack
   }
-
-  var hasImageFields: Bool { images != nil || services.contains { $0.template.imagePin != nil } }
 }
