@@ -92,11 +92,11 @@ extension CacheAction {
 public enum ActionResult: Hashable, Sendable {
   case done
   /// Done in another way than requested. The message is reported, and the action is not retried.
-  case replaced(String)
+  case replaced(FailureText)
   /// Done except for the part that the message names, which is retried.
-  case partial(String)
+  case partial(FailureText)
   /// The driver has evidence that it cannot succeed as asked.
-  case refused(String)
-  /// It may have been carried out in part. The message is a `FailureText`.
-  case failed(String)
+  case refused(FailureText)
+  /// It may have been carried out in part.
+  case failed(FailureText)
 }

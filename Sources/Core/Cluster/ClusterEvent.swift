@@ -41,9 +41,9 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
   public var kind: Kind
   public var resource: ResourceID
   /// For operators; it holds no secret.
-  public var reason: String
+  public var reason: FailureText
 
-  public init(_ kind: Kind, _ resource: ResourceID, reason: String) {
+  public init(_ kind: Kind, _ resource: ResourceID, reason: FailureText) {
     self.kind = kind
     self.resource = resource
     self.reason = reason
@@ -61,6 +61,6 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
 
   /// The log line. The other kinds name their resource in the reason.
   public var description: String {
-    kind == .actionFailed || kind == .diskReplaced ? "\(resource): \(reason)" : reason
+    kind == .actionFailed || kind == .diskReplaced ? "\(resource): \(reason.encoded)" : reason.encoded
   }
 }

@@ -55,8 +55,8 @@ extension RolloutEvent {
     switch self {
     case .failed(let count): counted(count, "task", "tasks") + " failed"
     case .completed: "completed"
-    case .paused(let reason): "paused, \(reason)"
-    case .rollBack(let reason): "rolled back, \(reason)"
+    case .paused(let reason): "paused, \(reason.encoded)"
+    case .rollBack(let reason): "rolled back, \(reason.encoded)"
     }
   }
 }

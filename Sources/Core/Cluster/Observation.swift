@@ -22,7 +22,7 @@ public indirect enum Observation: Hashable, Sendable {
   /// The machine shuts down.
   case shutdown
   /// The local service does not answer, so its last observation may be out of date.
-  case unavailable(LocalService, reason: String)
+  case unavailable(LocalService, reason: FailureText)
 }
 
 public enum LocalService: UInt64, Hashable, Sendable {

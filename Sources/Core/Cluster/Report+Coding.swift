@@ -11,7 +11,7 @@ extension Report: WireRecord {
     fileprivate var tasks = WireMemo<[TaskReport]>()
     fileprivate var databases = WireMemo<[DatabaseObservation]>()
     fileprivate var caches = WireMemo<[CacheReport]>()
-    fileprivate var messages = WireMemo<[String]>()
+    fileprivate var messages = WireMemo<[FailureText]>()
     fileprivate var network = WireMemo<NetworkReport?>()
     fileprivate var ingresses = WireMemo<[IngressReport]>()
     fileprivate var tags = WireMemo<[ProblemTag]>()

@@ -70,7 +70,7 @@ public struct Controllers: Hashable, Sendable {
       // timers.
       timers.forgetUnused()
     }
-    problems = pass.problems.sorted { $0.message < $1.message }
+    problems = pass.problems.sorted { $0.message.encoded < $1.message.encoded }
     nextPass = pass.nextPass
     failedAssertion = pass.failedAssertion
     return pass.intents
@@ -99,7 +99,8 @@ struct ControllerPass {
     if !intents.contains(intent) { propose(intent) }
     return true
   }
-  mutating func note(_ code: ProblemCode, _ message: String, subject: String? = nil, node: String? = nil) {
+  mutating func note(_ code: ProblemCode, _ message: FailureText, subject: String? = nil, node: String? = nil)
+  {
     problems.append(Problem(code, message, subject: subject, node: node))
   }
   mutating func wait(until instant: Instant) { nextPass = min(nextPass, instant) }

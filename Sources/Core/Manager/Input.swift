@@ -108,6 +108,6 @@ extension Manager {
 
 extension Manager.Effect {
   static func event(_ kind: ClusterEvent.Kind, _ resource: ResourceID, _ reason: String) -> Self {
-    .event(ClusterEvent(kind, resource, reason: reason))
+    .event(ClusterEvent(kind, resource, reason: FailureText(reason)))
   }
 }

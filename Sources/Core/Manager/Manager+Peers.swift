@@ -189,9 +189,11 @@ extension Manager {
     if raft.isLeader {
       report.problems += leading?.controllers.problems ?? []
       if let text = managers.membershipProblem {
-        report.problems.append(Problem(.managerChangeWaiting, text))
+        report.problems.append(Problem(.managerChangeWaiting, FailureText(text)))
       }
-      if let text = levelProblem(at: now) { report.problems.append(Problem(.featureLevelHeld, text)) }
+      if let text = levelProblem(at: now) {
+        report.problems.append(Problem(.featureLevelHeld, FailureText(text)))
+      }
     }
     if state.featureLevel < .skipsUnknownFields { report.problems = report.problems.map(\.withoutCode) }
     let isChange = reporting.sentReport.map { !$0.saysTheSame(as: report) } ?? true

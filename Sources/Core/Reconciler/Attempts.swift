@@ -42,7 +42,7 @@ struct Attempts: Sendable {
   private var newest = SortedMap<Action.Target, ActionID>()
   private var failures = SortedMap<Action.RetryKey, Failure>()
   /// The error of the last attempt on each target, if it failed.
-  private(set) var diagnostics = SortedMap<Action.Target, String>()
+  private(set) var diagnostics = SortedMap<Action.Target, FailureText>()
   var notices = Notices()
 
   /// Whether anything is remembered to have failed.
@@ -128,7 +128,7 @@ struct Attempts: Sendable {
   }
 
   private mutating func noteFailure(
-    of action: Action, _ message: String, isDoneInPart: Bool, at now: Instant
+    of action: Action, _ message: FailureText, isDoneInPart: Bool, at now: Instant
   ) {
     let count = failureCount(of: action) + 1
     let delay = RetryPolicy<Duration>(first: .milliseconds(100), limit: .seconds(10)).delay(

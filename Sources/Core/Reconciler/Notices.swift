@@ -4,7 +4,7 @@ import Raft
 /// Actions that succeeded in another way than requested. Operators see them for an hour.
 struct Notices: Sendable {
   private struct Notice: Hashable, Sendable {
-    var message: String
+    var message: FailureText
     var count: Int
     var until: Instant
   }
@@ -19,16 +19,16 @@ struct Notices: Sendable {
   var isEmpty: Bool { notices.isEmpty }
 
   /// For operators, a line each.
-  var problems: [(Action.Target, String)] {
+  var problems: [(Action.Target, FailureText)] {
     notices.map { target, notice in
       (target, notice.message + (notice.count > 1 ? " (\(notice.count) times)" : ""))
     }
   }
 
-  mutating func add(_ message: String, to target: Action.Target, at now: Instant) {
+  mutating func add(_ message: FailureText, to target: Action.Target, at now: Instant) {
     let count = (notices[target]?.count ?? 0) + 1
     notices[target] = Notice(
-      message: FailureText(message).shortened(to: Self.longest), count: count, until: now + Self.shownFor)
+      message: message.shortened(to: Self.longest), count: count, until: now + Self.shownFor)
   }
 
   mutating func forget(at now: Instant) {

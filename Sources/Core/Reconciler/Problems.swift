@@ -5,7 +5,7 @@ struct Outages: Sendable {
   /// By the service's name.
   private(set) var reasons = SortedMap<String, Problem>()
 
-  mutating func begin(_ service: LocalService, reason: String) {
+  mutating func begin(_ service: LocalService, reason: FailureText) {
     reasons["\(service)"] = Problem(service.outage, reason)
   }
 
@@ -19,8 +19,8 @@ struct Outages: Sendable {
 /// Collects the problems of all resources in the order that operators see: outages, failed actions, notices, the rest.
 struct Problems {
   private var outages = SortedMap<String, Problem>()
-  private var failures = SortedMap<ResourceID, String>()
-  private var notices = SortedMap<ResourceID, String>()
+  private var failures = SortedMap<ResourceID, FailureText>()
+  private var notices = SortedMap<ResourceID, FailureText>()
   private var others: [Problem] = []
 
   mutating func add(_ outages: Outages, _ attempts: Attempts, others: [Problem]) {

@@ -76,7 +76,7 @@ extension ResourceReconciler {
 
 extension ActionResult {
   /// The message of an action that failed or was refused; nil if it was carried out, even in part.
-  var failure: String? {
+  var failure: FailureText? {
     switch self {
     case .failed(let message), .refused(let message): message
     case .done, .partial, .replaced: nil

@@ -41,9 +41,9 @@ extension DockerEngine {
     await archive.endStop(of: container)
   }
 
-  func archiveFailure(of launch: TaskLaunch, _ message: String) async {
+  func archiveFailure(of launch: TaskLaunch, _ message: FailureText) async {
     var record = TaskRecord(launch.task, image: launch.template.image)
-    (record.message, record.endedMilliseconds) = (message, Self.wallClockMilliseconds)
+    (record.message, record.endedMilliseconds) = (message.encoded, Self.wallClockMilliseconds)
     await archive?.add(record)
   }
 
@@ -67,7 +67,7 @@ extension DockerEngine {
     } else if code == 0, !isOutOfMemory {
       record.outcome = .completed
     } else {
-      record.message = message
+      record.message = message.encoded
     }
     if record.outcome != .completed, let check = health?.checks?.last, let result = check.exitCode,
       result != 0

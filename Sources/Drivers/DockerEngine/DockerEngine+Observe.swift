@@ -41,9 +41,9 @@ extension DockerEngine {
   }
 
   /// Why a container ended: its exit code, what killed it, and its last lines of output.
-  private func message(_ details: ContainerDetails) async -> String {
+  private func message(_ details: ContainerDetails) async -> FailureText {
     let state = details.state
-    let causes = [
+    let causes: [FailureText] = [
       state.isOutOfMemory ? "out of memory" : "", "\(quoting: details.redaction.apply(to: state.error))",
     ]
     var output = ""
@@ -53,7 +53,7 @@ extension DockerEngine {
     }
     let message = ContainerObservation.exitMessage(
       code: state.exitCode, causes: causes.filter { !$0.isEmpty }, output: output)
-    return String(message.prefix(Self.maximumMessage))
+    return message.prefix(Self.maximumMessage)
   }
 
   /// The start of a container's output without its secrets; nil if its secret files are gone.

@@ -20,7 +20,7 @@ extension DockerEngine {
       try await runThroughRestart(launch, checkVolumes)
       return .done
     } catch {
-      let message = Redaction(launch.template.environment).apply(to: "\(error)")
+      let message = FailureText(Redaction(launch.template.environment).apply(to: "\(error)"))
       if !(error is CancellationError) { await archiveFailure(of: launch, message) }
       return (error as? DockerError)?.isFaultOfNode == true ? .refused(message) : .failed(message)
     }

@@ -33,7 +33,7 @@ extension DockerEngine {
         let reason = "\(error)"
         if reason != lastReason {
           logger.warning("cannot observe containers", metadata: ["reason": "\(reason)"])
-          report(.unavailable(.containers, reason: reason))
+          report(.unavailable(.containers, reason: FailureText(reason)))
           lastReason = reason
         }
       }

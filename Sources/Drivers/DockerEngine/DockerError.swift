@@ -1,8 +1,8 @@
-internal import Cluster
+public import Cluster
 
 /// A failed engine operation. The description gives the cause, the place and the remedy, and never contains a
 /// task's environment.
-public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
+public enum DockerError: QuotingError, Hashable {
   /// No socket at this path.
   case socketMissing(path: String)
   case permissionDenied(path: String)
@@ -23,13 +23,13 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   case swarmSocketMissing
   case secrets(String)
   case startNotRecorded(directory: String, reason: String)
-  case staleSwarmSocket(container: String, reason: String)
+  case staleSwarmSocket(container: String, reason: FailureText)
   /// Any other unsuccessful response, with the engine's message.
   case refused(what: String, status: Int, reason: String)
   /// The response does not have the documented format.
   case unexpectedAnswer(what: String, reason: String)
 
-  public var description: String {
+  public var text: FailureText {
     switch self {
     case .socketMissing(let path):
       "Docker's socket \(path) does not exist: start the engine, or correct the path in the configuration"

@@ -122,7 +122,8 @@ actor TaskArchive {
       let (words, record) = (text.split(separator: " ").map(String.init), records[task])
       let condition = ContainerObservation.Condition.exited(
         code: record?.exitCode ?? -1, outOfMemory: record?.isOutOfMemory ?? false,
-        message: record.map { $0.message ?? "exit code \($0.exitCode ?? -1)" } ?? "its container was removed")
+        message: record.map { FailureText($0.message ?? "exit code \($0.exitCode ?? -1)") }
+          ?? "its container was removed")
       return ContainerObservation(
         task: task, name: words.first ?? "", container: words.last ?? "", condition: condition,
         health: .unchecked)

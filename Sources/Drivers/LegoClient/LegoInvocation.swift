@@ -35,7 +35,7 @@ struct LegoInvocation: Sendable {
   ) throws(OrderFailure) {
     let specification = certificate.specification
     // The state has checked them, but perhaps by an earlier version's rules.
-    if let error = specification.error(inStack: certificate.stack) { throw OrderFailure(error) }
+    if let error = specification.error(inStack: certificate.stack) { throw OrderFailure(FailureText(error)) }
     // Without `--server`, lego would ask Let's Encrypt.
     guard let directory = specification.directory, let accountKey = certificate.accountKey else {
       throw OrderFailure("it has no issuer or no account")

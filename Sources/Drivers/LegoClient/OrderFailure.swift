@@ -2,12 +2,12 @@ package import Cluster
 import Foundation
 
 /// Why a request to an issuer gave no result.
-package struct OrderFailure: Error, Hashable, CustomStringConvertible {
+package struct OrderFailure: QuotingError, Hashable {
   package var rejection: OrderRejection
 
-  package var description: String { rejection.reason }
+  package var text: FailureText { rejection.reason }
 
-  package init(_ description: String) { rejection = OrderRejection(reason: description) }
+  package init(_ text: FailureText) { rejection = OrderRejection(reason: text) }
 
   /// From another program's words. Providers quote URLs and responses, which may hold credentials.
   init(output: String, secrets: [String] = []) {

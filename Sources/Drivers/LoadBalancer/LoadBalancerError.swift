@@ -1,7 +1,7 @@
-internal import Cluster
+public import Cluster
 
 /// Why HAProxy could not be driven.
-public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertible {
+public enum LoadBalancerError: QuotingError, Hashable {
   case invalid(String)
   case unreachable(socket: String, reason: String)
   case timedOut(socket: String, milliseconds: Int)
@@ -15,7 +15,7 @@ public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertibl
   case portsTaken([Int])
   case gatewayPortsTaken([Int])
 
-  public var description: String {
+  public var text: FailureText {
     switch self {
     case .invalid(let reason): "cannot be balanced: \(reason)"
     case .unreachable(let socket, let reason):

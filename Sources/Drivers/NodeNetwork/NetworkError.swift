@@ -1,7 +1,7 @@
 package import Cluster
 
 /// Why the cluster network cannot be set up on a node.
-package enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum NetworkError: QuotingError, Hashable {
   case programMissing(String, package: String)
   case programFailed(String, output: String)
   case stepFailed(String, reason: String)
@@ -14,7 +14,7 @@ package enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
   case portInUse(Int)
   case fileUnwritable(String, reason: String)
 
-  package var description: String {
+  package var text: FailureText {
     switch self {
     case .programMissing(let name, let package): "\(name) is not installed; run: apt install \(package)"
     case .programFailed(let name, let output): "\(name) failed: \(quoting: output)"

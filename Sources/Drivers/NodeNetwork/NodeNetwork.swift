@@ -47,7 +47,7 @@ public actor NodeNetwork {
       return .done
     } catch {
       applied = nil
-      return .failed(error.description)
+      return .failed(error.text)
     }
   }
 

@@ -9,7 +9,7 @@ actor ParameterTrial {
     var names: [String]
     var log: String
 
-    var message: String { "Postgres rejects \(names.joined(separator: ", ")): \(quoting: log)" }
+    var message: FailureText { "Postgres rejects \(names.joined(separator: ", ")): \(quoting: log)" }
   }
 
   private let directory: DatabaseDirectory

@@ -1,7 +1,7 @@
-internal import Cluster
+public import Cluster
 
-/// Why a step on a database server failed: what happened, where, and what to do. Its description is a `FailureText`.
-public enum PostgresError: Error, Hashable, CustomStringConvertible {
+/// Why a step on a database server failed: what happened, where, and what to do.
+public enum PostgresError: QuotingError, Hashable {
   public enum ToolStatus: Hashable, Sendable, CustomStringConvertible {
     case exited(Int32)
     case killed(signal: Int32)
@@ -24,23 +24,23 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   case staleEpoch(database: String, epoch: UInt64, seen: UInt64, directory: String)
   /// A later step for the same database has superseded this one.
   case overtaken(database: String)
-  case invalid(field: String, reason: String)
+  case invalid(field: String, reason: FailureText)
   /// The primary's refusal of a connection to the site's database.
   case damagedPrimary(String)
   /// The primary has not shown that the site's database opens. `isRejected`: by its `pg_hba.conf`.
   case uncheckedPrimary(String, isRejected: Bool, data: String)
   case parameterRefused(name: String, reason: String)
   /// The desired parameters do not work on this node.
-  case parametersKept(reason: String)
+  case parametersKept(reason: FailureText)
   /// Evidence that the data cannot stream from the primary.
-  case cannotFollow(database: String, reason: String)
+  case cannotFollow(database: String, reason: FailureText)
   /// A check or a conversion has failed for good.
-  case upgradeFailed(reason: String)
+  case upgradeFailed(reason: FailureText)
   case noData(directory: String)
   /// The data directory holds something that was not created for this database.
   case dataInTheWay(directory: String, reason: String)
   case foreignData(directory: String, expected: UInt64, found: UInt64)
-  case unreadableData(directory: String, reason: String)
+  case unreadableData(directory: String, reason: FailureText)
   /// Bytes that a copy still needs, and those that are free; `old` are the directories whose data no server uses.
   case diskTooSmall(directory: String, needed: UInt64, free: UInt64, old: [String])
   /// The server or its directory has another role than the step needs.
@@ -58,7 +58,7 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   case timeout(String)
   case file(operation: String, path: String, code: Int32)
 
-  public var description: String {
+  public var text: FailureText {
     switch self {
     case .toolMissing(let path):
       "\(path) is missing: install Postgres (on Debian: apt install postgresql) or correct the directory of its binaries in the configuration"

@@ -401,7 +401,7 @@ public final class PostgresServer: Sendable {
       if shared.trouble.updateValue(trouble, forKey: database) == trouble { return false }
       // `unavailable` applies to all of the node's databases, so the others have to be reported again.
       for name in shared.databases.keys { shared.databases[name]?.filter.forget() }
-      shared.report?(.unavailable(.databases, reason: trouble))
+      shared.report?(.unavailable(.databases, reason: FailureText(trouble)))
       return shared.report != nil
     }
     let prefix = "database \(database): "
@@ -414,6 +414,6 @@ public final class PostgresServer: Sendable {
     let reason = PostgresError.toolMissing(path: path).description
     logger.error("\(reason)")
     let report = shared.withLock { $0.report }
-    report?(.unavailable(.databases, reason: reason))
+    report?(.unavailable(.databases, reason: FailureText(reason)))
   }
 }

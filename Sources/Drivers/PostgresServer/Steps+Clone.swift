@@ -90,7 +90,8 @@ extension Steps {
     } while: { error in
       guard case PostgresError.uncheckedPrimary(let message, _, _) = error else { return false }
       progress.tell(
-        "database \(database): the finished copy waits for the check of the primary: \(quoting: message)")
+        .quoting(message, after: "database \(database): the finished copy waits for the check of the primary")
+      )
       return true
     }
   }
@@ -151,7 +152,7 @@ extension Steps {
         "--no-password",
       ] + slot + mappings, in: target
     ) { line in
-      progress.tell("database \(self.database): copying: \(quoting: line)")
+      progress.tell(.quoting(line, after: "database \(self.database): copying"))
       try self.checkRoom(for: line, in: target)
     }
   }

@@ -59,7 +59,7 @@ extension Steps {
       try await start(tools, overrides: settings(earlier, role: role).commandLine, isFenced: isFenced)
       try directory.record(started, as: .accepted)
       rejected = (parameters, "the server did not start with them: \(quoting: log)")
-      logger.error("database \(database): started with its earlier parameters: \(quoting: log)")
+      logger.error(.quoting(log, after: "database \(database): started with its earlier parameters"))
     }
   }
 }

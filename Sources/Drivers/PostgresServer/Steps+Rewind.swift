@@ -156,7 +156,7 @@ extension Steps {
         "pg_rewind", ["--target-pgdata", target, "--source-server", source, "--progress"] + restoring,
         in: target
       ) { line in
-        progress.tell("database \(self.database): copying: \(quoting: line)")
+        progress.tell(.quoting(line, after: "database \(self.database): copying"))
         if line.contains("need to copy") { hasBegun.withLock { $0 = true } }
       }
       guard let label = DurableFile.text(target + "/backup_label") else {

@@ -16,7 +16,7 @@ actor Steps {
   /// cancelling it.
   var rewinding: Task<Void, any Error>?
   /// Desired parameters that this node's server does not take, and why.
-  var rejected: (parameters: [Setting], reason: String)?
+  var rejected: (parameters: [Setting], reason: FailureText)?
   /// `ControlData.limits` of the data, as `identifiedData` last read them.
   var primaryLimits: [String: Int] = [:]
   nonisolated let settingsRecord = SettingsRecord()
@@ -155,7 +155,7 @@ actor Steps {
         reason: "must be 1 to 63 letters, digits, “-”, “_” or “.”")
     }
     if let reason = specification.diagnostic {
-      throw PostgresError.invalid(field: "database \(specification.name):", reason: reason)
+      throw PostgresError.invalid(field: "database \(specification.name):", reason: FailureText(reason))
     }
     guard 1...65_535 ~= specification.port else {
       throw PostgresError.invalid(

@@ -1,7 +1,7 @@
-internal import Cluster
+public import Cluster
 
 /// Why Varnish could not be driven. No case holds the secret.
-public enum VarnishError: Error, Hashable, Sendable, CustomStringConvertible {
+public enum VarnishError: QuotingError, Hashable {
   case unreachable(Endpoint, reason: String)
   case secretUnreadable(path: String)
   case secretRefused(Endpoint, path: String)
@@ -18,7 +18,7 @@ public enum VarnishError: Error, Hashable, Sendable, CustomStringConvertible {
   case mayBeStale(String)
   case tooManyRepeats
 
-  public var description: String {
+  public var text: FailureText {
     switch self {
     case .rulesRefusePurges(let endpoint, PurgeReplyDecoder.notFromVarnish):
       "PURGE at \(endpoint) is not answered by Varnish itself; check the purger's port, handle PURGE in vcl_recv with "
@@ -26,7 +26,7 @@ public enum VarnishError: Error, Hashable, Sendable, CustomStringConvertible {
     case .rulesRefusePurges(let endpoint, let status):
       "Varnish at \(endpoint) answers \(status) to PURGE; let vcl_recv accept PURGE, add the cluster network's range "
         + "to its purge ACL, and deploy again"
-    case .mayBeStale(let reason): reason
+    case .mayBeStale(let reason): FailureText(reason)
     case .tooManyRepeats: "32 MiB of purges are waiting to be repeated; newer ones follow within a minute"
     case .unreachable(let endpoint, let reason):
       "Varnish cannot be reached at \(endpoint): \(reason); check that it runs and listens there"

@@ -1,4 +1,5 @@
 internal import CFiles
+internal import Cluster
 internal import Foundation
 
 /// The directory with a volume's files, and those that a run or a move has beside it. All are on one file system, so
@@ -159,7 +160,7 @@ struct DataDirectory: Sendable {
       return
     }
     if !Self.exists(kept) {
-      if let obstacle = obstacleToReplacing { throw VolumeError(obstacle) }
+      if let obstacle = obstacleToReplacing { throw VolumeError("\(obstacle)") }
       // The kept directory also records that this step has begun.
       try Self.exists(path) ? move(path, to: kept) : require(mkdir(kept, 0o700), "create \(kept)")
     }

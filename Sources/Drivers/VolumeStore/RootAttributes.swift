@@ -1,4 +1,5 @@
 internal import CFiles
+internal import Cluster
 internal import Foundation
 
 /// The owner, mode and extended attributes, such as ACLs, of a volume's own directory. A snapshot has only the

@@ -65,7 +65,7 @@ struct Salvage: Sendable {
       guard
         let path = Self.possiblePaths(in: report).last(where: { present[$0] != nil || absent.contains($0) })
       else {
-        let cause =
+        let cause: FailureText =
           report.hasPrefix("/: ")
           ? "its list of files is unreadable"
           : "restic reports \(quoting: report.prefix(200).debugDescription)"

@@ -1,4 +1,5 @@
 internal import CFiles
+internal import Cluster
 internal import Foundation
 internal import Synchronization
 

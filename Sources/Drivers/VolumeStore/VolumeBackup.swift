@@ -101,7 +101,7 @@ struct VolumeBackup: Sendable {
 
   private var emptiness: VolumeError {
     VolumeError(
-      "the volume is empty, and its last backup is not; nothing expires. " + Backups.choices(for: job.name))
+      "the volume is empty, and its last backup is not; nothing expires. \(Backups.choices(for: job.name))")
   }
 
   private func written(in catalog: VolumeCatalog) -> [VolumeCatalog.Backup] {
@@ -135,7 +135,7 @@ struct VolumeBackup: Sendable {
       }
       throw VolumeError(
         "\(restic.settings.location) holds backups of an earlier volume of this name. "
-          + Backups.choices(for: job.name),
+          + FailureText(Backups.choices(for: job.name)),
         .foreignRepository)
     }
     let newest = own.last { $0.history == history }
@@ -149,7 +149,7 @@ struct VolumeBackup: Sendable {
     if isOtherData {
       throw VolumeError(
         "the volume on this node is not the one that was backed up: it was created anew, replaced, or reverted to a "
-          + "snapshot. " + Backups.choices(for: job.name), .foreignRepository)
+          + "snapshot. \(Backups.choices(for: job.name))", .foreignRepository)
     }
     return found
   }
@@ -351,7 +351,7 @@ struct VolumeBackup: Sendable {
     var notes = [
       "backup \(Self.label(at: copy.startedMilliseconds)) of \(sizeText(copy.bytes)), \(sizeText(copy.addedBytes)) new"
     ]
-    var (hasExpiredFormer, warnings) = (false, copy.warnings)
+    var (hasExpiredFormer, warnings) = (false, copy.warnings.map { FailureText($0) })
     do {
       // A volume without files ages no backup out.
       let expiry =
@@ -371,9 +371,9 @@ struct VolumeBackup: Sendable {
     }) {
       notes.append(cleanUp(of: spent))
     }
-    var outcome = BackupOutcome(.succeeded, notes.joined(separator: "; "))
+    var outcome = BackupOutcome(.succeeded, FailureText(notes.joined(separator: "; ")))
     (outcome.label, outcome.hasExpiredFormer) = (Self.label(at: copy.startedMilliseconds), hasExpiredFormer)
-    let gap = copy.findings.gap.map {
+    let gap: FailureText? = copy.findings.gap.map {
       "backup \(backup.label) may lack files after \(Self.mostPasses) passes: \($0). Use `stop: true` or `not_during`"
     }
     outcome.warnings = [gap].compactMap(\.self) + warnings
@@ -431,7 +431,7 @@ struct VolumeBackup: Sendable {
         try await restic.repository(number).change(["prune"])
         if number == catalog.current { try await blocking { _ = unlink(debt) } }
       } catch is VolumeError where number < catalog.current {
-        throw VolumeError(cleanUp(of: number))
+        throw VolumeError(FailureText(cleanUp(of: number)))
       } catch let error as VolumeError where error.suggestsDamage {
         throw VolumeError(
           "the repository is damaged; run `tercet backup create \(job.name) --full`. \(error)")

@@ -62,7 +62,7 @@ public struct VolumeCopies: Sendable {
       guard try await blocking({ DataDirectory.exists(path) }) else { return }
       throw VolumeError("it is not a copy of \(source) that was set aside")
     }
-    if let obstacle = copy.obstacle { throw VolumeError(obstacle) }
+    if let obstacle = copy.obstacle { throw VolumeError(FailureText(obstacle)) }
     let trash = path.hasSuffix(Self.trashSuffix) ? path : path + Self.trashSuffix
     try await blocking { try require(rename(path, trash), "rename \(path)") }
     try await Self.program("rm", "-rf", "--one-file-system", "--", trash).output(toDo: "delete \(trash)")

@@ -161,11 +161,11 @@ public actor VolumeDriver {
         logger.log(
           level: hasSucceeded ? .info : .error,
           "\(step.subject): step \(step.id) \(hasSucceeded ? "done" : "failed")",
-          metadata: outcome.message.isEmpty ? nil : ["result": "\(outcome.message)"])
+          metadata: outcome.message.isEmpty ? nil : ["result": "\(outcome.message.encoded)"])
       }
       if !hasSucceeded, step.work == .install, await workspace(for: step, serial).isInstalling {
         // A failure would start the services on a volume that is missing or replaced.
-        note(step.id, serial, progress: "trying again, because \(outcome.message)")
+        note(step.id, serial, progress: "trying again, because \(outcome.message.encoded)")
         continue
       }
       note(step.id, serial, outcome: outcome)
@@ -277,7 +277,7 @@ public actor VolumeDriver {
         session.cancel()
       }
     } catch let error as VolumeError {
-      note(found.step.id, found.serial, outcome: BackupOutcome(.failed, error.description))
+      note(found.step.id, found.serial, outcome: BackupOutcome(.failed, error.text))
       throw error
     }
   }

@@ -52,16 +52,16 @@ public typealias VolumeConnector =
   -> Void
 
 /// A failure, in words for operators. It holds no secret.
-public struct VolumeError: Error, CustomStringConvertible {
-  public let description: String
+public struct VolumeError: QuotingError {
+  public let text: FailureText
   var verdict = BackupOutcome.Verdict.failed
   /// Damage in the repository could be the cause.
   var suggestsDamage = false
   /// The passphrase does not open the repository.
   public internal(set) var isUndecipherable = false
 
-  public init(_ description: String, _ verdict: BackupOutcome.Verdict = .failed) {
-    self.description = description
+  public init(_ text: FailureText, _ verdict: BackupOutcome.Verdict = .failed) {
+    self.text = text
     self.verdict = verdict
   }
 }

@@ -32,7 +32,7 @@ struct VolumeMarks: Sendable {
   func verify(_ proofs: [VolumeProof]) async throws {
     for proof in proofs {
       if case .mismatch(let reason) = proof.verdict(on: try await look(at: proof).mark) {
-        throw VolumeError(reason)
+        throw VolumeError(FailureText(reason))
       }
     }
   }

@@ -8,8 +8,8 @@ internal import ProgramRunner
 struct VolumeReceiver: Sendable {
   let workspace: Workspace
 
-  private struct Interruption: Error, CustomStringConvertible {
-    let description: String
+  private struct Interruption: QuotingError {
+    let text: FailureText
   }
 
   func prepare(_ storage: [Mount], images: [ImageRequest]) async throws {
@@ -18,7 +18,7 @@ struct VolumeReceiver: Sendable {
       let directory = try await workspace.directory(of: mount, creating: true)
       try await blocking {
         try directory.requireParent()
-        if let obstacle = directory.obstacleToReplacing { throw VolumeError(obstacle) }
+        if let obstacle = directory.obstacleToReplacing { throw VolumeError(FailureText(obstacle)) }
       }
       try await workspace.claim(directory)
     }
@@ -63,7 +63,7 @@ struct VolumeReceiver: Sendable {
     try await workspace.watchingRoom(of: directory) {
       let ending = try await daemon.stream(read: link.read, output: link.write)
       guard ending.code == 0 || !isLast && [23, 24].contains(ending.code) else {
-        throw Interruption(description: "rsync: \(quoting: ending.message)")
+        throw Interruption(text: "rsync: \(quoting: ending.message)")
       }
     }
     try await workspace.synchronize(directory.incoming)

@@ -25,17 +25,19 @@ struct VolumeRestore: Sendable {
     let catalog = try await restic.catalog() ?? VolumeCatalog()
     let (backup, origin) = try choose(from: catalog)
     let loss = loss(after: backup, in: catalog)
-    if let loss, request.kind == .drill { throw VolumeError(loss, .damaged) }
+    if let loss, request.kind == .drill { throw VolumeError(FailureText(loss), .damaged) }
     let directory = try await workspace.directory(of: storage, creating: true)
     try await blocking {
       try directory.requireParent()
-      if request.isInPlace, let obstacle = directory.obstacleToReplacing { throw VolumeError(obstacle) }
+      if request.isInPlace, let obstacle = directory.obstacleToReplacing {
+        throw VolumeError(FailureText(obstacle))
+      }
     }
     try await workspace.claim(directory)
     // An earlier process may have come this far.
     for scratch in [directory.incoming, directory.staged] { try await workspace.remove(scratch) }
     let warnings = try await build(backup, of: catalog, in: directory)
-    var message = "backup \(backup.label) restored"
+    var message: FailureText = "backup \(backup.label) restored"
     if request.kind == .drill {
       try await check(backup, in: directory)
       message += " and checked" + (await record(drillOf: backup, in: catalog))
@@ -55,7 +57,8 @@ struct VolumeRestore: Sendable {
     }
     var outcome = BackupOutcome(.succeeded, message)
     if request.kind == .drill { outcome.label = backup.label }
-    outcome.warnings = (loss.map { ["\($0); backup \(backup.label) was restored"] } ?? []) + warnings
+    outcome.warnings =
+      (loss.map { ["\($0); backup \(backup.label) was restored"] } ?? []) + warnings.map { FailureText($0) }
     if request.kind == .restore {
       outcome.origin = origin
       outcome.restorePoint = backup.restorePoint ?? RestorePoint(milliseconds: backup.startedMilliseconds)
@@ -75,7 +78,7 @@ struct VolumeRestore: Sendable {
     else {
       let reason = job.run.explain(choice, for: job.name, kind: "volume") { utcText(milliseconds: $0) }
       guard let id = catalog.unreadableSnapshots(after: catalog.backups.last).first else {
-        throw VolumeError(reason)
+        throw VolumeError(FailureText(reason))
       }
       throw VolumeError("snapshot \(id) is damaged, and \(reason)", .damaged)
     }
@@ -140,7 +143,7 @@ struct VolumeRestore: Sendable {
           lost.withLock { $0.formUnion(names) }
         }
       } catch let error as VolumeError where error.verdict == .damaged && !salvages {
-        throw damage(of: backup, error.description)
+        throw damage(of: backup, error.text)
       }
       if part == "filestorage" { try await requirePlainFiles(in: directory.incoming, of: backup) }
       restored.append(snapshot.id)
@@ -159,7 +162,7 @@ struct VolumeRestore: Sendable {
     return [try await report(lost: lost.withLock { $0.sorted() }, of: backup), refusal].compactMap(\.self)
   }
 
-  private func damage(of backup: VolumeCatalog.Backup, _ cause: String) -> VolumeError {
+  private func damage(of backup: VolumeCatalog.Backup, _ cause: FailureText) -> VolumeError {
     VolumeError(
       "backup \(backup.label) is damaged; a restore takes its intact files with `--salvage`, or another backup with "
         + "`--backup LABEL`. \(cause)", .damaged)
@@ -208,7 +211,7 @@ struct VolumeRestore: Sendable {
   }
 
   /// Returns a note if the repository lacks the record. The state has it too.
-  private func record(drillOf backup: VolumeCatalog.Backup, in catalog: VolumeCatalog) async -> String {
+  private func record(drillOf backup: VolumeCatalog.Backup, in catalog: VolumeCatalog) async -> FailureText {
     let labelled = catalog.snapshots.filter { $0["copy"] == backup.copy && $0["label"] != nil }
     guard !backup.hasPassedDrill, job.run.writtenStanzas.contains(backup.history) else { return "" }
     do {

@@ -22,7 +22,7 @@ struct VolumeSender: Sendable {
       let directory = try await workspace.directory(of: mount, creating: true)
       try await workspace.claim(directory)
       try await blocking {
-        if let obstacle = directory.obstacleToReplacing { throw VolumeError(obstacle) }
+        if let obstacle = directory.obstacleToReplacing { throw VolumeError(FailureText(obstacle)) }
         try directory.requireData()
         _ = FileManager.default.createFile(atPath: directory.leaving, contents: nil)
       }

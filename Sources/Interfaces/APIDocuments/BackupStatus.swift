@@ -102,7 +102,7 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   /// The ends of sentences about the database, the worst first.
   package var problems: [Problem] {
     var problems: [Problem] = []
-    func add(_ code: ProblemCode, _ message: String) { problems.append(Problem(code, message)) }
+    func add(_ code: ProblemCode, _ message: FailureText) { problems.append(Problem(code, message)) }
     if let sharingFailure {
       add(
         .backupRepositoryNotShared,
@@ -130,7 +130,7 @@ public struct BackupStatus: Hashable, Codable, Sendable {
     if let last = lastDrill, !last.hasSucceeded, last.outcome != .cancelled {
       add(.backupDrillFailed, "the last restore drill failed on \(last.node): \(last.message)")
     }
-    if let overdue { add(.backupOverdue, overdue) }
+    if let overdue { add(.backupOverdue, FailureText(overdue)) }
     if let warnings = lastGoodBackup?.warnings {
       add(.backupWarning, "the last backup succeeded, but \(warnings.joined(separator: "; "))")
     }

@@ -53,10 +53,12 @@ public struct BatchStatus: Hashable, Codable, Sendable {
     func status(of step: DataBatch.Step) -> Step {
       Step(id: step.id, subject: step.subject, summary: step.summary)
     }
-    (id, kind, subjects, warnings) = (batch.id, batch.goal.kind, batch.goal.subjects, batch.warnings)
+    (id, kind, subjects, warnings) = (
+      batch.id, batch.goal.kind, batch.goal.subjects, batch.warnings.map(\.encoded)
+    )
     (finished, step) = (batch.finished.map(status), batch.step.map(status))
     succeeded = batch.outcome.map { $0.verdict == .succeeded }
-    if succeeded == false { message = batch.outcome?.message }
+    if succeeded == false { message = batch.outcome?.message.encoded }
     guard succeeded == nil, step == nil else { return }
     switch state.next(in: batch) {
     case .wait(let reason): message = reason

@@ -13,7 +13,9 @@ package struct DatabaseDiagnosis {
 
   /// The worst first.
   package var problems: [Problem] {
-    let backups = (database.backup?.problems ?? []).map { problem($0.code, "\(subject): \($0.message)") }
+    let backups = (database.backup?.problems ?? []).map {
+      problem($0.code, "\(subject): \($0.message.encoded)")
+    }
     return [
       availability, database.servers.flatMap(problems(of:)), pause, relocation, parameters, pendingRestart,
       backups,
@@ -24,7 +26,7 @@ package struct DatabaseDiagnosis {
   private var subject: String { "database \(database.name)" }
 
   private func problem(_ code: ProblemCode, _ message: String, on node: String? = nil) -> Problem {
-    Problem(code, message, subject: database.name, node: node)
+    Problem(code, FailureText(message), subject: database.name, node: node)
   }
 
   private var availability: [Problem] {

@@ -35,7 +35,7 @@ public struct DatabaseUpgradeStatus: Hashable, Codable, Sendable {
       }
     from = upgrade.from == 0 ? nil : upgrade.from
     to = upgrade.to
-    failure = upgrade.failure
+    failure = upgrade.failure?.encoded
   }
 }
 

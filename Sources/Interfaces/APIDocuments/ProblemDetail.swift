@@ -15,7 +15,7 @@ public struct ProblemDetail: Hashable, Codable, Sendable {
   public var nextStep: String
 
   package init(_ problem: Problem, cause: Int?, nextStep: String) {
-    (code, message, subject, node) = (problem.code, problem.message, problem.subject, problem.node)
+    (code, message, subject, node) = (problem.code, problem.message.encoded, problem.subject, problem.node)
     (self.cause, self.nextStep) = (cause, nextStep)
   }
 }

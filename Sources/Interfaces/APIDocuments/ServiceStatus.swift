@@ -185,11 +185,11 @@ extension RolloutStatus {
     switch rollout.phase {
     case .updating: phase = .updating
     case .completed: phase = .completed
-    case .paused(let why): (phase, reason) = (.paused, why)
+    case .paused(let why): (phase, reason) = (.paused, why.encoded)
     case .rollingBack(let cause):
       (phase, reason) = (.rollingBack, cause.description)
       if cause == .requested { requested = true }
-    case .rolledBack(let why): (phase, reason) = (.rolledBack, why)
+    case .rolledBack(let why): (phase, reason) = (.rolledBack, why.encoded)
     }
     // Earlier releases recorded a container's output in the reason.
     reason = reason.map(ContainerObservation.withoutOutput)

@@ -36,7 +36,7 @@ public struct VolumeStatus: Hashable, Codable, Sendable {
     var found = backup?.problems ?? []
     if let obstacle { found.append(Problem(.backupFailed, "it is not backed up: \(obstacle)")) }
     if awaitsRestore {
-      found = [Problem(.restoreAwaited, "its services wait for its data. " + Backups.choices(for: name))]
+      found = [Problem(.restoreAwaited, "its services wait for its data. \(Backups.choices(for: name))")]
     }
     return found.map { Problem($0.code, "volume \(name): \($0.message)", subject: name) }
   }

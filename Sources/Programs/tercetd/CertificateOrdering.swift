@@ -68,7 +68,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
     let name = work.certificate.name
     let result: CertificateChange
     do throws(OrderFailure) {
-      guard !work.isInterrupted else { throw OrderFailure(CertificateOrders.interruption) }
+      guard !work.isInterrupted else { throw OrderFailure(FailureText(CertificateOrders.interruption)) }
       let bundle = try await lego.order(work.certificate) { state.secrets.content(of: $0) }
       result = .issue(order: work.order, bundle)
       logger.info(

@@ -70,7 +70,7 @@ public struct Drivers: Sendable {
         guard let reason = try await caches.carryOut(action) else { return .done }
         return .replaced("it was emptied in the place of a purge: \(reason)")
       } catch .mayBeStale(let reason) {
-        return .partial(reason)
+        return .partial(FailureText(reason))
       } catch {
         return .failed("\(error)")
       }

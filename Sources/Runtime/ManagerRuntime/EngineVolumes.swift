@@ -12,7 +12,7 @@ public struct EngineVolumes: VolumeHost {
     do {
       return try await engine.directory(ofVolume: storage, creating: creating)
     } catch let error as ForeignVolume {
-      throw VolumeError(error.description)
+      throw VolumeError("\(error)")
     }
   }
 

@@ -191,13 +191,14 @@ final class ManagerLoop<Core: NodeCore> {
       case .failed(let reason), .refused(let reason):
         // Debug level only: the manager retries, and reports the failure when it changes.
         handlers.logger.debug(
-          "action failed", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
+          "action failed", metadata: ["action": "\(action.summary)", "reason": "\(reason.encoded)"])
       case .partial(let reason):
         handlers.logger.debug(
-          "action done in part", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
+          "action done in part", metadata: ["action": "\(action.summary)", "reason": "\(reason.encoded)"])
       case .replaced(let reason):
         handlers.logger.debug(
-          "action done in another way", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
+          "action done in another way",
+          metadata: ["action": "\(action.summary)", "reason": "\(reason.encoded)"])
       case .done:
         if !action.isFrequent {
           handlers.logger.info("action done", metadata: ["action": "\(action.summary)"])

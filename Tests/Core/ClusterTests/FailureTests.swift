@@ -1,9 +1,11 @@
 import Cluster
 import Testing
+import WireFormat
 
 @Suite("Failures")
 struct FailureTests {
-  private static let message = "restic failed: \(quoting: "bad hunter2-and-more\u{1b}[2J\n"); try again"
+  private static let message: FailureText =
+    "restic failed: \(quoting: "bad hunter2-and-more\u{1b}[2J\n"); try again"
 
   @Test("the summary lacks the output, which is masked and escaped for its readers")
   func forms() {
@@ -18,8 +20,8 @@ struct FailureTests {
 
   @Test("no shortened message shows the output")
   func shortened() {
-    for count in 0...Self.message.count {
-      for part in [Self.message.prefix(count), Self.message.suffix(count)] {
+    for count in 0...Self.message.encoded.count {
+      for part in [Self.message.encoded.prefix(count), Self.message.encoded.suffix(count)] {
         #expect(!FailureText("\(part), \(Self.message)").summary.contains("hun"), "\(count)")
       }
     }
@@ -27,7 +29,25 @@ struct FailureTests {
 
   @Test("output cannot end its quote")
   func nested() {
-    #expect(FailureText("a \(quoting: Self.message + "\u{fffb}more") b").summary == "a [output hidden] b")
+    #expect(
+      FailureText("a \(quoting: Self.message.encoded + "\u{fffb}more") b").summary == "a [output hidden] b")
+  }
+
+  @Test("a quote is encoded between the released marks, and survives optionals and untyped errors")
+  func encoding() {
+    struct Failure: QuotingError { let text: FailureText }
+    let text: FailureText = "a \(quoting: "b")\(quoting: "")" + " c"
+    #expect(text.encoded == "a \u{fff9}b\u{fffb} c")
+    let (error, optional): (any Error, FailureText?) = (Failure(text: text), text)
+    let copies: [FailureText] = ["\(text)", "\(error)", FailureText(String(describing: text))]
+    #expect(copies == [text, text, text])
+    #expect(FailureText(String(describing: optional)).summary == #"Optional("a [output hidden] c")"#)
+  }
+
+  @Test("stored text is read unchanged, even with a lost mark", arguments: ["", "a\u{fff9}b", "a\u{fffb}b"])
+  func stored(text: String) throws {
+    let outcome = BackupOutcome(.failed, FailureText(text))
+    #expect(try BackupOutcome(decoding: outcome.encoded()).message.encoded == text)
   }
 
   @Test(
@@ -39,8 +59,8 @@ struct FailureTests {
       (.stopping(run: 12), "run 12 is being stopped"),
       (.stopping(run: nil), "an earlier task is being stopped"),
       (.other("run 12 is still running"), "run 12 is still running"),
-    ] as [(JobRun.Reason, String)])
-  func runReasons(reason: JobRun.Reason, words: String) {
+    ] as [(JobRun.Reason, FailureText)])
+  func runReasons(reason: JobRun.Reason, words: FailureText) {
     #expect(reason.stored == words && JobRun.Reason.restoring(words) == reason)
   }
 
@@ -50,7 +70,8 @@ struct FailureTests {
     #expect(Rollout.Cause.restoring("exit code 1") == .failure("exit code 1"))
     let exit = ContainerObservation.exitMessage(code: 137, causes: ["out of memory"], output: "exit code 2")
     #expect(
-      ContainerObservation.exitCode(in: exit) == 137 && ContainerObservation.exitCode(in: "3 tries") == nil)
+      ContainerObservation.exitCode(in: exit.encoded) == 137
+        && ContainerObservation.exitCode(in: "3 tries") == nil)
     let summary = Intent.deploy(Stack(name: "shop", services: [], databases: [])).summary
     let record = HistoryRecord(
       index: 1, wallClockMilliseconds: 0, origin: "", summary: summary, outcome: .accepted)

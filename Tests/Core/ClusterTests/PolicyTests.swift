@@ -263,7 +263,7 @@ struct PolicyTests {
   @Test("Docker's own error is not cut off with a container's output")
   func dockerError() {
     let message = ContainerObservation.exitMessage(code: 127, causes: ["exec: not found"], output: "a: b")
-    #expect(ContainerObservation.withoutOutput(message) == "exit code 127, exec; not found")
+    #expect(message.withoutContainerOutput == "exit code 127, exec; not found")
   }
 
   @Test("new labels do not redirect the mounts of a version that still runs")

@@ -27,9 +27,9 @@ extension RandomValues {
       var run = BackupRun(
         id: $0.uint(), token: $0.text(), request: $0.backupRequest(), node: $0.text(),
         startedMilliseconds: $0.int64())
-      (run.phase, run.message) = ($0.raw(3), $0.text())
+      (run.phase, run.message) = ($0.raw(3), $0.failure())
       run.origin = $0.restoreOrigin()
-      (run.restorePoint, run.warnings) = ($0.restorePoint(), $0.texts())
+      (run.restorePoint, run.warnings) = ($0.restorePoint(), $0.failures())
       return run
     }
     (backups.lastBackup, backups.lastGoodBackup) = (backupResult(), backupResult())
@@ -57,12 +57,12 @@ extension RandomValues {
   mutating func backupObservation() -> BackupObservation {
     var seen = BackupObservation()
     (seen.token, seen.progress, seen.hasGap) = (text(), text(), bool())
-    (seen.outcome, seen.archiveFailure) = (optional { $0.backupOutcome() }, optional { $0.text() })
+    (seen.outcome, seen.archiveFailure) = (optional { $0.backupOutcome() }, optional { $0.failure() })
     (seen.gapReason, seen.confirmedSegment) = (optional { $0.text() }, optional { $0.text() })
     seen.backupWithBadPages = optional { $0.text() }
     seen.conflict = optional { ArchiveConflict(stanza: $0.text(), file: $0.text()) }
-    (seen.spooledSegments, seen.spoolFailure) = (int(), optional { $0.text() })
-    (seen.mark, seen.sharingFailure) = (optional { $0.text() }, optional { $0.text() })
+    (seen.spooledSegments, seen.spoolFailure) = (int(), optional { $0.failure() })
+    (seen.mark, seen.sharingFailure) = (optional { $0.text() }, optional { $0.failure() })
     if bool() { seen.restorePoints = [volumeStepReport()] }
     return seen
   }
@@ -99,10 +99,10 @@ extension RandomValues {
   }
 
   mutating func backupOutcome() -> BackupOutcome {
-    var outcome = BackupOutcome(raw(5), text())
+    var outcome = BackupOutcome(raw(5), failure())
     (outcome.hasExpiredFormer, outcome.origin) = (bool(), restoreOrigin())
-    (outcome.restorePoint, outcome.warnings) = (restorePoint(), texts())
-    outcome.label = outcome.warnings.first
+    (outcome.restorePoint, outcome.warnings) = (restorePoint(), failures())
+    outcome.label = outcome.warnings.first?.encoded
     return outcome
   }
 

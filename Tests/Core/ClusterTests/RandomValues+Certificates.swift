@@ -50,7 +50,7 @@ extension RandomValues {
     state.order = optional { CertificateState.Order(id: $0.uint(), node: $0.text()) }
     (state.replacedAt, state.resultIndex, state.orderedMilliseconds) = (uint(), uint(), int64())
     (state.isRequested, state.failures) = (bool(), int())
-    (state.failedNode, state.failure) = (text(), text())
+    (state.failedNode, state.failure) = (text(), failure())
     let omitted = texts()
     state.order?.omittedDomains = omitted
     (state.isAccountRetired, state.advisedMilliseconds) = (bool(), optional { $0.int64() })
@@ -68,12 +68,12 @@ extension RandomValues {
     case 3: .issue(order: uint(), certificateBundle())
     case 4: .reject(order: uint(), orderRejection())
     case 5: .advise(serial: text(), renewalMilliseconds: int64())
-    default: .fail(order: uint(), reason: text())
+    default: .fail(order: uint(), reason: failure())
     }
   }
 
   private mutating func orderRejection() -> OrderRejection {
-    var rejection = OrderRejection(reason: text())
+    var rejection = OrderRejection(reason: failure())
     (rejection.domains, rejection.retryAfterMilliseconds) = (texts(), int64())
     rejection.closedAccount = optional { $0.text() }
     return rejection

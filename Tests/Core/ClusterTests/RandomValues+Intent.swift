@@ -80,8 +80,8 @@ extension RandomValues {
     switch below(4) {
     case 0: .failed(count: int())
     case 1: .completed
-    case 2: .paused(reason: text())
-    default: .rollBack(reason: text())
+    case 2: .paused(reason: failure())
+    default: .rollBack(reason: failure())
     }
   }
 
@@ -99,7 +99,7 @@ extension RandomValues {
   }
 
   mutating func verdict() -> ParameterVerdict {
-    ParameterVerdict(change: uint(), rejection: optional { $0.text() })
+    ParameterVerdict(change: uint(), rejection: optional { $0.failure() })
   }
 
   mutating func databaseChange() -> DatabaseChange {

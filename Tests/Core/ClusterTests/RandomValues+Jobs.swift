@@ -24,12 +24,12 @@ extension RandomValues {
     case 1: .stop
     case 2: .advance(to: int64())
     case 3: .coverNewNodes
-    case 4: .wait(run: int(), reason: .restoring(text()), isHeld: bool())
+    case 4: .wait(run: int(), reason: .restoring(failure()), isHeld: bool())
     case 5: .start(run: int(), list { $0.assignment() })
-    case 6: .endTask(taskID(), raw(5), message: text())
+    case 6: .endTask(taskID(), raw(5), message: failure())
     case 7: .observe(service: text(), servers: list { $0.text() })
     case 8: .repeatElsewhere(run: int())
-    default: .finish(run: int(), raw(8), reason: .restoring(text()))
+    default: .finish(run: int(), raw(8), reason: .restoring(failure()))
     }
   }
 }

@@ -5,7 +5,7 @@ extension RandomValues {
     var upgrade = DatabaseUpgrade(id: uint(), to: int(), node: text(), epoch: uint(), oldIdentifier: uint())
     (upgrade.phase, upgrade.from, upgrade.newIdentifier) = (raw(7), int(), uint())
     (upgrade.onlyChecks, upgrade.wantsRollback) = (bool(), bool())
-    (upgrade.failure, upgrade.secondary) = (optional { $0.text() }, optional { $0.text() })
+    (upgrade.failure, upgrade.secondary) = (optional { $0.failure() }, optional { $0.text() })
     upgrade.oldPosition = optional { $0.position() }
     return upgrade
   }
@@ -23,7 +23,7 @@ extension RandomValues {
     case 4: .checked(uint(), from: int())
     case 5: .converted(uint(), systemIdentifier: uint())
     case 6: .rolledBack(uint(), node: text())
-    case 7: .failed(uint(), reason: text())
+    case 7: .failed(uint(), reason: failure())
     case 8: .adopted(upgrade())
     default: .vacuum(vacuumRun())
     }
@@ -35,7 +35,7 @@ extension RandomValues {
     seen.kept = list { .init(version: $0.int(), systemIdentifier: $0.uint()) }
     seen.converted = optional { .init(version: $0.int(), systemIdentifier: $0.uint()) }
     seen.verdict = optional {
-      .init(upgrade: $0.uint(), phase: $0.raw(7), failure: $0.optional { $0.text() })
+      .init(upgrade: $0.uint(), phase: $0.raw(7), failure: $0.optional { $0.failure() })
     }
     (seen.convertedFor, seen.vacuumed) = (uint(), int64())
     return seen

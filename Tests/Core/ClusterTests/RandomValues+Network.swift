@@ -23,7 +23,7 @@ extension RandomValues {
     report.settings = optional { $0.networkSettings() }
     report.reached = texts()
     report.unused = list { $0.taskID() }
-    report.error = optional { $0.text() }
+    report.error = optional { $0.failure() }
     (report.publicKey, report.isEncrypted) = (optional { $0.wireGuardKey() }, bool())
     report.dataPath = optional { $0.dataPathReport() }
     return report
@@ -34,7 +34,7 @@ extension RandomValues {
     let symptoms: [DataPathReport.Symptom] = [.dropped, .refused, .closed, .wrongAnswer, .unanswered]
     return DataPathReport(
       passed: list { steps[$0.below(4)] }, faults: list { .init(steps[$0.below(4)], symptoms[$0.below(5)]) },
-      error: optional { $0.text() })
+      error: optional { $0.failure() })
   }
 
   private mutating func wireGuardKey() -> WireGuardKey {

@@ -39,11 +39,13 @@ extension RandomValues {
   mutating func problem() -> Problem {
     let codes = ProblemCode.names.map(\.key) + [.unrecognized("later")]
     return Problem(
-      codes[below(codes.count)], text(), subject: optional { "s" + $0.text() },
+      codes[below(codes.count)], failure(), subject: optional { "s" + $0.text() },
       node: optional { "n" + $0.text() })
   }
 
-  mutating func imageReport() -> ImageReport { ImageReport(image: text(), failure: optional { $0.text() }) }
+  mutating func imageReport() -> ImageReport {
+    ImageReport(image: text(), failure: optional { $0.failure() })
+  }
 
   mutating func taskReport() -> TaskReport {
     var report = TaskReport(task: taskID(), name: text(), phase: taskPhase())
@@ -60,14 +62,14 @@ extension RandomValues {
     case 2: .healthy
     case 3: .serving
     case 4: .unhealthy
-    default: .ended(succeeded: bool(), message: text())
+    default: .ended(succeeded: bool(), message: failure())
     }
   }
 
   mutating func databaseObservation() -> DatabaseObservation {
     var seen = DatabaseObservation(
       database: name(), data: databaseData(), server: databaseServer(), epoch: uint())
-    seen.findings = list { ServerFinding(ServerFinding.Kind.allCases[$0.below(8)], $0.text()) }
+    seen.findings = list { ServerFinding(ServerFinding.Kind.allCases[$0.below(8)], $0.failure()) }
     seen.health = seen.isDamaged ? [.hung, .diskFull, .damaged][below(3)] : raw(5)
     (seen.needsConfiguration, seen.isUnproven) = (bool(), bool())
     seen.backup = optional { $0.backupObservation() }
@@ -85,7 +87,7 @@ extension RandomValues {
     seen.maintenance = maintenanceObservation()
     (seen.completedRequest, seen.fenceCount) = (uint(), uint())
     seen.dependencies = list { Setting($0.text(), $0.text()) }
-    seen.setup = SetupResult(of: databaseSpecification(), failure: optional { $0.text() })
+    seen.setup = SetupResult(of: databaseSpecification(), failure: optional { $0.failure() })
     seen.verdict = optional { $0.verdict() }
     return seen
   }

@@ -41,10 +41,10 @@ extension RandomValues {
   mutating func rolloutPhase() -> Rollout.Phase {
     switch below(5) {
     case 0: .updating
-    case 1: .paused(reason: text())
+    case 1: .paused(reason: failure())
     case 2: .completed
-    case 3: .rollingBack(.failure(text()))
-    default: .rolledBack(reason: text())
+    case 3: .rollingBack(.failure(failure()))
+    default: .rolledBack(reason: failure())
     }
   }
 
@@ -88,7 +88,7 @@ extension RandomValues {
     (database.upgrade, database.vacuum) = (optional { $0.upgrade() }, optional { $0.vacuumRun() })
     database.parameterChange = optional {
       ParameterChange(
-        id: $0.uint(), parameters: [Setting($0.name(), $0.text())], rejection: $0.optional { $0.text() })
+        id: $0.uint(), parameters: [Setting($0.name(), $0.text())], rejection: $0.optional { $0.failure() })
     }
     database.request = optional { DatabaseRequest(id: $0.uint(), kind: $0.raw(2), nodes: $0.texts()) }
     database.transitions = list {

@@ -66,6 +66,8 @@ struct RandomValues {
   }
 
   mutating func texts() -> [String] { list { $0.text() } }
+  mutating func failure() -> FailureText { FailureText(text()) }
+  mutating func failures() -> [FailureText] { list { $0.failure() } }
 
   /// A plain enumeration's case, by its raw value.
   mutating func raw<Value: RawRepresentable<UInt64>>(_ count: Int) -> Value {

@@ -56,7 +56,7 @@ struct VolumeDataTests {
   private mutating func end(_ messages: String..., as verdict: BackupOutcome.Verdict = .succeeded) {
     for message in messages {
       let id = state.volumes.values.compactMap(\.backups.run?.stepID).first ?? state.volumeMoves[zeo]?.stepID
-      replica.accept(.volume(.endStep(id ?? "", BackupOutcome(verdict, message))))
+      replica.accept(.volume(.endStep(id ?? "", BackupOutcome(verdict, FailureText(message)))))
     }
   }
 

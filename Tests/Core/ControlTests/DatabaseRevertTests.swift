@@ -36,7 +36,7 @@ struct DatabaseRevertTests {
   }
 
   private func problem(_ code: ProblemCode) -> String? {
-    scene.controllers.problems.first { $0.code == code }?.message
+    scene.controllers.problems.first { $0.code == code }?.message.encoded
   }
 
   @Test("the secondary replaces a reverted primary at once")

@@ -126,7 +126,8 @@ struct DatabaseTests {
       .primary(position: LSN(50), synchronousStandby: nil, standbys: []), epoch: 9)
     #expect(scene.reconcile() == [])
     #expect(
-      scene.controllers.problems.map(\.message).first?.contains("its directory on a holds other data") == true
+      scene.controllers.problems.map(\.message.encoded).first?.contains("its directory on a holds other data")
+        == true
     )
   }
 
@@ -150,7 +151,9 @@ struct DatabaseTests {
     scene.act()
     scene.act(after: .seconds(5))
     #expect(
-      scene.controllers.problems.contains { $0.message.contains("`tercet backup restore db --in-place`") })
+      scene.controllers.problems.contains {
+        $0.message.encoded.contains("`tercet backup restore db --in-place`")
+      })
   }
 
   @Test("a database of one zone stays alone without a problem")
@@ -318,7 +321,9 @@ struct DatabaseTests {
       scene.act(after: .seconds(2))
       #expect(scene.reconcile(after: .seconds(60)).modes == [])
       #expect(
-        scene.controllers.problems.map(\.message).contains { $0.contains("tercet db promote db --node b") })
+        scene.controllers.problems.map(\.message.encoded).contains {
+          $0.contains("tercet db promote db --node b")
+        })
     }
   }
 
@@ -527,7 +532,7 @@ struct DatabaseTests {
     scene.databases["b"] = Self.absent
     #expect(scene.reconcile() == [])
     let remedy = "deploy it with a time for relax_after to have it copied anew"
-    #expect(scene.controllers.problems.map(\.message).first?.hasSuffix(remedy) == true)
+    #expect(scene.controllers.problems.map(\.message.encoded).first?.hasSuffix(remedy) == true)
   }
 
   // MARK: Switchover
@@ -685,7 +690,8 @@ struct DatabaseTests {
     #expect(scene.reconcile() == [])
     #expect(scene.reconcile(after: .seconds(30)) == [])
     #expect(
-      scene.controllers.problems.map(\.message).first?.contains("stopped until its copy on b is there")
+      scene.controllers.problems.map(\.message.encoded).first?.contains(
+        "stopped until its copy on b is there")
         == true)
     scene.databases["b"] = standby(received: 99)
     #expect(scene.reconcile().modes == [Self.promoting])

@@ -94,6 +94,6 @@ struct OutsideTests {
     scene.report(.primary(position: LSN(9), synchronousStandby: nil, standbys: []), on: "a")
     #expect(scene.reconcile().modes == [])
     #expect(scene.reconcile(after: .seconds(60)).modes == [])
-    #expect(scene.controllers.problems.map(\.message).contains { $0.contains("cannot move to b") })
+    #expect(scene.controllers.problems.map(\.message.encoded).contains { $0.contains("cannot move to b") })
   }
 }

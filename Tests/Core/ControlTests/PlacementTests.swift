@@ -77,7 +77,8 @@ struct PlacementTests {
     obstacle.node(&scene)
     #expect(scene.reconcile() == [])
     #expect(
-      scene.controllers.problems.map(\.message).contains("no node for a task of shop/web: \(obstacle.words)"))
+      scene.controllers.problems.map(\.message.encoded).contains(
+        "no node for a task of shop/web: \(obstacle.words)"))
   }
 
   @Test("a cluster without a node for containers says so")

@@ -189,7 +189,7 @@ struct RolloutTests {
     scene.act()
     scene.phases[scene.task(1).id] = Self.boom
     let reason = "exit code 1; it does not go back, because port 80 is used by other/proxy"
-    #expect(scene.act().events == [.failed(count: 1), .paused(reason: reason)])
+    #expect(scene.act().events == [.failed(count: 1), .paused(reason: FailureText(reason))])
   }
 
   @Test("…or goes on with another attempt")
@@ -502,6 +502,7 @@ struct RolloutTests {
     #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.count == 1)
     #expect(
-      scene.controllers.problems.map(\.message).first?.contains("does not have enough free memory") == true)
+      scene.controllers.problems.map(\.message.encoded).first?.contains("does not have enough free memory")
+        == true)
   }
 }

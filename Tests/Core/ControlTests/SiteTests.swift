@@ -142,7 +142,8 @@ struct SiteTests {
     scene.act(after: .seconds(1))
     let problem = scene.controllers.problems.first { $0.code == .siteSplit }
     #expect(
-      problem?.message.hasSuffix("a lacks a node for blog/web, and b lacks a node for shop/web") == true)
+      problem?.message.encoded.hasSuffix("a lacks a node for blog/web, and b lacks a node for shop/web")
+        == true)
   }
 
   @Test("a leader at the cut leaves it to the witness if the site needs the far zone")

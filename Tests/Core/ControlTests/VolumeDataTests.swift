@@ -74,7 +74,7 @@ struct VolumeDataTests {
     let outcome = try #require(scene.state.volumeMoves[store]?.outcome)
     #expect(
       outcome.verdict == (serves ? .succeeded : .failed) && scene.state.pins.pinnedNode(of: store) == "b1")
-    #expect(serves || outcome.message.contains("`tercet move shop/store a1`"))
+    #expect(serves || outcome.message.encoded.contains("`tercet move shop/store a1`"))
   }
 
   @Test(

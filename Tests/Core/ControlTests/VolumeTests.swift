@@ -22,7 +22,7 @@ struct VolumeTests {
     let before = scene.tasks
     scene.lose("b1")
     #expect(
-      scene.controllers.problems.map(\.message).contains(
+      scene.controllers.problems.map(\.message.encoded).contains(
         "no node for a task of shop/web: a1 does not hold its data, b1 is lost"))
     scene.speak("b1")
     scene.settle()

@@ -12,7 +12,7 @@ struct FrameTests {
   ) -> PeerMessage {
     var report = Report(
       description: Subject.described(name), process: process, sequence: sequence, appliedIndex: 0)
-    report.problems = problems.map { Problem(.other, $0) }
+    report.problems = problems.map { Problem(.other, FailureText($0)) }
     return .report(report)
   }
 
@@ -54,7 +54,7 @@ struct FrameTests {
     var subject = Subject()
     func problems() -> [String]? {
       subject.manager.view(at: subject.now).reports.first { $0.report.description.name == "b" }?.report
-        .problems.map(\.message)
+        .problems.map(\.message.encoded)
     }
     subject.receive(report(of: "b", sequence: 5, problems: ["new"]), from: 2)
     subject.receive(report(of: "b", sequence: 4, problems: ["old"]), from: 2)

@@ -38,7 +38,7 @@ struct LevelTests {
       restored: .fresh(Membership(voters: [NodeID(1)], learners: [NodeID(2)]), admission: Admission()),
       understanding: .current)
     func problems() -> [String] {
-      subject.manager.view(at: subject.now).reports.flatMap(\.report.problems).map(\.message).filter {
+      subject.manager.view(at: subject.now).reports.flatMap(\.report.problems).map(\.message.encoded).filter {
         $0.contains("level")
       }
     }

@@ -242,13 +242,13 @@ struct CacheTests {
     Self.withCache { subject in
       let last = subject.commit([Self.page])
       let reason = "it was emptied in the place of a purge: " + String(repeating: "x", count: 10_000)
-      subject.finishActions(.replaced(reason))
+      subject.finishActions(.replaced(FailureText(reason)))
       subject.pass(.seconds(1))
       let problem = "cache one: " + reason.prefix(300)
       #expect(subject.cacheProblems == [problem])
       #expect(subject.cacheReports.map(\.position) == [last])
       subject.commit([Self.page])
-      subject.finishActions(.replaced(reason))
+      subject.finishActions(.replaced(FailureText(reason)))
       subject.commit([Self.page])
       subject.finishActions()
       subject.pass(.seconds(3_598))
@@ -315,7 +315,7 @@ extension Subject {
   fileprivate var cacheSteps: [CacheAction.Step] { cacheActions.map(\.step) }
 
   fileprivate var cacheProblems: [String] {
-    manager.view(at: now).reports.flatMap(\.report.problems).map(\.message)
+    manager.view(at: now).reports.flatMap(\.report.problems).map(\.message.encoded)
   }
 
   fileprivate var cacheReports: [CacheReport] {

@@ -41,7 +41,7 @@ struct JobContainerTests {
     subject.step(.observed(.containers([])))
     subject.pass(.seconds(15))
     #expect(subject.takeActions().isEmpty)
-    let message = succeeded ? "ended with code 0" : "its container was removed"
+    let message: FailureText = succeeded ? "ended with code 0" : "its container was removed"
     #expect(subject.report?.tasks.map(\.phase) == [.ended(succeeded: succeeded, message: message)])
   }
 }

@@ -61,7 +61,7 @@ struct PrefetchTests {
     let web = ImageRequest("host:5000/web", pin: ImagePin(digest: Self.digest), login: login)
     #expect(fetches(.failed("no route")) == [web])
     subject.pass(.seconds(2))
-    #expect(subject.report?.problems.map(\.message).contains { $0.contains("no route") } == true)
+    #expect(subject.report?.problems.map(\.message.encoded).contains { $0.contains("no route") } == true)
     #expect(fetches() == [web])
     subject.pass(.seconds(30))
     #expect(fetches() == [])

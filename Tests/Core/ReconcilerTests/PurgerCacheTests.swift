@@ -67,7 +67,7 @@ struct PurgerCacheTests {
     private var report: Report? { subject.manager.view(at: subject.now).reports.first?.report }
     var reported: Index? { report?.caches.first?.position }
     var committed: Index { subject.manager.state.caches[name]?.position ?? 0 }
-    var problems: [String] { report?.problems.map(\.message).filter { $0.hasPrefix("cache") } ?? [] }
+    var problems: [String] { report?.problems.map(\.message.encoded).filter { $0.hasPrefix("cache") } ?? [] }
   }
 
   @Test("a new cache is probed and not flushed; a refusal is shown until its task is gone")

@@ -391,7 +391,9 @@ struct ReconcilerTests {
     see([container(of: task)])
     let service = Service(name: "web", template: TaskTemplate(image: "shop:2"), mode: .replicated(1))
     subject.commit(.deploy(Stack(name: "shop", services: [service])))
-    for (result, failure) in [(ActionResult.failed("no such image"), "no such image"), (.done, nil)] {
+    for (result, failure) in [
+      (ActionResult.failed("no such image"), FailureText("no such image")), (.done, nil),
+    ] {
       let fetch = try #require(subject.takeActions().last)
       #expect(fetch.action == .fetchImage(ImageRequest("shop:2")))
       subject.finish(fetch.id, result)

@@ -241,7 +241,7 @@ struct RequestHoldTests {
     confirm(on: 1, isConnected: isConnected)
     confirm(on: 0)
     let clause = "; not held: open TCP connections or direct traffic to shop/web"
-    #expect(hasStopped && hosts[0].events.map { $0.reason.hasSuffix(clause) } == [isConnected])
+    #expect(hasStopped && hosts[0].events.map { $0.reason.encoded.hasSuffix(clause) } == [isConnected])
     #expect(hosts.flatMap(\.report.holds.holds).exceptions == (isConnected ? clause : ""))
   }
 

@@ -23,7 +23,7 @@ extension RealContainers {
           try lab.fixture.stop()
           try await eventually("the engine's end is reported") {
             if case .unavailable(.containers, let reason) = sightings.last {
-              reason.contains("Docker")
+              reason.encoded.contains("Docker")
             } else {
               false
             }
@@ -69,7 +69,7 @@ extension RealContainers {
     try await eventually("the absence is reported") { sightings.count > 0 }
     let missing =
       "Docker's socket \(socket) does not exist: start the engine, or correct the path in the configuration"
-    #expect(sightings.last == .unavailable(.containers, reason: missing))
+    #expect(sightings.last == .unavailable(.containers, reason: FailureText(missing)))
     let failure = await engine.perform(removeTask: TaskID(1), containerName: "x", stopGracePeriod: .zero)
       .failure
     #expect(failure?.hasPrefix("Docker's socket \(socket) does not exist") == true)
@@ -78,7 +78,7 @@ extension RealContainers {
     // A file that is not a socket is another reason, which the next attempt finds.
     try Data().write(to: URL(filePath: socket))
     try await eventually("the next attempt is reported") {
-      sightings.last != .unavailable(.containers, reason: missing)
+      sightings.last != .unavailable(.containers, reason: FailureText(missing))
     }
     #expect(sightings.count == 2)
     watch.cancel()

@@ -39,7 +39,7 @@ extension RealContainers {
             Issue.record("not out of memory: \(seen.condition)")
             return
           }
-          #expect(message.hasPrefix("exit code 137, out of memory"))
+          #expect(message.encoded.hasPrefix("exit code 137, out of memory"))
         }
       }
     }

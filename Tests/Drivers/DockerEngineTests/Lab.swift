@@ -144,7 +144,7 @@ func eventually(
 extension ActionResult {
   var failure: String? {
     switch self {
-    case .failed(let message), .refused(let message): message
+    case .failed(let message), .refused(let message): message.encoded
     default: nil
     }
   }

@@ -40,7 +40,7 @@ struct PebbleTests {
       var certificate = try issuer.certificate(["gone.a.test", "a.test"])
       let rejection = await issuer.rejection(of: certificate, with: lego)
       #expect(rejection?.domains == ["gone.a.test"] && rejection?.closedAccount == nil)
-      #expect(rejection?.reason.escapingControls.hasPrefix("[gone.a.test] ") == true)
+      #expect(rejection?.reason.encoded.escapingControls.hasPrefix("[gone.a.test] ") == true)
       certificate.order = CertificateState.Order(id: 1, node: "a")
       certificate.order?.omittedDomains = ["gone.a.test"]
       #expect(try await issuer.order(certificate, with: lego).leaf.domains == ["a.test"])
@@ -78,7 +78,7 @@ struct PebbleTests {
       // Short, because newer versions of lego sleep that long themselves.
       try issuer.write("\(path) 2", to: "throttled")
       let rejection = try await issuer.rejection(of: issuer.certificate(["a.test"]), with: issuer.lego())
-      #expect(rejection?.retryAfterMilliseconds == 2_000, "\(rejection?.reason ?? "")")
+      #expect(rejection?.retryAfterMilliseconds == 2_000, "\(rejection?.reason.encoded ?? "")")
       #expect(rejection?.domains == [] && rejection?.closedAccount == nil)
     }
   }
@@ -120,7 +120,8 @@ struct PebbleTests {
       #expect(try #require(after.window).upperBound < bundle.leaf.issuedMilliseconds)
 
       let wrong = try issuer.lego(["HTTPS_PROXY": "http://ana:mistaken@127.0.0.1:\(issuer.ports[1])"])
-      #expect(await issuer.rejection(of: certificate, with: wrong)?.reason.contains("mistaken") == false)
+      #expect(
+        await issuer.rejection(of: certificate, with: wrong)?.reason.encoded.contains("mistaken") == false)
     }
   }
 

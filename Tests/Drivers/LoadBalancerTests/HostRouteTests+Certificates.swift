@@ -49,7 +49,8 @@ extension HostRouteTests {
         try await balancer.carryOut(node.balancing)
         let refused = try await balancer.observe().refusedCertificates
         #expect(refused.map(\.name) == ["example.org", "weak.test", "text.test"])
-        #expect(!refused.contains { $0.reason.contains("hunter2") || $0.reason.contains(".pem") })
+        #expect(
+          !refused.contains { $0.reason.encoded.contains("hunter2") || $0.reason.encoded.contains(".pem") })
         #expect(try await node.subject(for: "example.org") == "web")
         #expect(try await node.subject(for: "good.test") == "good")
         node.addUnrelatedService()

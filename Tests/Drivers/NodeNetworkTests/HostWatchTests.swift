@@ -25,7 +25,7 @@ struct HostWatchTests {
       }
       try await body { expected in
         try await eventually("the faults are \(expected)") {
-          latest.value.withLock { $0?.elementsEqual(expected) { $0.message.hasPrefix($1) } == true }
+          latest.value.withLock { $0?.elementsEqual(expected) { $0.message.encoded.hasPrefix($1) } == true }
         }
       }
       group.cancelAll()
@@ -154,7 +154,7 @@ struct HostWatchTests {
       defer { running.cancel() }
       try await eventually("a fault") { latest.value.withLock { $0 != nil } }
       let found = latest.value.withLock { $0 ?? [] }
-      #expect(found.map(\.subject) == ["b"] && found[0].message.contains("more than 1400 bytes"))
+      #expect(found.map(\.subject) == ["b"] && found[0].message.encoded.contains("more than 1400 bytes"))
       try site.commit(.network(.enable(NetworkSettings(mtu: 1350))))
       try await site.apply()
       try await eventually("no fault") { latest.value.withLock { $0 == [] } }

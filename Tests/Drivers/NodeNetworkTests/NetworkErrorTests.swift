@@ -15,7 +15,8 @@ struct NetworkErrorTests {
     let message = NetworkError.programFailed("nft", output: output).namingMissingNftables.description
     #expect(
       message.hasPrefix(
-        "the kernel lacks a part of nftables (\(quoting: output)); run `modprobe -a nf_tables "))
+        FailureText("the kernel lacks a part of nftables (\(quoting: output)); run `modprobe -a nf_tables ")
+          .encoded))
   }
 
   @Test("other failures of nft are not blamed on the kernel")

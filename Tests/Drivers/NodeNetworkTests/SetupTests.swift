@@ -25,7 +25,7 @@ struct SetupTests {
       Issue.record("the result is \(result)", sourceLocation: sourceLocation)
       return
     }
-    #expect(message.contains(text), sourceLocation: sourceLocation)
+    #expect(message.encoded.contains(text), sourceLocation: sourceLocation)
   }
 
   @Test("a plan sets up the tunnel, the filter and the resolver, and no plan removes them")
@@ -151,7 +151,7 @@ struct SetupTests {
         var plan = try site.plan
         plan.topology.peers[0].address = address
         let result = await site.driver.perform(plan)
-        #expect(result == .failed(NetworkError.invalidPeerAddress(node: "b").description), "\(address)")
+        #expect(result == .failed(NetworkError.invalidPeerAddress(node: "b").text), "\(address)")
         #expect(try await installed() == "", "\(address)")
       }
     }

@@ -88,19 +88,19 @@ struct BackedUpNode {
   func succeed(_ request: BackupRequest) async throws -> String {
     let (outcome, token) = try await perform(request)
     guard outcome.verdict == .succeeded else {
-      throw LabError("the \(request.kind) failed: \(outcome.message)")
+      throw LabError("the \(request.kind) failed: \(outcome.message.encoded)")
     }
     if request.isInPlace {
       try await node.succeed(.retire, epoch: 2)
       try await start(epoch: 3, seed: token)
     }
-    return outcome.message
+    return outcome.message.encoded
   }
 
   func fail(_ request: BackupRequest, saying words: String) async throws {
     let outcome = try await perform(request).outcome
-    guard outcome.verdict != .succeeded, outcome.message.contains(words) else {
-      throw LabError("the \(request.kind) did not fail with “\(words)”: \(outcome.message)")
+    guard outcome.verdict != .succeeded, outcome.message.encoded.contains(words) else {
+      throw LabError("the \(request.kind) did not fail with “\(words)”: \(outcome.message.encoded)")
     }
   }
 

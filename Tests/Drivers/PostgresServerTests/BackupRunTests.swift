@@ -95,7 +95,7 @@ extension RealServers {
         try await site.fail(request, saying: "the archived WAL ends before that time")
         request.aim(at: RestorePoint(milliseconds: later))
         let outcome = try await site.perform(request).outcome
-        #expect(outcome.verdict == .succeeded && outcome.warnings.count == 1, "\(outcome.message)")
+        #expect(outcome.verdict == .succeeded && outcome.warnings.count == 1, "\(outcome.message.encoded)")
       }
     }
 

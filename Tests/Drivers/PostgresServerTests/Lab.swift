@@ -140,7 +140,7 @@ final class Node: Sendable {
         self?.state.withLock { state in
           switch observation {
           case .database(let database): state.observations.append(database)
-          case .unavailable(_, let reason): state.troubles.append(reason)
+          case .unavailable(_, let reason): state.troubles.append(reason.encoded)
           default: break
           }
         }
@@ -223,7 +223,7 @@ final class Node: Sendable {
 extension ActionResult {
   var failure: String? {
     switch self {
-    case .failed(let message), .refused(let message): message
+    case .failed(let message), .refused(let message): message.encoded
     default: nil
     }
   }

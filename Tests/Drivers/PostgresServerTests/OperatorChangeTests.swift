@@ -8,7 +8,7 @@ import Testing
 extension RealServers {
   @Suite(.long) struct OperatorChanges {
     private func correction(on node: Node, _ words: String) async throws {
-      _ = try await node.observation { $0.findings.contains { $0.message.contains(words) } }
+      _ = try await node.observation { $0.findings.contains { $0.message.encoded.contains(words) } }
     }
 
     private func saved(on node: Node) -> [String] {

@@ -17,7 +17,7 @@ extension RealServers {
           guard case .refused(let reason) = await lab.a.driver.validateParameters(of: specification) else {
             throw LabError("\(bad.name) is not refused")
           }
-          #expect(reason.hasPrefix("Postgres rejects \(bad.name): "), "\(reason)")
+          #expect(reason.encoded.hasPrefix("Postgres rejects \(bad.name): "), "\(reason.encoded)")
         }
         #expect(await lab.a.driver.validateParameters(of: lab.a.specification) == .done)
         #expect(Directory.names(in: lab.a.directory.path).isEmpty)

@@ -16,6 +16,6 @@ struct PgBackRestFailureTests {
   func cause(line: String, cause: PgBackRestFailure.Cause) {
     let failure = PgBackRestFailure(log: "P00 DETAIL: checksum 12\nP00  ERROR: [064]: \(line)")
     #expect(failure.cause == cause)
-    #expect(!FailureText(failure.description).summary.contains(line))
+    #expect(!failure.text.summary.contains(line))
   }
 }

@@ -182,7 +182,7 @@ extension RealServers {
         guard case .failed(let message) = await second else {
           throw LabError("it should have been overtaken")
         }
-        #expect(message.contains("later one"))
+        #expect(message.encoded.contains("later one"))
         #expect(ServerProcess.all(in: lab.b.directory.cloning).isEmpty)
       }
     }

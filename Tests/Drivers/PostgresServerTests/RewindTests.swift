@@ -42,7 +42,7 @@ extension RealServers {
         guard case .refused(let reason) = await lab.a.perform(.follow(upstream), epoch: 4, identity) else {
           throw LabError("it follows")
         }
-        #expect(reason.contains("has diverged") && lab.a.pid == nil)
+        #expect(reason.encoded.contains("has diverged") && lab.a.pid == nil)
         try await lab.b.succeed(.stop, epoch: 4, identity)
         try await lab.a.refuse(.clone(from: upstream), epoch: 4, identity, saying: "cannot connect")
         try await lab.b.succeed(.startPrimary(synchronousStandby: nil), epoch: 4, identity)

@@ -19,7 +19,7 @@ extension RealServers {
         _ = try client.query("CREATE TABLE words (word text COLLATE used PRIMARY KEY)")
         let findings = try await lab.a.observation { !$0.findings.isEmpty }.findings
         try #require(findings.map(\.kind) == [.collation])
-        _ = try client.query(String(findings[0].message.split(separator: "`")[1]))
+        _ = try client.query(String(findings[0].message.encoded.split(separator: "`")[1]))
         _ = try await lab.a.observation { $0.findings.isEmpty }
       }
     }
@@ -42,12 +42,13 @@ extension RealServers {
         _ = try server.query("SELECT pg_reload_conf()")
         let names = "archive_command, archive_mode, archive_timeout, synchronous_commit"
         _ = try await lab.a.observation {
-          $0.needsConfiguration && $0.findings.contains { $0.message.hasPrefix(names) }
+          $0.needsConfiguration && $0.findings.contains { $0.message.encoded.hasPrefix(names) }
         }
         #expect(try lab.a.client().query("SHOW synchronous_commit") == [["on"]])
         try await lab.a.succeed(.configure(following: nil), epoch: 1)
         let seen = try await lab.a.observation { !$0.needsConfiguration && $0.pendingRestart.isEmpty }
-        #expect(seen.findings.count == 1 && seen.findings.allSatisfy { $0.message.contains("removed") })
+        #expect(
+          seen.findings.count == 1 && seen.findings.allSatisfy { $0.message.encoded.contains("removed") })
         #expect(try server.query("SHOW archive_command") == command)
         #expect(try server.query("SHOW work_mem") == [["9MB"]])
 
@@ -74,7 +75,7 @@ extension RealServers {
         await lab.a.restartDriver()
         let seen = try await lab.a.observation { $0.findings.count { $0.kind == .closed } == 4 }
         for finding in seen.findings {
-          _ = try server.query(String(finding.message.split(separator: "`")[1]))
+          _ = try server.query(String(finding.message.encoded.split(separator: "`")[1]))
         }
         #expect(try lab.a.client().query("SELECT 1") == [["1"]])
       }
@@ -111,7 +112,7 @@ extension RealServers {
           try Connection(
             to: try #require(ServerProcess.running(in: lab.a.directory.data)),
             database: DatabaseSpecification.example.name, within: .seconds(10)
-          ).firstUnreadableTable()
+          ).firstUnreadableTable()?.encoded
         }
         #expect(try check() == nil)
         let file = try #require(try owner.query("SELECT pg_relation_filepath('empty')")[0][0])

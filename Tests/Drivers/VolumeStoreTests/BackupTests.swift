@@ -17,7 +17,7 @@ struct BackupTests {
       try node.shell("echo later > d/a")
       let (later, job) = (try node.listing(), try node.job(.restore))
       let staged = try await node.perform(.restore(job), token: job.run.token)
-      #expect(staged.origin?.stanza == "data-1", "\(staged.message)")
+      #expect(staged.origin?.stanza == "data-1", "\(staged.message.encoded)")
       #expect(try node.listing() == later)
       // The second time is that of a manager that was killed before it reported.
       for _ in 1...2 { #expect(try await node.perform(.install, token: job.run.token).verdict == .succeeded) }
@@ -37,7 +37,8 @@ struct BackupTests {
       #expect(try await node.perform(.backUp(job, .last), token: job.run.token).verdict == .succeeded)
       #expect(try await node.labels() == [])
       #expect(
-        try await node.perform(.backUp(job, .finish), token: job.run.token).message.hasPrefix("backup "))
+        try await node.perform(.backUp(job, .finish), token: job.run.token).message.encoded.hasPrefix(
+          "backup "))
       let beside = try node.job(.restore) { $0.request.copy = "" }
       _ = try await node.perform(.restore(beside), token: beside.run.token)
       #expect(try node.shell("cat ../_data.restored-\(beside.run.token)/file") == "2")
@@ -96,11 +97,11 @@ struct BackupTests {
       let good = try await node.labels()
       #expect(good.count == 1)
       try node.shell("rm file")
-      #expect(try await backUp().message.contains("the volume is empty"))
+      #expect(try await backUp().message.encoded.contains("the volume is empty"))
       try node.shell("cd ..; rmdir _data; mkdir _data; echo fresh > _data/file")
       #expect(try await backUp().verdict == .foreignRepository)
       try node.shell("cd ..; mv _data away")
-      #expect(try await backUp().message.contains("has no volume shop_data"))
+      #expect(try await backUp().message.encoded.contains("has no volume shop_data"))
       _ = try await node.host.directory(ofVolume: Node.storage, creating: true)
       #expect(try await node.labels() == good)
     }
@@ -149,7 +150,8 @@ struct BackupTests {
         let job = try node.job(.restore) { $0.specification.backup?.repository = source.repository }
         let outcome = try await node.perform(.restore(job), token: job.run.token)
         #expect(
-          outcome.verdict == .failed && outcome.message.hasPrefix("restic has made no progress for 3 s"))
+          outcome.verdict == .failed
+            && outcome.message.encoded.hasPrefix("restic has made no progress for 3 s"))
         #expect(try node.shell("cat file") == "2")
       }
     }
@@ -171,7 +173,8 @@ struct BackupTests {
         """)
       let job = try node.job(.drill)
       #expect(
-        try await node.perform(.restore(job), token: job.run.token).message.hasSuffix("not a regular file"))
+        try await node.perform(.restore(job), token: job.run.token).message.encoded.hasSuffix(
+          "not a regular file"))
       #expect(try node.shell("cat ../outside") == "outside")
     }
   }
@@ -209,7 +212,7 @@ struct BackupTests {
         """)
       let beside = try node.job(.restore) { $0.request.copy = "" }
       let restored = try await node.perform(.restore(beside), token: beside.run.token)
-      #expect(restored.verdict == .succeeded, "\(restored.message)")
+      #expect(restored.verdict == .succeeded, "\(restored.message.encoded)")
       let found = try node.shell(
         "cd ../_data.restored-*; md5sum < Data.fs; date -r Data.fs '+%F %T'; wc -c < zeros")
       #expect(found == "\(saved)\n\(time)\n1048576")
@@ -244,7 +247,7 @@ struct BackupTests {
         defer { group.cancelAll() }
         for _ in 1...3 {
           let outcome = try await node.backUp()
-          #expect(outcome.verdict == .succeeded, "\(outcome.message)")
+          #expect(outcome.verdict == .succeeded, "\(outcome.message.encoded)")
         }
       }
     }
@@ -286,7 +289,7 @@ struct BackupTests {
           $0.specification.backup?.retention = 1
           $0.specification.backup?.isRetentionInDays = false
         }
-        #expect(outcome.verdict == .succeeded && outcome.message.contains("shrank") == !first.isEmpty)
+        #expect(outcome.verdict == .succeeded && outcome.message.encoded.contains("shrank") == !first.isEmpty)
         if first.isEmpty { first = try await node.labels() }
       }
       let labels = try await node.labels()
@@ -300,9 +303,9 @@ struct BackupTests {
       try node.shell("echo 1 > file; mkdir blobs; mount -t tmpfs tmpfs blobs")
       let mounted = try? await node.backUp()
       try node.shell("umount blobs")
-      #expect(mounted?.message.hasPrefix("a backup would lack the file system") == true)
+      #expect(mounted?.message.encoded.hasPrefix("a backup would lack the file system") == true)
       let plain = try await node.backUp { $0.specification.procedure.profile = .zodb }
-      #expect(plain.message.contains("finds no file named *.fs"))
+      #expect(plain.message.encoded.contains("finds no file named *.fs"))
     }
   }
 
@@ -331,7 +334,7 @@ struct BackupTests {
           $0.specification.backup?.stanza = nil
         }
         let outcome = try await node.perform(.restore(job), token: job.run.token)
-        #expect((outcome.verdict == .succeeded) == (target != nil), "\(outcome.message)")
+        #expect((outcome.verdict == .succeeded) == (target != nil), "\(outcome.message.encoded)")
       }
     }
   }
@@ -347,7 +350,7 @@ struct BackupTests {
         (try? FileManager.default.contentsOfDirectory(atPath: snapshots))?.isEmpty == false
       }
       try node.shell("echo 2 > Data.fs.pack; mv Data.fs Data.fs.old; mv Data.fs.pack Data.fs")
-      let message = try await outcome.message
+      let message = try await outcome.message.encoded
       #expect(message.hasPrefix("the FileStorage was packed or replaced"))
       #expect(try await node.labels() == [])
     }
@@ -361,7 +364,7 @@ struct BackupTests {
       let outcome = try await node.backUp {
         ($0.specification.procedure.before, $0.specification.procedure.after) = (["lock"], ["unlock"])
       }
-      #expect(outcome.message.hasPrefix("the command `before` ended with code 7"))
+      #expect(outcome.message.encoded.hasPrefix("the command `before` ended with code 7"))
       #expect(node.host.commands.withLock { $0.ran } == [["lock"], ["unlock"]])
       #expect(try await node.labels() == [])
     }
@@ -375,20 +378,20 @@ struct BackupTests {
       _ = try await node.backUp()
       let before = try node.listing(of: node.repository)
       let missing = try await node.backUp { $0.specification.backup?.repository = node.root + "/unmounted" }
-      #expect(missing.message.contains("unmounted does not exist"))
+      #expect(missing.message.encoded.contains("unmounted does not exist"))
       let wrong = try await node.backUp { $0.specification.backup?.passphrase = "another one" }
-      #expect(wrong.message.hasPrefix("the passphrase does not open"))
+      #expect(wrong.message.encoded.hasPrefix("the passphrase does not open"))
       let foreign = try await node.backUp {
         $0.ownsRepository = false
         $0.specification.backup?.stanza = "data-2"
       }
-      #expect(foreign.verdict == .foreignRepository && !foreign.message.contains("--in-place"))
+      #expect(foreign.verdict == .foreignRepository && !foreign.message.encoded.contains("--in-place"))
       try node.shell("cd ..; mv _data away; mkdir _data")
       let fresh = try await node.backUp {
         $0.ownsRepository = false
         $0.specification.backup?.stanza = "data-2"
       }
-      #expect(fresh.verdict == .foreignRepository && fresh.message.contains("--in-place"))
+      #expect(fresh.verdict == .foreignRepository && fresh.message.encoded.contains("--in-place"))
       #expect(try node.listing(of: node.repository) == before)
     }
   }

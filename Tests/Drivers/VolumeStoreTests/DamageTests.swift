@@ -57,12 +57,12 @@ struct DamageTests {
         try flipBit(in: victim)
         let job = try node.job(.drill)
         let drill = try await node.perform(.restore(job), token: job.run.token)
-        #expect(drill.verdict == .damaged, "\(drill.message)")
+        #expect(drill.verdict == .damaged, "\(drill.message.encoded)")
       }
       let salvage = try await node.restoreAnew { $0.run.request.salvages = true }
-      try #require(salvage.outcome.verdict == .succeeded, "\(salvage.outcome.message)")
+      try #require(salvage.outcome.verdict == .succeeded, "\(salvage.outcome.message.encoded)")
       #expect(try node.shell("cd \(salvage.path); find . -type f | LC_ALL=C sort") == damage.intact)
-      let warning = salvage.outcome.warnings.joined()
+      let warning = salvage.outcome.warnings.map(\.encoded).joined()
       switch damage {
       case .dataPack, .missingPack: #expect(warning.hasSuffix(#": "/old/a: timeout", "/old/twin""#))
       case .treePack: #expect(warning.hasSuffix(#": "/old/""#))
@@ -122,7 +122,7 @@ struct DamageTests {
         $0.specification.backup?.retention = 1
         $0.specification.backup?.isRetentionInDays = false
       }
-      #expect(failed.warnings.joined().contains("the repository is damaged"), "\(failed)")
+      #expect(failed.warnings.map(\.encoded).joined().contains("the repository is damaged"), "\(failed)")
       try flipBit(in: "\(repository)/\(tree)")
       let next = try await node.backUp()
       #expect(next.verdict == .succeeded && next.warnings == [], "\(next)")

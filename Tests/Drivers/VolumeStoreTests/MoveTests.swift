@@ -53,7 +53,7 @@ struct MoveTests {
     try await Node.with { node in
       let outcome = try await node.perform(
         .receive(from: "a", images: []), token: "move", binding: ["/etc", "/etc/tercet-none.conf"])
-      #expect(outcome.verdict == .failed && outcome.message.hasPrefix("/etc/tercet-none.conf, "))
+      #expect(outcome.verdict == .failed && outcome.message.encoded.hasPrefix("/etc/tercet-none.conf, "))
     }
   }
 
@@ -63,7 +63,7 @@ struct MoveTests {
       try from.shell(oddFiles + "\necho gone > gone; echo old > same; touch -d 2020-01-01 same")
       try to.shell("echo earlier > earlier")
       let first = try await from.perform(.send(to: "b", isLast: false), token: "move")
-      #expect(first.verdict == .succeeded, "\(first.message)")
+      #expect(first.verdict == .succeeded, "\(first.message.encoded)")
       try from.shell(
         "rm gone hard; echo other > hard; echo new > same; touch -d 2020-01-01 same; ln same twin")
       let original = try from.listing()
@@ -108,12 +108,13 @@ struct MoveTests {
     try await Node.with { node in
       let unmounted = Mount(kind: .bind, source: node.root + "/disk/data", target: "")
       #expect(
-        try await node.perform(.setAside, on: unmounted, token: "move").message.hasSuffix("mount its disk"))
+        try await node.perform(.setAside, on: unmounted, token: "move").message.encoded.hasSuffix(
+          "mount its disk"))
       try node.shell("mkdir disk; mount -t tmpfs tmpfs disk; echo old > disk/file")
       let mounted = Mount(kind: .bind, source: node.data + "/disk", target: "")
       let outcome = try? await node.perform(.setAside, on: mounted, token: "move")
       try node.shell("umount disk")
-      #expect(outcome?.message.hasSuffix("move its files away yourself") == true)
+      #expect(outcome?.message.encoded.hasSuffix("move its files away yourself") == true)
     }
   }
 

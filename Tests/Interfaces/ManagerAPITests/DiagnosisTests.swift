@@ -13,7 +13,7 @@ struct DiagnosisTests {
   private static func status(_ manager: FakeManager, notes: [Problem]) async -> ClusterStatus {
     manager.updateReport(of: "c") { $0.problems = notes }
     let status = ViewReader(await manager.view()).status
-    #expect(status.nodes.last?.problems == notes.map(\.message), "a node's own list is complete")
+    #expect(status.nodes.last?.problems == notes.map(\.message.encoded), "a node's own list is complete")
     return status
   }
 
@@ -27,14 +27,15 @@ struct DiagnosisTests {
     let manager = FakeManager.withDatabase()
     manager.decide(.health(node: "b", .lost))
     let lost = "node b in zone zone-b is lost"
-    let status = await Self.status(manager, notes: [Problem(.nodeLost, lost, subject: "b", node: "b")])
+    let status = await Self.status(
+      manager, notes: [Problem(.nodeLost, FailureText(lost), subject: "b", node: "b")])
     #expect(status.problems.filter { $0.contains("is lost") } == [lost])
   }
 
   @Test("a database with one copy, or with a copy that catches up, is listed once")
   func unreplicated() async throws {
     let manager = FakeManager.withDatabase()
-    let steps: [(Database.Mode, String)] = [
+    let steps: [(Database.Mode, FailureText)] = [
       (.solo(primary: "a"), "database plone has no secondary: it runs alone"),
       (.syncing(primary: "a", secondary: "b"), "database plone: the copy on b is catching up"),
     ]
@@ -80,6 +81,6 @@ struct DiagnosisTests {
       Problem(.nodeLost, "node b in zone zone-b is lost", subject: "b", node: "b"),
     ]
     let status = await Self.status(manager, notes: notes)
-    #expect(status.problems.suffix(2) == notes.map(\.message)[...])
+    #expect(status.problems.suffix(2) == notes.map(\.message.encoded)[...])
   }
 }

@@ -14,7 +14,7 @@ struct FailureOutputTests {
   private let manager = FakeManager.withDatabase()
 
   /// Runs a `tercet.before-update` on a.
-  private func runCommand(_ phase: JobTask.Phase, message: String = "") async throws -> TaskID {
+  private func runCommand(_ phase: JobTask.Phase, message: FailureText = "") async throws -> TaskID {
     var stack = FakeManager.webStack()
     stack.services[0].template.environment = [Setting("PASSWORD", "hunter2")]
     stack.services[0].updateCommands = UpdateCommands(before: ["migrate"])
@@ -41,7 +41,7 @@ struct FailureOutputTests {
     "a deployer reads why its job and its restore failed, and a viewer does not",
     arguments: [deployer, Grant(.viewer)])
   func disclosure(grant: Grant) async throws {
-    let failure = "it failed: \(quoting: "printed")"
+    let failure: FailureText = "it failed: \(quoting: "printed")"
     _ = try await runCommand(.failed, message: failure)
     manager.decide(.job(Self.job, .finish(run: 1, .failed, reason: .other(failure))))
     var stack = FakeManager.databaseStack()
@@ -72,7 +72,7 @@ struct FailureOutputTests {
   @Test("a stack and an export keep text that looks like a quote", arguments: ["stacks/shop", "export"])
   func verbatim(path: String) async throws {
     var stack = FakeManager.webStack()
-    stack.services[0].labels = [Setting("note", "\(quoting: "secret")")]
+    stack.services[0].labels = [Setting("note", FailureText("\(quoting: "secret")").encoded)]
     manager.decide(.deploy(stack))
     try await OperatorServerTests.withOperator(manager) { client async throws in
       #expect(try await client.ask("/v1/\(path)").text.contains("\u{fff9}secret\u{fffb}"))
@@ -83,7 +83,7 @@ struct FailureOutputTests {
   func shortened() {
     for count in 0...16 {
       let text = FailureText("it: \(quoting: "printed") so").shortened(to: count)
-      #expect(FailureText(text + "; retry").summary.hasSuffix("; retry"), "\(count)")
+      #expect((text + "; retry").summary.hasSuffix("; retry"), "\(count)")
     }
   }
 }

@@ -104,7 +104,7 @@ struct ProblemCauseTests {
       $0.problems = [
         "node b in zone b is lost", "database plone has no secondary: it runs alone",
         "cache cache-b does not answer; its pages may be stale",
-      ].map { Problem(.other, $0) }
+      ].map { Problem(.other, FailureText($0)) }
     }
     #expect(try await groups() == [Self.lossOfB])
     #expect(await status().visitors?.nodes == ["a"])

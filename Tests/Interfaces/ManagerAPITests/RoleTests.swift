@@ -63,7 +63,7 @@ struct RoleTests {
     var stack = FakeManager.webStack()
     stack.services[0].template.environment = [Setting("PASSWORD", "hunter2")]
     let revision = manager.decide(.deploy(stack)).index
-    let failure = "it \"failed\": \(quoting: "printed \"hunter2\" \u{1b}[2J")"
+    let failure: FailureText = "it \"failed\": \(quoting: "printed \"hunter2\" \u{1b}[2J")"
     await manager.place(Self.web)
     await manager.reportTasks(.ended(succeeded: false, message: failure))
     manager.decide(.rollout(Self.web, revision: revision, .paused(reason: failure)))

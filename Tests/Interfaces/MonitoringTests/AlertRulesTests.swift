@@ -211,7 +211,7 @@ struct AlertRulesTests {
     status.jobs = [JobStatus(name: "shop/pack", kind: .cron, skipRunning: true)]
     let problem = Problem(code, "job shop/pack: stuck", subject: "shop/pack")
     status.problemDetails = [ProblemDetail(problem, cause: nil, nextStep: "")]
-    #expect(findings.map(\.summary) == [problem.message])
+    #expect(findings.map(\.summary) == [problem.message.summary])
   }
 
   @Test("failed jobs and backups, full disks and expiring certificates")

@@ -6,7 +6,7 @@ import Testing
 @Suite("Decisions on text")
 struct TextDecisionTests {
   private static let search =
-    #"\??(\.utf8|\.lowercased\(\))?\.(contains|hasPrefix|hasSuffix|starts|firstRange|range|firstMatch|wholeMatch|split)\("#
+    #"\??(\.encoded)?(\.utf8|\.lowercased\(\))?\.(contains|hasPrefix|hasSuffix|starts|firstRange|range|firstMatch|wholeMatch|split)\("#
   private static let message =
     "([mM]essage|[rR]eason|[fF]ailure|[eE]rror|[pP]roblem|[rR]efusal|[rR]ejection|[sS]ummary|[wW]arning|progress)"
   /// Drivers search other programs' output, but no error's description.
@@ -23,7 +23,7 @@ struct TextDecisionTests {
   /// The number of such lines that each file has for a reason.
   private static let allowed: [String: Int] = [
     // The decoders of quotes and of released formats.
-    "Failures/FailureText.swift": 1, "Failures/ContainerOutput.swift": 1, "Failures/ReleasedTexts.swift": 3,
+    "Failures/ContainerOutput.swift": 1, "Failures/ReleasedTexts.swift": 3,
     "View/Problem+ReleasedNotes.swift": 5,
     // The words of BoringSSL and SQLite.
     "APITransport/ConnectionTrouble.swift": 1, "Monitoring/HTTPSender.swift": 1, "Peers/LinkFailure.swift": 1,

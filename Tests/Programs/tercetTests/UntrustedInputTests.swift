@@ -21,7 +21,7 @@ struct UntrustedInputTests {
     manager.decide(.remove(stack: text))
     await manager.place(ServiceName(stack: "shop", service: "web"))
     manager.updateReport(of: "a") {
-      $0.problems = [Problem(.unrecognized(text), text, subject: text, node: text)]
+      $0.problems = [Problem(.unrecognized(text), "\(text)", subject: text, node: text)]
     }
     try await Operator.withManager(manager) { ana async throws in
       for command in ["status", "ps", "log"] {

@@ -46,7 +46,7 @@ struct DriversTests {
       Issue.record("there is no engine that could stop it")
       return
     }
-    #expect(reason.hasPrefix("Docker's socket"))
+    #expect(reason.encoded.hasPrefix("Docker's socket"))
     await drivers.close()
     for channel in channels { try await channel.close() }
   }

@@ -196,9 +196,9 @@ private enum Shown {
       switch rollout.phase {
       case .updating: (phase, reason) = ("updating", nil)
       case .completed: (phase, reason) = ("completed", nil)
-      case .paused(let text): (phase, reason) = ("paused", text)
+      case .paused(let text): (phase, reason) = ("paused", text.encoded)
       case .rollingBack(let cause): (phase, reason) = ("rollingBack", cause.description)
-      case .rolledBack(let text): (phase, reason) = ("rolledBack", text)
+      case .rolledBack(let text): (phase, reason) = ("rolledBack", text.encoded)
       }
     }
   }

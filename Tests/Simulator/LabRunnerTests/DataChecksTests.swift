@@ -46,7 +46,7 @@ struct DataChecksTests {
       5: .backup(database, .begin(.init(.backup))),
       8: .backup(database, .finish(run: 5, .init(.succeeded, "done"))),
       20: .backup(database, .begin(request)),
-      25: .backup(database, .finish(run: 20, .init(.succeeded, message))),
+      25: .backup(database, .finish(run: 20, .init(.succeeded, FailureText(message)))),
       30: .backup(database, .replace(run: 20)),
     ]
   }

@@ -109,7 +109,7 @@ extension FakeManager {
   }
 
   /// Gives Postgres' verdict on the parameters of `plone` that wait for one.
-  public func validateParameters(rejection: String?) async {
+  public func validateParameters(rejection: FailureText?) async {
     guard let change = await view().state.databases["plone"]?.parameterChange else { return }
     decide(.databaseChange("plone", .validated(ParameterVerdict(change: change.id, rejection: rejection))))
   }

@@ -157,7 +157,7 @@ public struct BackupObservation: Hashable, Sendable {
   /// Nil while the run goes on.
   public var outcome: BackupOutcome?
   /// Why the last WAL segment was not archived; nil if it was.
-  public var archiveFailure: String?
+  public var archiveFailure: FailureText?
   /// The last backup and the WAL after it do not reach the present.
   public var hasGap = false
   /// The gap as the repository shows it; nil if only the archive command has reported one.
@@ -170,11 +170,11 @@ public struct BackupObservation: Hashable, Sendable {
   /// How many WAL segments from this node's time as the primary still wait for the repository.
   public var spooledSegments = 0
   /// Why they have waited for minutes.
-  public var spoolFailure: String?
+  public var spoolFailure: FailureText?
   /// The random name that this node has last written into the repository: see `RepositoryWork`.
   public var mark: String?
   /// Why this node cannot prove that it shares the repository.
-  public var sharingFailure: String?
+  public var sharingFailure: FailureText?
   /// The answers to `ArchiveWork.restorePoints`.
   public var restorePoints: [VolumeStepReport] = []
 

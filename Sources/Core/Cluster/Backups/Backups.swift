@@ -152,13 +152,13 @@ public struct BackupRun: Hashable, Sendable {
   public var startedMilliseconds: Int64
   public var phase = Phase.working
   /// The node's description of the restored data, after `working`.
-  public var message = ""
+  public var message: FailureText = ""
   /// `BackupOutcome.origin`, after `working`.
   public var origin: RestoreOrigin?
   /// That of the volume's backup which is made or restored.
   public var restorePoint: RestorePoint?
   /// Those of the phases so far.
-  public var warnings: [String] = []
+  public var warnings: [FailureText] = []
 
   public init(id: Index, token: String, request: BackupRequest, node: String, startedMilliseconds: Int64) {
     self.id = id
@@ -183,7 +183,7 @@ public struct BackupOutcome: Hashable, Sendable {
 
   public var verdict: Verdict
   /// For operators; it holds no secret.
-  public var message: String
+  public var message: FailureText
   /// The backup that a drill has checked, or that was made of a volume.
   public var label: String?
   /// The stanzas of earlier generations have been deleted.
@@ -193,11 +193,11 @@ public struct BackupOutcome: Hashable, Sendable {
   /// That of the volume's backup which was made or restored.
   public var restorePoint: RestorePoint?
   /// The flaws of a run that has succeeded. Those of a backup are a problem until the next one.
-  public var warnings: [String] = []
+  public var warnings: [FailureText] = []
 
-  public init(_ verdict: Verdict, _ message: String) {
+  public init(_ verdict: Verdict, _ message: FailureText) {
     self.verdict = verdict
-    self.message = String(message.prefix(800))
+    self.message = message.prefix(800)
   }
 
   /// Without the fields that a manager of this level cannot read.
@@ -288,7 +288,7 @@ public enum BackupChange: Hashable, Sendable {
     case .begin(let request): "begin a \(request.kind)"
     case .cancel: "cancel the backup, drill or restore"
     case .finish(let run, let outcome):
-      "run \(run) \(outcome.verdict == .succeeded ? "succeeded" : "failed"): \(outcome.message)"
+      "run \(run) \(outcome.verdict == .succeeded ? "succeeded" : "failed"): \(outcome.message.encoded)"
     case .replace(let run): "the restored data of run \(run) replaces its data"
     case .inherit(let owners): "its backups are those of cluster \(owners.first?.cluster ?? "")"
     case .diverge(let conflict): "stop archiving: \(conflict)"

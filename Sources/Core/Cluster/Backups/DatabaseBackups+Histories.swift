@@ -10,7 +10,7 @@ extension DatabaseBackups {
     }
     let name = database.specification.name
     let reason = "\(conflict), as after a machine was reverted to a snapshot. " + Backups.choices(for: name)
-    endRun(of: name, BackupOutcome(.failed, reason), time: time)
+    endRun(of: name, BackupOutcome(.failed, FailureText(reason)), time: time)
     databases.update(name) { [log] in
       $0.backups.leaveHistories(in: log.cluster)
       $0.backups.suspend(reason, on: database.primary ?? "", time: time)
@@ -63,7 +63,7 @@ extension Backups {
     ownsRepository = false
     lastBackup = BackupResult(
       id: 0, node: node, startedMilliseconds: time, endedMilliseconds: time,
-      outcome: BackupOutcome(.foreignRepository, reason))
+      outcome: BackupOutcome(.foreignRepository, FailureText(reason)))
   }
 
   /// Records where the data of an in-place restore came from. Reading another cluster's history gives no right to write

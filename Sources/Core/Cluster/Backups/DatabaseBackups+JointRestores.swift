@@ -112,9 +112,9 @@ extension DatabaseBackups {
     guard let run = volume.backups.run, run.needsPartner, partner(of: run) == nil else { return nil }
     let name = volume.specification.procedure.database ?? ""
     let cause = databases[name]?.backups.lastRestore.flatMap { $0.id == run.id ? $0.outcome : nil }
-    let message =
+    let message: FailureText =
       "nothing was replaced, because database \(name) was not restored to match "
-      + "\(run.origin.map { "backup \($0.label)" } ?? "it"): \(FailureText(cause?.message ?? "it was removed").shortened(to: 480)). "
+      + "\(run.origin.map { "backup \($0.label)" } ?? "it"): \((cause?.message ?? "it was removed").shortened(to: 480)). "
       + "Choose another --backup, or restore the volume with --volume-only and the database by itself"
     return BackupOutcome(cause?.verdict == .cancelled ? .cancelled : .failed, message)
   }

@@ -76,7 +76,7 @@ extension DatabaseBackups {
     if let reason = refusalToRestore(run.request, database, on: run.node)
       ?? mismatch(of: run, restoredFrom: outcome.origin)
     {
-      endRun(of: name, BackupOutcome(.failed, reason), time: time)
+      endRun(of: name, BackupOutcome(.failed, FailureText(reason)), time: time)
       return false
     }
     databases.update(name) {
@@ -102,7 +102,7 @@ extension DatabaseBackups {
   mutating func replaceData(of database: Database, _ run: BackupRun, time: Int64) {
     let name = database.specification.name
     if let reason = refusalToRestore(run.request, database, on: run.node) {
-      return endRun(of: name, BackupOutcome(.failed, reason), time: time)
+      return endRun(of: name, BackupOutcome(.failed, FailureText(reason)), time: time)
     }
     removedDatabases[name] = RemovedDatabase(epoch: database.epoch + 1)
     var restored = Database(

@@ -90,7 +90,7 @@ extension State {
   }
 
   /// On a new node, the other volumes of the restored one's services have to follow.
-  private mutating func open(_ run: BackupRun, of volume: VolumeState, kept: String, time: Int64) {
+  private mutating func open(_ run: BackupRun, of volume: VolumeState, kept: FailureText, time: Int64) {
     if featureLevel >= .locatesVolumes {
       relocate(restored: volume, by: run, time: time)
     } else if storage.movePins(toRestored: volume, by: run, time: time) {

@@ -40,7 +40,7 @@ public struct DataBatch: Hashable, Sendable {
   public var finished: [Step] = []
   /// The number of restores that were interrupted, and then repeated.
   var repeats = 0
-  public var warnings: [String] = []
+  public var warnings: [FailureText] = []
   /// Nil while it runs.
   public var outcome: BackupOutcome?
 

@@ -46,10 +46,10 @@ extension State {
       if case .evacuate(let node) = batch.goal,
         case .refused(let reason) = perform(.drain(node: node), for: batch, time: time)
       {
-        batch.outcome = BackupOutcome(.failed, reason)
+        batch.outcome = BackupOutcome(.failed, FailureText(reason))
       }
     case .wait(let reason), .blocked(let reason), .fail(let reason):
-      batch.outcome = BackupOutcome(.failed, reason)
+      batch.outcome = BackupOutcome(.failed, FailureText(reason))
     }
     store(batch)
     return .accepted
@@ -61,7 +61,7 @@ extension State {
       return BackupOutcome(
         .cancelled, "stack \(batch.skipped.joined(separator: ", ")) was resumed or removed meanwhile")
     }
-    let failures = batch.skipped.map {
+    let failures: [FailureText] = batch.skipped.map {
       "volume \($0): \(volumes[$0]?.backups.lastRestore?.outcome.message ?? "removed")"
     }
     return BackupOutcome(.failed, failures.joined(separator: "; "))
@@ -71,7 +71,7 @@ extension State {
   mutating func cancelBatch(_ id: Index, because reason: String, time: Int64) -> Outcome {
     guard var batch = batches.running.first(where: { $0.id == id }) else { return .unchanged }
     cancelStep(of: batch, time: time)
-    (batch.step, batch.outcome) = (nil, BackupOutcome(.cancelled, reason))
+    (batch.step, batch.outcome) = (nil, BackupOutcome(.cancelled, FailureText(reason)))
     store(batch)
     return .accepted
   }
@@ -182,7 +182,7 @@ extension State {
     if parts.count == 1, let name = volumes[step.subject]?.specification.procedure.database,
       batch.heldStacks.isEmpty || databases[name]?.awaitsRecovery != true
     {
-      outcome.warnings.append(Backups.warning(ofUnmatched: name, volume: step.subject))
+      outcome.warnings.append(FailureText(Backups.warning(ofUnmatched: name, volume: step.subject)))
     }
     return outcome
   }

@@ -6,7 +6,7 @@ public enum CertificateChange: Hashable, Sendable {
   /// The leader gives an order to a manager.
   case begin(node: String)
   case issue(order: UInt64, CertificateBundle)
-  case fail(order: UInt64, reason: String)
+  case fail(order: UInt64, reason: FailureText)
   /// A failure with details that decide the next order.
   case reject(order: UInt64, OrderRejection)
   /// The issuer wants the certificate with this serial number renewed early, for example because it is revoked.
@@ -31,8 +31,8 @@ public enum CertificateChange: Hashable, Sendable {
     case .prepare: "create its account and a self-signed certificate"
     case .begin(let node): "order on \(node)"
     case .issue(_, let bundle): "issued with serial \(bundle.leaf.serial)"
-    case .fail(_, let reason): "the order failed: \(reason)"
-    case .reject(_, let rejection): "the order failed: \(rejection.reason)"
+    case .fail(_, let reason): "the order failed: \(reason.encoded)"
+    case .reject(_, let rejection): "the order failed: \(rejection.reason.encoded)"
     case .advise(let serial, _): "the issuer asks for an early renewal of serial \(serial)"
     }
   }
@@ -41,7 +41,7 @@ public enum CertificateChange: Hashable, Sendable {
 /// Why an order gave no certificate.
 public struct OrderRejection: Hashable, Sendable {
   /// Every operator can read it, so it holds no secret.
-  public var reason: String
+  public var reason: FailureText
   /// The domains that were not validated, or that the issuer refuses.
   public var domains: [String] = []
   /// The issuer's `Retry-After`; 0 without one.
@@ -49,5 +49,5 @@ public struct OrderRejection: Hashable, Sendable {
   /// The thumbprint of the order's account, if the issuer has deactivated or revoked it.
   public var closedAccount: String?
 
-  public init(reason: String) { self.reason = reason }
+  public init(reason: FailureText) { self.reason = reason }
 }

@@ -39,7 +39,7 @@ public struct CertificateState: Hashable, Sendable {
   /// Orders that failed since the last one for all domains succeeded, with the last one's node and reason.
   public var failures = 0
   public var failedNode = ""
-  public var failure = ""
+  public var failure: FailureText = ""
   /// The domains whose last validation failed, and those among them whose last two did.
   public var failedDomains: [String] = []
   public var lapsedDomains: [String] = []

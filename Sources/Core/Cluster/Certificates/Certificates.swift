@@ -153,7 +153,7 @@ extension Certificates {
 extension CertificateState {
   fileprivate mutating func note(_ rejection: OrderRejection, of order: Order, at time: Int64) {
     failures += 1
-    (failedNode, failure) = (order.node, String(rejection.reason.prefix(500)))
+    (failedNode, failure) = (order.node, rejection.reason.prefix(500))
     noteFailed(rejection.domains, in: order)
     guard rejection.retryAfterMilliseconds > 0 else { return }
     let limit = Self.longestIssuerDelayMilliseconds

@@ -37,9 +37,9 @@ public struct ParameterChange: Hashable, Sendable {
   public var id: Index
   public var parameters: [Setting]
   /// Postgres' reason; nil while the validation runs.
-  public var rejection: String?
+  public var rejection: FailureText?
 
-  public init(id: Index, parameters: [Setting], rejection: String? = nil) {
+  public init(id: Index, parameters: [Setting], rejection: FailureText? = nil) {
     self.id = id
     self.parameters = parameters
     self.rejection = rejection
@@ -50,9 +50,9 @@ public struct ParameterChange: Hashable, Sendable {
 public struct ParameterVerdict: Hashable, Sendable {
   public var change: Index
   /// Nil if the parameters are valid.
-  public var rejection: String?
+  public var rejection: FailureText?
 
-  public init(change: Index, rejection: String?) {
+  public init(change: Index, rejection: FailureText?) {
     self.change = change
     self.rejection = rejection
   }
@@ -109,7 +109,7 @@ extension DatabaseChange {
     case .remove: "remove"
     case .maintenance(let change): change.summary
     case .validated(let verdict):
-      verdict.rejection.map { "parameters rejected: \($0)" } ?? "parameters accepted"
+      verdict.rejection.map { "parameters rejected: \($0.encoded)" } ?? "parameters accepted"
     case .completed(let request, let node): "request \(request) has ended on \(node)"
     }
   }

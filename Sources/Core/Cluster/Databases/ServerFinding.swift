@@ -31,9 +31,9 @@ public struct ServerFinding: Hashable, Sendable {
 
   public var kind: Kind
   /// The condition and its remedy, in one line.
-  public var message: String
+  public var message: FailureText
 
-  public init(_ kind: Kind, _ message: String) {
+  public init(_ kind: Kind, _ message: FailureText) {
     self.kind = kind
     self.message = message
   }

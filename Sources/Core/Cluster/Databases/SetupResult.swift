@@ -4,10 +4,10 @@ public import WireFormat
 public struct SetupResult: Hashable, Sendable {
   /// Tells a report from before a deploy from one after it.
   private var fingerprint: UInt64
-  public var failure: String?
+  public var failure: FailureText?
 
   /// Nil for the success of a specification without those keys.
-  public init?(of specification: DatabaseSpecification, failure: String? = nil) {
+  public init?(of specification: DatabaseSpecification, failure: FailureText? = nil) {
     guard specification.hasSetup || failure != nil else { return nil }
     var words = [specification.locale ?? ""]
     for entry in specification.extensions ?? [] { words += [entry.name, entry.schema ?? ""] }
@@ -15,7 +15,7 @@ public struct SetupResult: Hashable, Sendable {
     self.init(fingerprint: fnv1a(words.joined(separator: "\0").utf8), failure: failure)
   }
 
-  private init(fingerprint: UInt64, failure: String?) {
+  private init(fingerprint: UInt64, failure: FailureText?) {
     (self.fingerprint, self.failure) = (fingerprint, failure)
   }
 }
@@ -36,7 +36,7 @@ extension DatabaseObservation {
   }
 
   /// Nil unless the last attempt was for this specification, and has failed.
-  public func setupFailure(for specification: DatabaseSpecification) -> String? {
+  public func setupFailure(for specification: DatabaseSpecification) -> FailureText? {
     setup == SetupResult(of: specification, failure: setup?.failure) ? setup?.failure : nil
   }
 }

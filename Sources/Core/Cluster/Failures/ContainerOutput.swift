@@ -10,11 +10,11 @@ extension ContainerObservation {
   /// - Parameters:
   ///   - causes: such as `out of memory`.
   ///   - output: its last lines, with secrets masked; may be empty.
-  public static func exitMessage(code: Int, causes: [String], output: String) -> String {
+  public static func exitMessage(code: Int, causes: [FailureText], output: String) -> FailureText {
     // The first colon marks the start of the output, and Docker's own errors have colons.
-    let summary = (["\(failurePrefix)\(code)"] + causes).joined(separator: ", ")
+    let summary = (["\(failurePrefix)\(code)"] + causes.map(\.encoded)).joined(separator: ", ")
     let bytes: [UInt8] = summary.utf8.map { $0 == UInt8(ascii: ":") ? UInt8(ascii: ";") : $0 }
-    return String(decoding: bytes, as: UTF8.self) + (output.isEmpty ? "" : ": \(output)")
+    return FailureText(String(decoding: bytes, as: UTF8.self) + (output.isEmpty ? "" : ": \(output)"))
   }
 
   /// Nil unless it is an exit message.
@@ -31,6 +31,10 @@ extension ContainerObservation {
     else { return text }
     return String(decoding: bytes[..<end], as: UTF8.self)
   }
+}
+
+extension FailureText {
+  package var withoutContainerOutput: Self { Self(ContainerObservation.withoutOutput(encoded)) }
 }
 
 extension State {

@@ -1,17 +1,21 @@
+public import WireFormat
+
 /// A message whose own words are for everyone, and whose quotes of another program's output are not.
 ///
-/// A driver writes `"restic failed: \(quoting: output)"`. The quote is enclosed in Unicode's annotation characters, so
-/// it stays one inside other messages, in the released fields of reports and of the log, and on older managers. Each
-/// exit of the daemon takes one of the forms below.
-package struct FailureText {
-  fileprivate static let opening: Unicode.Scalar = "\u{fff9}"
-  fileprivate static let closing: Unicode.Scalar = "\u{fffb}"
+/// A driver writes `"restic failed: \(quoting: output)"`. The message can become part of another `FailureText`, but not
+/// of a `String`: each exit of the daemon has to choose one of the forms below.
+public struct FailureText: Hashable, Sendable {
+  private static let opening: Unicode.Scalar = "\u{fff9}"
+  private static let closing: Unicode.Scalar = "\u{fffb}"
   /// UTF-8 without this byte has no quote.
   package static let leadingByte: UInt8 = 0xef
 
-  private let message: String
+  /// The released encoding, with each quote between Unicode's annotation characters. It is not masked, so it is only for
+  /// storage and for the exits that decode it again: the daemon's log and the operator API's documents.
+  public private(set) var encoded: String
 
-  package init(_ message: String) { self.message = message }
+  /// From Tercet's own words, or from an encoding.
+  public init(_ encoded: String) { self.encoded = encoded }
 
   /// For everyone.
   package var summary: String { replacingQuotes { _ in "[output hidden]" } }
@@ -34,16 +38,28 @@ package struct FailureText {
 
   /// Masked and escaped, for another manager, which decides who reads the output.
   package func relayed(in state: State) -> String {
-    replacingQuotes { "\(quoting: Self.clean($0, Redactor(KnownSecrets(state).values()), isWhole: true))" }
+    replacingQuotes { Self.quote(Self.clean($0, Redactor(KnownSecrets(state).values()), isWhole: true)) }
   }
 
   /// Its first characters. A quote that is cut is closed, or it would hide the words that follow.
-  package func shortened(to count: Int) -> String {
-    let text = String(message.prefix(count))
-    return text.unicodeScalars.last(where: Self.isMark) == Self.opening ? text + String(Self.closing) : text
+  package func shortened(to count: Int) -> Self {
+    let text = prefix(count)
+    let isOpen = text.encoded.unicodeScalars.last(where: Self.isMark) == Self.opening
+    return isOpen ? "\(text)\(Self.closing)" : text
   }
 
+  /// Its first characters, as the state stores them. A quote that is cut stays open.
+  package func prefix(_ count: Int) -> Self { Self(String(encoded.prefix(count))) }
+
+  package var isEmpty: Bool { encoded.isEmpty }
+
   static func isMark(_ scalar: Unicode.Scalar) -> Bool { scalar == opening || scalar == closing }
+
+  /// The output cannot end its own quote.
+  private static func quote(_ output: some StringProtocol) -> String {
+    let text = String(String.UnicodeScalarView(output.unicodeScalars.filter { !isMark($0) }))
+    return output.isEmpty ? "" : "\(opening)\(text)\(closing)"
+  }
 
   private static func clean(_ output: String, _ redactor: Redactor, isWhole: Bool) -> String {
     Redaction([]).apply(toCommand: [redactor.apply(to: output, isWhole: isWhole)])[0].escapingControls
@@ -51,9 +67,9 @@ package struct FailureText {
 
   /// A shortened message may have lost a mark. Its quote then reaches to that end.
   private func replacingQuotes(_ replacement: (String) -> String) -> String {
-    guard message.utf8.contains(Self.leadingByte) else { return message }
+    guard encoded.utf8.contains(Self.leadingByte) else { return encoded }
     var (result, part, isQuote) = ("", "", false)
-    for scalar in message.unicodeScalars {
+    for scalar in encoded.unicodeScalars {
       if Self.isMark(scalar) {
         result += isQuote || scalar == Self.closing ? replacement(part) : part
         (part, isQuote) = ("", scalar == Self.opening)
@@ -65,11 +81,52 @@ package struct FailureText {
   }
 }
 
-extension DefaultStringInterpolation {
-  /// Another program's output: see `FailureText`. It cannot end its own quote.
-  package mutating func appendInterpolation(quoting output: some StringProtocol) {
-    guard !output.isEmpty else { return }
-    let text = String(String.UnicodeScalarView(output.unicodeScalars.filter { !FailureText.isMark($0) }))
-    appendLiteral(String(FailureText.opening) + text + String(FailureText.closing))
+extension FailureText: ExpressibleByStringInterpolation {
+  public struct StringInterpolation: StringInterpolationProtocol {
+    fileprivate var encoded = ""
+
+    public init(literalCapacity: Int, interpolationCount: Int) {}
+
+    public mutating func appendLiteral(_ words: String) { encoded += words }
+    public mutating func appendInterpolation(_ value: some CustomStringConvertible) { encoded += "\(value)" }
+    public mutating func appendInterpolation<Value>(_ value: Value) { encoded += "\(value)" }
+    /// Another program's output.
+    public mutating func appendInterpolation(quoting output: some StringProtocol) { encoded += quote(output) }
   }
+
+  public init(stringLiteral words: String) { encoded = words }
+  public init(stringInterpolation: StringInterpolation) { encoded = stringInterpolation.encoded }
+
+  package static func + (first: Self, second: Self) -> Self { Self(first.encoded + second.encoded) }
+  package static func += (text: inout Self, more: Self) { text.encoded += more.encoded }
+}
+
+extension [FailureText] {
+  package func joined(separator: String) -> FailureText { .init(map(\.encoded).joined(separator: separator)) }
+}
+
+extension DefaultStringInterpolation {
+  /// `throws` makes a use an error. If this were unavailable, the compiler would take the generic overload instead.
+  @available(*, deprecated, message: "make the whole text a FailureText, or use `summary` or `disclosed`")
+  package mutating func appendInterpolation(_ text: FailureText) throws { appendLiteral(text.summary) }
+}
+
+// Generic code prints the encoding, so that a quote is neither lost nor taken for Tercet's own words.
+extension FailureText: TextOutputStreamable, CustomDebugStringConvertible {
+  public var debugDescription: String { encoded.debugDescription }
+  public func write(to target: inout some TextOutputStream) { target.write(encoded) }
+}
+
+extension FailureText: WireRepresentable {
+  public var stored: String { encoded }
+  public static func restoring(_ stored: String) -> Self { Self(stored) }
+}
+
+/// A driver's error. Its description is the encoding, so its quotes survive as `any Error`.
+public protocol QuotingError: Error, CustomStringConvertible {
+  var text: FailureText { get }
+}
+
+extension QuotingError {
+  public var description: String { text.encoded }
 }

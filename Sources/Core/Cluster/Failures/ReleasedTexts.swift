@@ -4,7 +4,7 @@ extension BackupResult {
   /// Of a drill or a volume's backup that has succeeded. Below `FeatureLevel.auditsBackups` only the message has it,
   /// which begins with `backup LABEL`.
   var label: String? {
-    outcome.label ?? outcome.message.split(separator: " ").dropFirst().first.map(String.init)
+    outcome.label ?? outcome.message.encoded.split(separator: " ").dropFirst().first.map(String.init)
   }
 }
 

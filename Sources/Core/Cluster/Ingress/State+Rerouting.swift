@@ -3,11 +3,11 @@ public import Raft
 /// The progress of the jobs that point a provider's address or a DNS record at an ingress's holder.
 public enum Rerouting: Hashable, Sendable {
   /// - Parameter reason: why its run has not started; may be empty.
-  case pending(job: ServiceName, reason: String)
+  case pending(job: ServiceName, reason: FailureText)
   /// Further attempts may follow.
   ///
   /// - Parameter task: the attempt that failed last.
-  case failed(job: ServiceName, reason: String, task: JobTask?)
+  case failed(job: ServiceName, reason: FailureText, task: JobTask?)
   case done
 
   /// A provider may refuse one or two calls while it is busy.
@@ -82,12 +82,12 @@ extension JobMap {
       return .failed(job: job, reason: "\(reason); repeat it with `tercet job run \(job)`", task: nil)
     }
     if run.phase == .waiting, run.reason.isUnplaceable {
-      return .failed(job: job, reason: run.reason.description, task: nil)
+      return .failed(job: job, reason: run.reason.stored, task: nil)
     }
     let failure = run.latestTasks.first {
       $0.phase != .running && $0.phase != .succeeded && $0.attempt >= Rerouting.toleratedFailures
     }
-    guard let failure else { return .pending(job: job, reason: run.reason.description) }
+    guard let failure else { return .pending(job: job, reason: run.reason.stored) }
     return .failed(
       job: job, reason: "attempt \(failure.attempt + 1) failed on \(failure.node)", task: failure)
   }

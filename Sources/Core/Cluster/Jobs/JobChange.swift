@@ -15,7 +15,7 @@ public enum JobChange: Hashable, Sendable {
   case wait(run: Int, reason: JobRun.Reason, isHeld: Bool)
   /// Starts a waiting run, or more tasks of a running one.
   case start(run: Int, [Assignment])
-  case endTask(TaskID, JobTask.Phase, message: String)
+  case endTask(TaskID, JobTask.Phase, message: FailureText)
   /// Ends a run, and stops the tasks that it still has.
   case finish(run: Int, JobRun.Phase, reason: JobRun.Reason)
   /// The tasks that serve for a service that the job observes, or a database's primary; none during an outage.

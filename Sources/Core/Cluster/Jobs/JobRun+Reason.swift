@@ -12,18 +12,21 @@ extension JobRun {
     case unplaceable(String)
     /// An earlier run's tasks are being stopped.
     case stopping(run: Int?)
-    case other(String)
+    case other(FailureText)
 
-    public init(stringLiteral text: String) { self = text.isEmpty ? .unstated : .other(text) }
+    public init(stringLiteral text: String) { self = text.isEmpty ? .unstated : .other(FailureText(text)) }
+    public init(stringInterpolation: FailureText.StringInterpolation) {
+      self.init(stringLiteral: FailureText(stringInterpolation: stringInterpolation).encoded)
+    }
 
-    public var description: String { stored }
+    public var description: String { stored.encoded }
     public var isUnplaceable: Bool { if case .unplaceable = self { true } else { false } }
   }
 }
 
 // These words are the released encoding. Other words for operators belong into `description`.
 extension JobRun.Reason: WireRepresentable {
-  public var stored: String {
+  public var stored: FailureText {
     switch self {
     case .unstated: ""
     case .replacedByEvent: "the run for a newer event replaced it"
@@ -35,10 +38,12 @@ extension JobRun.Reason: WireRepresentable {
     }
   }
 
-  public static func restoring(_ stored: String) -> Self {
+  public static func restoring(_ stored: FailureText) -> Self {
     guard !stored.isEmpty else { return .unstated }
-    let cause = String(decoding: stored.utf8.dropFirst(unplaceable("").stored.utf8.count), as: UTF8.self)
-    let run = Int(stored.dropFirst("run ".count).prefix(while: \.isNumber))
+    let text = stored.encoded
+    let cause = String(
+      decoding: text.utf8.dropFirst(unplaceable("").stored.encoded.utf8.count), as: UTF8.self)
+    let run = Int(text.dropFirst("run ".count).prefix(while: \.isNumber))
     let known: [Self] = [.replacedByEvent, .awaitsRollout, .unplaceable(cause), .stopping(run: run)]
     return known.first { $0.stored == stored } ?? .other(stored)
   }

@@ -94,7 +94,7 @@ public struct JobTask: Hashable, Sendable {
   /// From 0.
   public var attempt: Int
   public var phase = Phase.running
-  public var message = ""
+  public var message: FailureText = ""
   /// By the leader's clock; 0 unless the job had a time limit then.
   public var startedMilliseconds: Int64 = 0
 }

@@ -19,7 +19,7 @@ public struct UpdateWait: Hashable, Sendable {
 
 extension Workloads {
   /// Describes a service's wait; nil if it has none. One that is stuck needs an operator.
-  public func updateWait(of name: ServiceName) -> (reason: String, isStuck: Bool)? {
+  public func updateWait(of name: ServiceName) -> (reason: FailureText, isStuck: Bool)? {
     guard let wait = services[name]?.wait else { return nil }
     guard wait.deployment == nil else { return ("it waits for the stack's other services", false) }
     let (stage, awaited) = (UpdateCommands.Stage.before, wait.services.map(name.sibling))
@@ -31,7 +31,7 @@ extension Workloads {
         )
       }
       if latestRun(stage, of: other)?.hasFailed == true {
-        var reason =
+        var reason: FailureText =
           "`\(stage.label)` of \(other) did not succeed; see `tercet job logs \(stage.job(of: other))`"
         if services[name]?.gate == .beforeFirstVersion, !depends(name, on: other) {
           reason +=

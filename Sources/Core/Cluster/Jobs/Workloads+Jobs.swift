@@ -139,9 +139,11 @@ extension Workloads {
     return nil
   }
 
-  private mutating func end(_ id: TaskID, of run: inout JobRun, _ phase: JobTask.Phase, _ message: String) {
+  private mutating func end(
+    _ id: TaskID, of run: inout JobRun, _ phase: JobTask.Phase, _ message: FailureText
+  ) {
     guard let place = run.tasks.firstIndex(where: { $0.id == id }) else { return }
-    (run.tasks[place].phase, run.tasks[place].message) = (phase, String(message.prefix(300)))
+    (run.tasks[place].phase, run.tasks[place].message) = (phase, message.prefix(300))
     if phase == .succeeded || phase == .failed {
       tasks.update(id) { ($0.isDone, $0.hasFailed) = (true, phase == .failed) }
     } else {
@@ -214,7 +216,7 @@ extension Workloads {
 
   /// Lost entries may have started waiting runs, and may have ended running ones and removed their containers.
   mutating func abandonRunsAfterRecovery() {
-    let reason = "the cluster was recovered; the result is unknown"
+    let reason: FailureText = "the cluster was recovered; the result is unknown"
     for (name, var state) in jobs {
       for index in state.runs.indices where state.runs[index].phase.isActive {
         for task in state.runs[index].tasks where task.phase == .running {

@@ -111,7 +111,7 @@ extension Workloads {
       }
       guard job == UpdateCommands.Stage.before.job(of: name), services[name]?.gate != .open else { continue }
       services.update(name) { service in
-        let reason =
+        let reason: FailureText =
           "`\(UpdateCommands.Stage.before.label)` did not succeed (\(run.reason.stored)); see `tercet job logs \(job)`"
         service.rollout?.phase = run.hasFailed ? .paused(reason: reason) : .updating
         if run.phase == .succeeded { service.openGate() }

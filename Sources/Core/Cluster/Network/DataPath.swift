@@ -50,9 +50,9 @@ public struct DataPathReport: Hashable, Sendable {
   /// Sorted by step.
   public var faults: [Fault]
   /// Why the probe cannot run.
-  public var error: String?
+  public var error: FailureText?
 
-  public init(passed: [DataPathStep] = [], faults: [Fault] = [], error: String? = nil) {
+  public init(passed: [DataPathStep] = [], faults: [Fault] = [], error: FailureText? = nil) {
     (self.passed, self.faults, self.error) = (passed, faults, error)
   }
 }

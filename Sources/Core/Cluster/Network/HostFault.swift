@@ -17,7 +17,7 @@ public struct HostFault: Hashable, Sendable {
 
   public var kind: Kind
   /// For operators. It has the remedy unless a plan restores the fault.
-  public var message: String
+  public var message: FailureText
 
-  public init(_ kind: Kind, _ message: String) { (self.kind, self.message) = (kind, message) }
+  public init(_ kind: Kind, _ message: FailureText) { (self.kind, self.message) = (kind, message) }
 }

@@ -119,7 +119,7 @@ public struct NetworkReport: Hashable, Sendable {
   /// Attachments without a task or a container.
   public var unused: [TaskID] = []
   /// Why the network does not work here, with the remedy.
-  public var error: String?
+  public var error: FailureText?
   public var publicKey: WireGuardKey?
   /// The node's tunnel is WireGuard.
   public var isEncrypted = false

@@ -3,8 +3,8 @@ import Raft
 extension ClusterOperation {
   public enum Result: Hashable, Sendable {
     case succeeded
-    case failed(String)
-    case cancelled(String)
+    case failed(FailureText)
+    case cancelled(FailureText)
     /// It has ended, and the state does not say how: a later one has taken its record, or its kind leaves none.
     case unknown
   }
@@ -38,7 +38,7 @@ extension State {
         !run.phase.isActive
       else { return nil }
       if run.phase == .succeeded { return .succeeded }
-      return run.phase == .failed ? .failed("\(run.reason)") : .cancelled("\(run.reason)")
+      return run.phase == .failed ? .failed(run.reason.stored) : .cancelled(run.reason.stored)
     case .switchover, .failover: return database?.result(ofChangeSince: id.number)
     case .databaseRestart, .databaseReinit, .ingressMove, .managerChange:
       guard featureLevel >= .listsOperations, completions[id.series] ?? 0 <= id.number else { return nil }

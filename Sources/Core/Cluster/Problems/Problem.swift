@@ -4,13 +4,13 @@ import WireFormat
 public struct Problem: Hashable, Sendable {
   public var code: ProblemCode
   /// One line for operators.
-  public var message: String
+  public var message: FailureText
   /// The name of the database, service, cache or other resource; nil for the node or the cluster as a whole.
   public var subject: String?
   /// The node where the fault lies. In a report, nil stands for the reporting node.
   public var node: String?
 
-  public init(_ code: ProblemCode, _ message: String, subject: String? = nil, node: String? = nil) {
+  public init(_ code: ProblemCode, _ message: FailureText, subject: String? = nil, node: String? = nil) {
     self.code = code
     self.message = message
     self.subject = subject
@@ -44,7 +44,7 @@ extension [Problem] {
   /// One for each problem, or none if no problem has a code.
   var tags: [ProblemTag] { allSatisfy { $0 == $0.withoutCode } ? [] : map(ProblemTag.init) }
 
-  init(messages: [String], tags: [ProblemTag]) {
+  init(messages: [FailureText], tags: [ProblemTag]) {
     self =
       tags.count == messages.count
       ? zip(messages, tags).map { Problem($1.code, $0, subject: $1.subject, node: $1.node) }

@@ -2,7 +2,7 @@ public struct ContainerObservation: Hashable, Sendable {
   public enum Condition: Hashable, Sendable {
     case created
     case running
-    case exited(code: Int, outOfMemory: Bool, message: String)
+    case exited(code: Int, outOfMemory: Bool, message: FailureText)
   }
 
   public enum Health: UInt64, Hashable, Sendable {
@@ -41,9 +41,9 @@ public struct ContainerObservation: Hashable, Sendable {
 public struct BalancerObservation: Hashable, Sendable {
   public struct RefusedCertificate: Hashable, Sendable {
     public var name: String
-    public var reason: String
+    public var reason: FailureText
 
-    public init(name: String, reason: String) { (self.name, self.reason) = (name, reason) }
+    public init(name: String, reason: FailureText) { (self.name, self.reason) = (name, reason) }
   }
 
   /// Names of servers that pass their check and take traffic, sorted.
@@ -63,9 +63,9 @@ public struct BalancerObservation: Hashable, Sendable {
 public struct ImageReport: Hashable, Sendable {
   public var image: String
   /// Why the pull failed, for operators; nil if the node has the image.
-  public var failure: String?
+  public var failure: FailureText?
 
-  public init(image: String, failure: String?) {
+  public init(image: String, failure: FailureText?) {
     self.image = image
     self.failure = failure
   }
@@ -87,7 +87,7 @@ public struct TaskReport: Hashable, Sendable {
     /// It runs and fails its health check.
     case unhealthy
     /// It ended. `succeeded`: by itself with code 0.
-    case ended(succeeded: Bool, message: String)
+    case ended(succeeded: Bool, message: FailureText)
 
     public var hasEnded: Bool { if case .ended = self { true } else { false } }
   }

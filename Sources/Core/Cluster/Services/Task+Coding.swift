@@ -93,9 +93,11 @@ extension Rollout.Phase: WireRecord {
 
 // These words are the released encoding.
 extension Rollout.Cause: WireRepresentable {
-  public var stored: String { if case .failure(let text) = self { text } else { "requested by an operator" } }
+  public var stored: FailureText {
+    if case .failure(let text) = self { text } else { "requested by an operator" }
+  }
 
-  public static func restoring(_ stored: String) -> Self {
+  public static func restoring(_ stored: FailureText) -> Self {
     stored == requested.stored ? .requested : .failure(stored)
   }
 }

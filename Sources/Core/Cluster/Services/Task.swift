@@ -142,19 +142,19 @@ public struct ServiceState: Hashable, Sendable {
 public struct Rollout: Hashable, Sendable {
   public enum Phase: Hashable, Sendable {
     case updating
-    case paused(reason: String)
+    case paused(reason: FailureText)
     case completed
     case rollingBack(Cause)
-    case rolledBack(reason: String)
+    case rolledBack(reason: FailureText)
   }
 
   /// Why a service returns to an earlier revision.
   public enum Cause: Hashable, Sendable, CustomStringConvertible {
     /// By an operator. It ends as `completed`: nothing has failed.
     case requested
-    case failure(String)
+    case failure(FailureText)
 
-    public var description: String { stored }
+    public var description: String { stored.encoded }
   }
 
   /// The revision before.
@@ -190,6 +190,6 @@ public enum RolloutEvent: Hashable, Sendable {
   /// Tasks of the new revision failed.
   case failed(count: Int)
   case completed
-  case paused(reason: String)
-  case rollBack(reason: String)
+  case paused(reason: FailureText)
+  case rollBack(reason: FailureText)
 }

@@ -93,7 +93,7 @@ extension Storage {
   }
 
   /// The restored data is the volume's now.
-  mutating func open(_ run: BackupRun, of name: String, kept: String, time: Int64) {
+  mutating func open(_ run: BackupRun, of name: String, kept: FailureText, time: Int64) {
     volumes.update(name) { [log] in
       $0.awaitsRestore = false
       $0.backups.gap = run.restorePoint.map { RestoreGap(point: $0, untilMilliseconds: time) }

@@ -92,7 +92,8 @@ extension Storage {
       volumeMoves.update(name) { ($0.phase, $0.isInstalled) = (.starting, true) }
     case .starting:
       let tenths = max(0, time &- move.stoppedMilliseconds) / 100
-      let message = "the data is on node \(move.to), after a stop of \(tenths / 10).\(tenths % 10) s"
+      let message: FailureText =
+        "the data is on node \(move.to), after a stop of \(tenths / 10).\(tenths % 10) s"
       volumeMoves.update(name) { ($0.phase, $0.outcome) = (.ended, BackupOutcome(.succeeded, message)) }
     case .ended: break
     }

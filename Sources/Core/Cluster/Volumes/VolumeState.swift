@@ -141,7 +141,7 @@ public enum VolumeChange: Hashable, Sendable {
       isHeld ? "hold stack \(stack) for a restore" : "resume stack \(stack)"
     case .endStep(let id, let outcome):
       "volume step \(id) \(outcome.verdict == .succeeded ? "done" : "failed")"
-        + (outcome.message.isEmpty ? "" : ": \(outcome.message)")
+        + (outcome.message.isEmpty ? "" : ": \(outcome.message.encoded)")
     }
   }
 

@@ -29,7 +29,7 @@ extension Controllers {
     let reason =
       run.request.copy.map { "database \($0) did not start; see `tercet db status \($0)`" }
       ?? "its stack's containers did not stop in time, so nothing was replaced; see `tercet status`"
-    return .finish(run: run.id, BackupOutcome(.failed, reason))
+    return .finish(run: run.id, BackupOutcome(.failed, FailureText(reason)))
   }
 
   /// Only the primary's finding counts: a replaced one also finds WAL that it did not write.
@@ -43,7 +43,9 @@ extension Controllers {
 
   private func next(of run: BackupRun, _ database: Database, _ input: ControllerInput) -> BackupChange? {
     guard run.phase != .opening else { return nil }
-    func failure(_ reason: String) -> BackupChange { .finish(run: run.id, BackupOutcome(.failed, reason)) }
+    func failure(_ reason: FailureText) -> BackupChange {
+      .finish(run: run.id, BackupOutcome(.failed, reason))
+    }
     // A backup of a replaced primary may end in WAL that its successor never had.
     if run.request.kind == .backup, !database.mayServe(on: run.node) {
       return failure("the primary moved away from \(run.node) meanwhile")
@@ -51,7 +53,7 @@ extension Controllers {
     if run.request.isInPlace, database.primary != nil,
       let reason = input.state.backups.refusalToRestore(run.request, database, on: run.node)
     {
-      return failure(reason)
+      return failure(FailureText(reason))
     }
     // A manager that returns in time does the work again.
     guard input.silence(of: run.node) < settings.databaseManagerGrace else {

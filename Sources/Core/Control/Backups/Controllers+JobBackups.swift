@@ -2,12 +2,12 @@ import Cluster
 
 extension Controllers {
   /// Why a job's run must wait for a backup or a restore; nil if it need not. It begins the backup that the run needs.
-  func backupHold(of run: JobRun, _ plan: JobPlan, _ pass: inout ControllerPass) -> String? {
+  func backupHold(of run: JobRun, _ plan: JobPlan, _ pass: inout ControllerPass) -> FailureText? {
     let input = plan.input
     if input.state.backups.isStoppedForRestore(stack: plan.name.stack) {
       return "its stack is stopped for a restore"
     }
-    if let reason = input.state.storage.volumeHold(on: plan.name) { return reason }
+    if let reason = input.state.storage.volumeHold(on: plan.name) { return FailureText(reason) }
     guard let name = plan.service.specification.labels[Service.backupFirstLabel] else { return nil }
     let request = BackupChange.begin(BackupRequest(.backup))
     let backups: Backups

@@ -95,7 +95,7 @@ extension Controllers {
       pass.note(
         .databasePrimaryLost,
         "database \(name): its only complete copy is on \(primary), which is lost. If that is for good: "
-          + copies.takeover(on: secondary), subject: name, node: primary)
+          + FailureText(copies.takeover(on: secondary)), subject: name, node: primary)
       return nil
     }
     let (copying, server) = (input.state.nodes[secondary], copies[primary]?.primary)

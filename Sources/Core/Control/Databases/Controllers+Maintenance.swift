@@ -156,7 +156,7 @@ extension Controllers {
     // It does not start until an operator accepts the loss.
     if isComplete, let shortened { return .rolledBack(upgrade.id, node: shortened) }
     let reason = "no reachable node has both the old data and the programs of Postgres \(upgrade.from)"
-    return isComplete ? .failed(upgrade.id, reason: reason) : nil
+    return isComplete ? .failed(upgrade.id, reason: FailureText(reason)) : nil
   }
 
   /// Starts a vacuum when it is due, and records its end. Whichever node is the primary carries it out.

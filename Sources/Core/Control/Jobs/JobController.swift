@@ -36,7 +36,7 @@ extension Controllers {
   private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> JobRun.Reason?
   {
     if let text = plan.outageHold(of: run) ?? plan.rateLimitHold(isUrgent: run.trigger == .ingress, &pass) {
-      return .other(text)
+      return .other(FailureText(text))
     }
     return plan.updateHold(of: run) ?? backupHold(of: run, plan, &pass).map(JobRun.Reason.other)
   }

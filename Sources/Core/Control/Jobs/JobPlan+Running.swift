@@ -53,12 +53,12 @@ extension JobPlan {
     let changes: [JobChange] =
       !running.isEmpty && !running.contains { isLost($0.node) }
       ? [.finish(run: run.number, .replaced, reason: reason)]
-      : running.filter { !isLost($0.node) }.map { .endTask($0.id, .stopped, message: reason.description) }
+      : running.filter { !isLost($0.node) }.map { .endTask($0.id, .stopped, message: reason.stored) }
     for change in changes where !pass.intents.contains(.job(name, change)) { propose(change, &pass) }
   }
 
   /// How a task has ended that the log still calls running.
-  func result(of record: JobTask) -> (JobTask.Phase, message: String)? {
+  func result(of record: JobTask) -> (JobTask.Phase, message: FailureText)? {
     guard record.phase == .running else { return nil }
     guard let task = input.state.tasks[record.id] else {
       return (.lost, "its node was forgotten, or its data was released")
@@ -74,7 +74,7 @@ extension JobPlan {
   /// Ends a task at the job's time limit. The wall clock carries the time across leaders, and the timer covers a
   /// clock that goes back. A task on a lost node cannot be stopped.
   private func timeout(of task: JobTask, _ timers: inout Timers, _ pass: inout ControllerPass) -> (
-    JobTask.Phase, message: String
+    JobTask.Phase, message: FailureText
   )? {
     guard task.phase == .running, let limit = job.timeLimit else { return nil }
     let hasHeld = timers.hasHeld(.jobTaskRunning(task.id), for: limit, &pass)

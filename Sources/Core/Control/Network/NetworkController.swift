@@ -47,7 +47,7 @@ extension Controllers {
       } else {
         pass.note(
           .networkNotActive,
-          "the cluster network is not active: waiting for " + waiting.joined(separator: ", "))
+          "the cluster network is not active: waiting for " + FailureText(waiting.joined(separator: ", ")))
       }
       return
     }

@@ -10,7 +10,7 @@ extension Controllers {
       // A report from before a loss is stale, even if this manager has only just begun to listen.
       guard input.silence(of: name) < settings.nodeLostAfter, input.hasHeard(name) else { continue }
       if let diagnostic = input.state.nodes.diagnostic(of: description) {
-        pass.note(.cacheNameConflict, diagnostic, node: name)
+        pass.note(.cacheNameConflict, FailureText(diagnostic), node: name)
       } else if mayRecordChange(of: name, input, &pass) {
         pass.propose(.register(description))
       }

@@ -10,7 +10,7 @@ struct FailingPlacements: Hashable, Sendable {
     let node: String
     /// The first two tasks that have failed. One failure can happen anywhere.
     var tasks: [TaskID] = []
-    var message = ""
+    var message: FailureText = ""
     var lastFailure = Instant.origin
     var servingSince: Instant?
   }
@@ -42,7 +42,7 @@ struct FailingPlacements: Hashable, Sendable {
     }
   }
 
-  private mutating func record(_ task: Task, _ message: String, at now: Instant) {
+  private mutating func record(_ task: Task, _ message: FailureText, at now: Instant) {
     let known = streaks.firstIndex {
       ($0.service, $0.revision, $0.node) == (task.service, task.revision, task.node)
     }

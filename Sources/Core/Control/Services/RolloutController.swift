@@ -66,8 +66,8 @@ extension ServicePlan {
   }
 
   /// The abandoned tasks that this pass keeps; nil if there are none.
-  private var abandoned: (count: Int, lastMessage: String)? {
-    var found: (count: Int, lastMessage: String)?
+  private var abandoned: (count: Int, lastMessage: FailureText)? {
+    var found: (count: Int, lastMessage: FailureText)?
     for place in places {
       for entry in place.tasks {
         guard case .abandoned(let message) = entry.standing, !remove.contains(entry.task.id) else { continue }
@@ -145,7 +145,7 @@ extension ServicePlan {
       }
       waiting.insert(place.tasks[0].task.node)
     }
-    if chosen.isEmpty, let problem { pass.note(.taskUnplaceable, problem.description, subject: "\(name)") }
+    if chosen.isEmpty, let problem { pass.note(.taskUnplaceable, "\(problem)", subject: "\(name)") }
     return chosen
   }
 
@@ -153,7 +153,7 @@ extension ServicePlan {
   ///
   /// - Parameter mayMove: whether a place may move to a node that has the image. The place of a service with
   ///   a single task always may.
-  private mutating func missingImage(mayMove: Bool) -> String? {
+  private mutating func missingImage(mayMove: Bool) -> FailureText? {
     guard input.hasImageFailures, let image = awaitedImage else { return nil }
     let failing = input.reports.keys.filter { report(of: image, on: $0)?.failure != nil }
     guard !failing.isEmpty else { return nil }
@@ -208,7 +208,7 @@ extension ServicePlan {
   }
 
   /// Applies the policy's failure action. Returns whether that ends the rollout.
-  private mutating func abortRollout(_ rollout: Rollout, because reason: String) -> Bool {
+  private mutating func abortRollout(_ rollout: Rollout, because reason: FailureText) -> Bool {
     switch (policy.failureAction, rollout.phase) {
     case (.proceed, _): return false
     case (.rollBack, .updating):

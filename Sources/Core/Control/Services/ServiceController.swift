@@ -53,7 +53,7 @@ struct ServicePlan: ~Copyable {
   private(set) var events: [RolloutEvent] = []
   /// Tasks of the new revision that failed in this pass.
   var newFailures = 0
-  var lastFailure = ""
+  var lastFailure: FailureText = ""
   private let anchor = Anchor()
 
   init(
@@ -94,7 +94,7 @@ struct ServicePlan: ~Copyable {
         ?? scheduler.takenPort(of: name, service, on: fixed)
       {
         pass.note(
-          .taskUnplaceable, Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description,
+          .taskUnplaceable, "\(Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]))",
           subject: "\(name)")
         return false
       }
@@ -113,7 +113,7 @@ struct ServicePlan: ~Copyable {
         add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
         return true
       }
-      pass.note(.taskUnplaceable, unplaceable.description, subject: "\(name)")
+      pass.note(.taskUnplaceable, "\(unplaceable)", subject: "\(name)")
       return false
     }
   }

@@ -200,7 +200,7 @@ extension ServicePlan {
   }
 
   private mutating func replaceFailed(
-    _ entry: Place.Entry, _ message: String, in place: Place, _ timers: inout Timers,
+    _ entry: Place.Entry, _ message: FailureText, in place: Place, _ timers: inout Timers,
     _ pass: inout ControllerPass
   ) {
     let task = entry.task
@@ -321,7 +321,7 @@ extension ServicePlan {
   }
 
   /// Counted when it is replaced, so that each failure counts once.
-  private mutating func countFailure(of task: Task, _ message: String) {
+  private mutating func countFailure(of task: Task, _ message: FailureText) {
     guard task.revision == service.revision, let rollout = service.rollout, rollout.isMoving else { return }
     // A task from before the update says nothing about its rollback. One power cut would start and pause that.
     if case .rollingBack = rollout.phase, task.id.placedAt < rollout.from { return }

@@ -8,9 +8,9 @@ enum Standing: Hashable {
   /// It ended with a success and is not to run again.
   case finished
   /// It failed and is not restarted (`condition: none`).
-  case abandoned(message: String)
+  case abandoned(message: FailureText)
   /// It ended or is unhealthy, and is to be replaced.
-  case failed(message: String)
+  case failed(message: FailureText)
   /// Its node is lost, or the node's container engine is unreachable.
   case lost
   /// Its node is drained, no longer fits the service's constraints, or does not hold the service's data.
@@ -65,7 +65,7 @@ extension TaskIndex {
       }
       if !isOver { return .failed(message: message) }
     case .unhealthy?:
-      let message = "its health check fails"
+      let message: FailureText = "its health check fails"
       if !service.specification.isOver(succeeded: false) { return .failed(message: message) }
       if task.revision == service.revision { return .abandoned(message: message) }
     case .serving?, .healthy?, .starting?, .preparing?, nil:

@@ -49,6 +49,6 @@ final class TaskIndex: Sendable {
     if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
     let phase = layout.positions[task.id].flatMap { phases[$0] }
     guard case .ended(let succeeded, let message)? = phase else { return phase }
-    return .ended(succeeded: succeeded, message: ContainerObservation.withoutOutput(message))
+    return .ended(succeeded: succeeded, message: message.withoutContainerOutput)
   }
 }

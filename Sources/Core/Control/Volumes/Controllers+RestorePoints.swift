@@ -38,13 +38,13 @@ extension Controllers {
       return BackupOutcome(.succeeded, "")
     }
     let (name, isLast) = (database.specification.name, run.phase == .lastMarking)
-    func warning(_ reason: String) -> BackupOutcome {
+    func warning(_ reason: FailureText) -> BackupOutcome {
       var outcome = BackupOutcome(.succeeded, "")
       let flaw =
         isLast
         ? "its restore point in database \(name) is from before the stop"
         : "it has no restore point in database \(name), so it may restore only with --volume-only"
-      outcome.warnings = ["\(flaw): \(FailureText(reason).shortened(to: 300))"]
+      outcome.warnings = ["\(flaw): \(reason.shortened(to: 300))"]
       return outcome
     }
     guard !database.backups.lacksBackup else {

@@ -94,7 +94,7 @@ extension Controllers {
       }
       // The stop is next.
       if let reason = state.storage.obstacle(toStoppingWritersOf: volume, on: run.node) {
-        return BackupOutcome(.failed, reason)
+        return BackupOutcome(.failed, FailureText(reason))
       }
       return state.storage.runningCommand(on: source, writing: true) == nil ? done : nil
     }
@@ -167,7 +167,7 @@ extension Controllers {
       }
       if serves, input.silence(of: move.to) < settings.nodeHeardWithin { continue }
       isServing = false
-      var cause = isLate ? "it was not ready in time" : nil
+      var cause: FailureText? = isLate ? "it was not ready in time" : nil
       if !state.services.fits(name, on: state.nodes[move.to]) { cause = "its constraints exclude that node" }
       let isLeft = tasks.allSatisfy { input.standing(of: $0, in: service).isFailed }
       if isLeft, state.nodes[move.to]?.availability == .drained, state.returnNodes(of: name).isEmpty {

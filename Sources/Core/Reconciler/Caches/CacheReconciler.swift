@@ -26,7 +26,7 @@ struct CacheMemory: Hashable, Sendable {
   /// shows as stale, and a restarted manager finds the gap again.
   struct Gap: Hashable {
     var after: Index
-    var reason: String
+    var reason: FailureText
   }
 
   /// The newest purge at some time. Once the cache reaches it, the cache is known to be fresh as of that
@@ -177,7 +177,7 @@ package struct CacheReconciler: Sendable {
   }
 
   /// The step was carried out except for a part that no retry would do.
-  mutating func noteGap(in action: CacheAction, _ reason: String) {
+  mutating func noteGap(in action: CacheAction, _ reason: FailureText) {
     attempts.forgetFailures(of: .cache(action.cache))
     guard let memory = cacheMemories[action.cache] else { return }
     let gap = memory.gap ?? CacheMemory.Gap(after: memory.position ?? 0, reason: reason)

@@ -97,7 +97,7 @@ struct Joining: Hashable, Sendable {
   /// Each attempt loads the primary, so the delay doubles from 1 s to 5 minutes.
   struct FailedCopies: Hashable, Sendable {
     var count: Int
-    var reason: String
+    var reason: FailureText
     var at: Instant
     /// An operator asked for the copy, and can cancel it.
     var isRequested: Bool

@@ -256,7 +256,7 @@ struct DatabaseReconciler: Sendable {
     guard seen.fenceCount != known else { return }
     fenceCounts[seen.database] = seen.fenceCount
     guard seen.fenceCount > known else { return }
-    let reason =
+    let reason: FailureText =
       "database \(seen.database): the primary on \(node) was fenced and its sessions were ended, because it had "
       + "lost touch with both the leader and its secondary"
     fenceEvents.append(ClusterEvent(.fenced, .database(seen.database), reason: reason))

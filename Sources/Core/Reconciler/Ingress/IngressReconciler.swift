@@ -52,7 +52,7 @@ struct IngressReconciler: Sendable {
     for report in seen.reports where !report.isHeld && report.obstacle == nil && !isSettled {
       let before = observed.reports.first { $0.stack == report.stack }
       guard before?.isHeld == true, before?.generation == report.generation else { continue }
-      let reason =
+      let reason: FailureText =
         "ingress \(report.stack): \(node) was fenced and lost its addresses, because it had lost touch with the cluster"
       fenceEvents.append(ClusterEvent(.fenced, .ingress, reason: reason))
     }
@@ -66,7 +66,7 @@ struct IngressReconciler: Sendable {
     }
     silentSince = silent
     let blocked = silent.filter { pass.now - $1 >= Self.guardTimeout }.map(\.0)
-    let message =
+    let message: FailureText =
       "ingress: no answer from tercet-guard on \(blocked.joined(separator: ", ")), so the address may not "
       + "outlast a restart of tercetd; allow UDP port \(IngressPlan.guardPort) between the nodes"
     problems = blocked.isEmpty ? [] : [Problem(.ingressUnguarded, message)]

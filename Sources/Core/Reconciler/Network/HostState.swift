@@ -42,11 +42,13 @@ struct HostState: Sendable {
     repairs.removeAll { now - $1.last >= Self.memory }
     if isRepairing { unrepaired.removeAll { $0.kind == .network } }
     let due = unrepaired.filter { fault in
-      repairs[fault.message].map { now - $0.last >= Self.backoff.delay(afterFailures: $0.count) } ?? true
+      repairs[fault.message.encoded].map { now - $0.last >= Self.backoff.delay(afterFailures: $0.count) }
+        ?? true
     }
     unrepaired.removeAll(where: due.contains)
     for fault in due {
-      repairs[fault.message] = Repairs(count: (repairs[fault.message]?.count ?? 0) + 1, last: now)
+      let key = fault.message.encoded
+      repairs[key] = Repairs(count: (repairs[key]?.count ?? 0) + 1, last: now)
       events.append(ClusterEvent(.hostRestored, .network, reason: "\(fault.message); restoring it"))
     }
     problems = faults.filter { now - $0.since >= Self.grace }.compactMap { problem(of: $0.fault, facts) }

@@ -7,7 +7,7 @@ struct NetworkMemory: Sendable {
   private(set) var applied: NetworkPlan?
   /// The node may differ from `applied`: an attempt failed midway, or another program interfered.
   private(set) var needsRepair = false
-  private(set) var failure: String?
+  private(set) var failure: FailureText?
   private(set) var reached: [String] = []
   private(set) var publicKey: WireGuardKey?
   /// Each other node's tasks, as it last reported them.
@@ -31,7 +31,7 @@ struct NetworkMemory: Sendable {
     (applied, needsRepair, failure) = (plan, false, nil)
   }
 
-  mutating func didFail(_ message: String) { (needsRepair, failure) = (true, message) }
+  mutating func didFail(_ message: FailureText) { (needsRepair, failure) = (true, message) }
 
   mutating func didDrift() { needsRepair = applied != nil || needsRepair }
 
@@ -159,7 +159,7 @@ struct NetworkReconciler: Sendable {
     report.settings = network.applied?.topology.settings
     (report.reached, report.dataPath) = (network.reached, network.dataPath)
     (report.publicKey, report.isEncrypted) = (network.publicKey, network.applied?.isEncrypted == true)
-    report.error = network.failure ?? network.problem
+    report.error = network.failure ?? network.problem.map { FailureText($0) }
     if let containers = facts.containers {
       report.unused = cluster.attachments.filter { task, attachment in
         attachment.node == node && !state.tasks.has(task) && !facts.launching.contains(task)

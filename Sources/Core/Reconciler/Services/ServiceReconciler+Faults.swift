@@ -5,7 +5,7 @@ import Raft
 
 /// A pull or a launch that failed for a reason that another node may not have, such as a full disk.
 struct NodeFault: Hashable, Sendable {
-  var message: String
+  var message: FailureText
   var until: Instant
 }
 

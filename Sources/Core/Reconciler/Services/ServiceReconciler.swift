@@ -16,7 +16,7 @@ struct ServiceReconciler: Sendable {
   /// The last observation before the engine became unreachable.
   var lastContainers: [ContainerObservation]?
   /// Tasks whose container could not be made, with the reason.
-  var launchFailures = SortedMap<TaskID, String>()
+  var launchFailures = SortedMap<TaskID, FailureText>()
   var startedJobs = SortedMap<TaskID, StartedJob>()
   /// Since when the load balancer should have left out a container that is to be stopped.
   var leavingSince = SortedMap<TaskID, Instant>()
@@ -192,7 +192,7 @@ extension ServiceReconciler: ResourceReconciler {
     }
   }
 
-  private mutating func didFail(_ action: Action, _ message: String) {
+  private mutating func didFail(_ action: Action, _ message: FailureText) {
     switch action {
     case .runTask(let launch): launchFailures[launch.task.id] = message
     // An unreachable load balancer must not keep a container forever.

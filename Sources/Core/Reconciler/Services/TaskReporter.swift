@@ -6,7 +6,7 @@ struct TaskReporter: Equatable, Sendable {
   let tasks: [OwnTask]
   let containers: [ContainerObservation]
   let startedJobs: SortedMap<TaskID, StartedJob>
-  let launchFailures: SortedMap<TaskID, String>
+  let launchFailures: SortedMap<TaskID, FailureText>
   let closedPorts: SortedMap<TaskID, [Int]>
   /// The feature level allows `TaskReport.container`.
   let namesContainers: Bool

@@ -58,7 +58,7 @@ struct VolumeReconciler: ResourceReconciler {
       guard case .mismatch(let reason) = sighting.proof.verdict(on: sighting.mark),
         applied?.watched.contains(sighting.proof) == true
       else { return nil }
-      return Problem(.volumeMismatch, reason, subject: sighting.proof.source)
+      return Problem(.volumeMismatch, FailureText(reason), subject: sighting.proof.source)
     }
   }
 

@@ -2,7 +2,7 @@ import Cluster
 
 /// A chain with its key, as HAProxy reads them.
 struct CertificateFile: Sendable {
-  struct Refusal: Error { var reason: String }
+  struct Refusal: Error { var reason: FailureText }
 
   /// It has to fit into HAProxy's buffer, with its command.
   private static let mostBytes = 64 << 10

@@ -93,7 +93,7 @@ struct CertificateStore: Sendable {
     }
   }
 
-  private func reason(in output: String, for file: CertificateFile) -> String {
+  private func reason(in output: String, for file: CertificateFile) -> FailureText {
     let line = output.components(separatedBy: "\n").first { $0.contains(file.name) } ?? output
     let cause = (line.components(separatedBy: " : ").last ?? line)
       .replacingOccurrences(of: " '\(path(of: file))'", with: "")

@@ -61,7 +61,7 @@ private struct Session {
 
   /// Nil while there is nothing to probe.
   var report: DataPathReport? {
-    if let error, roundsWithError >= Self.errorLimit { return DataPathReport(error: error.description) }
+    if let error, roundsWithError >= Self.errorLimit { return DataPathReport(error: error.text) }
     guard namespace != nil else { return nil }
     var report = DataPathReport()
     for probe in steps.values.sorted(by: { $0.step < $1.step }) {

@@ -87,10 +87,12 @@ public struct HostWatch: Sendable {
         let kind = requirement.kind(owner: demand.owner)
         guard kind == .unfit || !faults.contains(where: { $0.kind == kind }) else { continue }
         do throws(NetworkError) {
-          if let message = try await requirement.fault(on: host) { faults.append(HostFault(kind, message)) }
+          if let message = try await requirement.fault(on: host) {
+            faults.append(HostFault(kind, FailureText(message)))
+          }
         } catch {
           // The repair then shows why the program fails. Docker may be set to do without iptables.
-          if kind == demand.owner { faults.append(HostFault(kind, error.description)) }
+          if kind == demand.owner { faults.append(HostFault(kind, error.text)) }
         }
       }
     }

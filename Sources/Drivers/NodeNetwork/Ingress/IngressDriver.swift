@@ -77,7 +77,7 @@ public actor IngressDriver {
       return notice.map { ActionResult.replaced($0) } ?? .done
     } catch {
       // Unlike a failure, this does not delay another plan, which may have to remove an address.
-      return .partial(error.description)
+      return .partial(error.text)
     }
   }
 
@@ -93,7 +93,7 @@ public actor IngressDriver {
   }
 
   /// Returns a notice if connections cannot be handed over.
-  private func apply(_ plan: IngressPlan) async throws(NetworkError) -> String? {
+  private func apply(_ plan: IngressPlan) async throws(NetworkError) -> FailureText? {
     var plan = plan
     // A worker may report any text.
     for place in plan.peers.indices {
@@ -119,7 +119,7 @@ public actor IngressDriver {
     both.tables = Set(old.tables + new.tables).sorted()
     try save(both)
 
-    var notice: String?
+    var notice: FailureText?
     if !new.tables.isEmpty { notice = await load(layout.rules, replacing: both.tables) }
     for stack in Set(new.addresses.map(\.stack)).sorted() {
       guard await !add(stack, of: new, on: host) else { continue }
@@ -168,7 +168,7 @@ public actor IngressDriver {
   }
 
   /// The addresses work without these rules.
-  private func load(_ new: HandoverRules, replacing tables: [String]) async -> String? {
+  private func load(_ new: HandoverRules, replacing tables: [String]) async -> FailureText? {
     do throws(NetworkError) {
       loadedTables = []
       try await Tool.nft.run(["-f", "-"], input: new.text(replacing: tables))

@@ -13,7 +13,7 @@ actor ArchiveAudit {
     var hasNoBackup = false
     /// Why the newest backup and the WAL after it do not reach the present.
     var gap: String?
-    var failure: String?
+    var failure: FailureText?
     var confirmedSegment: String?
     var backupWithBadPages: String?
     /// A segment in the repository that lies beyond the primary's WAL.
@@ -100,16 +100,16 @@ actor ArchiveAudit {
   ///
   /// - Returns: why the commit may not be archived; nil if the archiver reported no failure.
   /// - Throws: if the commit was not made.
-  func archive(_ commit: TestCommit) async throws -> String? {
+  func archive(_ commit: TestCommit) async throws -> FailureText? {
     guard let connection = try session.connectToPrimary()?.connection else {
       throw BackupError("its server on \(configuration.node) does not run as the primary")
     }
     try commit.write(.committed, connection)
     await check()
-    var failure: String?
+    var failure: FailureText?
     do {
       try await queue.flush(connection, files: files, pgBackRest: try pgBackRest())
-      failure = try foreignSetting(connection)
+      failure = try foreignSetting(connection).map { FailureText($0) }
     } catch {
       try Task.checkCancellation()
       failure = "\(error)"
@@ -137,7 +137,7 @@ actor ArchiveAudit {
     try await queue.flush(connection, files: files, pgBackRest: try pgBackRest())
     await check()
     if let reason = finding.hasNoBackup
-      ? "the repository has no backup of it" : finding.gap ?? finding.failure
+      ? "the repository has no backup of it" : finding.gap.map({ FailureText($0) }) ?? finding.failure
     {
       throw BackupError(reason)
     }
@@ -215,7 +215,8 @@ actor ArchiveAudit {
     if primary.foreignSetting == nil { try requeue(&missing, &ledger, behind: waiting.count) }
     var finding = Finding(
       gap: Self.describe(missing) ?? tablespaceGap(after: ledger.backup),
-      failure: primary.foreignSetting ?? stall(of: waiting.first), confirmedSegment: ledger.confirmedSegment)
+      failure: (primary.foreignSetting ?? stall(of: waiting.first)).map { FailureText($0) },
+      confirmedSegment: ledger.confirmedSegment)
     if ledger.backup.hasBadPages { finding.backupWithBadPages = ledger.backup.label }
     return (finding, ledger)
   }

@@ -54,7 +54,7 @@ extension BackupJob {
       backup.hasBadPages ? "the database has pages with wrong checksums" : nil,
       gap.map { "some times before it cannot be restored: \($0)" }, expiry?.note,
     ]
-    var outcome = BackupOutcome(.succeeded, parts.compactMap(\.self).joined(separator: "; "))
+    var outcome = BackupOutcome(.succeeded, FailureText(parts.compactMap(\.self).joined(separator: "; ")))
     outcome.hasExpiredFormer = expiry?.hasExpiredFormer == true
     outcome.warnings = expiry?.warnings ?? []
     // The leader would answer an outdated finding with another backup.
@@ -77,7 +77,7 @@ extension BackupJob {
     else { return }
     let name = work.specification.name
     throw BackupError(
-      "the repository holds backups of an earlier database \(name). " + Backups.choices(for: name),
+      "the repository holds backups of an earlier database \(name). \(Backups.choices(for: name))",
       .foreignRepository)
   }
 

@@ -7,9 +7,9 @@ extension BackupJob {
   /// How a run knows that it has reached the present.
   enum Proof {
     /// The restored data must hold this run's `TestCommit`. The text says why archiving it may have failed.
-    case testCommit(failure: String?)
+    case testCommit(failure: FailureText?)
     /// The primary made no test commit, for this reason.
-    case unavailable(String)
+    case unavailable(FailureText)
   }
 
   /// Has the primary commit and archive. Nil if the run needs nothing newer than the archive has.
@@ -61,7 +61,7 @@ extension BackupJob {
   func checkEnd(
     _ connection: Connection, _ stanza: BackupCatalog.Stanza?, from backup: BackupCatalog.Backup,
     isToEnd: Bool, proof: Proof?
-  ) throws -> (lastCommit: String?, warning: String?) {
+  ) throws -> (lastCommit: String?, warning: FailureText?) {
     let row = try connection.query(
       "SELECT pg_last_xact_replay_timestamp(), pg_walfile_name(pg_last_wal_replay_lsn() + 1)",
       within: .seconds(30)
@@ -89,7 +89,7 @@ extension BackupJob {
 
   /// Opens the site's database and reads from each of its tables. Returns notes for the operator.
   func checkDatabase(of scratch: ScratchServer, _ server: ServerProcess, lastCommit: String?) throws
-    -> [String]
+    -> [FailureText]
   {
     progress("reading the restored database")
     let name = work.specification.name
@@ -106,14 +106,14 @@ extension BackupJob {
     guard row[0] != "t" else {
       throw BackupError("the restored data ends inside a DROP DATABASE of \(name); \(earlier)")
     }
-    var notes: [String] = []
+    var notes: [FailureText] = []
     if row[1] == "f" {
       _ = try connection.query(
         "ALTER DATABASE \(try connection.quoted(identifier: name)) ALLOW_CONNECTIONS true",
         within: .seconds(30))
       notes.append("it allows connections again")
     }
-    let unreadable: String?
+    let unreadable: FailureText?
     do {
       unreadable = try scratch.session.connect(to: server, database: name).firstUnreadableTable()
     } catch let error as PostgresError {

@@ -33,7 +33,8 @@ extension BackupJob {
       let backup = try await newestUsableBackup(in: stanza)
       return (backup, RestoreOrigin(cluster: work.writer(of: history), stanza: chosen, label: backup.label))
     case .noBackup, .onlyEarlier, .ambiguous:
-      throw BackupError(work.explain(choice, for: name, kind: "database") { utcText(milliseconds: $0) })
+      throw BackupError(
+        FailureText(work.explain(choice, for: name, kind: "database") { utcText(milliseconds: $0) }))
     }
   }
 

@@ -12,7 +12,7 @@ extension BackupJob {
 
   /// Carries out `BackupWork.expiry`. pgBackRest's own retention cannot spare a backup.
   func expire(in stanza: String, _ catalog: BackupCatalog) async throws -> (
-    note: String?, hasExpiredFormer: Bool, warnings: [String]
+    note: String?, hasExpiredFormer: Bool, warnings: [FailureText]
   ) {
     // A drill of an earlier release, or on a node that cannot write to the repository, has left no record.
     for backup in catalog.backups where backup.label == work.provenLabel {

@@ -9,7 +9,7 @@ extension BackupJob {
       token: work.token, configuration: configuration, files: files, owner: pgBackRest.owner)
     // The Raft log may already rely on this data.
     if let message = DurableFile.text(scratch.marker) {
-      return success(message, scratch.origin, scratch.warnings)
+      return success(FailureText(message), scratch.origin, scratch.warnings)
     }
     try scratch.remove()
     do {
@@ -20,7 +20,7 @@ extension BackupJob {
       if origin.stanza != pgBackRest.settings.stanza { message += "; from \(origin.history)" }
       try Task.checkCancellation()
       guard work.request.kind == .drill else {
-        try scratch.complete(message, origin)
+        try scratch.complete(message.encoded, origin)
         return success(message, origin, scratch.warnings)
       }
       try scratch.remove()
@@ -36,9 +36,11 @@ extension BackupJob {
     }
   }
 
-  private func success(_ message: String, _ origin: RestoreOrigin?, _ warnings: [String]) -> BackupOutcome {
+  private func success(_ message: FailureText, _ origin: RestoreOrigin?, _ warnings: [String])
+    -> BackupOutcome
+  {
     var outcome = BackupOutcome(.succeeded, message)
-    outcome.warnings = warnings
+    outcome.warnings = warnings.map { FailureText($0) }
     if work.reportsOrigin { outcome.origin = origin }
     return outcome
   }
@@ -46,7 +48,7 @@ extension BackupJob {
   /// Returns the run's message.
   private func restore(
     _ backup: BackupCatalog.Backup, of catalog: BackupCatalog, into scratch: ScratchServer, proof: Proof?
-  ) async throws -> String {
+  ) async throws -> FailureText {
     let (request, isDrill) = (work.request, work.request.kind == .drill)
     let tools = try await configuration.tools(version: Int(backup.version))
     try scratch.checkRoom(for: backup.databaseBytes)
@@ -89,18 +91,20 @@ extension BackupJob {
     let end = try checkEnd(
       scratch.session.connect(to: server), catalog[backup.stanza], from: backup, isToEnd: isToEnd,
       proof: proof)
-    var notes = [end.lastCommit.map { "last commit at \($0)" }, end.warning].compactMap(\.self)
+    var notes: [FailureText] = [end.lastCommit.map { "last commit at \($0)" }, end.warning].compactMap(\.self)
     notes += try checkDatabase(of: scratch, server, lastCommit: end.lastCommit)
-    if let note = try scratch.mergeTablespaces(server, progress: progress) { notes.append(note) }
+    if let note = try scratch.mergeTablespaces(server, progress: progress) { notes.append(FailureText(note)) }
     if isDrill { try await checkAllPages(of: scratch, server, from: backup, tools) }
     if backup.hasBadPages { notes.append("the backup has pages with wrong checksums") }
     let adoption = Adoption(work, scratch, server)
-    if let copy = request.copy { notes += try adoption.rename(to: copy) }
-    if let target = work.target { notes += try adoption.prepare(for: target, progress: progress) }
+    if let copy = request.copy { notes += try adoption.rename(to: copy).map { FailureText($0) } }
+    if let target = work.target {
+      notes += try adoption.prepare(for: target, progress: progress).map { FailureText($0) }
+    }
     progress("stopping the scratch server")
     try await scratch.stop(tools, asCopy: request.copy != nil || work.target != nil)
-    return (["backup \(backup.label) restored" + (isDrill ? " and checked" : "")] + notes).joined(
-      separator: "; ")
+    let headline: FailureText = "backup \(backup.label) restored" + (isDrill ? " and checked" : "")
+    return ([headline] + notes).joined(separator: "; ")
   }
 
   /// Replaying prepared transactions needs the limits that were in force, wherever they were set. The control files
@@ -154,7 +158,7 @@ extension BackupJob {
     guard !scratch.hasMissedTarget else {
       let lastCommit = scratch.lastLogged(after: "last completed transaction was at log time ")
       let later = stanza?.backups.first { $0.ended > backup.ended }
-      let resumes = later.map {
+      let resumes: FailureText? = later.map {
         "; it can be restored again from \(utcText(milliseconds: ($0.ended + 1) * 1_000))"
       }
       return BackupError(

@@ -176,7 +176,7 @@ final class BackupRunner: Sendable {
     guard var seen = known else { return nil }
     let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
     seen.archiveFailure = DurableFile.text(files.failure).map {
-      PgBackRestFailure(log: $0, hiding: files.archiverSecrets).description
+      PgBackRestFailure(log: $0, hiding: files.archiverSecrets).text
     }
     let (audit, archive) = shared.withLock { shared in
       (shared.audits[database]?.audit, shared.plan.archives.first { $0.database == database })
@@ -223,7 +223,7 @@ final class BackupRunner: Sendable {
       $0.1.backups.last?.ended ?? 0 > $1.1.backups.last?.ended ?? 0
     }
     for (index, stanza) in newestFirst {
-      catalog.stanzas[index].error = stanza.error.map(tool.explain)
+      catalog.stanzas[index].error = stanza.error.map { tool.explain($0).encoded }
       do {
         catalog.stanzas[index].reaches = try await withDeadline(deadline - .now, throwing: tool.silence) {
           try await tool.reaches(in: stanza)
@@ -264,7 +264,7 @@ final class BackupRunner: Sendable {
     guard !Task.isCancelled else { return }
     logger.log(
       level: outcome.verdict == .succeeded ? .info : .error,
-      "database \(database): \(work.request.kind) \(outcome.verdict == .succeeded ? "done" : "failed"): \(outcome.message)"
+      "database \(database): \(work.request.kind) \(outcome.verdict == .succeeded ? "done" : "failed"): \(outcome.message.encoded)"
     )
     note { $0.outcome = outcome.limited(to: work.featureLevel) }
   }

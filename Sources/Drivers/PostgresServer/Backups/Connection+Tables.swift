@@ -1,11 +1,11 @@
-internal import Cluster
+package import Cluster
 
 extension Connection {
   /// Reads the first page of each table in a restored database, and describes the first that is damaged or missing.
   ///
   /// `currtid2` reads the page without planning a query on the table. The planner would evaluate the functions in its
   /// indexes, which are the owner's, as the superuser.
-  package func firstUnreadableTable() throws -> String? {
+  package func firstUnreadableTable() throws -> FailureText? {
     let tables = try query(
       "SELECT oid::regclass FROM pg_class WHERE relkind IN ('r', 'm') AND relispopulated AND relpersistence <> 't'",
       within: .seconds(600))

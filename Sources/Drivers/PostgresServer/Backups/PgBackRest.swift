@@ -3,16 +3,16 @@ internal import Glibc
 internal import Support
 internal import Synchronization
 
-/// Why a backup, a drill or a restore failed. Its description is a `FailureText`.
-struct BackupError: Error, CustomStringConvertible {
-  var description: String
+/// Why a backup, a drill or a restore failed.
+struct BackupError: QuotingError {
+  var text: FailureText
   var verdict: BackupOutcome.Verdict
   var cause: PgBackRestFailure.Cause
 
   init(
-    _ description: String, _ verdict: BackupOutcome.Verdict = .failed, cause: PgBackRestFailure.Cause = .other
+    _ text: FailureText, _ verdict: BackupOutcome.Verdict = .failed, cause: PgBackRestFailure.Cause = .other
   ) {
-    self.description = description
+    self.text = text
     self.verdict = verdict
     self.cause = cause
   }
@@ -119,7 +119,7 @@ struct PgBackRest: Sendable {
     PgBackRestFailure(log: log, hiding: [settings.passphrase, settings.secretKey, settings.accessKey])
   }
 
-  func explain(_ log: String) -> String { failure(in: log).description }
+  func explain(_ log: String) -> FailureText { failure(in: log).text }
 
   /// The percentage in a line such as `backup file /x/base/1/1255 (768KB, 45.20%) checksum …`.
   static func percentage(in line: String) -> Int? {

@@ -1,7 +1,7 @@
-internal import Cluster
+package import Cluster
 
 /// The first error in pgBackRest's log, and its cause.
-package struct PgBackRestFailure: CustomStringConvertible {
+package struct PgBackRestFailure: QuotingError {
   package enum Cause: Sendable {
     case wrongPassphrase
     case diskFull
@@ -24,13 +24,13 @@ package struct PgBackRestFailure: CustomStringConvertible {
 
   package let cause: Cause
   /// One line, with a remedy for the common errors.
-  package let description: String
+  package let text: FailureText
 
   /// - Parameter secrets: the keys, which a server may have echoed.
   package init(log: String, hiding secrets: [String] = []) {
     // The rest of such a log quotes the undeciphered file.
     guard !Self.showsWrongPassphrase(log) else {
-      (cause, description) = (.wrongPassphrase, "its files cannot be deciphered; check the passphrase")
+      (cause, self.text) = (.wrongPassphrase, "its files cannot be deciphered; check the passphrase")
       return
     }
     let text = Self.firstError(
@@ -42,7 +42,7 @@ package struct PgBackRestFailure: CustomStringConvertible {
       ("failed with 403", "check the access key and the secret key"), ("failed with 404", "check the bucket"),
     ]
     cause = Self.signs.first { text.contains($0.key) }?.value ?? .other
-    description = "\(quoting: text)" + (remedies.first { text.contains($0.0) }.map { " (\($0.1))" } ?? "")
+    self.text = "\(quoting: text)" + (remedies.first { text.contains($0.0) }.map { " (\($0.1))" } ?? "")
   }
 
   /// A wrongly deciphered file fails in the cipher or anywhere in the parser.

@@ -12,7 +12,7 @@ internal import Synchronization
 actor RepositoryProof {
   struct Finding: Hashable, Sendable {
     var mark: String?
-    var failure: String?
+    var failure: FailureText?
   }
 
   private static let checkInterval = Swift.Duration.seconds(300)
@@ -56,7 +56,7 @@ actor RepositoryProof {
       let marks = expected.withLock { $0 }
       // A node that has fallen silent is no news.
       guard dueAt <= .now || !marks.allSatisfy(checked.contains) else { continue }
-      var failure: String?
+      var failure: FailureText?
       do {
         failure = try await check(marks)
       } catch {
@@ -72,7 +72,7 @@ actor RepositoryProof {
   }
 
   /// Returns why a mark of the other node is missing; nil if all are there.
-  private func check(_ marks: [Setting]) async throws -> String? {
+  private func check(_ marks: [Setting]) async throws -> FailureText? {
     let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
     let tool = try PgBackRest(settings, files, writing: "proof.conf", configuration)
     let (stanza, node) = (settings.stanza ?? "", configuration.node)
@@ -113,7 +113,8 @@ actor RepositoryProof {
     published.withLock { $0 = new }
     if let failure = new.failure, old.failure == nil {
       logger.error(
-        "database \(database): the repository \(settings.location) is not proven to be shared: \(failure)")
+        "database \(database): the repository \(settings.location) is not proven to be shared: \(failure.encoded)"
+      )
     }
     changed()
   }

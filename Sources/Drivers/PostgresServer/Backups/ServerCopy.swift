@@ -31,7 +31,9 @@ actor ServerCopy {
     let scratch = ScratchServer(
       token: work.token, configuration: configuration, files: files, owner: tools.owner)
     // The Raft log may already rely on this data.
-    if let message = DurableFile.text(scratch.marker) { return BackupOutcome(.succeeded, message) }
+    if let message = DurableFile.text(scratch.marker) {
+      return BackupOutcome(.succeeded, FailureText(message))
+    }
     try scratch.remove()
     do {
       try files.makeDirectories(owner: tools.owner)
@@ -44,7 +46,7 @@ actor ServerCopy {
       try await scratch.stop(tools, asCopy: true)
       let message = (["copied from the server of \(work.specification.name)"] + notes).joined(separator: "; ")
       try scratch.complete(message, nil)
-      return BackupOutcome(.succeeded, message)
+      return BackupOutcome(.succeeded, FailureText(message))
     } catch {
       try? scratch.remove()
       throw error

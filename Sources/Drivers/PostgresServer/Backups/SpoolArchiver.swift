@@ -7,7 +7,7 @@ internal import Synchronization
 actor SpoolArchiver {
   struct Finding: Hashable, Sendable {
     var waiting = 0
-    var failure: String?
+    var failure: FailureText?
   }
 
   nonisolated let work: SpoolWork

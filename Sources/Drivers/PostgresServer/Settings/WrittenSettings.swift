@@ -123,6 +123,6 @@ final class SettingsRecord: Sendable {
 
   var corrections: [ServerFinding] {
     content.withLock { $0.corrections }.filter { .now - $0.at < Self.correctionShownFor }
-      .map { ServerFinding(.override, $0.message) }
+      .map { ServerFinding(.override, FailureText($0.message)) }
   }
 }

@@ -3,7 +3,7 @@ internal import Cluster
 /// The last attempt to give the primary a specification's extensions, roles and locale.
 struct AppliedSetup: Hashable, Sendable {
   let specification: DatabaseSpecification
-  var failure: String?
+  var failure: FailureText?
   /// `DeclaredRoles.snapshot` afterwards.
   var roles: [Connection.Row] = []
   /// An audit has found that it has to be applied again.

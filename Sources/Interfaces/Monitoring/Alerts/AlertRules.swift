@@ -140,7 +140,7 @@ package struct AlertRules {
   private var backups: [Finding] {
     status.databases.compactMap { database in
       let problems = (database.backup?.problems ?? []).filter { $0.code.alert == nil }
-      guard let problem = problems.last?.message else { return nil }
+      guard let problem = problems.last?.message.summary else { return nil }
       // These are retried within seconds.
       let isPassing = problems.allSatisfy {
         $0.code == .backupArchiveFailed || $0.code == .backupRepositoryNotShared
@@ -159,7 +159,7 @@ package struct AlertRules {
       // An update may have tasks on two nodes for a moment, and NFS shows new files late.
       let isPassing = volume.obstacle != nil || problem.code == .backupRepositoryNotShared
       return Finding(
-        "backup:\(volume.name)", "backup_failed", problem.message,
+        "backup:\(volume.name)", "backup_failed", problem.message.summary,
         holdMilliseconds: isPassing ? 60_000 : 0)
     }
   }

@@ -51,7 +51,7 @@ actor UsageSampler {
       failure.message = "its health check failed"
       if case .exited(let code, let isOutOfMemory, let message) = container.condition {
         (succeeded, failure.isOutOfMemory) = (code == 0, isOutOfMemory)
-        failure.message = ContainerObservation.withoutOutput(message)
+        failure.message = message.withoutContainerOutput.encoded
       }
       let restarts = service.specification.job == nil && !service.specification.isOver(succeeded: succeeded)
       guard restarts || failure.isOutOfMemory else { continue }

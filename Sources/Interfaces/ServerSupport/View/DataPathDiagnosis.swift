@@ -41,7 +41,7 @@ package struct DataPathDiagnosis {
   private var probe: Fault? {
     report.error.map {
       Fault(
-        step: .probe, message: "the data path cannot be probed: \($0)",
+        step: .probe, message: "the data path cannot be probed: \($0.encoded)",
         remedy: "run tercetd as root with all capabilities, on a kernel with the veth module")
     }
   }

@@ -34,7 +34,7 @@ struct Diagnosis {
     guard let verdict = VisitorOutlook(status: status, problems: [], probes: [], reader: reader).verdict,
       verdict.state != .ready
     else { return [] }
-    return [Problem(.visitorsImpaired, verdict.summary)]
+    return [Problem(.visitorsImpaired, FailureText(verdict.summary))]
   }
 
   /// Data that waits for its first backup, or the first after a restore, and has no problem that says why.
@@ -82,7 +82,7 @@ struct Diagnosis {
           "\(status.answeredBy) is quarantined, or has not heard from a leader since it started: this status may be stale"
         ))
     } else if let warning = status.freshness.warning {
-      problems.append(Problem(.statusStale, warning))
+      problems.append(Problem(.statusStale, FailureText(warning)))
     }
     return problems
   }
@@ -106,7 +106,7 @@ struct Diagnosis {
   private var outside: [Problem] {
     let cutOff = status.nodes.filter { $0.reachesOutside == false }
     if cutOff.count > 1, !status.nodes.contains(where: { $0.reachesOutside == true }) {
-      let message =
+      let message: FailureText =
         "no node reaches the outside, so no database is moved; check the uplinks and `outside.targets`"
       return [Problem(.outsideUnreachable, message)]
     }

@@ -42,7 +42,8 @@ struct ProblemCauses {
     let voters = status.managers.filter { $0.part == .voter }
     let reached = voters.count { $0.reachable && $0.diagnostic == nil }
     if reached * 2 <= voters.count, !voters.isEmpty, status.leader == nil || !status.isCurrent {
-      let message = "no quorum: \(status.answeredBy) reaches \(reached) of \(voters.count) voting managers"
+      let message: FailureText =
+        "no quorum: \(status.answeredBy) reaches \(reached) of \(voters.count) voting managers"
       summaries.append(Problem(.noQuorum, message))
     }
     for (zone, nodes) in Dictionary(grouping: status.nodes, by: \.zone).sorted(by: { $0.key < $1.key })

@@ -15,7 +15,7 @@ extension ViewReader {
       status.stanza != nil,
       !isFirstBackup
     {
-      (status.archiveFailure, status.hasGap) = (seen.archiveFailure, seen.hasGap)
+      (status.archiveFailure, status.hasGap) = (seen.archiveFailure?.encoded, seen.hasGap)
       (status.gapReason, status.confirmedSegment) = (seen.gapReason, seen.confirmedSegment)
       status.backupWithBadPages = seen.backupWithBadPages
       if let conflict = seen.conflict { status.archiveFailure = "\(conflict)" }
@@ -26,11 +26,12 @@ extension ViewReader {
       status.archiveFailure =
         status.archiveFailure
         ?? seen.spoolFailure.map {
-          "\(seen.spooledSegments) segments wait on the former primary \(node): \($0)"
+          "\(seen.spooledSegments) segments wait on the former primary \(node): \($0.encoded)"
         }
     }
     status.sharingFailure =
-      database.members.sorted().compactMap { observation(of: name, on: $0)?.backup?.sharingFailure }.first
+      database.members.sorted().compactMap { observation(of: name, on: $0)?.backup?.sharingFailure }.first?
+      .encoded
     return status
   }
 
@@ -42,7 +43,7 @@ extension ViewReader {
     var status = BackupStatus(backups, in: settings, progress: progress)
     for result in [\BackupStatus.lastBackup, \.lastDrill, \.lastRestore] {
       guard let text = status[keyPath: result]?.message else { continue }
-      status[keyPath: result]?.message = disclose(text, ofStack: stack)
+      status[keyPath: result]?.message = disclose(FailureText(text), ofStack: stack)
     }
     guard let seconds = backups.overdueSeconds(by: settings.schedule, at: view.wallClockMilliseconds) else {
       return status
@@ -109,7 +110,7 @@ extension ViewReader {
     guard let id = volume.repositoryStepID else { return nil }
     for node in state.nodes.keys {
       let outcome = freshReport(of: node)?.volumeSteps.first { $0.id == id }?.outcome
-      if let outcome, outcome.verdict != .succeeded { return "node \(node) \(outcome.message)" }
+      if let outcome, outcome.verdict != .succeeded { return "node \(node) \(outcome.message.encoded)" }
     }
     return nil
   }
@@ -171,8 +172,8 @@ extension BackupResult {
     var result = BackupStatus.Result(
       id: id, node: node, startedMilliseconds: startedMilliseconds, endedMilliseconds: endedMilliseconds,
       outcome: name,
-      message: outcome.message)
-    if !outcome.warnings.isEmpty { result.warnings = outcome.warnings }
+      message: outcome.message.encoded)
+    if !outcome.warnings.isEmpty { result.warnings = outcome.warnings.map(\.encoded) }
     return result
   }
 }

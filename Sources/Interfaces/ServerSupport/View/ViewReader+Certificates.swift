@@ -48,7 +48,7 @@ extension ViewReader {
 
   private func certificateProblems(of certificate: CertificateState) -> [Problem] {
     var problems: [Problem] = []
-    func add(_ code: ProblemCode, _ text: String) {
+    func add(_ code: ProblemCode, _ text: FailureText) {
       problems.append(Problem(code, "certificate \(certificate.name)\(text)", subject: certificate.name))
     }
     let desired = certificate.specification

@@ -58,7 +58,7 @@ extension ViewReader {
     status.runningCopy = database.backups.run?.request.source == nil ? nil : run(of: database)
     status.lastRestore = database.backups.lastRestore?.status
     if let text = status.lastRestore?.message {
-      status.lastRestore?.message = disclose(text, ofStack: database.stack)
+      status.lastRestore?.message = disclose(FailureText(text), ofStack: database.stack)
     }
     return status
   }
@@ -183,7 +183,7 @@ extension ViewReader {
       let found = findings(of: database, seen, on: node)
       status.findings =
         found.isEmpty
-        ? nil : found.map { .init(kind: .init(rawValue: $0.kind.rawValue), message: $0.message) }
+        ? nil : found.map { .init(kind: .init(rawValue: $0.kind.rawValue), message: $0.message.encoded) }
       if node == database.mode.parts.secondary {
         status.promotionObstacle = promotionObstacle(of: database, seen, on: node)
         if seen.delaysSwitchover { status.delaysSwitchover = true }

@@ -52,7 +52,8 @@ extension ViewReader {
         others.append("\(own.name): \(own.value), not \(other)")
       }
     }
-    func finding(_ kind: ServerFinding.Kind, _ items: [String], _ text: (String) -> String) -> ServerFinding?
+    func finding(_ kind: ServerFinding.Kind, _ items: [String], _ text: (String) -> FailureText)
+      -> ServerFinding?
     {
       let more = items.count > 6 ? ["\(items.count - 6) more"] : []
       return items.isEmpty ? nil : ServerFinding(kind, text((items.prefix(6) + more).joined(separator: "; ")))

@@ -41,13 +41,14 @@ extension ViewReader {
       let delay = state.propagationDelay(ofStack: status.stack) ?? .zero
       status.handoverAwaits = "the propagation delay of \(delay.milliseconds / 1_000) s"
     case .pending(let job, let reason):
-      status.handoverAwaits = "job \(job)" + (reason.isEmpty ? "" : " (\(reason))")
+      status.handoverAwaits = "job \(job)" + (reason.isEmpty ? "" : " (\(reason.encoded))")
     case .failed(let job, let reason, let task):
       var text = task?.message ?? ""
       // The log does not have the container's output.
       if case .ended(_, let reported)? = task.flatMap({ report(of: $0.id) })?.phase { text = reported }
       (status.handoverAwaits, status.handoverFailureIndex) = ("job \(job)", task?.id.placedAt)
-      status.handoverFailure = "job \(job): \(reason)" + (message(text, of: job).map { ": \($0)" } ?? "")
+      status.handoverFailure =
+        "job \(job): \(reason.encoded)" + (message(text, of: job).map { ": \($0)" } ?? "")
     }
   }
 
@@ -64,13 +65,14 @@ extension ViewReader {
       if let former = ingress.handoverFrom, state.ingresses[stack]?.handover?.isRerouting == true,
         case .failed(let job, let reason, _) = state.rerouting(ofStack: stack)
       {
-        let message = "ingress \(stack): visitors may still reach \(former), because of job \(job): \(reason)"
+        let message: FailureText =
+          "ingress \(stack): visitors may still reach \(former), because of job \(job): \(reason)"
         problems.append(Problem(.ingressMoveDelayed, message, subject: stack))
       }
       if let holder = ingress.holder, state.nodes.has(holder), ingress.fitNodes.isEmpty,
         state.nodes[holder]?.satisfies(state.ingresses[stack]?.specification.constraints ?? []) == false
       {
-        let message =
+        let message: FailureText =
           "ingress \(stack): \(holder) does not fit its constraints, and no other node can take it"
         problems.append(Problem(.ingressMoveDelayed, message, subject: stack))
       }

@@ -36,7 +36,7 @@ extension ViewReader {
       document($0, in: name.stack)
     }
     status.lastSuccessMilliseconds = record.runs.last { $0.phase == .succeeded }?.endedMilliseconds
-    status.problems = problems(of: status, record).map(\.message)
+    status.problems = problems(of: status, record).map(\.message.encoded)
     return status
   }
 
@@ -58,11 +58,11 @@ extension ViewReader {
 
   private func problems(of status: JobStatus, _ record: JobState) -> [Problem] {
     var problems: [Problem] = []
-    func add(_ code: ProblemCode, _ text: String, on node: String? = nil) {
+    func add(_ code: ProblemCode, _ text: FailureText, on node: String? = nil) {
       problems.append(Problem(code, "job \(status.name): \(text)", subject: status.name, node: node))
     }
     if let last = status.last, [.failed, .replaced, .missed].contains(last.state) {
-      add(.jobFailed, last.summary)
+      add(.jobFailed, FailureText(last.summary))
     }
     let wait = ServiceName(status.name).flatMap {
       state.workloads.updateWait(of: state.services.updatedService(of: $0) ?? $0)
@@ -71,7 +71,7 @@ extension ViewReader {
       if run.phase == .waiting, run.reason != .unstated, run.reason != .awaitsRollout, wait?.isStuck != false,
         now - run.due >= Self.noticeableWaitSeconds
       {
-        add(.jobWaiting, document(run, in: ServiceName(status.name)?.stack ?? "").summary)
+        add(.jobWaiting, FailureText(document(run, in: ServiceName(status.name)?.stack ?? "").summary))
       }
       if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node]?.health == .lost }
       ) {
@@ -80,12 +80,12 @@ extension ViewReader {
           "run \(run.number) counts as running on the lost node \(task.node); `tercet job stop` abandons it",
           on: task.node)
       } else if let text = overrun(of: run, record) {
-        add(.jobOverrunning, text)
+        add(.jobOverrunning, FailureText(text))
       }
       if let task = run.tasks.last(where: { $0.phase != .running && $0.phase != .succeeded }),
         run.trigger.isEvent ? task.attempt + 1 >= Self.noticeableCount : task.phase != .lost
       {
-        let message = ContainerObservation.withoutOutput(task.message)
+        let message = task.message.withoutContainerOutput
         add(
           run.trigger.isEvent ? .jobKeepsFailing : .jobFailed,
           "run \(run.number): attempt \(task.attempt + 1) failed on \(task.node): \(message)")
@@ -125,12 +125,11 @@ extension ViewReader {
   private func message(of record: JobTask, in stack: String) -> String? {
     if record.phase == .failed, let task = state.tasks[record.id],
       case .ended(false, let text)? = report(of: record.id)?.phase,
-      ContainerObservation.withoutOutput(text) == record.message
+      text.withoutContainerOutput == record.message
     {
       return message(text, of: task.service)
     }
-    return record.message.isEmpty
-      ? nil : disclose(ContainerObservation.withoutOutput(record.message), ofStack: stack)
+    return record.message.isEmpty ? nil : disclose(record.message.withoutContainerOutput, ofStack: stack)
   }
 
   private func document(_ run: JobRun, in stack: String) -> JobRunStatus {
@@ -144,8 +143,7 @@ extension ViewReader {
     status.endedMilliseconds = run.endedMilliseconds == 0 ? nil : run.endedMilliseconds
     // Earlier releases recorded a container's output in reasons and messages.
     status.reason =
-      run.reason == .unstated
-      ? nil : disclose(ContainerObservation.withoutOutput(run.reason.description), ofStack: stack)
+      run.reason == .unstated ? nil : disclose(run.reason.stored.withoutContainerOutput, ofStack: stack)
     status.tasks = run.tasks.map {
       .init(
         id: $0.id.description, slot: $0.slot, node: $0.node, attempt: $0.attempt + 1,

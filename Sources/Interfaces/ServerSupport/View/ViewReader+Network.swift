@@ -10,7 +10,7 @@ extension ViewReader {
       let report = freshReport(of: name)?.network
       var node = NetworkStatus.Node(
         name: name, subnet: "\(pool.subnet)", tasks: network.attachments.values.count { $0.node == name },
-        reaches: report?.reached ?? [], error: report?.error)
+        reaches: report?.reached ?? [], error: report?.error?.encoded)
       if report?.isEncrypted == true { node.encrypted = true }
       node.mtu = report?.settings?.mtu
       node.dataPath = dataPath(of: name, judge)

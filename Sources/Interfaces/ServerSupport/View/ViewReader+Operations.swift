@@ -8,10 +8,10 @@ extension ViewReader {
   package func operationList(withResultOf id: ClusterOperation.ID?) -> OperationList {
     var list = OperationList(appliedIndex: state.appliedIndex, operations: operations)
     guard let id, let result = state.result(of: id) else { return list }
-    func shown(_ reason: String) -> String {
+    func shown(_ reason: FailureText) -> String {
       // Earlier releases recorded a container's output in these reasons.
-      let text = [.rollout, .jobRun].contains(id.kind) ? ContainerObservation.withoutOutput(reason) : reason
-      return ServiceName(id.subject).map { disclose(text, ofStack: $0.stack) } ?? text
+      let text = [.rollout, .jobRun].contains(id.kind) ? reason.withoutContainerOutput : reason
+      return ServiceName(id.subject).map { disclose(text, ofStack: $0.stack) } ?? text.encoded
     }
     let message =
       switch result {

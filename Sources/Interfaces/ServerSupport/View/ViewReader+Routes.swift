@@ -77,7 +77,7 @@ extension ViewReader {
           text
           ?? "the certificate of \(route.host) expires in \(Self.roughTime(end - view.wallClockMilliseconds))"
       }
-      return text.map { Problem(.certificateUnfit, $0, subject: route.host) }
+      return text.map { Problem(.certificateUnfit, FailureText($0), subject: route.host) }
     }
   }
 }

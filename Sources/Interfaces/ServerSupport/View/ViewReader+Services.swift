@@ -17,7 +17,9 @@ extension ViewReader {
       desired: state.desiredTasks(of: service), serving: tasks.count { isReady($0, service) },
       converged: isConverged(name, service), rollout: service.rollout.map(RolloutStatus.init),
       tasks: tasks.map { self.status(of: $0, service) }, pin: pin(of: name, service))
-    if let reason = status.rollout?.reason ?? state.workloads.updateWait(of: name)?.reason {
+    if let reason = status.rollout?.reason.map({ FailureText($0) })
+      ?? state.workloads.updateWait(of: name)?.reason
+    {
       status.rollout?.reason = disclose(reason, ofStack: name.stack)
     }
     status.volumeObstacle = volumeObstacle(of: name, in: state)

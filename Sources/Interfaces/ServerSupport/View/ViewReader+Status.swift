@@ -34,7 +34,7 @@ extension ViewReader {
     if !state.heldStacks.isEmpty { status.heldStacks = state.heldStacks }
     status.redundancy = redundancy
     let problems = Diagnosis(status, self).problems
-    status.problems = problems.map(\.message)
+    status.problems = problems.map(\.message.encoded)
     status.problemDetails = ProblemCauses(problems + slowness, status, self).details
     status.visitors = VisitorOutlook(status: status, problems: problems, probes: probes, reader: self).verdict
     return status
@@ -122,7 +122,7 @@ extension ViewReader {
       availability: node.availability == .active ? .active : .drained,
       health: node.health == .ready ? .ready : .lost,
       reportAgeMilliseconds: received?.age.milliseconds,
-      problems: received?.report.problems.filter { !$0.code.isAdvisory }.map(\.message) ?? [],
+      problems: received?.report.problems.filter { !$0.code.isAdvisory }.map(\.message.encoded) ?? [],
       version: node.description.version)
     if !node.description.isManager { status.isWorker = true }
     status.removed = node.isRemovedManager

@@ -29,7 +29,7 @@ extension ViewReader {
         return task.node == node
       }
       return VolumeObstacle(
-        code: .volumeMismatch, message: "on node \(node), \(problem.message)",
+        code: .volumeMismatch, message: "on node \(node), \(problem.message.encoded)",
         failedTaskIndex: failed.map(\.id.placedAt).max())
     }
     let isMoving = state.volumeMoves.values.contains { $0.isTransferring && $0.services.contains(name) }
@@ -125,7 +125,7 @@ extension ViewReader {
         case .stopping: "stopping, and copying the rest"
         case .installing: "putting the data in place on node \(move.to)"
         case .starting: "starting on node \(move.to)"
-        case .ended: move.outcome?.message ?? ""
+        case .ended: move.outcome?.message.encoded ?? ""
         }
       var status = MoveStatus(
         id: move.id, services: move.services.filter(state.services.has).map(\.description), from: move.from,

@@ -46,16 +46,16 @@ package struct ViewReader {
   }
 
   /// A task's message, with the container's output only if the operator may read the stack's logs.
-  func message(_ text: String, of service: ServiceName) -> String? {
+  func message(_ text: FailureText, of service: ServiceName) -> String? {
     guard !text.isEmpty else { return nil }
-    guard grant?.covers(stack: service.stack) == true else { return ContainerObservation.withoutOutput(text) }
+    guard grant?.covers(stack: service.stack) == true else { return text.withoutContainerOutput.encoded }
     return disclose(text, ofStack: service.stack).escapingControls
   }
 
   /// Shows the quotes in a `FailureText` to the stack's deployers. The operator API shows other quotes only to admins.
-  func disclose(_ text: String, ofStack stack: String) -> String {
-    guard let grant, grant.covers(stack: stack) else { return text }
-    return FailureText(text).disclosed(to: grant, in: state)
+  func disclose(_ text: FailureText, ofStack stack: String) -> String {
+    guard let grant, grant.covers(stack: stack) else { return text.encoded }
+    return text.disclosed(to: grant, in: state)
   }
 
   func zone(of node: String) -> String? { state.nodes[node]?.zone }

@@ -61,7 +61,7 @@ extension SwarmView {
   private func document(ofEnded task: EndedTask, of service: ServiceName) -> JSON {
     let word = task.state == .completed ? "complete" : task.state == .failed ? "failed" : "shutdown"
     let time = Self.timestamp(milliseconds: task.endedMilliseconds)
-    let error: String? = task.state == .failed ? disclose(task.summary, of: service) : nil
+    let error: String? = task.state == .failed ? disclose(FailureText(task.summary), of: service) : nil
     // The container is removed.
     let container: JSON = ["ContainerID": "", "PID": 0, "ExitCode": task.exitCode ?? 0]
     let status: JSON = [

@@ -22,7 +22,7 @@ extension SwarmView {
       return JSON(["State": "completed", "Message": "the job runs on its schedule or events"])
     }
     if let wait = state.workloads.updateWait(of: name), wait.isStuck {
-      return ["State": "paused", "Message": wait.reason]
+      return ["State": "paused", "Message": wait.reason.summary]
     }
     if run.phase.isActive { return nil }
     let message = "run \(run.number): \(run.phase); see `tercet job history \(name)`"

@@ -20,7 +20,7 @@ extension SwarmView {
     let run = specification.job == nil ? nil : currentRun(of: name)
     let found =
       specification.job == nil
-      ? unplaceableReason(of: name) : run?.phase == .waiting ? run?.reason.description : nil
+      ? unplaceableReason(of: name) : run?.phase == .waiting ? run?.reason.stored : nil
     guard let reason = found, !reason.isEmpty else { return [] }
     func task(_ place: String, node: String? = nil, slot: Int? = nil) -> PendingTask {
       let identifier = id(.tasks, "\(name)/\(place)")
@@ -39,11 +39,11 @@ extension SwarmView {
   }
 
   /// From the leader's report.
-  private func unplaceableReason(of name: ServiceName) -> String? {
+  private func unplaceableReason(of name: ServiceName) -> FailureText? {
     let problems = view.reports.filter { $0.age <= view.maximumReportAge }.flatMap(\.report.problems)
     let problem = problems.first { $0.code == .taskUnplaceable && $0.subject == name.description }
     return problem.map {
-      "no suitable node (\($0.message.trimmingPrefix("no node for a task of \(name): ")))"
+      "no suitable node (\($0.message.encoded.trimmingPrefix("no node for a task of \(name): ")))"
     }
   }
 

@@ -127,12 +127,12 @@ extension SwarmView {
 }
 
 extension Rollout {
-  var swarmStatus: (state: String, message: String) {
+  var swarmStatus: (state: String, message: FailureText) {
     switch phase {
     case .updating: ("updating", "update in progress")
     case .completed: ("completed", "update completed")
     case .paused(let reason): ("paused", reason)
-    case .rollingBack(let cause): ("rollback_started", cause.description)
+    case .rollingBack(let cause): ("rollback_started", cause.stored)
     case .rolledBack(let reason): ("rollback_completed", reason)
     }
   }

@@ -82,7 +82,7 @@ extension SwarmView {
     let status = status(of: task)
     let run = state.workloads.run(of: task)
     let ports = service.state.ports(of: task.revision).filter { $0.mode == .host }.map(\.swarmDocument)
-    let exitCode = status.error.flatMap(ContainerObservation.exitCode)
+    let exitCode = status.error.flatMap { ContainerObservation.exitCode(in: $0.encoded) }
     // Nodes do not report the process.
     let container: JSON = [
       "ContainerID": report(on: task.node)?.tasks.first { $0.task == task.id }?.container ?? "", "PID": 0,
@@ -105,9 +105,9 @@ extension SwarmView {
   }
 
   /// A `FailureText` as this client may read it.
-  func disclose(_ text: String, of service: ServiceName) -> String {
-    guard let grant, grant.covers(stack: service.stack) else { return FailureText(text).summary }
-    return FailureText(text).disclosed(to: grant, in: state)
+  func disclose(_ text: FailureText, of service: ServiceName) -> String {
+    guard let grant, grant.covers(stack: service.stack) else { return text.summary }
+    return text.disclosed(to: grant, in: state)
   }
 
   private func report(on node: String) -> Report? {
@@ -116,12 +116,12 @@ extension SwarmView {
 
   /// Containers outlive their manager, so a task keeps its last reported state, however old, until the log says
   /// that its node is lost.
-  func status(of task: Task) -> (state: TaskState, error: String?) {
+  func status(of task: Task) -> (state: TaskState, error: FailureText?) {
     let report = self.report(on: task.node)
     let seen = report?.tasks.first { $0.task == task.id }
     switch seen?.phase {
     case .ended(true, _): return (.complete, nil)
-    case .ended(false, let message): return (.failed, ContainerObservation.withoutOutput(message))
+    case .ended(false, let message): return (.failed, message.withoutContainerOutput)
     case _ where task.isDone: return (task.hasFailed ? .failed : .complete, nil)
     case _ where state.nodes[task.node]?.health != .ready: return (.orphaned, "node \(task.node) is lost")
     // One of the two managers has just restarted, which must not take routes away.

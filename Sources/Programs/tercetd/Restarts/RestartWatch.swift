@@ -43,7 +43,7 @@ struct RestartWatch: ServiceLifecycle.Service {
       return []
     }
     let due = found.dueRestarts
-    runtime.report(hostProblems: due.isEmpty ? [] : [Problem(.restartDue, due.summary)])
+    runtime.report(hostProblems: due.isEmpty ? [] : [Problem(.restartDue, FailureText(due.summary))])
     return found
   }
 

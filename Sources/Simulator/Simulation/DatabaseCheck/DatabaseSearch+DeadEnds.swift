@@ -50,7 +50,7 @@ extension DatabaseSearch {
       violate(
         .databaseHasWayOut,
         "the database stays \(core.database(in: state.state).mode.summary), and \(reason): "
-          + "\(problems(in: state).map(\.message))")
+          + "\(problems(in: state).map(\.message.encoded))")
       return []
     }
     waits += 1

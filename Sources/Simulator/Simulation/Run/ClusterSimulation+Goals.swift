@@ -191,7 +191,7 @@ extension ClusterSimulation {
   }
 
   /// The problems that the leader reports.
-  var problems: [String] { reportedProblems.map(\.message) }
+  var problems: [String] { reportedProblems.map(\.message.encoded) }
 
   var reportedProblems: [Problem] {
     guard let leader, let manager = machines[leader].manager else { return [] }

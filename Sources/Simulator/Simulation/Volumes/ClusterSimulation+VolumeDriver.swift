@@ -37,7 +37,7 @@ extension ClusterSimulation {
     guard !machines[index].containers.isDown, !machines[index].containers.has(launch.task.id) else {
       return nil
     }
-    return verify(launch.volumes, on: index).map { .failed($0) }
+    return verify(launch.volumes, on: index).map { .failed(FailureText($0)) }
   }
 }
 
@@ -77,7 +77,7 @@ extension ClusterSimulation {
     } else if step.work != .install, !step.proofs.isEmpty {
       work.outcome =
         machines[index].containers.isDown
-        ? Self.engineDown : verify(step.proofs, on: index).map { BackupOutcome(.failed, $0) }
+        ? Self.engineDown : verify(step.proofs, on: index).map { BackupOutcome(.failed, FailureText($0)) }
     }
     return work
   }

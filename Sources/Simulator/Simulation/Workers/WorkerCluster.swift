@@ -162,7 +162,7 @@ struct WorkerCluster: Sendable {
         queue.add(.finish(host: place, life: hosts[place].life, id, action), at: now + .milliseconds(50))
       case .halted(let reason): fail("\(hosts[place].name) halted: \(reason)")
       case .assertionFailed(let invariant): fail("on \(hosts[place].name), this is false: \(invariant)")
-      case .event(let event) where event.kind == .frameIgnored: fail(event.reason)
+      case .event(let event) where event.kind == .frameIgnored: fail(event.reason.encoded)
       case .configureDrivers, .managers, .renewLease, .renewIngressLease, .changed, .event: break
       }
     }

@@ -44,7 +44,7 @@ public struct DatabaseUpgrade: Hashable, Sendable {
   /// An operator has asked for the old data; the leader has to find a node that has it.
   public var wantsRollback = false
   /// Why the upgrade, or the last rollback, has failed.
-  public var failure: String?
+  public var failure: FailureText?
 
   public init(id: Index, to: Int, node: String, epoch: UInt64, oldIdentifier: UInt64) {
     self.id = id

@@ -15,7 +15,7 @@ public enum MaintenanceChange: Hashable, Sendable {
   /// The old data on this node becomes the database again.
   case rolledBack(Index, node: String)
   /// The upgrade, or the requested rollback, is abandoned.
-  case failed(Index, reason: String)
+  case failed(Index, reason: FailureText)
   /// A recovery has lost the entries of this upgrade, and its node has the upgraded data in use.
   case adopted(DatabaseUpgrade)
   case vacuum(VacuumRun)
@@ -31,7 +31,7 @@ public enum MaintenanceChange: Hashable, Sendable {
     case .adopted(let upgrade): "the upgraded data on \(upgrade.node) is in force again"
     case .converted: "the upgraded data is in force"
     case .rolledBack(_, let node): "the old data on \(node) is in force again"
-    case .failed(_, let reason): "upgrade or rollback abandoned: \(reason)"
+    case .failed(_, let reason): "upgrade or rollback abandoned: \(reason.encoded)"
     case .vacuum(let run): run.finishedAt == nil ? "vacuum large objects" : "large objects vacuumed"
     }
   }
@@ -122,7 +122,7 @@ extension Database {
     return nil
   }
 
-  private mutating func abandonUpgrade(_ id: Index, because reason: String) -> String? {
+  private mutating func abandonUpgrade(_ id: Index, because reason: FailureText) -> String? {
     guard var next = upgrade, next.id == id, next.isUnderWay || next.wantsRollback else {
       return Self.outdated
     }

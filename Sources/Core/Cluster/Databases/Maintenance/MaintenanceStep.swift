@@ -69,9 +69,9 @@ public struct MaintenanceObservation: Hashable, Sendable {
   public struct Verdict: Hashable, Sendable {
     public var upgrade: Index
     public var phase: DatabaseUpgrade.Phase
-    public var failure: String?
+    public var failure: FailureText?
 
-    public init(upgrade: Index, phase: DatabaseUpgrade.Phase, failure: String?) {
+    public init(upgrade: Index, phase: DatabaseUpgrade.Phase, failure: FailureText?) {
       self.upgrade = upgrade
       self.phase = phase
       self.failure = failure

@@ -136,7 +136,7 @@ extension DatabaseReconciler {
           "database \(id.database): requests to \(names) are held for the \(operation); "
           + "the running ones finished within \(elapsed.milliseconds) ms"
           + reports.compactMap { $0.1.hold(for: id) }.exceptions
-        events.append(ClusterEvent(.requestsHeld, .database(id.database), reason: reason))
+        events.append(ClusterEvent(.requestsHeld, .database(id.database), reason: FailureText(reason)))
       }
     } else {
       let message =

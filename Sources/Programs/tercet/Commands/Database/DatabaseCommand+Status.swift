@@ -35,7 +35,7 @@ extension DatabaseCommand {
       AgeWarning.show(status.freshness)
       let databases = try database.map { [try status.database(named: $0)] } ?? status.databases
       func problems(_ database: DatabaseStatus) -> [String] {
-        DatabaseDiagnosis(database, isCurrent: status.isCurrent).problems.map(\.message)
+        DatabaseDiagnosis(database, isCurrent: status.isCurrent).problems.map(\.message.encoded)
       }
       let terminal = Terminal.standardOutput
       guard !cluster.json else {
