@@ -59,8 +59,7 @@ extension DockerEngine {
         .body(HolderBody(image: image, labels: [:])).timeout(Self.launchLimit)
       try await client.send(create).accept()
       let probe = try await client.send(EngineRequest(.get, path + "/json", what: what)).decode(Probe.self)
-      let logging = probe.hostConfig.logging
-      engineLogging.withLock { $0 = LoggingBody(driver: logging.driver, options: logging.options ?? [:]) }
+      engineLogging.withLock { $0 = probe.hostConfig.logging }
       try await client.send(remove).accept(404)
     }
     return engineLogging.withLock { $0 }
@@ -73,16 +72,7 @@ private struct Probe: Decodable {
   enum CodingKeys: String, CodingKey { case hostConfig = "HostConfig" }
 
   struct HostConfig: Decodable {
-    let logging: LogConfig
+    let logging: LoggingBody
     enum CodingKeys: String, CodingKey { case logging = "LogConfig" }
-  }
-
-  struct LogConfig: Decodable {
-    let driver: String
-    let options: [String: String]?
-    enum CodingKeys: String, CodingKey {
-      case driver = "Type"
-      case options = "Config"
-    }
   }
 }

@@ -21,18 +21,9 @@ extension DockerEngine {
   public func logs<Line: Sendable>(
     _ query: LogQuery, as transform: @escaping @Sendable (LogLine) -> Line
   ) -> AsyncThrowingStream<Line, any Error> {
-    let (lines, continuation) = AsyncThrowingStream.makeStream(
-      of: Line.self, bufferingPolicy: .bufferingOldest(Self.waitingLines))
-    let task = _Concurrency.Task {
-      do {
-        try await collect(query) { line in try await Self.deliver(transform(line), to: continuation) }
-        continuation.finish()
-      } catch {
-        continuation.finish(throwing: error)
-      }
+    .producing(buffering: Self.waitingLines) { yield in
+      try await self.collect(query) { line in try await yield(transform(line)) }
     }
-    continuation.onTermination = { _ in task.cancel() }
-    return lines
   }
 
   /// The last lines of a task's output, for messages about it. Secrets are not redacted.
@@ -53,15 +44,6 @@ extension DockerEngine {
   private actor Mailbox {
     var texts: [String] = []
     func append(_ text: String) { texts.append(text) }
-  }
-
-  /// Applies backpressure: retries a line while the buffer is full.
-  private static func deliver<Line: Sendable>(
-    _ line: Line, to continuation: AsyncThrowingStream<Line, any Error>.Continuation
-  ) async throws {
-    try await waitUntil(every: .milliseconds(5)) {
-      if case .dropped = continuation.yield(line) { false } else { true }
-    }
   }
 
   private func collect(

@@ -27,7 +27,7 @@ extension DockerEngine {
     let namespace = try LiveMount.namespace(ofProcess: process, container: container.id)
     defer { close(namespace) }
     for mount in container.mounts ?? [] where mount.source == path {
-      try await LiveMount(source: path, target: mount.target, isReadOnly: !mount.isWritable)
+      try await LiveMount(source: path, target: mount.target, isReadOnly: mount.isWritable != true)
         .replace(inNamespace: namespace)
     }
   }

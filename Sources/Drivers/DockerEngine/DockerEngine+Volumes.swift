@@ -37,12 +37,12 @@ extension DockerEngine {
   {
     let request = EngineRequest(.get, "/containers/json", what: "list containers")
     var users: [String] = []
-    for container in try await client.send(request).decode([VolumeUser].self) {
+    for container in try await client.send(request).decode([ContainerSummary].self) {
       for mount in container.mounts ?? [] where !writing || mount.isWritable != false {
         if mount.name != storage.source {
           guard try await (path(of: mount) + "/").hasPrefix(directory + "/") else { continue }
         }
-        users.append(String(container.names?.first?.dropFirst() ?? "without a name"))
+        users.append(String(container.names.first?.dropFirst() ?? "without a name"))
         break
       }
     }
@@ -50,7 +50,7 @@ extension DockerEngine {
   }
 
   /// Docker names a bound volume's own directory as the source, and not the device that is mounted there.
-  private func path(of mount: VolumeUser.MountPoint) async throws -> String {
+  private func path(of mount: ContainerSummary.MountPoint) async throws -> String {
     let source = mount.source ?? ""
     guard let name = mount.name, !name.isEmpty else { return source }
     let answer = try await client.send(
@@ -128,28 +128,5 @@ private struct VolumeDetails: Decodable {
     case driver = "Driver"
     case mountPoint = "Mountpoint"
     case options = "Options"
-  }
-}
-
-/// An entry of `GET /containers/json`.
-private struct VolumeUser: Decodable {
-  struct MountPoint: Decodable {
-    let name: String?
-    let source: String?
-    let isWritable: Bool?
-
-    enum CodingKeys: String, CodingKey {
-      case name = "Name"
-      case source = "Source"
-      case isWritable = "RW"
-    }
-  }
-
-  let names: [String]?
-  let mounts: [MountPoint]?
-
-  enum CodingKeys: String, CodingKey {
-    case names = "Names"
-    case mounts = "Mounts"
   }
 }

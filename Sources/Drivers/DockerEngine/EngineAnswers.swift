@@ -32,11 +32,13 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
   let mounts: [MountPoint]?
 
   struct MountPoint: Decodable, Hashable, Sendable {
+    let name: String?
     let source: String?
     @DefaultEmpty var target: String
-    @DefaultEmpty var isWritable: Bool
+    let isWritable: Bool?
 
     enum CodingKeys: String, CodingKey {
+      case name = "Name"
       case source = "Source"
       case target = "Destination"
       case isWritable = "RW"

@@ -1,3 +1,5 @@
+internal import Support
+
 /// Request bodies. The keys are those of the Engine API. Nil values are omitted, so that the engine's or the
 /// image's defaults apply.
 
@@ -179,9 +181,9 @@ struct UlimitBody: Encodable {
   }
 }
 
-struct LoggingBody: Encodable, Equatable {
+struct LoggingBody: Codable, Equatable {
   var driver: String
-  var options: [String: String]
+  @DefaultEmpty var options: [String: String]
   enum CodingKeys: String, CodingKey {
     case driver = "Type"
     case options = "Config"

@@ -13,18 +13,11 @@ struct Connector: Sendable {
 
   /// Connects to the command line and answers its challenge.
   func openCommandLine() async throws(VarnishError) -> CommandLine {
-    let endpoint = configuration.commandLine
-    let timeout = configuration.replyTimeoutMilliseconds
     let greeting = group.next().makePromise(of: [CommandReply].self)
-    let channel = try await connect(to: endpoint, failing: greeting) { channel in
-      channel.eventLoop.makeCompletedFuture {
-        try channel.pipeline.syncOperations.addHandlers(
-          ByteToMessageHandler(CommandReplyDecoder()),
-          LineHandler<CommandReply>(
-            endpoint: endpoint, timeoutMilliseconds: timeout, greeting: greeting))
-      }
-    }
-    let line = CommandLine(channel: channel, endpoint: endpoint)
+    let line = try await CommandLine.open(
+      to: configuration.commandLine, on: group, decoder: CommandReplyDecoder(),
+      connectTimeoutMilliseconds: configuration.connectTimeoutMilliseconds,
+      replyTimeoutMilliseconds: configuration.replyTimeoutMilliseconds, greeting: greeting)
     do throws(VarnishError) {
       try await authenticate(line, greeting: greeting.futureResult)
     } catch {
@@ -42,21 +35,16 @@ struct Connector: Sendable {
     guard let endpoint = configuration.purges else {
       preconditionFailure("a cache without an address for purges is driven by its command line alone")
     }
-    let channel = try await connect(to: endpoint, failing: nil) { channel in
-      channel.eventLoop.makeCompletedFuture {
-        try channel.pipeline.syncOperations.addHandlers(
-          ByteToMessageHandler(PurgeReplyDecoder()),
-          LineHandler<Int>(endpoint: endpoint, timeoutMilliseconds: timeout))
-      }
-    }
-    let line = PurgeLine(channel: channel, endpoint: endpoint)
+    let line = try await PurgeLine.open(
+      to: endpoint, on: group, decoder: PurgeReplyDecoder(),
+      connectTimeoutMilliseconds: configuration.connectTimeoutMilliseconds, replyTimeoutMilliseconds: timeout)
     // The first response gets the short timeout, since it waits for no page.
     let limit = configuration.replyTimeoutMilliseconds
     let deadline =
       timeout <= limit
       ? nil
-      : channel.eventLoop.scheduleTask(in: .milliseconds(Int64(limit))) {
-        channel.pipeline.fireErrorCaught(VarnishError.timedOut(endpoint, milliseconds: limit))
+      : line.channel.eventLoop.scheduleTask(in: .milliseconds(Int64(limit))) {
+        line.channel.pipeline.fireErrorCaught(VarnishError.timedOut(endpoint, milliseconds: limit))
       }
     defer { deadline?.cancel() }
     do throws(VarnishError) {
@@ -67,23 +55,6 @@ struct Connector: Sendable {
       throw error
     }
     return line
-  }
-
-  private func connect(
-    to endpoint: Endpoint, failing greeting: EventLoopPromise<[CommandReply]>?,
-    initializer: @escaping @Sendable (any Channel) -> EventLoopFuture<Void>
-  ) async throws(VarnishError) -> any Channel {
-    do {
-      return try await ClientBootstrap(group: group)
-        .connectTimeout(.milliseconds(Int64(configuration.connectTimeoutMilliseconds)))
-        .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-        .channelInitializer(initializer)
-        .connect(host: endpoint.host, port: endpoint.port).get()
-    } catch {
-      // A second failure, after the handler's own, is ignored.
-      greeting?.fail(error)
-      throw .unreachable(endpoint, reason: "\(error)")
-    }
   }
 
   private func authenticate(

@@ -1,5 +1,4 @@
 import NIOCore
-import NIOPosix
 
 /// Sends `PURGE` requests to a Varnish with a site's own VCL and interprets the answers.
 struct HTTPPurgeClient: Sendable {
@@ -76,20 +75,8 @@ struct HTTPPurgeClient: Sendable {
   }
 
   private func connect() async throws(VarnishError) -> PurgeLine {
-    do {
-      let channel = try await ClientBootstrap(group: group)
-        .connectTimeout(.seconds(1))
-        .channelInitializer { channel in
-          channel.eventLoop.makeCompletedFuture {
-            try channel.pipeline.syncOperations.addHandlers(
-              ByteToMessageHandler(PurgeReplyDecoder(checksSender: true)),
-              LineHandler<Int>(endpoint: endpoint, timeoutMilliseconds: 5_000))
-          }
-        }
-        .connect(host: endpoint.host, port: endpoint.port).get()
-      return PurgeLine(channel: channel, endpoint: endpoint)
-    } catch {
-      throw .unreachable(endpoint, reason: "\(error)")
-    }
+    try await PurgeLine.open(
+      to: endpoint, on: group, decoder: PurgeReplyDecoder(checksSender: true),
+      connectTimeoutMilliseconds: 1_000, replyTimeoutMilliseconds: 5_000)
   }
 }

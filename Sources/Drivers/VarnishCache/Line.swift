@@ -1,4 +1,5 @@
 import NIOCore
+import NIOPosix
 
 /// A request as the bytes that go on a connection.
 protocol LineRequest: Sendable {
@@ -9,6 +10,31 @@ protocol LineRequest: Sendable {
 struct Line<Request: LineRequest, Reply: Sendable>: Sendable {
   let channel: any Channel
   let endpoint: Endpoint
+
+  static func open(
+    to endpoint: Endpoint, on group: any EventLoopGroup, decoder: some ByteToMessageDecoder & Sendable,
+    connectTimeoutMilliseconds: Int, replyTimeoutMilliseconds timeout: Int,
+    greeting: EventLoopPromise<[Reply]>? = nil
+  ) async throws(VarnishError) -> Self {
+    do {
+      let channel = try await ClientBootstrap(group: group)
+        .connectTimeout(.milliseconds(Int64(connectTimeoutMilliseconds)))
+        .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+        .channelInitializer { channel in
+          channel.eventLoop.makeCompletedFuture {
+            try channel.pipeline.syncOperations.addHandlers(
+              ByteToMessageHandler(decoder),
+              LineHandler<Reply>(endpoint: endpoint, timeoutMilliseconds: timeout, greeting: greeting))
+          }
+        }
+        .connect(host: endpoint.host, port: endpoint.port).get()
+      return Self(channel: channel, endpoint: endpoint)
+    } catch {
+      // A second failure, after the handler's own, is ignored.
+      greeting?.fail(error)
+      throw .unreachable(endpoint, reason: "\(error)")
+    }
+  }
 
   var isActive: Bool { channel.isActive }
 

@@ -66,11 +66,7 @@ extension OperatorClient {
     async throws(ClientError)
     -> Document
   {
-    do throws(ClientError) {
-      return try await document(type, question)
-    } catch {
-      guard case .rejected(.notFound, _) = error else { throw error }
-      throw .rejected(.notFound, message: "the managers are too old for this command; upgrade them")
-    }
+    if let document = try await documentIfFound(type, question) { return document }
+    throw .rejected(.notFound, message: "the managers are too old for this command; upgrade them")
   }
 }

@@ -43,32 +43,17 @@ extension OperatorClient {
 
   /// All nodes; nil when the manager is too old to list them.
   public func nodes() async throws(ClientError) -> NodeList? {
-    do throws(ClientError) {
-      return try await view(NodeList.self, at: "/v1/nodes")
-    } catch {
-      if case .rejected(.notFound, _) = error { return nil }
-      throw error
-    }
+    try await documentIfFound(NodeList.self, Question("/v1/nodes", mayBeStale: true))
   }
 
   /// All volumes, without their copies; nil when the manager is too old to list them.
   public func volumes() async throws(ClientError) -> VolumeList? {
-    do throws(ClientError) {
-      return try await view(VolumeList.self, at: "/v1/volumes")
-    } catch {
-      if case .rejected(.notFound, _) = error { return nil }
-      throw error
-    }
+    try await documentIfFound(VolumeList.self, Question("/v1/volumes", mayBeStale: true))
   }
 
   /// The stack as it is deployed; nil when there is none of the name.
   public func stack(named name: String) async throws(ClientError) -> Stack? {
-    do throws(ClientError) {
-      return try await document(Stack.self, Question("/v1/stacks/" + Self.escaped(name)))
-    } catch {
-      if case .rejected(.notFound, _) = error { return nil }
-      throw error
-    }
+    try await documentIfFound(Stack.self, Question("/v1/stacks/" + Self.escaped(name)))
   }
 
   /// The placement forecast for a stack; nil if the manager is too old for it.
@@ -76,9 +61,8 @@ extension OperatorClient {
     var question = Question("/v1/plan", body: ByteBuffer(string: JSON.text(stack)))
     question.isReadOnly = true
     do throws(ClientError) {
-      return try await document(PlacementForecast.self, question)
+      return try await documentIfFound(PlacementForecast.self, question)
     } catch {
-      if case .rejected(.notFound, _) = error { return nil }
       if case .rejected(.tooLarge, let message) = error {
         return PlacementForecast(refusal: message, unplaceable: [], zoneLoss: [])
       }
@@ -134,9 +118,19 @@ extension OperatorClient {
   private func view<Document: Decodable>(_ type: Document.Type, at path: String) async throws(ClientError)
     -> Document
   {
-    var question = Question(path)
-    question.mayBeStale = true
-    return try await document(type, question)
+    try await document(type, Question(path, mayBeStale: true))
+  }
+
+  /// Nil if the manager answers `notFound`.
+  func documentIfFound<Document: Decodable>(
+    _ type: Document.Type, _ question: Question
+  ) async throws(ClientError) -> Document? {
+    do throws(ClientError) {
+      return try await document(type, question)
+    } catch {
+      if case .rejected(.notFound, _) = error { return nil }
+      throw error
+    }
   }
 
   func document<Document: Decodable>(

@@ -3,12 +3,8 @@ public import APIDocuments
 extension OperatorClient {
   /// The secrets and configs as of now. An older manager has none, and none are `available`.
   public func secrets() async throws(ClientError) -> SecretList {
-    do throws(ClientError) {
-      return try await document(SecretList.self, Question("/v1/secrets"))
-    } catch {
-      if case .rejected(.notFound, _) = error { return SecretList(available: false, secrets: []) }
-      throw error
-    }
+    try await documentIfFound(SecretList.self, Question("/v1/secrets"))
+      ?? SecretList(available: false, secrets: [])
   }
 
   /// The stacks, secrets and configs as of now.

@@ -42,7 +42,7 @@ extension OperatorClient {
     of service: ServiceName, at manager: Manager, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
     isMasked: Bool = false
   ) -> AsyncThrowingStream<LogLine, any Error> {
-    Self.producing { yield in
+    .producing(buffering: Self.waitingElements) { yield in
       var place = LogPosition()
       /// Connections in a row that brought nothing; nil before the first that brought something.
       var failures: Int?
@@ -81,7 +81,7 @@ extension OperatorClient {
     place: @escaping @Sendable (Document) -> UInt64,
     isIncomplete: @escaping @Sendable (Document) -> Bool = { _ in false }
   ) -> AsyncThrowingStream<Document, any Error> {
-    Self.producing { yield in
+    .producing(buffering: Self.waitingElements) { yield in
       var last = start
       while true {
         let body = try await self.openWithRetries(question(last))
@@ -150,27 +150,6 @@ extension OperatorClient {
 
   /// The number of elements that are buffered before backpressure applies.
   private static let waitingElements = 256
-
-  private static func producing<Element: Sendable>(
-    _ body: @escaping @Sendable (_ yield: (Element) async throws -> Void) async throws -> Void
-  ) -> AsyncThrowingStream<Element, any Error> {
-    AsyncThrowingStream(bufferingPolicy: .bufferingOldest(waitingElements)) { continuation in
-      let task = _Concurrency.Task {
-        do {
-          try await body { element in
-            // Retry while the buffer is full.
-            try await waitUntil(every: .milliseconds(5)) {
-              if case .dropped = continuation.yield(element) { false } else { true }
-            }
-          }
-          continuation.finish()
-        } catch {
-          continuation.finish(throwing: error)
-        }
-      }
-      continuation.onTermination = { _ in task.cancel() }
-    }
-  }
 }
 
 /// Cuts a stream of bytes into lines.

@@ -226,11 +226,12 @@ extension OperatorClient {
     var body: ByteBuffer?
     var isReadOnly = false
     /// The answer has the keys of `Freshness`, and may be stale.
-    var mayBeStale = false
+    var mayBeStale: Bool
 
-    init(_ path: String, body: ByteBuffer? = nil) {
+    init(_ path: String, body: ByteBuffer? = nil, mayBeStale: Bool = false) {
       self.path = path
       self.body = body
+      self.mayBeStale = mayBeStale
     }
 
     var changes: Bool { body != nil && !isReadOnly }

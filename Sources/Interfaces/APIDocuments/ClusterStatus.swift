@@ -1,7 +1,7 @@
 public import Cluster
 
 /// `GET /v1/status`: the cluster as the answering manager knows it. Property names are the JSON keys.
-public struct ClusterStatus: Hashable, Codable, Sendable {
+public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
   /// The cluster's identity.
   public var cluster: String
   /// The manager that answered.

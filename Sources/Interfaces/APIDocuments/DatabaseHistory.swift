@@ -1,5 +1,5 @@
 /// `GET /v1/databases/NAME/history`: the latest changes of a database's mode. Property names are the JSON keys.
-public struct DatabaseHistory: Hashable, Codable, Sendable {
+public struct DatabaseHistory: Hashable, Codable, Sendable, ViewDocument {
   /// Entries up to here are what this document shows.
   public var appliedIndex: UInt64
   /// The manager that answered.

@@ -33,39 +33,26 @@ package struct Freshness: Decodable, Sendable {
   }
 }
 
-extension ClusterStatus {
+/// A document with the keys of `Freshness`.
+package protocol ViewDocument {
+  var answeredBy: String { get }
+  var appliedIndex: UInt64 { get }
+  var isCurrent: Bool { get }
+  var unconfirmedMilliseconds: Int { get }
+  var unheard: [String]? { get }
+}
+
+extension ViewDocument {
+  package var unheard: [String]? { nil }
+
   package var freshness: Freshness {
     Freshness(
       answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
       unconfirmedMilliseconds: unconfirmedMilliseconds, unheard: unheard)
-  }
-}
-
-extension ServiceList {
-  package var freshness: Freshness {
-    Freshness(
-      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
-      unconfirmedMilliseconds: unconfirmedMilliseconds, unheard: unheard)
-  }
-}
-
-extension NodeList {
-  package var freshness: Freshness {
-    Freshness(
-      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
-      unconfirmedMilliseconds: unconfirmedMilliseconds)
   }
 }
 
 extension HistoryPage {
-  package var freshness: Freshness {
-    Freshness(
-      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
-      unconfirmedMilliseconds: unconfirmedMilliseconds)
-  }
-}
-
-extension DatabaseHistory {
   package var freshness: Freshness {
     Freshness(
       answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,

@@ -141,7 +141,7 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
 }
 
 /// `GET /v1/jobs/STACK/SERVICE/history`.
-public struct JobHistory: Hashable, Codable, Sendable {
+public struct JobHistory: Hashable, Codable, Sendable, ViewDocument {
   /// Entries up to here are what this document shows.
   public var appliedIndex: UInt64
   /// The manager that answered.
@@ -161,11 +161,5 @@ public struct JobHistory: Hashable, Codable, Sendable {
     self.isCurrent = isCurrent
     self.unconfirmedMilliseconds = unconfirmedMilliseconds
     self.runs = runs
-  }
-
-  package var freshness: Freshness {
-    Freshness(
-      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
-      unconfirmedMilliseconds: unconfirmedMilliseconds)
   }
 }

@@ -1,7 +1,7 @@
 package import Cluster
 
 /// `GET /v1/nodes`: every node with its labels. Property names are the JSON keys.
-public struct NodeList: Hashable, Codable, Sendable {
+public struct NodeList: Hashable, Codable, Sendable, ViewDocument {
   public var appliedIndex: UInt64
   public var answeredBy: String
   public var isCurrent: Bool

@@ -406,12 +406,4 @@ extension OperatorIntent: Codable {
     case .removeManager(let id): try container.encode(ManagerRemoval(id: id), forKey: .removeManager)
     }
   }
-
-  /// Sees keys that `Kind` does not know, so that a misspelled one is not passed over.
-  private struct AnyKey: CodingKey {
-    var stringValue: String
-    var intValue: Int? { nil }
-    init?(stringValue: String) { self.stringValue = stringValue }
-    init?(intValue: Int) { nil }
-  }
 }

@@ -81,7 +81,8 @@ extension Decoder {
   }
 }
 
-private struct AnyKey: CodingKey {
+/// Sees keys that a type does not know, so that a misspelled one is not passed over.
+struct AnyKey: CodingKey {
   var stringValue: String
   var intValue: Int? { nil }
   init?(stringValue: String) { self.stringValue = stringValue }

@@ -1,7 +1,7 @@
 public import Cluster
 
 /// `GET /v1/services`: every service with its tasks. Property names are the JSON keys.
-public struct ServiceList: Hashable, Codable, Sendable {
+public struct ServiceList: Hashable, Codable, Sendable, ViewDocument {
   /// Entries up to here are what this document shows.
   public var appliedIndex: UInt64
   /// The manager that answered.

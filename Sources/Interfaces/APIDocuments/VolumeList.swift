@@ -1,5 +1,5 @@
 /// `GET /v1/volumes`: every volume and host path that services write to, or once did. Property names are the JSON keys.
-public struct VolumeList: Hashable, Codable, Sendable {
+public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
   public struct Volume: Hashable, Codable, Sendable {
     /// `stack/volume`; the source for a host path, and for a volume that no stack writes to or declares.
     public var name: String
@@ -41,11 +41,5 @@ public struct VolumeList: Hashable, Codable, Sendable {
   ) {
     (self.appliedIndex, self.answeredBy, self.isCurrent) = (appliedIndex, answeredBy, isCurrent)
     (self.unconfirmedMilliseconds, self.volumes) = (unconfirmedMilliseconds, volumes)
-  }
-
-  package var freshness: Freshness {
-    Freshness(
-      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
-      unconfirmedMilliseconds: unconfirmedMilliseconds)
   }
 }

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import YAMLReader
 
 /// A YAML value with its position and key path. All readers of keys work on elements.
@@ -158,6 +159,15 @@ struct Field {
   /// The place of the key; its path is that of the value.
   let keyElement: Element
   let value: Element
+
+  /// Reports a key that is not a valid name.
+  func checkName() -> Bool {
+    if isValidName(key) { return true }
+    keyElement.error(
+      "`\(key)` is not a valid name",
+      remedy: "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit")
+    return false
+  }
 }
 
 extension Element {

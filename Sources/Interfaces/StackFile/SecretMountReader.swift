@@ -45,11 +45,7 @@ struct SecretMountReader {
 
   /// Relative targets start from /run/secrets, or from / for a config.
   private static func absolute(_ target: String, kind: SecretID.Kind) -> String {
-    var parts: [Substring] = kind == .secret && !target.hasPrefix("/") ? ["run", "secrets"] : []
-    for part in target.split(separator: "/") where part != "." {
-      if part == ".." { _ = parts.popLast() } else { parts.append(part) }
-    }
-    return "/" + parts.joined(separator: "/")
+    EngineRules.cleaned(kind == .secret && !target.hasPrefix("/") ? "/run/secrets/" + target : target)
   }
 
   /// As in YAML 1.1, which Docker reads: `0440` and `0o440` are octal, and `440` is decimal.

@@ -94,13 +94,7 @@ struct StackReader {
 
   private func read<Value>(_ element: Element?, _ readOne: (Field) -> Value?) -> [Placed<Value>] {
     (element?.fields() ?? []).compactMap { field in
-      guard !reading.isAbandoned else { return nil }
-      guard isValidName(field.key) else {
-        field.keyElement.error(
-          "`\(field.key)` is not a valid name",
-          remedy: "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit")
-        return nil
-      }
+      guard !reading.isAbandoned, field.checkName() else { return nil }
       return readOne(field).map { Placed(field: field, value: $0) }
     }
   }

@@ -28,13 +28,7 @@ enum VolumeBackupReader {
   {
     let (field, definition) = (declaration.field, declaration.record)
     let isDisposable = definition["x-disposable"]?.bool() ?? false
-    guard isDisposable || definition.keyElement("x-backup") != nil else { return nil }
-    guard isValidName(field.key) else {
-      field.keyElement.error(
-        "`\(field.key)` is not a valid name",
-        remedy: "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit")
-      return nil
-    }
+    guard isDisposable || definition.keyElement("x-backup") != nil, field.checkName() else { return nil }
     var volume = VolumeSpecification(name: field.key, source: declaration.source, backup: nil)
     guard let key = definition.keyElement("x-backup") else { return volume }
     if isDisposable {

@@ -82,26 +82,14 @@ public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
   ///
   /// - Throws: `AuthorityError.unreadable`, `.noIdentity`.
   public init(certificateDER: [UInt8]) throws(AuthorityError) {
-    let certificate: Certificate
-    do {
-      certificate = try Certificate(derEncoded: certificateDER)
-    } catch {
-      throw .unreadable(what: "certificate", reason: "\(error)")
-    }
-    try self.init(parsing: certificate)
+    try self.init(parsing: Authority.reading("certificate") { try Certificate(derEncoded: certificateDER) })
   }
 
   /// Reads the identity out of a certificate in PEM.
   ///
   /// - Throws: `AuthorityError.unreadable`, `.noIdentity`.
   public init(certificatePEM: String) throws(AuthorityError) {
-    let certificate: Certificate
-    do {
-      certificate = try Certificate(pemEncoded: certificatePEM)
-    } catch {
-      throw .unreadable(what: "certificate", reason: "\(error)")
-    }
-    try self.init(parsing: certificate)
+    try self.init(parsing: Authority.reading("certificate") { try Certificate(pemEncoded: certificatePEM) })
   }
 
   /// Reads the form that `uri` gives, and no other: equal identities have equal URIs.

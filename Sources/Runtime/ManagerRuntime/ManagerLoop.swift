@@ -187,18 +187,15 @@ final class ManagerLoop<Core: NodeCore> {
     handlers.logger.debug("action \(id) begins", metadata: ["action": "\(action.summary)"])
     _Concurrency.Task { [handlers, mailbox] in
       let result = await handlers.drivers.perform(action)
+      // Debug level only: the manager retries, and reports the failure when it changes.
+      func debug(_ message: Logger.Message, _ reason: FailureText) {
+        handlers.logger.debug(
+          message, metadata: ["action": "\(action.summary)", "reason": "\(reason.encoded)"])
+      }
       switch result {
-      case .failed(let reason), .refused(let reason):
-        // Debug level only: the manager retries, and reports the failure when it changes.
-        handlers.logger.debug(
-          "action failed", metadata: ["action": "\(action.summary)", "reason": "\(reason.encoded)"])
-      case .partial(let reason):
-        handlers.logger.debug(
-          "action done in part", metadata: ["action": "\(action.summary)", "reason": "\(reason.encoded)"])
-      case .replaced(let reason):
-        handlers.logger.debug(
-          "action done in another way",
-          metadata: ["action": "\(action.summary)", "reason": "\(reason.encoded)"])
+      case .failed(let reason), .refused(let reason): debug("action failed", reason)
+      case .partial(let reason): debug("action done in part", reason)
+      case .replaced(let reason): debug("action done in another way", reason)
       case .done:
         if !action.isFrequent {
           handlers.logger.info("action done", metadata: ["action": "\(action.summary)"])
