@@ -99,9 +99,10 @@ func module(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
   .target(name: name, dependencies: dependencies, swiftSettings: strict)
 }
 
-func program(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+func program(_ name: String, _ dependencies: [Target.Dependency], resources: [Resource]? = nil) -> Target {
   .executableTarget(
-    name: name, dependencies: dependencies, swiftSettings: strict, linkerSettings: selfContained)
+    name: name, dependencies: dependencies, resources: resources, swiftSettings: strict,
+    linkerSettings: selfContained)
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
@@ -219,7 +220,10 @@ add(
     [
       "StackFile", "ClusterAuthority", "StandardStreams", "Dashboard", "ImageFingerprint", "ProgramRunner",
       arguments,
-    ]),
+    ],
+    resources: ["common", "facts", "ports", "packages", "joining", "cleaning"].map {
+      .embedInCode("Machines/Scripts/\($0).sh")
+    }),
   program("tercet-sim", ["LabRunner", "StoreSimulation", "StandardStreams", arguments]))
 add(
   in: "Tests/Support",

@@ -31,7 +31,7 @@ struct Daemon: AsyncParsableCommand {
 
       Exit codes: 0 stopped by a signal, 1 failed, 64 usage, 78 the configuration is wrong.
       """,
-    version: Release.version, subcommands: [Recover.self, Invite.self])
+    version: Release.version, subcommands: [Recover.self, Invite.self, Clean.self])
 
   @Option(name: [.customLong("configuration"), .customShort("c")], help: "The configuration file.")
   var configurationFile = "/etc/tercet/tercetd.yaml"

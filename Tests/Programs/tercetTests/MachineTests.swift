@@ -17,6 +17,15 @@ struct MachineTests {
     return MachineSurvey(Facts(Array(text.utf8)), now: 1_000)
   }
 
+  @Test("each script's file has its function", arguments: MachineScript.allCases)
+  func functions(script: MachineScript) { #expect(script.text.contains("\n\(script.function)() {\n")) }
+
+  @Test("a script gets its arguments")
+  func scriptArguments() async throws {
+    let output = try await MachineShell.local.run(.resolve, "resolving", ["127.0.0.1"], asRoot: false)
+    #expect(Facts(output)["address"] == "127.0.0.1")
+  }
+
   @Test(
     "each error of ssh gives one line with its remedy",
     arguments: [
@@ -33,11 +42,14 @@ struct MachineTests {
     #expect(message.contains(remedy) && !message.contains("\n"))
   }
 
+  /// A wrapper that runs these commands in place of the script, with the script's arguments.
+  private static func standIn(_ commands: String) -> [String] { ["sh", "-c", "shift 3; " + commands] }
+
   @Test("arguments and input reach a script as they are")
   func quoting() async throws {
     let output = try await MachineShell.local.run(
-      #"echo "first=$1"; cat"#, "testing", ["it's $(not) run"], input: Array("second=2\n".utf8), asRoot: false
-    )
+      .version, "testing", ["it's $(not) run"], input: Array("second=2\n".utf8), asRoot: false,
+      under: Self.standIn(#"echo "first=$1"; cat"#))
     #expect(Facts(output)["first"] == "it's $(not) run" && Facts(output)["second"] == "2")
   }
 
@@ -47,7 +59,8 @@ struct MachineTests {
     signal(SIGPIPE, SIG_IGN)
     await #expect(throws: CommandFailure(.error, "this machine: copying failed: no")) {
       try await MachineShell.local.run(
-        "echo no >&2; exit 1", "copying", input: [UInt8](repeating: 0, count: 1 << 22), asRoot: false)
+        .version, "copying", input: [UInt8](repeating: 0, count: 1 << 22), asRoot: false,
+        under: Self.standIn("echo no >&2; exit 1"))
     }
   }
 

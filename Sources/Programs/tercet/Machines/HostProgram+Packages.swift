@@ -1,7 +1,7 @@
 import APIDocuments
 
 extension HostProgram {
-  /// An argument of `MachineScripts.install`.
+  /// An argument of `MachineScript.installMissing`.
   ///
   /// - Parameter packages: in place of the table's.
   func request(packages: [String]? = nil) -> String {

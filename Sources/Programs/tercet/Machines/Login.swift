@@ -100,7 +100,7 @@ struct Login: AsyncParsableCommand {
   {
     try home.prepare()
     let output = try await machine.change(
-      MachineScripts.inviteAsRoot, "making your token", [operatorName ?? Self.defaultName])
+      .inviteAsRoot, "making your token", [operatorName ?? Self.defaultName])
     guard let token = Facts(output)["token"].flatMap({ TokenText($0) }) else {
       throw CommandFailure(.error, "\(destination) has printed no token; try `tercetd invite NAME` there")
     }

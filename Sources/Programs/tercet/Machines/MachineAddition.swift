@@ -82,7 +82,7 @@ struct MachineAddition {
     if isRemoved { try await startOver() }
     if let warning = survey.systemWarning { StandardError.line("tercet: warning: \(warning)") }
     if !survey.isConfigured { try await setUp() }
-    try await machine.change(MachineScripts.start, "starting tercetd")
+    try await machine.change(.start, "starting tercetd")
     known.nodes[name] = .init(destination: options.destination, options: options.common.sshOption)
     if client == nil { try await becomeOperator() }
     known.founding = nil
@@ -181,9 +181,9 @@ struct MachineAddition {
     say("founding a new cluster, because \(home.path) knows none")
     known.founding = options.destination
     try known.save(in: home)
-    let command = ["init", "--cluster", options.clusterName, "--home", MachineScripts.founderHome, "--json"]
+    let command = ["init", "--cluster", options.clusterName, "--home", OperatorHome.founderPath, "--json"]
     let output = try await machine.change(
-      MachineScripts.setUp, "founding the cluster", [runsTasks ? "docker" : ""] + command + arguments)
+      .setUp, "founding the cluster", [runsTasks ? "docker" : ""] + command + arguments)
     // The output has tokens, and is not shown.
     if let firewall = Self.decode(Setup.self, output)?.firewall { say(firewall.advice) }
     say("move /etc/tercet/authority/ to a safe place: it opens exports and renews expired certificates")
@@ -200,10 +200,10 @@ struct MachineAddition {
 
   /// The key is made here, and the token comes over ssh.
   private func becomeOperator() async throws {
-    let arguments = [MachineScripts.founderHome, options.operatorName ?? Login.defaultName]
+    let arguments = [OperatorHome.founderPath, options.operatorName ?? Login.defaultName]
     // After a restart, the manager needs a moment to elect itself.
     let output = try await retry(every: .seconds(1), within: options.common.timeout.duration) {
-      try await machine.change(MachineScripts.invite, "making your token", arguments)
+      try await machine.change(.invite, "making your token", arguments)
     } while: { _ in
       true
     }
@@ -225,7 +225,7 @@ struct MachineAddition {
     .token
     let command = ["join", "-", "--timeout", options.common.timeout.description, "--json"]
     let output = try await machine.change(
-      MachineScripts.setUp, "joining", [runsTasks ? "docker" : ""] + command + arguments,
+      .setUp, "joining", [runsTasks ? "docker" : ""] + command + arguments,
       input: Array("\(token)\n".utf8))
     if let firewall = Self.decode(Setup.self, output)?.firewall { say(firewall.advice) }
   }

@@ -1,5 +1,4 @@
 import APIDocuments
-import Cluster
 import Foundation
 import Support
 import YAMLReader
@@ -31,7 +30,7 @@ struct MachineCleaning {
 
   func run() async throws {
     options.say("\(machine.name): stopping the node's programs, and deleting its keys")
-    let facts = Facts(try await machine.change(MachineScripts.readSetup, "reading /etc/tercet"))
+    let facts = Facts(try await machine.change(.readSetup, "reading /etc/tercet"))
     func bytes(_ name: String) -> [UInt8]? {
       facts[name].flatMap { Data(base64Encoded: $0) }.map { Array($0) }
     }
@@ -50,8 +49,7 @@ struct MachineCleaning {
       data, file.postgres?.dataDirectory ?? file.postgres?.dataFolder, file.haproxy?.configuration,
       file.docker.map { $0.socket ?? "/var/run/docker.sock" }, file.certificates?.key, file.postgres?.key,
     ]
-    let mark = "0x" + String(ClusterNetwork.proxyPort, radix: 16)
-    try await machine.change(MachineScripts.clean, "cleaning", [file.cluster, mark] + paths.map { $0 ?? "" })
+    try await machine.change(.clean, "cleaning", [file.cluster] + paths.map { $0 ?? "" })
   }
 
   /// A founder may still have the only copy of the key that opens exports.

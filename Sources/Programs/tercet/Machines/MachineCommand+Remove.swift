@@ -132,7 +132,7 @@ extension MachineCommand {
     private func client(avoiding name: String, in status: ClusterStatus, _ home: OperatorHome) throws
       -> OperatorClient
     {
-      if URL(filePath: home.path).resolvingSymlinksInPath().path == MachineScripts.founderHome,
+      if URL(filePath: home.path).resolvingSymlinksInPath().path == OperatorHome.founderPath,
         (try? NodeFiles(directory: NodeOptions.usualDirectory))?.name == name
       {
         throw CommandFailure(

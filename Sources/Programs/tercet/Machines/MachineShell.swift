@@ -16,13 +16,6 @@ struct MachineShell: Sendable {
 
   static let local = MachineShell(ssh: nil, name: "this machine")
 
-  private static let prelude = """
-    set -eu
-    umask 022
-    export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin:/snap/bin
-
-    """
-
   /// Logs in, and checks that the user is root or may become it.
   ///
   /// - Parameter options: `KEY=VALUE`, as for `ssh -o`.
@@ -30,7 +23,7 @@ struct MachineShell: Sendable {
   static func connect(to destination: String, options: [String]) async throws -> MachineShell {
     var shell = MachineShell(
       ssh: try await SSHConnection(to: destination, options: options), name: destination)
-    let facts = Facts(try await shell.run(MachineScripts.identify, "logging in", asRoot: false))
+    let facts = Facts(try await shell.run(.identify, "logging in", asRoot: false))
     guard let user = facts["user"] else {
       throw CommandFailure(
         .error, "\(destination) runs no commands for this user; name another, as in admin@HOST")
@@ -50,7 +43,7 @@ struct MachineShell: Sendable {
   /// asked for: they are then those of a router that forwards single ports.
   func resolvedAddresses() async throws -> [String] {
     guard let host = ssh?["hostname"], ssh?["port"] == port else { return [] }
-    let output = try await Self.local.run(MachineScripts.resolve, "resolving \(host)", [host], asRoot: false)
+    let output = try await Self.local.run(.resolve, "resolving \(host)", [host], asRoot: false)
     return Set(Facts(output).all("address")).sorted()
   }
 
@@ -60,7 +53,8 @@ struct MachineShell: Sendable {
   /// - Parameter input: secrets go here, because arguments are in the process list.
   /// - Returns: the standard output.
   @discardableResult
-  func change(_ script: String, _ step: String, _ arguments: [String] = [], input: [UInt8] = []) async throws
+  func change(_ script: MachineScript, _ step: String, _ arguments: [String] = [], input: [UInt8] = [])
+    async throws
     -> [UInt8]
   {
     let lock = ["flock", "--close", "/run/tercet-machine.lock"]
@@ -71,14 +65,11 @@ struct MachineShell: Sendable {
   /// - Returns: the standard output.
   /// - Throws: `CommandFailure`.
   func run(
-    _ script: String, _ step: String, _ arguments: [String] = [], input: [UInt8] = [], asRoot: Bool,
+    _ script: MachineScript, _ step: String, _ arguments: [String] = [], input: [UInt8] = [], asRoot: Bool,
     under wrapper: [String] = []
   ) async throws -> [UInt8] {
-    let words =
-      (asRoot && needsSudo ? ["sudo", "-n", "-H"] : []) + wrapper + [
-        "sh", "-c", Self.prelude + script, "tercet",
-      ]
-    let command = words + arguments
+    let sudo = asRoot && needsSudo ? ["sudo", "-n", "-H"] : []
+    let command = sudo + wrapper + ["sh", "-c", script.text, "tercet"] + arguments
     let remote = command.map { "'" + $0.replacing("'", with: "'\\''") + "'" }.joined(separator: " ")
     let result =
       if let ssh { try await ssh.run(remote, input: input) } else {

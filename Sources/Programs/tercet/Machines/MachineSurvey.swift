@@ -18,7 +18,7 @@ struct MachineSurvey {
 
   /// - Parameter manager: the address of one, if there is a cluster.
   static func take(on shell: MachineShell, toward manager: String?) async throws -> MachineSurvey {
-    let output = try await shell.change(MachineScripts.survey, "checking the machine", [manager ?? ""])
+    let output = try await shell.change(.survey, "checking the machine", [manager ?? ""])
     return MachineSurvey(Facts(output), now: Int(Date().timeIntervalSince1970))
   }
 
@@ -91,7 +91,7 @@ struct MachineSurvey {
     guard let holder = facts["apt"] else { return }
     say("waiting for \(holder), which has locked apt")
     let seconds = String(limit.duration.components.seconds)
-    let output = try await shell.run(MachineScripts.awaitApt, "waiting for apt", [seconds], asRoot: true)
+    let output = try await shell.run(.awaitApt, "waiting for apt", [seconds], asRoot: true)
     guard let remaining = Facts(output)["apt"] else { return }
     throw CommandFailure(
       .error,

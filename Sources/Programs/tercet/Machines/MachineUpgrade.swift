@@ -94,7 +94,7 @@ struct MachineUpgrade {
 
   /// A node that cannot reach a mirror is upgraded all the same: it has worked without these programs.
   private func installPrograms(on target: Target, _ report: inout Report) async throws {
-    let output = try await target.shell.change(MachineScripts.sections, "reading tercetd.yaml")
+    let output = try await target.shell.change(.sections, "reading tercetd.yaml")
     let sections = Facts(output).all("section")
     let programs = HostProgram.all(
       isManager: target.survey.facts["role"] != "worker", runsTasks: sections.contains("docker"),
@@ -103,7 +103,7 @@ struct MachineUpgrade {
     options.cluster.say("\(target.name): installing the programs that it lacks")
     do {
       let output = try await target.shell.change(
-        MachineScripts.install, "installing programs", requests + ["--"])
+        .installMissing, "installing programs", requests + ["--"])
       let packages = Facts(output).all("installed")
       if !packages.isEmpty { report.installed[target.name] = packages }
     } catch let failure as CommandFailure {
@@ -146,7 +146,7 @@ struct MachineUpgrade {
         + (isCurrent
           ? "has \(version)" : "upgrading from \(target.survey.version ?? "no package") to \(version)"))
     let packages = isCurrent ? [] : try await source.deliver(version, to: target.shell, target.survey)
-    try await target.shell.change(MachineScripts.upgrade, "upgrading", packages)
+    try await target.shell.change(.upgrade, "upgrading", packages)
     try await options.cluster.wait(
       "\(target.name) is back", within: options.common.timeout, for: isCurrent ? .zero : Self.settle
     ) {

@@ -14,7 +14,7 @@ enum PackageSource {
 
   /// Nil if the machine has no package `tercetd`.
   static func installed(on shell: MachineShell) async -> PackageSource? {
-    let output = try? await shell.run(MachineScripts.version, "reading the version", asRoot: false)
+    let output = try? await shell.run(.version, "reading the version", asRoot: false)
     let facts = Facts(output ?? [])
     return facts["version"].map {
       .installed(on: shell, version: $0, architecture: facts["architecture"] ?? "?")
@@ -63,7 +63,7 @@ enum PackageSource {
     case .repository(let url, let key):
       let format = key.map { $0.starts(with: "-----BEGIN".utf8) ? "asc" : "gpg" } ?? ""
       let output = try await machine.change(
-        MachineScripts.addRepository, "reading \(url)", [url, format], input: key ?? [])
+        .addRepository, "reading \(url)", [url, format], input: key ?? [])
       let versions = Facts(output).all("version")
       guard !versions.isEmpty else {
         throw CommandFailure(
@@ -80,9 +80,9 @@ enum PackageSource {
   {
     for name in Self.names {
       if let bytes = try await file(of: name, version, for: survey.facts["architecture"] ?? "?") {
-        try await machine.change(MachineScripts.receive, "copying the package \(name)", [name], input: bytes)
+        try await machine.change(.receive, "copying the package \(name)", [name], input: bytes)
       } else {
-        try await machine.change(MachineScripts.download, "fetching the package \(name)", [name, version])
+        try await machine.change(.download, "fetching the package \(name)", [name, version])
       }
     }
     return Self.names.map { "/var/cache/tercet/\($0).deb" }
@@ -100,7 +100,7 @@ enum PackageSource {
       }
       return Array(data)
     case .installed(let shell, _, _):
-      let output = try await shell.run(MachineScripts.repack, "packing \(name)", [name], asRoot: false)
+      let output = try await shell.run(.repack, "packing \(name)", [name], asRoot: false)
       // A login script may have printed something before the archive.
       return Array(output[(output.prefix(1 << 16).firstRange(of: "!<arch>\n".utf8)?.lowerBound ?? 0)...])
     }

@@ -36,11 +36,11 @@ struct PortCheck {
     let own = Self.nodePorts + ["\(DaemonConfigurationText.zoneEndpointPort)/tcp"]
     let ports = Set(own + peers.flatMap(\.inbound)).sorted()
     let taken = Facts(
-      try await machine.change(MachineScripts.listen, "opening ports", [addresses.bound] + ports)
+      try await machine.change(.listen, "opening ports", [addresses.bound] + ports)
     )
     .all("taken")
     guard taken.isEmpty else {
-      try await machine.change(MachineScripts.stopListening, "closing ports")
+      try await machine.change(.stopListening, "closing ports")
       throw CommandFailure(
         .error,
         "\(machine.name): another program uses port \(taken.joined(separator: ", ")); `ss -tulpn` names it. Nothing was changed"
@@ -56,7 +56,7 @@ struct PortCheck {
       closures.append(Closure(text: text, ports: [Self.operators]))
     }
     closures += try await closuresBetweenNodes()
-    try await machine.change(MachineScripts.stopListening, "closing ports")
+    try await machine.change(.stopListening, "closing ports")
     guard closures.isEmpty else { throw CommandFailure(.error, refusal(closures)) }
     return needsSSH
   }
@@ -65,7 +65,7 @@ struct PortCheck {
     -> [String]
   {
     guard let shell else { return [] }
-    return Facts(try await shell.run(MachineScripts.probe, "trying ports", [address] + ports, asRoot: false))
+    return Facts(try await shell.run(.probe, "trying ports", [address] + ports, asRoot: false))
       .all("closed")
   }
 

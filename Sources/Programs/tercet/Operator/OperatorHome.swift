@@ -7,6 +7,9 @@ import YAMLReader
 struct OperatorHome {
   let path: String
 
+  /// The directory of the admin that `machine add` makes on the first machine.
+  static let founderPath = "/etc/tercet/operator"
+
   /// The given directory, else `TERCET_HOME`, else `~/.tercet`.
   static func find(_ told: String?, environment: [String: String]) -> OperatorHome {
     let home = environment["HOME"] ?? "/root"

@@ -1,0 +1,150 @@
+#!/bin/sh
+# Copies, fetches and installs Debian packages.
+
+# apt writes to a file, so that it does not end with the connection.
+export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+log=/var/log/tercet-machine.log
+logged() {
+  "$@" >"$log" 2>&1 </dev/null && return
+  { grep -E '^(E|W|dpkg):' "$log" || cat "$log"; } | tail -n 8 >&2
+  echo "The whole output is in $log." >&2
+  return 1
+}
+# apt completes a package whose dependencies are still missing.
+finish_interrupted() { logged dpkg --force-confold --configure --pending 2>/dev/null || true; }
+install_packages() {
+  logged apt-get install --yes --fix-broken --no-remove --no-install-recommends -o DPkg::Lock::Timeout=120 \
+    -o Dpkg::Options::=--force-confold "$@"
+}
+
+# Runs one of apt's programs with Tercet's repository as its only source.
+work=/var/cache/tercet/apt
+from_repository() {
+  "$@" -o "Dir::Etc::SourceList=$work/tercet.sources" -o Dir::Etc::SourceParts=- \
+    -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work"
+}
+
+# Prints an installed package as a file. The argument is its name.
+repack() {
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  mkdir -p "$work/root/DEBIAN"
+  dpkg-query --listfiles "$1" | while IFS= read -r path; do
+    # /lib is a link on a system with merged /usr. Minimal systems leave documents out.
+    if [ "$path" != /lib ] && { [ -L "$path" ] || [ -f "$path" ]; }; then
+      mkdir -p "$work/root${path%/*}"
+      cp --no-dereference --preserve=mode,timestamps "$path" "$work/root$path"
+    fi
+  done
+  dpkg-query --status "$1" | sed -e '/^Status:/d' -e '/^Config-Version:/d' -e '/^Conffiles:/d' -e '\,^ /etc/,d' \
+    >"$work/root/DEBIAN/control"
+  for part in conffiles md5sums postinst prerm postrm; do
+    [ ! -e "/var/lib/dpkg/info/$1.$part" ] || cp --preserve=mode "/var/lib/dpkg/info/$1.$part" "$work/root/DEBIAN/$part"
+  done
+  dpkg-deb --root-owner-group -Zgzip -z1 --build "$work/root" "$work/package.deb" >&2
+  cat "$work/package.deb"
+}
+
+# Stores the standard input. The argument is the package's name.
+receive() {
+  mkdir -p /var/cache/tercet
+  cat >"/var/cache/tercet/$1.deb"
+}
+
+# Reads a repository, and prints its versions. The arguments are its URL and the extension of its key's file, which
+# is empty without one. The key is the standard input.
+add_repository() {
+  rm -rf "$work"
+  mkdir -p "$work/lists/partial"
+  trust='Trusted: yes'
+  if [ -n "$2" ]; then
+    cat >"$work/key"
+    # A wrong key must not replace a valid one.
+    key=/etc/apt/keyrings/tercet-$(sha256sum <"$work/key" | cut -c 1-8).$2
+    install -D -m 644 "$work/key" "$key"
+    trust="Signed-By: $key"
+  fi
+  if [ "${1%%:*}" = https ] && [ -z "$(version_of ca-certificates)" ]; then
+    logged apt-get update
+    install_packages ca-certificates
+  fi
+  printf 'Types: deb\nURIs: %s\nSuites: ./\n%s\n' "$1" "$trust" >"$work/tercet.sources"
+  logged from_repository apt-get update --error-on=any
+  # A broken source would fail every later update, and an unsigned one could supply any package from then on.
+  [ -z "$2" ] || cp "$work/tercet.sources" /etc/apt/sources.list.d/
+  from_repository apt-cache madison tercetd | sed -n 's/^[^|]*| *\([^ ]*\) *|.*/version=\1/p'
+}
+
+# Stores a package of the repository that `add_repository` has read. The arguments are its name and version.
+download() {
+  cd "$work" || exit
+  rm -f ./*.deb
+  logged from_repository apt-get download "$1=$2"
+  mv "$1"_*.deb "/var/cache/tercet/$1.deb"
+}
+
+# The arguments are programs as `COMMAND=PACKAGE…`, `--`, and Tercet's own packages for apt. A program's missing
+# packages are installed, and printed, unless its command is found.
+install_missing() {
+  PATH=$PATH:/usr/local/sbin
+  missing=
+  if grep -qs Y /sys/module/apparmor/parameters/enabled; then
+    case " $* " in *' =docker.io '*) set -- =apparmor "$@" ;; esac
+  fi
+  has() {
+    if [ "$1" = wireguard-go ] && { [ -d /sys/module/wireguard ] || modprobe wireguard 2>/dev/null; }; then return 0; fi
+    # An interrupted installation has unpacked the command.
+    # shellcheck disable=SC2086 # A list of packages.
+    case $(dpkg-query -W -f '${db:Status-Status} ' $2 2>/dev/null) in *unpacked* | *half-*) return 1 ;; esac
+    [ -n "$1" ] && command -v "$1" >/dev/null
+  }
+  while [ "$1" != -- ]; do
+    has "${1%%=*}" "${1#*=}" || for package in ${1#*=}; do
+      [ -n "$(version_of "$package")" ] || missing="$missing $package"
+    done
+    shift
+  done
+  shift
+  [ -n "$missing$*" ] || exit 0
+  finish_interrupted
+  # Another source may be broken. If a package cannot be had, its installation says so.
+  logged apt-get update 2>/dev/null || true
+  case "$missing " in *' docker.io '*)
+    # Debian 13 has the client in a package of its own.
+    if apt-cache madison docker-cli 2>/dev/null | grep -q .; then missing="$missing docker-cli"; fi ;;
+  esac
+  case "$missing " in *' unbound '*) systemctl mask --quiet unbound.service unbound-resolvconf.service ;; esac
+  case $missing in *' postgresql'*)
+    # Debian's own cluster would take port 5432.
+    mkdir -p /etc/postgresql-common/createcluster.d
+    echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/tercet.conf ;;
+  esac
+  for package in $missing; do
+    case $package in postgresql-[0-9]*)
+      apt-cache madison "$package" | grep -q . || {
+        echo "the cluster runs $package, which apt lacks here; add https://wiki.postgresql.org/wiki/Apt" >&2
+        exit 1
+      } ;;
+    esac
+  done
+  # shellcheck disable=SC2086 # A list of packages.
+  install_packages --allow-downgrades $missing "$@"
+  for package in $missing; do echo "installed=$package"; done
+  rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
+}
+
+# The arguments are Tercet's packages for apt. It ends when the installed daemon runs.
+upgrade() {
+  finish_interrupted
+  [ $# = 0 ] || install_packages "$@"
+  rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
+  # shellcheck disable=SC3013 # dash has -ef.
+  is_current() { [ "/proc/$(systemctl show --value --property MainPID tercetd)/exe" -ef /usr/bin/tercetd ]; }
+  is_current || systemctl restart tercetd || true
+  is_current || {
+    echo 'tercetd does not start:' >&2
+    # The unit's own log ends with a line for each server that has outlived the daemon.
+    journalctl --no-pager --lines 8 --output cat --identifier tercetd >&2
+    exit 1
+  }
+}

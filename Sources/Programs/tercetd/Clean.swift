@@ -1,0 +1,42 @@
+import ArgumentParser
+import Cluster
+import DockerEngine
+import Logging
+import NIOPosix
+import NodeNetwork
+
+/// A step of `tercet machine remove`, which has ended the node's processes. It reads no configuration, because an
+/// interrupted cleaning may have deleted the keys. Clients of other releases run it, so its options must stay.
+struct Clean: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Removes a stopped node's containers, addresses, interfaces and packet rules.",
+    shouldDisplay: false)
+
+  @Option(help: "The cluster that the node has left.")
+  var cluster: String
+
+  @Option(help: "Docker's socket, if the node has run containers.")
+  var docker: String?
+
+  @concurrent
+  func run() async throws {
+    let logger = Logger(label: "tercetd")
+    let noIngress = IngressPlan(for: "", in: State(cluster: cluster), mayTake: false)
+    try check(await IngressDriver(guardProgram: nil, secret: [0], logger: logger).perform(noIngress))
+    if let docker {
+      let engine = DockerEngine(socket: docker, cluster: cluster, node: "", logger: logger)
+      let result = await _Concurrency.Task { try await engine.clean() }.result
+      try await engine.shutdown()
+      try result.get()
+    }
+    // The packet filter isolates the containers, so it goes last.
+    try check(await NodeNetwork(group: MultiThreadedEventLoopGroup.singleton, keyFile: "").clean())
+  }
+
+  private func check(_ result: ActionResult) throws {
+    switch result {
+    case .done, .replaced: break
+    case .partial(let reason), .refused(let reason), .failed(let reason): throw DaemonFailure("\(reason)")
+    }
+  }
+}
