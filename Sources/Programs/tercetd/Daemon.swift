@@ -202,35 +202,23 @@ struct Daemon: AsyncParsableCommand {
     do {
       try await ServiceGroup(configuration: whole).run()
     } catch let error as IOError where [EADDRINUSE, EADDRNOTAVAIL, EACCES].contains(error.errnoCode) {
-      throw ListenFailure(configuration, reason: String(cString: strerror(error.errnoCode)))
+      let (operators, zoneEndpoint) = (configuration.operators, configuration.zoneEndpoint)
+      let reason = String(cString: strerror(error.errnoCode))
+      throw DaemonFailure(
+        "cannot listen for operators at \(operators.host):\(operators.port) or for the zone endpoint at "
+          + "\(zoneEndpoint.host):\(zoneEndpoint.port): \(reason); find the process that uses the port (ss -ltnp), "
+          + "or change `listen` in the configuration")
     }
-  }
-}
-
-private struct ListenFailure: Error, CustomStringConvertible {
-  let description: String
-
-  init(_ configuration: DaemonConfiguration, reason: String) {
-    let (operators, zoneEndpoint) = (configuration.operators, configuration.zoneEndpoint)
-    description =
-      "cannot listen for operators at \(operators.host):\(operators.port) or for the zone endpoint at "
-      + "\(zoneEndpoint.host):\(zoneEndpoint.port): \(reason); find the process that uses the port (ss -ltnp), "
-      + "or change `listen` in the configuration"
   }
 }
 
 /// Creates a directory but not its parent: a missing parent may mean that a disk is not mounted.
 private func makeDirectory(_ path: String, permissions: mode_t) throws {
   guard mkdir(path, permissions) != 0, errno != EEXIST else { return }
-  throw DirectoryFailure(path: path, reason: String(cString: strerror(errno)))
-}
-
-private struct DirectoryFailure: Error, CustomStringConvertible {
-  let path: String
-  let reason: String
-  var description: String {
+  let reason = String(cString: strerror(errno))
+  throw DaemonFailure(
     "the directory \(path) cannot be created: \(reason); create it for tercetd's user, or name another in the configuration"
-  }
+  )
 }
 
 extension Monitor: Service {}

@@ -20,13 +20,9 @@ struct Invite: ParsableCommand {
   @Argument(help: "The admin's name, as the history will show it.")
   var name: String
 
-  private struct Refusal: Error, CustomStringConvertible {
-    let description: String
-  }
-
   func run() throws {
     let node = try DaemonConfiguration.read(file: daemon.configurationFile)
-    guard !node.isWorker else { throw Refusal(description: "a worker cannot admit operators; use a manager") }
+    guard !node.isWorker else { throw DaemonFailure("a worker cannot admit operators; use a manager") }
     try PeerIdentity.operator(cluster: node.cluster, name: name).checkName()
     let own = NodeEndpoint(name: node.name, zone: node.zone, address: node.address, port: node.operators.port)
     let token = TokenText(
@@ -36,7 +32,7 @@ struct Invite: ParsableCommand {
     do {
       try Invitation(secret: token.secret, in: node.dataDirectory).write(admin: name)
     } catch {
-      throw Refusal(description: "cannot write to \(node.dataDirectory): \(error); run this as root")
+      throw DaemonFailure("cannot write to \(node.dataDirectory): \(error); run this as root")
     }
     Daemon.output.line(token.text)
   }

@@ -59,7 +59,7 @@ struct Recover: AsyncParsableCommand {
     let file = daemon.configurationFile
     let configuration = try DaemonConfiguration.read(file: file)
     guard !configuration.isWorker else {
-      throw RecoveryRefusal(description: "a worker has no log; run this on a manager")
+      throw DaemonFailure("a worker has no log; run this on a manager")
     }
     let log = try StoppedLog(
       directory: configuration.dataDirectory,
@@ -72,7 +72,7 @@ struct Recover: AsyncParsableCommand {
       by: "operator/\(operatorName ?? "")", because: reason ?? "",
       wallClockMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000))
     guard !excluded.members.isEmpty else {
-      throw RecoveryRefusal(description: "\(configuration.name) is the only manager: start it")
+      throw DaemonFailure("\(configuration.name) is the only manager: start it")
     }
     try await excluded.checkUnreachable()
     let voters = log.restored.membership.voters
@@ -86,8 +86,7 @@ struct Recover: AsyncParsableCommand {
       return
     }
     guard acceptLostEntries == configuration.cluster else {
-      throw RecoveryRefusal(
-        description: "this is a manager of \(configuration.cluster), not of \(acceptLostEntries)")
+      throw DaemonFailure("this is a manager of \(configuration.cluster), not of \(acceptLostEntries)")
     }
     try log.extend(to: recovered)
     Daemon.output.line(Self.nextSteps(excluded, configuration))
@@ -174,14 +173,10 @@ extension ManagerMember {
       return true
     }
     guard answers else { return }
-    throw RecoveryRefusal(
-      description:
-        "\(name) answers at \(address) port \(port), so it is not lost: with it there may be "
+    throw DaemonFailure(
+      "\(name) answers at \(address) port \(port), so it is not lost: with it there may be "
         + "a majority. To exclude it anyway, stop it first")
   }
 }
 
 /// The reason why the recovery was refused.
-private struct RecoveryRefusal: Error, CustomStringConvertible {
-  let description: String
-}

@@ -9,11 +9,11 @@ extension ManagerRuntime {
   /// Gives a Docker client's container on this node an address.
   func attachOneOff(_ change: OneOffChange) async throws -> (id: TaskID, interface: TaskInterface) {
     let applied = try await submit(.oneOff(change), request: .random(), origin: "docker/\(node)")
-    if case .refused(let reason) = applied.outcome { throw NotAttached(description: reason) }
+    if case .refused(let reason) = applied.outcome { throw DaemonFailure(reason) }
     let state = await view().state
     guard let id = state.oneOff(placedAt: applied.index)?.id, let interface = state.network?.interface(of: id)
     else {
-      throw NotAttached()
+      throw notAttached
     }
     try await drivers.network?.waitUntilAttached(id)
     return (id, interface)
@@ -24,11 +24,10 @@ extension NodeNetwork {
   /// Waits until a one-off container would find its names and neighbours.
   func waitUntilAttached(_ task: TaskID) async throws {
     guard try await waitUntil(every: .milliseconds(20), within: .seconds(10), { isAttached(task) }) else {
-      throw NotAttached()
+      throw notAttached
     }
   }
 }
 
-private struct NotAttached: Error, CustomStringConvertible {
-  var description = "this node has not set up the cluster network for the container; see `tercet status`"
-}
+private let notAttached = DaemonFailure(
+  "this node has not set up the cluster network for the container; see `tercet status`")

@@ -18,10 +18,6 @@ enum Restart: Hashable {
     var isDue: Bool
   }
 
-  struct Failure: Error, CustomStringConvertible {
-    let description: String
-  }
-
   /// The steps in their order, each with the programs that it renews. A program without a unit gets none.
   static func steps(for processes: [Candidate]) -> [(step: Restart, programs: [HostProcess.Program])] {
     var steps: [(step: Restart, programs: [HostProcess.Program])] = []
@@ -69,6 +65,6 @@ enum Restart: Hashable {
     let ending = try await systemctl.run(errorLimit: 1 << 16)
     guard ending.code != 0 else { return }
     let reason = ending.errorLines.joined(separator: " ")
-    throw Failure(description: "`systemctl \(arguments[0]) \(arguments[2])` failed: \(reason)")
+    throw DaemonFailure("`systemctl \(arguments[0]) \(arguments[2])` failed: \(reason)")
   }
 }
