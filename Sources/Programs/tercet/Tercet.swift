@@ -61,11 +61,10 @@ struct Tercet: AsyncParsableCommand {
       } else {
         try command.run()
       }
-    } catch let failure as CommandFailure {
+    } catch {
+      guard let failure = CommandFailure(expected: error) else { end(with: error) }
       if let message = failure.message { StandardError.line("tercet: \(message)") }
       Foundation.exit(failure.code.rawValue)
-    } catch {
-      end(with: error)
     }
   }
 

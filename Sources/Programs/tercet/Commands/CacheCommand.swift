@@ -28,8 +28,7 @@ struct CacheCommand: ParsableCommand {
       let status = try await client.status()
       AgeWarning.show(status.freshness)
       let caches = status.caches
-      Terminal.standardOutput.line(
-        cluster.json ? JSON.text(caches) : Self.table(caches, unheard: status.unheard).text)
+      cluster.show(caches, or: Self.table(caches, unheard: status.unheard).text)
       guard !cluster.json else { return }
       for problem in Self.problems(status) { Terminal.standardOutput.line("! \(problem)") }
     }

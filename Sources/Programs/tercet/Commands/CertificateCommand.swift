@@ -43,19 +43,15 @@ struct CertificateCommand: AsyncParsableCommand {
   func run() async throws {
     let (issuer, addresses) = try await authorityAndAddresses()
     let files = PostgresCertificateFiles(directory: output)
-    do throws(AuthorityError) {
-      try files.write(try issuer.issuePostgres(node: node, addresses: addresses))
-    } catch {
-      throw CommandFailure(.error, error.description)
-    }
+    try files.write(try issuer.issuePostgres(node: node, addresses: addresses))
     let report = Report(node: node, addresses: addresses, certificate: files.certificate, key: files.key)
-    Terminal.standardOutput.line(cluster.json ? JSON.text(report) : report.instructions)
+    cluster.show(report, or: report.instructions)
   }
 
   /// With `--address`, neither an operator's directory nor a running cluster is needed.
   private func authorityAndAddresses() async throws -> (Authority, [String]) {
     guard addresses.isEmpty else { return (try Authority.read(from: authority, of: nil), addresses) }
-    let known = try OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).read()
+    let known = try OperatorHome.find(cluster.home).read()
     let issuer = try Authority.read(from: authority, of: known.cluster)
     if let manager = known.managers.first(where: { $0.name == node }) { return (issuer, [manager.address]) }
     let address = try await addressInCluster()

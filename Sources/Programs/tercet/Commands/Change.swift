@@ -65,14 +65,14 @@ struct Change {
   /// Ends a command that found nothing to change in the state at `index`.
   func skip(at index: UInt64, _ sentence: String) {
     let report = ChangeReport(index: index, outcome: .unchanged, result: "done")
-    Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
+    cluster.show(report, or: sentence)
   }
 
   /// Ends a command that has made several changes, up to the entry at `index`.
   func finish(at index: UInt64, warnings: [String] = []) {
     let report = ChangeReport(
       index: index, outcome: .accepted, result: "done", warnings: warnings.isEmpty ? nil : warnings)
-    Terminal.standardOutput.line(cluster.json ? JSON.text(report) : "done")
+    cluster.show(report, or: "done")
   }
 
   /// The same, once they have reached the goal.

@@ -33,8 +33,7 @@ extension ClusterStateCommand {
       if let change { try await apply(change, client) }
       let settings = try await client.settings()
       let remark = settings.isInForce ? "" : " (\(settings.toleranceInForce) is still in force)"
-      Terminal.standardOutput.line(
-        cluster.json ? JSON.text(settings) : "tolerance=\(settings.tolerance)\(remark)")
+      cluster.show(settings, or: "tolerance=\(settings.tolerance)\(remark)")
     }
 
     private func apply(_ change: OperatorIntent, _ client: OperatorClient) async throws {

@@ -34,23 +34,17 @@ struct ClusterStateCommand: AsyncParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let home = try OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).read()
+      let home = try OperatorHome.find(cluster.home).read()
       let export = try await client.export(sealed: true)
       let sealed = try ExportFile(export, by: home)
       guard file != "-" else {
         for omission in export.omissions ?? [] { StandardError.line("tercet: not recoverable: \(omission)") }
         return Terminal.standardOutput.line(JSON.text(sealed))
       }
-      do {
-        try SecretFile.write(JSON.text(sealed) + "\n", to: file, overwriting: true)
-      } catch {
-        throw CommandFailure(.error, error.description)
-      }
+      try SecretFile.write(JSON.text(sealed) + "\n", to: file, overwriting: true)
       let summary = ExportSummary(export)
-      Terminal.standardOutput.line(
-        cluster.json
-          ? JSON.text(summary)
-          : "exported \(summary.text) to \(file)" + summary.historyLines + summary.omissionLines)
+      cluster.show(
+        summary, or: "exported \(summary.text) to \(file)" + summary.historyLines + summary.omissionLines)
     }
   }
 
@@ -75,7 +69,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
       let sealed = try ExportFile.read(file)
       var whole = try sealed.open(with: try Authority.read(from: authority, of: nil))
       whole.nameHistories(ofCluster: sealed.cluster)
-      let home = try OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).read()
+      let home = try OperatorHome.find(cluster.home).read()
       var operators: [AccessList.Operator] = []
       if sealed.isFromOperator, home.cluster == sealed.cluster {
         operators = try await client.access().operators
@@ -113,7 +107,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
       let summary = ExportSummary(importer.export)
       let text = dryRun ? "the file holds \(summary.text)" : "imported \(summary.text); see `tercet status`"
       let details = summary.historyLines + (dryRun ? summary.omissionLines : "")
-      Terminal.standardOutput.line(cluster.json ? JSON.text(summary) : text + details)
+      cluster.show(summary, or: text + details)
     }
   }
 
@@ -143,8 +137,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
       let suspended = try await recovery.suspendedBackups()
       var summary = ExportSummary(importer.export)
       if !warnings.isEmpty { summary.warnings = warnings }
-      Terminal.standardOutput.line(
-        cluster.json ? JSON.text(summary) : "recovered \(summary.text)" + summary.omissionLines)
+      cluster.show(summary, or: "recovered \(summary.text)" + summary.omissionLines)
       for name in suspended {
         StandardError.line(
           "tercet: unless this is a rehearsal, resume the backups: `tercet backup create \(name)`")
@@ -170,7 +163,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
       let text =
         reply.outcome == .unchanged
         ? "stack \(stack) was not stopped" : "stack \(stack) starts; see `tercet ps`"
-      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : text)
+      cluster.show(reply, or: text)
     }
   }
 }

@@ -71,8 +71,7 @@ struct Activate: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let reply = try await client.submit(.activate(node: node))
-    Terminal.standardOutput.line(
-      cluster.json ? JSON.text(reply) : "\(node) takes tasks again; services are rebalanced after a while")
+    cluster.show(reply, or: "\(node) takes tasks again; services are rebalanced after a while")
   }
 }
 
@@ -95,9 +94,7 @@ struct Forget: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let reply = try await client.submit(.forget(node: node))
-    Terminal.standardOutput.line(
-      cluster.json
-        ? JSON.text(reply)
-        : reply.outcome == .unchanged ? "no node is called \(node)" : "\(node) is forgotten")
+    cluster.show(
+      reply, or: reply.outcome == .unchanged ? "no node is called \(node)" : "\(node) is forgotten")
   }
 }

@@ -45,7 +45,7 @@ struct LogCommand: ClusterCommand {
   }
 
   private func show(_ record: HistoryPage.Record) {
-    Terminal.standardOutput.line(cluster.json ? JSON.text(record) : Self.text(record))
+    cluster.show(record, or: Self.text(record))
   }
 
   static func text(_ record: HistoryPage.Record) -> String {

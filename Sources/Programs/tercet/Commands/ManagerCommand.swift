@@ -125,11 +125,10 @@ struct ManagerCommand: AsyncParsableCommand {
       let status = try await cluster.currentStatus(client)
       let manager = try status.manager(named: name, id: id)
       let reply = try await client.submit(.removeManager(id: manager.id ?? 0))
-      Terminal.standardOutput.line(
-        cluster.json
-          ? JSON.text(reply)
-          : "\(name) is being removed; when `tercet manager ls` does not show it any more, stop its tercetd "
-            + "and run `tercet node forget \(name)`")
+      cluster.show(
+        reply,
+        or: "\(name) is being removed; when `tercet manager ls` does not show it any more, stop its tercetd "
+          + "and run `tercet node forget \(name)`")
     }
   }
 }

@@ -27,7 +27,7 @@ extension NetworkCommand {
     func run(with client: OperatorClient) async throws {
       Interrupt.announce("the nodes continue; see `tercet network ls`")
       let network = try await Self.change(to: !off, client, timeout: timeout)
-      Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
+      cluster.show(network, or: network.text)
     }
 
     /// Returns when all nodes have switched.

@@ -28,7 +28,7 @@ struct NetworkCommand: AsyncParsableCommand {
       guard let network = status.network else {
         throw CommandFailure(.error, "the cluster network is not enabled; run `tercet network enable`")
       }
-      Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
+      cluster.show(network, or: network.text)
     }
   }
 
@@ -72,7 +72,7 @@ struct NetworkCommand: AsyncParsableCommand {
       Interrupt.announce("the nodes continue setting the network up; see `tercet network ls`")
       let network = try await Self.waitUntilActive(
         client, limit: waiting.timeout, detach: waiting.detach, isSilent: cluster.json)
-      Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
+      cluster.show(network, or: network.text)
     }
 
     static func waitUntilActive(_ client: OperatorClient, limit: TimeLimit, detach: Bool, isSilent: Bool)
@@ -151,7 +151,7 @@ struct NetworkCommand: AsyncParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       let reply = try await client.submit(.disableNetwork)
-      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : "the cluster network is disabled")
+      cluster.show(reply, or: "the cluster network is disabled")
     }
   }
 }

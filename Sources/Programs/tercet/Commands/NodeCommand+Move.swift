@@ -52,7 +52,7 @@ extension NodeCommand {
       try await node.isWorker ? announce(new, clients) : checkCluster(new, node, clients)
       let former = node.formerAddresses(movingTo: new)
       try NodeFiles.replace(former, with: new, inFile: node.path)
-      let home = OperatorHome.find(nil, environment: ProcessInfo.processInfo.environment)
+      let home = OperatorHome.find(nil)
       if (try? home.read())?.cluster == node.cluster {
         try NodeFiles.replace(former, with: new, inFile: home.path + "/operator.yaml")
       }

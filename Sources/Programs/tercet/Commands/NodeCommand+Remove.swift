@@ -48,7 +48,7 @@ extension NodeCommand {
             "\(node) is revoked, but not forgotten: \(error); run `tercet node forget \(node)` later")
         }
       }
-      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : "\(node) is removed; stop its tercetd")
+      cluster.show(reply, or: "\(node) is removed; stop its tercetd")
     }
 
     /// Nil while the node is not lost yet, or still has tasks. Refusals would fill the log.

@@ -27,7 +27,7 @@ struct Ps: ClusterCommand {
     let ended = await EndedTasks(ofStack: stack, at: all ? client.nodes : [], client)
     if all { list.ended = EndedTask.latest(ended.tasks) }
     let now = Int64(Date().timeIntervalSince1970 * 1_000)
-    Terminal.standardOutput.line(cluster.json ? JSON.text(list) : Self.table(list, now: now).text)
+    cluster.show(list, or: Self.table(list, now: now).text)
     for (node, reason) in ended.failures.sorted(by: { $0.key < $1.key }) {
       StandardError.line("tercet: the ended tasks of \(node) are missing: \(reason)")
     }

@@ -29,7 +29,6 @@ struct Remove: ClusterCommand {
         "Remove stack \(stack) with \(services.count) services and \(count) running tasks?")
     }
     let reply = try await client.submit(.remove(stack: stack))
-    Terminal.standardOutput.line(
-      cluster.json ? JSON.text(reply) : "removed; the nodes stop its remaining containers")
+    cluster.show(reply, or: "removed; the nodes stop its remaining containers")
   }
 }

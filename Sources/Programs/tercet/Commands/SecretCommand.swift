@@ -59,7 +59,7 @@ struct ListSecrets<Namespace: SecretNamespace>: ClusterCommand {
         users.isEmpty ? "-" : users.joined(separator: ", "),
       ])
     }
-    Terminal.standardOutput.line(cluster.json ? JSON.text(entries) : table.text)
+    cluster.show(entries, or: table.text)
   }
 }
 
@@ -138,7 +138,7 @@ struct RemoveSecrets<Namespace: SecretNamespace>: ClusterCommand {
     _ = try await client.secrets().required()
     for id in names.map({ SecretID(Namespace.kind, $0) }) {
       let reply = try await client.submit(.removeSecret(id))
-      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : "removed \(id)")
+      cluster.show(reply, or: "removed \(id)")
     }
   }
 }

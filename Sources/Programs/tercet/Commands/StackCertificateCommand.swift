@@ -30,7 +30,7 @@ struct StackCertificateCommand: ParsableCommand {
       let status = try await client.status()
       let report = CertificateReport(certificates: try status.supportedCertificates())
       AgeWarning.show(status.freshness)
-      Terminal.standardOutput.line(cluster.json ? JSON.text(report) : report.text)
+      cluster.show(report, or: report.text)
     }
   }
 

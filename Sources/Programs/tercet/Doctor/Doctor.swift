@@ -33,7 +33,7 @@ struct Doctor: ClusterCommand {
     checkup.publishedPorts = await PublishedPortProbe.run(
       client, stacks: status?.stacks ?? [], answering: checkup.nodes.map(\.node))
     let findings = checkup.findings
-    Terminal.standardOutput.line(cluster.json ? JSON.text(["findings": findings]) : Self.text(findings))
+    cluster.show(["findings": findings], or: Self.text(findings))
     if findings.contains(where: { $0.level == .error }) { throw CommandFailure(.error, nil) }
   }
 

@@ -26,11 +26,7 @@ struct ExportFile: Codable {
     }
     // Managers seal it only from `FeatureLevel.sealsExports`.
     tercetExport = 1
-    do {
-      sealed = try SealedMessage(Data(JSON.text(export).utf8), from: credentials)
-    } catch {
-      throw CommandFailure(.error, error.description)
-    }
+    sealed = try SealedMessage(Data(JSON.text(export).utf8), from: credentials)
   }
 
   static func read(_ path: String) throws -> ExportFile {

@@ -37,7 +37,7 @@ struct Init: AsyncParsableCommand {
 
   @concurrent
   func run() async throws {
-    let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
+    let home = OperatorHome.find(home)
     var report = try await write(home)
     report.started = try await node.start()
     if report.started {
@@ -66,10 +66,8 @@ struct Init: AsyncParsableCommand {
 
   private func write(_ home: OperatorHome) async throws -> SetupReport {
     let identity = "\(cluster)-\(randomSecret().prefix(8))"
-    let (authority, admin) = try CommandFailure.wrapping {
-      let authority = try Authority.create(cluster: identity)
-      return (authority, try authority.issueOperator(name: operatorName))
-    }
+    let authority = try Authority.create(cluster: identity)
+    let admin = try authority.issueOperator(name: operatorName)
     let own = try node.prepare(toward: nil)
     let authorityPath = node.directory + "/authority"
     try NewFiles.prepare(authorityPath, for: ["authority.pem", "authority.key"], remedy: "move it away")
@@ -92,15 +90,13 @@ struct Init: AsyncParsableCommand {
       )
     }
     var files = NewFiles()
-    try CommandFailure.wrapping {
-      let postgres = try authority.issuePostgres(node: own.name, addresses: [own.address])
-      let manager = try authority.issueManager(
-        name: own.name, id: 1, addresses: [own.address], validity: .years(1))
-      files.add(manager.authorityPEM, at: authorityPath + "/authority.pem")
-      files.add(authority.keyPEM, at: authorityPath + "/authority.key")
-      files.add(manager, as: "manager", in: node.directory)
-      files.addPostgres(certificate: postgres.certificatePEM, key: postgres.keyPEM, in: node.directory)
-    }
+    let postgres = try authority.issuePostgres(node: own.name, addresses: [own.address])
+    let manager = try authority.issueManager(
+      name: own.name, id: 1, addresses: [own.address], validity: .years(1))
+    files.add(manager.authorityPEM, at: authorityPath + "/authority.pem")
+    files.add(authority.keyPEM, at: authorityPath + "/authority.key")
+    files.add(manager, as: "manager", in: node.directory)
+    files.addPostgres(certificate: postgres.certificatePEM, key: postgres.keyPEM, in: node.directory)
     files.add(admin, as: "operator", in: home.path)
     files.add(
       OperatorConfigurationText(cluster: identity, operatorName: operatorName, managers: [.init(own)]).text,
@@ -141,13 +137,5 @@ struct Init: AsyncParsableCommand {
       )
     }
     return tokens
-  }
-}
-
-extension CommandFailure {
-  static func wrapping<Value>(_ body: () throws -> Value) throws -> Value {
-    do { return try body() } catch let error as AuthorityError {
-      throw CommandFailure(.error, error.description)
-    }
   }
 }

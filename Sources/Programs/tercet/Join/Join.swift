@@ -45,17 +45,13 @@ struct Join: AsyncParsableCommand {
     guard token.kind != .operator || !node.varnish else {
       throw ValidationError("--varnish is for a node, and this is an operator's token")
     }
-    do {
-      let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
-      let report =
-        token.kind == .operator
-        ? try await Self.joinOperator(token, home, through: SSHGateways.known(in: home), within: timeout)
-        : try await joinNode(token)
-      let advice = report.started || token.kind == .operator ? "" : "\n\nStart it with `\(node.startAdvice)`."
-      Terminal.standardOutput.line(json ? JSON.text(report) : report.text + advice)
-    } catch let error as ClientError {
-      throw CommandFailure(error)
-    }
+    let home = OperatorHome.find(home)
+    let report =
+      token.kind == .operator
+      ? try await Self.joinOperator(token, home, through: SSHGateways.known(in: home), within: timeout)
+      : try await joinNode(token)
+    let advice = report.started || token.kind == .operator ? "" : "\n\nStart it with `\(node.startAdvice)`."
+    Terminal.standardOutput.line(json ? JSON.text(report) : report.text + advice)
     Foundation.exit(0)
   }
 

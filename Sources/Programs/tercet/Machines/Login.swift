@@ -46,7 +46,7 @@ struct Login: AsyncParsableCommand {
 
   @concurrent
   func run() async throws {
-    let home = OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment)
+    let home = OperatorHome.find(cluster.home)
     var known = try KnownMachines.read(in: home)
     let machine = try await MachineShell.connect(to: destination, options: sshOption)
     let survey = try await MachineSurvey.take(on: machine, toward: nil)
@@ -56,20 +56,16 @@ struct Login: AsyncParsableCommand {
     }
     known.nodes[node] = .init(destination: destination, options: sshOption)
     var report = ["cluster": identity, "node": node, "directory": home.path]
-    do {
-      if home.hasOperator {
-        try await check(home, of: identity, through: SSHGateways(known.nodes, in: home))
-      } else {
-        report["name"] = try await join(on: machine, home, through: SSHGateways(known.nodes, in: home))
-      }
-    } catch let error as ClientError {
-      throw CommandFailure(error)
+    if home.hasOperator {
+      try await check(home, of: identity, through: SSHGateways(known.nodes, in: home))
+    } else {
+      report["name"] = try await join(on: machine, home, through: SSHGateways(known.nodes, in: home))
     }
     try known.save(in: home)
     let text =
       report["name"].map { "\(home.path) has your certificate as the admin \($0) of cluster \(identity)." }
       ?? "\(home.path) has an operator already, who now reaches \(node) as \(destination)."
-    Terminal.standardOutput.line(cluster.json ? JSON.text(report) : text)
+    cluster.show(report, or: text)
     if known.nodes.count == 1, (try? home.read().managers.count) != 1 {
       cluster.say("If port 7443 is closed to you, log in at a second manager too, for when \(node) is down.")
     }

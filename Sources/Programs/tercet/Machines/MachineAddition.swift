@@ -49,7 +49,7 @@ struct MachineAddition {
   /// Connects to the cluster, if there is one, and to the machine.
   init(_ options: MachineCommand.Add) async throws {
     self.options = options
-    home = OperatorHome.find(options.cluster.home, environment: ProcessInfo.processInfo.environment)
+    home = OperatorHome.find(options.cluster.home)
     known = try KnownMachines.read(in: home)
     let hasCluster = home.hasOperator
     guard hasCluster || !options.worker else {

@@ -44,7 +44,7 @@ extension MachineCommand {
     func validate() throws { try MachineCommand.check(destination: target) }
 
     func run(with first: OperatorClient) async throws {
-      let home = OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment)
+      let home = OperatorHome.find(cluster.home)
       var known = try KnownMachines.read(in: home)
       _ = try await first.access()
       let (found, machine) = try await find(known, in: try await first.status(isCurrent: true))
@@ -82,10 +82,9 @@ extension MachineCommand {
           "\($0.shell.name) is out of the cluster, and clean. Its database files and volumes are kept."
         }
         ?? "\(name) is out of the cluster. If its machine returns, clean it with `tercet machine remove \(again)`."
-      Terminal.standardOutput.line(
-        cluster.json
-          ? JSON.text(Report(name: name, cleaned: machine != nil, warning: warning))
-          : text + (warning.map { "\n" + $0 } ?? ""))
+      cluster.show(
+        Report(name: name, cleaned: machine != nil, warning: warning),
+        or: text + (warning.map { "\n" + $0 } ?? ""))
     }
 
     /// The machine is nil if the node is lost, and ssh does not lead to it.

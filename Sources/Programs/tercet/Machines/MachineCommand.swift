@@ -112,13 +112,9 @@ struct MachineCommand: ParsableCommand {
 
     @concurrent
     func run() async throws {
-      do {
-        var addition = try await MachineAddition(self)
-        let report = try await addition.finish()
-        Terminal.standardOutput.line(cluster.json ? JSON.text(report) : report.text)
-      } catch let error as ClientError {
-        throw CommandFailure(error)
-      }
+      var addition = try await MachineAddition(self)
+      let report = try await addition.finish()
+      cluster.show(report, or: report.text)
       Foundation.exit(0)
     }
   }
@@ -147,7 +143,7 @@ struct MachineCommand: ParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       let report = try await MachineUpgrade(options: self, client: client).finish()
-      Terminal.standardOutput.line(cluster.json ? JSON.text(report) : report.text)
+      cluster.show(report, or: report.text)
     }
   }
 }

@@ -76,7 +76,7 @@ struct MachineUpgrade {
 
   /// Every node is checked before the first is changed.
   private func connect(_ status: ClusterStatus) async throws -> [Target] {
-    let home = OperatorHome.find(options.cluster.home, environment: ProcessInfo.processInfo.environment)
+    let home = OperatorHome.find(options.cluster.home)
     let known = try KnownMachines.read(in: home)
     let witnesses = try await client.nodes()?.nodes.filter { !$0.runsContainers }.map(\.name) ?? []
     var targets: [Target] = []

@@ -63,7 +63,7 @@ struct Maintain: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let file =
-      OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).path
+      OperatorHome.find(cluster.home).path
       + "/maintain.json"
     var record = try await record(at: file, client)
     (record.reboots, record.allowsDowntime) = (
@@ -75,9 +75,7 @@ struct Maintain: ClusterCommand {
     do {
       try await run.finish()
     } catch {
-      let failure =
-        error as? CommandFailure ?? (error as? ClientError).map(CommandFailure.init)
-        ?? CommandFailure(.error, "\(error)")
+      let failure = CommandFailure(expected: error) ?? CommandFailure(.error, "\(error)")
       if cluster.json {
         Terminal.standardOutput.line(JSON.text(["done": run.record.done, "remaining": run.record.remaining]))
       }
@@ -88,7 +86,7 @@ struct Maintain: ClusterCommand {
     }
     let done = run.record.done
     let text = done.isEmpty ? "done; no restart is due" : "done: \(done.joined(separator: ", "))"
-    Terminal.standardOutput.line(cluster.json ? JSON.text(["done": done, "remaining": []]) : text)
+    cluster.show(["done": done, "remaining": []], or: text)
   }
 
   private func record(at file: String, _ client: OperatorClient) async throws -> MaintenanceRecord {

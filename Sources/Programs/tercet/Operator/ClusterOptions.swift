@@ -17,9 +17,14 @@ struct ClusterOptions: ParsableArguments {
   @Flag(help: "Print JSON.")
   var json = false
 
+  /// Prints a command's result: the document with `--json`, otherwise the text.
+  func show(_ document: some Encodable, or text: @autoclosure () -> String) {
+    Terminal.standardOutput.line(json ? JSON.text(document) : text())
+  }
+
   /// - Throws: `CommandFailure`.
   func client() throws -> OperatorClient {
-    let configuration = try OperatorHome.find(home, environment: ProcessInfo.processInfo.environment).read()
+    let configuration = try OperatorHome.find(home).read()
     if let manager, !configuration.managers.contains(where: { $0.name == manager }) {
       let names = configuration.managers.map(\.name).joined(separator: ", ")
       throw CommandFailure(.error, "there is no manager \(manager); there are \(names)")
@@ -57,17 +62,23 @@ extension ClusterCommand {
   @concurrent
   func run() async throws {
     let client = try cluster.client()
-    do {
-      try await run(with: client)
-    } catch let error as ClientError {
-      throw CommandFailure(error)
-    }
+    try await run(with: client)
     // Exit at once: closing each connection cleanly would only take time.
     Foundation.exit(0)
   }
 }
 
 extension CommandFailure {
+  /// Nil unless the error is one that commands may leave uncaught.
+  init?(expected error: any Error) {
+    switch error {
+    case let failure as CommandFailure: self = failure
+    case let error as ClientError: self.init(error)
+    case let error as AuthorityError: self.init(.error, error.description)
+    default: return nil
+    }
+  }
+
   init(_ error: ClientError) {
     if case .noQuorum = error {
       self.init(.noQuorum, error.description)

@@ -11,7 +11,9 @@ struct OperatorHome {
   static let founderPath = "/etc/tercet/operator"
 
   /// The given directory, else `TERCET_HOME`, else `~/.tercet`.
-  static func find(_ told: String?, environment: [String: String]) -> OperatorHome {
+  static func find(_ told: String?, environment: [String: String] = ProcessInfo.processInfo.environment)
+    -> OperatorHome
+  {
     let home = environment["HOME"] ?? "/root"
     return OperatorHome(path: told ?? environment["TERCET_HOME"] ?? "\(home)/.tercet")
   }

@@ -89,24 +89,18 @@ struct AuthorityCommand: ParsableCommand {
           .error, "\(file) cannot be read; name a certificate such as /etc/tercet/manager.pem")
       }
       let renewed = try await renew(old, by: issuer)
-      let expiry = try CommandFailure.wrapping {
-        try SecretFile.write(renewed, to: file, overwriting: true)
-        return try CertificateDetails(pem: renewed).expiry
-      }
-      let until = expiry.ISO8601Format()
-      Terminal.standardOutput.line(
-        cluster.json ? JSON.text(["file": file, "validUntil": until]) : "\(file) is valid until \(until)")
+      try SecretFile.write(renewed, to: file, overwriting: true)
+      let until = try CertificateDetails(pem: renewed).expiry.ISO8601Format()
+      cluster.show(["file": file, "validUntil": until], or: "\(file) is valid until \(until)")
     }
 
     private func renew(_ old: String, by issuer: Authority?) async throws -> String {
       if let issuer {
         let validity: Validity = PostgresIdentity(certificatePEM: old) == nil ? .years(1) : .postgres
-        return try CommandFailure.wrapping { try issuer.renew(old, validity: validity, address: address) }
+        return try issuer.renew(old, validity: validity, address: address)
       }
       // Only the certificate is sent, whatever else the file holds.
-      let (certificate, client) = (
-        try CommandFailure.wrapping { try CertificateDetails(pem: old).pem }, try cluster.client()
-      )
+      let (certificate, client) = (try CertificateDetails(pem: old).pem, try cluster.client())
       do throws(ClientError) {
         return try await client.renew(certificate: certificate, address: address).certificate
       } catch {

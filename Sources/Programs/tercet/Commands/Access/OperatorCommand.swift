@@ -55,30 +55,24 @@ struct OperatorCommand: ParsableCommand {
     @concurrent
     func run() async throws {
       let grant = try role.map(rights.grant)
-      do {
-        if let authority, let output { return try await write(grant, from: authority, to: output) }
-        let request = TokenRequest(.operator, seconds: lifetime.seconds, name: name, grant: grant)
-        lifetime.show(
-          try await cluster.client().createToken(request), command: "tercet join TOKEN", json: cluster.json)
-      } catch let error as ClientError {
-        throw CommandFailure(error)
-      }
+      if let authority, let output { return try await write(grant, from: authority, to: output) }
+      let request = TokenRequest(.operator, seconds: lifetime.seconds, name: name, grant: grant)
+      lifetime.show(
+        try await cluster.client().createToken(request), command: "tercet join TOKEN", json: cluster.json)
     }
 
     private func write(_ grant: Grant?, from directory: String, to output: String) async throws {
-      let known = try OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).read()
+      let known = try OperatorHome.find(cluster.home).read()
       guard !FileManager.default.fileExists(atPath: output) else {
         throw CommandFailure(
           .error, "\(output) exists and is not overwritten; name another directory with --output")
       }
       let authority = try Authority.read(from: directory, of: known.cluster)
-      let credentials = try CommandFailure.wrapping {
-        try authority.issueOperator(name: name, needsRecord: grant != nil)
-      }
+      let credentials = try authority.issueOperator(name: name, needsRecord: grant != nil)
       let configuration = OperatorConfigurationText(
         cluster: known.cluster, operatorName: name, managers: known.managers)
       if let grant {
-        let key = try CommandFailure.wrapping { try CertificateDetails(pem: credentials.certificatePEM).key }
+        let key = try CertificateDetails(pem: credentials.certificatePEM).key
         _ = try await cluster.client().submit(.grantOperator(.init(name: name, grant: grant, key: key)))
       }
       do {
@@ -89,10 +83,9 @@ struct OperatorCommand: ParsableCommand {
       } catch {
         throw CommandFailure(.error, "\(output) cannot be made: \(error.localizedDescription)")
       }
-      Terminal.standardOutput.line(
-        cluster.json
-          ? JSON.text(["name": name, "directory": output])
-          : "\(output)/ is \(name)'s: copy it to ~/.tercet/ on \(name)'s machine, and delete it here")
+      cluster.show(
+        ["name": name, "directory": output],
+        or: "\(output)/ is \(name)'s: copy it to ~/.tercet/ on \(name)'s machine, and delete it here")
     }
   }
 

@@ -93,7 +93,7 @@ struct JobCommand: ParsableCommand {
       let reply = try await client.submit(.stopJob(name))
       let sentence =
         reply.outcome == .unchanged ? "\(name) has no active run" : "\(name) is being stopped"
-      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : sentence)
+      cluster.show(reply, or: sentence)
     }
   }
 

@@ -71,7 +71,7 @@ extension VolumeCommand {
         }
       }
       let result = chosen.isEmpty ? "nothing to delete" : "deleted \(report.deleted.count) of \(chosen.count)"
-      Terminal.standardOutput.line(cluster.json ? JSON.text(report) : result)
+      cluster.show(report, or: result)
       try EngineNodes.check(failures, "some nodes were not pruned")
     }
 

@@ -39,7 +39,7 @@ struct VolumeCommand: ParsableCommand {
       let list = try await client.survey(
         volumes: volumes, measuringFor: Int(timeout.duration.components.seconds))
       let now = Int64(Date().timeIntervalSince1970 * 1_000)
-      Terminal.standardOutput.line(cluster.json ? JSON.text(list) : list.text(now: now))
+      cluster.show(list, or: list.text(now: now))
       AgeWarning.show(list.freshness)
       for line in list.warnings { StandardError.line("tercet: \(line)") }
     }

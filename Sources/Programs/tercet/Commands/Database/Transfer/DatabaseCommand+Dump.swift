@@ -77,10 +77,9 @@ extension DatabaseCommand {
       try await dump(postgres, ["--file", partial], to: nil)
       guard rename(partial, file) == 0 else { throw Self.failure("rename", partial) }
       let bytes = try FileManager.default.attributesOfItem(atPath: file)[.size] as? UInt64 ?? 0
-      Terminal.standardOutput.line(
-        cluster.json
-          ? JSON.text(Document(database: database, file: file, bytes: bytes))
-          : "dumped \(database) to \(file) (\(DatabaseStatus.size(bytes)))")
+      cluster.show(
+        Document(database: database, file: file, bytes: bytes),
+        or: "dumped \(database) to \(file) (\(DatabaseStatus.size(bytes)))")
     }
 
     private func dump(_ postgres: PostgresClient, _ arguments: [String], to output: FileDescriptor?)

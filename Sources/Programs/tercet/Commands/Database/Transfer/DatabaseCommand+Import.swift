@@ -104,13 +104,11 @@ extension DatabaseCommand {
       progress.show("analyzing")
       _ = try await postgres.value("SET client_min_messages = error; ANALYZE")
       let (tables, objects, _) = try await Self.count(postgres)
-      Terminal.standardOutput.line(
-        cluster.json
-          ? JSON.text(
-            Document(
-              database: database, tables: tables, largeObjects: objects,
-              warnings: warnings.isEmpty ? nil : warnings))
-          : "imported into \(database): tables: \(tables), large objects: \(objects)")
+      cluster.show(
+        Document(
+          database: database, tables: tables, largeObjects: objects,
+          warnings: warnings.isEmpty ? nil : warnings),
+        or: "imported into \(database): tables: \(tables), large objects: \(objects)")
     }
 
     /// Prints and returns the ways in which the database will differ from the source.
