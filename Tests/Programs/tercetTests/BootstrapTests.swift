@@ -72,8 +72,10 @@ struct BootstrapTests {
     let managers = try Self.managers.filter { $0 != "--manager" }.map {
       try #require(ManagerArgument(argument: $0))
     }
+    let members = zip(managers, UInt64(1)...).map { $0.member(id: $1) }
     let text = DaemonConfigurationText(
-      cluster: "shop-1", manager: managers[1], managers: managers, dataDirectory: "/srv/tercet"
+      cluster: "shop-1", node: members[1], membership: .foundingManager, managers: members,
+      dataDirectory: "/srv/tercet"
     ).text
     let root = try #require(try YAML.parse(text))
     let values = ["cluster", "node", "zone", "id", "address", "dataFolder"].compactMap { root[$0]?.text }
@@ -82,9 +84,9 @@ struct BootstrapTests {
     let endpoints = ["operators", "peers", "door"].compactMap { listen[$0]?.text }
     #expect(
       listen.entries?.count == 3 && endpoints == ["[fd00::2]:7443", "[fd00::2]:7444", "[fd00::2]:7480"])
-    let members = try #require(root["managers"]?.items)
-    #expect(members.map { $0["id"]?.text } == ["1", "2", "3"])
-    #expect(members.map { $0["operators"]?.text } == ["7443", "7443", "7443"])
+    let entries = try #require(root["managers"]?.items)
+    #expect(entries.map { $0["id"]?.text } == ["1", "2", "3"])
+    #expect(entries.map { $0["operators"]?.text } == ["7443", "7443", "7443"])
     let allowed = try #require(root["door"]?["allow"]?.items).map(\.text)
     #expect(allowed == ["127.0.0.0/8", "::1/128", "10.0.0.1/32", "fd00::2/128", "10.0.0.3/32"])
   }

@@ -1,6 +1,7 @@
 import APIDocuments
 import ArgumentParser
 import Cluster
+import ClusterAuthority
 import Foundation
 
 struct Bootstrap: AsyncParsableCommand {
@@ -37,6 +38,9 @@ struct Bootstrap: AsyncParsableCommand {
   @Flag(help: "Print a JSON document.")
   var json = false
 
+  private static let authorityName = "authority"
+  private static let operatorsName = "operator"
+
   func validate() throws {
     guard Set(managers.map(\.name)).count == managers.count else {
       throw ValidationError("two managers have the same name")
@@ -44,7 +48,7 @@ struct Bootstrap: AsyncParsableCommand {
     guard Set(managers.map(\.address)).count == managers.count else {
       throw ValidationError("two managers have the same address")
     }
-    let taken = [ClusterDirectory.authorityName, ClusterDirectory.operatorsName]
+    let taken = [Self.authorityName, Self.operatorsName]
     if let manager = managers.first(where: { taken.contains($0.name) }) {
       throw ValidationError("a manager cannot be named \(manager.name): that directory name is reserved")
     }
@@ -55,35 +59,46 @@ struct Bootstrap: AsyncParsableCommand {
 
   @concurrent
   func run() async throws {
-    let identity = "\(cluster)-\(Self.randomDigits())"
+    let identity = "\(cluster)-\(randomSecret().prefix(8))"
     let path = output.count > 1 && output.hasSuffix("/") ? String(output.dropLast()) : output
-    let directory = ClusterDirectory(
-      path: path, cluster: identity, managers: managers, operatorName: operatorName,
-      dataDirectory: dataDirectory)
-    try directory.write()
-    Terminal.standardOutput.line(json ? JSON.text(BootstrapReport(directory)) : Self.instructions(directory))
+    try NewFiles.check(output: path)
+    try files(of: identity).write(output: path)
+    let report = BootstrapReport(cluster: identity, directory: path, managers: managers.map(\.name))
+    Terminal.standardOutput.line(json ? JSON.text(report) : instructions(for: identity, in: path))
   }
 
-  private static func randomDigits() -> String {
-    let digits = String(UInt32.random(in: 0 ... .max), radix: 16)
-    return String(repeating: "0", count: 8 - digits.count) + digits
-  }
-
-  private static func instructions(_ directory: ClusterDirectory) -> String {
-    var table = TextTable(["copy", "to", "as"])
-    for manager in directory.managers {
-      table.add(["\(directory.path)/\(manager.name)/", manager.address, "/etc/tercet/"])
+  private func files(of identity: String) throws -> NewFiles {
+    let authority = try Authority.create(cluster: identity)
+    let members = zip(managers, UInt64(1)...).map { $0.member(id: $1) }
+    var files = NewFiles()
+    try files.addAuthority(authority, in: Self.authorityName)
+    for member in members {
+      let configuration = DaemonConfigurationText(
+        cluster: identity, node: member, membership: .foundingManager, managers: members,
+        dataDirectory: dataDirectory)
+      try files.addManager(configuration, from: authority, in: member.name)
     }
-    table.add(["\(directory.path)/\(ClusterDirectory.operatorsName)/", "operators' machines", "~/.tercet/"])
+    files.addOperator(
+      .init(cluster: identity, operatorName: operatorName, managers: members.map(\.operatorsEndpoint)),
+      try authority.issueOperator(name: operatorName), in: Self.operatorsName)
+    return files
+  }
+
+  private func instructions(for identity: String, in path: String) -> String {
+    var table = TextTable(["copy", "to", "as"])
+    for manager in managers {
+      table.add(["\(path)/\(manager.name)/", manager.address, "/etc/tercet/"])
+    }
+    table.add(["\(path)/\(Self.operatorsName)/", "operators' machines", "~/.tercet/"])
     let advice =
-      directory.managers.count < 3
+      managers.count < 3
       ? "\nWith fewer than three managers the loss of one stops all changes.\n" : ""
     return """
-      Cluster \(directory.cluster) is prepared.
+      Cluster \(identity) is prepared.
 
       \(table.text)
       \(advice)
-      Keep \(directory.path)/\(ClusterDirectory.authorityName)/ off these machines: its key issues certificates for managers and operators.
+      Keep \(path)/\(Self.authorityName)/ off these machines: its key issues certificates for managers and operators.
       List the programs to manage in each tercetd.yaml, then start all managers: systemctl start tercetd
       """
   }
@@ -98,11 +113,5 @@ private struct BootstrapReport: Encodable {
   private enum CodingKeys: String, CodingKey {
     case cluster, managers
     case directory = "folder"
-  }
-
-  init(_ directory: ClusterDirectory) {
-    cluster = directory.cluster
-    self.directory = directory.path
-    managers = directory.managers.map(\.name)
   }
 }

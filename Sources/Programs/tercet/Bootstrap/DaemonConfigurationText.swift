@@ -6,18 +6,14 @@ import Foundation
 /// Generates `tercetd.yaml`: the known settings, and commented examples of the others. It writes the released
 /// keys `dataFolder` and `door`, not their synonyms, because a manager may be downgraded.
 struct DaemonConfigurationText {
+  enum Membership { case foundingManager, joiningManager, worker }
+
   let cluster: String
-  let manager: ManagerArgument
-  let managers: [ManagerArgument]
+  let node: ManagerMember
+  let membership: Membership
+  /// They include the node, unless it is a worker.
+  let managers: [ManagerMember]
   let dataDirectory: String
-  /// The managers' IDs, in the order of `managers`; nil counts from 1.
-  var ids: [UInt64]?
-  /// Whether the cluster exists already.
-  var isJoining = false
-  /// The managers' ports, in their order; the usual ones when nil.
-  var ports: [(peers: Int, operators: Int)]?
-  /// Set for a worker, which is not among the managers.
-  var workerID: UInt64?
   /// The file from which the manager imports the authority's key.
   var authorityKey: String?
   /// The cluster network that a founding manager enables.
@@ -26,7 +22,7 @@ struct DaemonConfigurationText {
   var sections: [String] = []
   /// Who may use the zone endpoint besides loopback; the managers when nil.
   var networks: [String]?
-  /// The address of the machine's interface; the manager's when nil.
+  /// The address of the machine's interface; the node's when nil.
   var bindAddress: String?
 
   static let operatorsPort = 7443
@@ -35,15 +31,15 @@ struct DaemonConfigurationText {
 
   var text: String {
     """
-    # \(role.capitalized) \(manager.name) of the Tercet cluster \(cluster), made by `tercet`.
+    # \(role.capitalized) \(node.name) of the Tercet cluster \(cluster), made by `tercet`.
     # Relative paths start from this file's directory. Check changes with `tercetd --check`.
 
     cluster: \(cluster)
-    node: \(manager.name)
-    id: \(id)\(isJoining ? "\n# This node joins an existing cluster, and waits to be admitted.\njoining: yes" : "")\(workerID == nil ? "" : "\nrole: worker")
-    zone: \(manager.zone)
+    node: \(node.name)
+    id: \(node.id)\(membership == .joiningManager ? "\n# This node joins an existing cluster, and waits to be admitted.\njoining: yes" : "")\(membership == .worker ? "\nrole: worker" : "")
+    zone: \(node.zone)
     # Where other nodes, and this node's containers, reach it.
-    address: "\(manager.address)"\(translation)
+    address: "\(node.address)"\(translation)
     # The Raft log and its snapshots. They belong to this manager: never copy them to another machine.
     dataFolder: \(JSON.text(dataDirectory))
 
@@ -72,7 +68,7 @@ struct DaemonConfigurationText {
     # Postgres' data directory must be outside the manager's, which only tercetd may enter.
     # Its certificate and key are postgres.pem and postgres.key beside the manager's, unless named here.
     # postgres: {dataFolder: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
-    # varnish: {name: \(manager.zone), cli: "127.0.0.1:6082", secret: /etc/varnish/secret, http: "127.0.0.1:6083"}
+    # varnish: {name: \(node.zone), cli: "127.0.0.1:6082", secret: /etc/varnish/secret, http: "127.0.0.1:6083"}
     # The secret of Varnish in containers, whose services have the label tercet.cache.
     # caches: {secret: /etc/varnish/secret}
     # HAProxy's file is overwritten, whole; the one that was there before is kept once, as haproxy.cfg.before-tercet.
@@ -97,13 +93,14 @@ struct DaemonConfigurationText {
     """
   }
 
-  /// The manager as its own machine knows it.
-  var bound: ManagerArgument {
-    ManagerArgument(name: manager.name, zone: manager.zone, address: bindAddress ?? manager.address)
+  /// The node as its own machine knows it.
+  var bound: ManagerMember {
+    ManagerMember(id: node.id, name: node.name, zone: node.zone, address: bindAddress ?? node.address)
   }
 
   private var translation: String {
-    bound == manager ? "" : "\n# NAT leads that address to this one.\nbindAddress: \"\(bound.address)\""
+    bound.address == node.address
+      ? "" : "\n# NAT leads that address to this one.\nbindAddress: \"\(bound.address)\""
   }
 
   private var network: String {
@@ -112,18 +109,15 @@ struct DaemonConfigurationText {
       + "initialNetwork: {range: \(initialNetwork.range), mtu: \(initialNetwork.mtu)}\n\n"
   }
 
-  private var role: String { workerID == nil ? "manager" : "worker" }
-
-  private var id: UInt64 { workerID ?? identity(managers.firstIndex(of: manager) ?? 0) }
-
-  private func identity(_ ordinal: Int) -> UInt64 { ids?[ordinal] ?? UInt64(ordinal + 1) }
+  /// Also the name of its certificate's files.
+  var role: String { membership == .worker ? "worker" : "manager" }
 
   private func endpoint(_ port: Int) -> String { "\(bound.host):\(port)" }
 
   private var members: String {
-    managers.enumerated().map { ordinal, member in
-      "  - {name: \(member.name), id: \(identity(ordinal)), zone: \(member.zone), address: \"\(member.address)\", "
-        + "peers: \(ports?[ordinal].peers ?? Self.peersPort), operators: \(ports?[ordinal].operators ?? Self.operatorsPort)}"
+    managers.map { member in
+      "  - {name: \(member.name), id: \(member.id), zone: \(member.zone), address: \"\(member.address)\", "
+        + "peers: \(member.peersPort), operators: \(member.operatorsPort)}"
     }.joined(separator: "\n")
   }
 
@@ -162,10 +156,14 @@ struct OperatorConfigurationText {
   }
 }
 
-extension OperatorClient.Manager {
-  init(_ manager: ManagerArgument) {
-    self.init(
-      name: manager.name, zone: manager.zone, address: manager.address,
-      port: DaemonConfigurationText.operatorsPort)
+extension ManagerMember {
+  var operatorsEndpoint: NodeEndpoint {
+    NodeEndpoint(name: name, zone: zone, address: address, port: operatorsPort)
   }
+
+  /// The address as written before a port.
+  var host: String { address.contains(":") ? "[\(address)]" : address }
+
+  /// The network that holds this address alone.
+  var network: String { "\(address)/\(address.contains(":") ? 128 : 32)" }
 }

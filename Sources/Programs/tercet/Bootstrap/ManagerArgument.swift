@@ -26,11 +26,8 @@ struct ManagerArgument: ExpressibleByArgument, Equatable {
 
   static var allValueStrings: [String] { [] }
 
-  /// The address as written before a port.
-  var host: String { address.contains(":") ? "[\(address)]" : address }
-
-  /// The network that holds this address alone.
-  var network: String { "\(address)/\(address.contains(":") ? 128 : 32)" }
+  /// With the usual ports.
+  func member(id: UInt64) -> ManagerMember { ManagerMember(id: id, name: name, zone: zone, address: address) }
 
   /// Host names are not accepted: DNS may fail with a zone, and the managers could then not reach each other.
   private static func isAddress(_ text: String) -> Bool {

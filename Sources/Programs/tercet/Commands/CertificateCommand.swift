@@ -42,9 +42,17 @@ struct CertificateCommand: AsyncParsableCommand {
   @concurrent
   func run() async throws {
     let (issuer, addresses) = try await authorityAndAddresses()
-    let files = PostgresCertificateFiles(directory: output)
-    try files.write(try issuer.issuePostgres(node: node, addresses: addresses))
-    let report = Report(node: node, addresses: addresses, certificate: files.certificate, key: files.key)
+    let issued = try issuer.issuePostgres(node: node, addresses: addresses)
+    guard mkdir(output, 0o700) == 0 || errno == EEXIST else {
+      throw AuthorityError.cannotWrite(path: output, reason: String(cString: strerror(errno)))
+    }
+    let directory = output.hasSuffix("/") ? String(output.dropLast()) : output
+    var files = NewFiles()
+    files.addPostgres(certificate: issued.certificatePEM, key: issued.keyPEM, in: directory)
+    try files.write()
+    let report = Report(
+      node: node, addresses: addresses, certificate: "\(directory)/\(PostgresIdentity.certificateFileName)",
+      key: "\(directory)/\(PostgresIdentity.keyFileName)")
     cluster.show(report, or: report.instructions)
   }
 

@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 import ClusterAuthority
 import Foundation
 
@@ -58,8 +59,7 @@ struct ManagerCommand: AsyncParsableCommand {
           "there is a manager \(manager.name); `tercet manager replace \(manager.name)` puts one in its place"
         )
       }
-      let joining = try directory.prepare(manager, in: status)
-      try await joining.submit(.addManager(joining.member), with: client, cluster: cluster)
+      try await directory.add(manager, to: status, with: client, cluster: cluster)
     }
   }
 
@@ -94,9 +94,7 @@ struct ManagerCommand: AsyncParsableCommand {
       guard let manager = ManagerArgument(argument: "\(name)@\(old.zone)=\(address)") else {
         throw CommandFailure(.error, "\(address) is not an IP address")
       }
-      let joining = try directory.prepare(manager, in: status, without: old.id)
-      try await joining.submit(
-        .replaceManager(id: old.id ?? 0, by: joining.member), with: client, cluster: cluster)
+      try await directory.add(manager, replacing: old.id, to: status, with: client, cluster: cluster)
     }
   }
 
@@ -146,22 +144,47 @@ struct JoiningOptions: ParsableArguments {
   @Option(help: ArgumentHelp("The new manager's data directory.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
-  /// Makes the directory.
+  /// Makes the directory, submits the change, and prints the remaining manual steps.
   ///
   /// - Parameter old: the ID of the manager that is replaced.
-  /// - Throws: `CommandFailure`.
-  func prepare(
-    _ manager: ManagerArgument, in status: ClusterStatus, without old: UInt64? = nil
-  ) throws -> JoiningManager {
+  func add(
+    _ manager: ManagerArgument, replacing old: UInt64? = nil, to status: ClusterStatus,
+    with client: OperatorClient, cluster: ClusterOptions
+  ) async throws {
     guard let id = status.nextManagerID else {
       throw CommandFailure(
         .error, "\(status.answeredBy) runs a version that cannot change managers: upgrade it first")
     }
-    let joining = JoiningManager(
-      id: id, manager: manager, others: try status.arguments(without: old), cluster: status.cluster,
-      dataDirectory: dataDirectory, path: output)
-    try joining.write(authority: authority)
-    return joining
+    let member = manager.member(id: id)
+    let managers = (try status.members(without: old) + [member]).sorted { $0.id < $1.id }
+    let configuration = DaemonConfigurationText(
+      cluster: status.cluster, node: member, membership: .joiningManager, managers: managers,
+      dataDirectory: dataDirectory)
+    try NewFiles.check(output: output)
+    var files = NewFiles()
+    try files.addManager(configuration, from: Authority.read(from: authority, of: status.cluster))
+    try files.write(output: output)
+    do {
+      let reply = try await client.submit(
+        old.map { .replaceManager(id: $0, by: member) } ?? .addManager(member))
+      cluster.show(reply, or: instructions(for: member))
+    } catch {
+      // Leave no certificate behind for an ID that the cluster refused.
+      if case .refused = error { try? FileManager.default.removeItem(atPath: output) }
+      throw error
+    }
+  }
+
+  private func instructions(for manager: ManagerMember) -> String {
+    """
+    \(manager.name) may join as manager \(manager.id). On \(manager.address):
+      stop tercetd, and move /etc/tercet and the old data directory \(dataDirectory) away if they exist;
+      copy \(output)/ to /etc/tercet/, and copy the managed programs' sections from the old tercetd.yaml;
+      start tercetd.
+    `tercet manager ls` shows its progress.
+    If some managers are not upgraded yet, leave out postgres.pem and postgres.key until they are: older managers
+    refuse replication with that certificate.
+    """
   }
 }
 
@@ -202,15 +225,14 @@ extension ClusterStatus {
     return first
   }
 
-  /// The managers as `--manager` arguments, with their IDs.
-  fileprivate func arguments(without old: UInt64?) throws -> [(id: UInt64, manager: ManagerArgument)] {
+  fileprivate func members(without old: UInt64?) throws -> [ManagerMember] {
     try managers.filter { $0.id != old }.map { manager in
       guard let id = manager.id,
         let address = manager.address ?? nodes.first(where: { $0.name == manager.name })?.address
       else {
         throw CommandFailure(.error, "the cluster has not heard where \(manager.name) is; start it first")
       }
-      return (id, ManagerArgument(name: manager.name, zone: manager.zone, address: address))
+      return ManagerMember(id: id, name: manager.name, zone: manager.zone, address: address)
     }
   }
 }

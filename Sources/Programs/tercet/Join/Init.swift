@@ -77,8 +77,10 @@ struct Init: AsyncParsableCommand {
       throw VarnishSetup.failure(error.text)
     }
     let programs = node.detect(own, isWorker: false, varnish: varnish)
+    let member = own.member(id: 1)
     var configuration = DaemonConfigurationText(
-      cluster: identity, manager: own, managers: [own], dataDirectory: node.dataDirectory)
+      cluster: identity, node: member, membership: .foundingManager, managers: [member],
+      dataDirectory: node.dataDirectory)
     configuration.authorityKey = "authority/authority.key"
     // The network takes HAProxy over, and one that serves a site must wait for its migration.
     let managed = programs.filter { $0.section != nil }.map(\.program)
@@ -90,18 +92,12 @@ struct Init: AsyncParsableCommand {
       )
     }
     var files = NewFiles()
-    let postgres = try authority.issuePostgres(node: own.name, addresses: [own.address])
-    let manager = try authority.issueManager(
-      name: own.name, id: 1, addresses: [own.address], validity: .years(1))
-    files.add(manager.authorityPEM, at: authorityPath + "/authority.pem")
-    files.add(authority.keyPEM, at: authorityPath + "/authority.key")
-    files.add(manager, as: "manager", in: node.directory)
-    files.addPostgres(certificate: postgres.certificatePEM, key: postgres.keyPEM, in: node.directory)
-    files.add(admin, as: "operator", in: home.path)
-    files.add(
-      OperatorConfigurationText(cluster: identity, operatorName: operatorName, managers: [.init(own)]).text,
-      at: home.path + "/operator.yaml")
-    files.add(node.completed(configuration, with: programs), at: node.directory + "/tercetd.yaml")
+    try files.addAuthority(authority, in: authorityPath)
+    files.addOperator(
+      .init(cluster: identity, operatorName: operatorName, managers: [member.operatorsEndpoint]), admin,
+      in: home.path)
+    try files.addManager(
+      node.completed(configuration, with: programs), from: authority, validity: .years(1), in: node.directory)
     try files.write()
     return SetupReport(
       cluster: identity, role: "manager", name: own.name, zone: own.zone, address: own.address,

@@ -68,11 +68,9 @@ struct Join: AsyncParsableCommand {
     let key = KeyPair()
     let (reply, credentials) = try await redeem(token, key, node: nil, through: gateways, within: timeout)
     var files = NewFiles()
-    files.add(credentials, as: "operator", in: home.path)
-    files.add(
-      OperatorConfigurationText(cluster: reply.cluster, operatorName: reply.name, managers: reply.endpoints)
-        .text,
-      at: home.path + "/operator.yaml")
+    files.addOperator(
+      .init(cluster: reply.cluster, operatorName: reply.name, managers: reply.endpoints), credentials,
+      in: home.path)
     try files.write()
     return SetupReport(cluster: reply.cluster, role: "operator", name: reply.name, directory: home.path)
   }
@@ -94,26 +92,21 @@ struct Join: AsyncParsableCommand {
       node: .init(
         name: own.name, zone: own.zone, address: own.address,
         postgresKey: isWorker ? nil : postgresKey.publicKeyPEM), within: timeout)
+    guard let id = reply.id else { throw CommandFailure(.error, "the manager has given this node no ID") }
     // Only now, so that a bad token leaves Varnish alone. The token is spent, so a failure must not end the join.
     do throws(VarnishSetup.Problem) { try await varnish?.apply(restarts: !node.noStart) } catch {
       StandardError.line("tercet: warning: Varnish stays as it was, and is not managed: \(error.text)")
       varnish = nil
     }
     let programs = node.detect(own, isWorker: isWorker, varnish: varnish)
-    var configuration = DaemonConfigurationText(
-      cluster: reply.cluster, manager: own,
-      managers: reply.managers.map { ManagerArgument(name: $0.name, zone: $0.zone, address: $0.address) },
-      dataDirectory: node.dataDirectory)
-    (configuration.ids, configuration.ports) = (
-      reply.managers.map(\.id), reply.managers.map { ($0.peersPort, $0.operatorsPort) }
-    )
-    (configuration.isJoining, configuration.workerID) = (!isWorker, isWorker ? reply.id : nil)
+    let configuration = DaemonConfigurationText(
+      cluster: reply.cluster, node: own.member(id: id), membership: isWorker ? .worker : .joiningManager,
+      managers: reply.managers, dataDirectory: node.dataDirectory)
     var files = NewFiles()
-    files.add(credentials, as: token.kind.rawValue, in: node.directory)
     if let certificate = reply.postgresCertificate {
       files.addPostgres(certificate: certificate, key: postgresKey.keyPEM, in: node.directory)
     }
-    files.add(node.completed(configuration, with: programs), at: node.directory + "/tercetd.yaml")
+    files.addNode(node.completed(configuration, with: programs), credentials, in: node.directory)
     try files.write()
     let started = try await node.start()
     let firewall = HostFirewall(on: .onThisMachine, programs: programs)
@@ -193,9 +186,7 @@ struct Join: AsyncParsableCommand {
 }
 
 extension JoinReply {
-  fileprivate var endpoints: [NodeEndpoint] {
-    managers.map { NodeEndpoint(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort) }
-  }
+  fileprivate var endpoints: [NodeEndpoint] { managers.map(\.operatorsEndpoint) }
 }
 
 extension ClientError {

@@ -140,9 +140,11 @@ struct NodeOptions: ParsableArguments {
   }
 
   /// With the sections of the programs that were found.
-  func completed(_ text: DaemonConfigurationText, with programs: [LocalPrograms.Found]) -> String {
+  func completed(_ text: DaemonConfigurationText, with programs: [LocalPrograms.Found])
+    -> DaemonConfigurationText
+  {
     var text = text
-    text.bindAddress = bound(text.manager.address)
+    text.bindAddress = bound(text.node.address)
     text.sections = programs.compactMap(\.section)
     // Tasks purge from their addresses on the cluster network.
     let hasDocker = programs.contains { $0.program == "Docker" && $0.section != nil }
@@ -150,7 +152,7 @@ struct NodeOptions: ParsableArguments {
     // If the machine's own network is in the default range, that is not the cluster's.
     let isClusters = range == NetworkSettings.forThisMachine(at: text.bound.address).range
     text.networks = [text.bound.network] + (hasDocker && isClusters ? [range] : []) + allow
-    return text.text
+    return text
   }
 
   /// Starts the unit, if systemd runs and the unit reads this directory. Returns whether it did.

@@ -63,10 +63,7 @@ struct OperatorCommand: ParsableCommand {
 
     private func write(_ grant: Grant?, from directory: String, to output: String) async throws {
       let known = try OperatorHome.find(cluster.home).read()
-      guard !FileManager.default.fileExists(atPath: output) else {
-        throw CommandFailure(
-          .error, "\(output) exists and is not overwritten; name another directory with --output")
-      }
+      try NewFiles.check(output: output)
       let authority = try Authority.read(from: directory, of: known.cluster)
       let credentials = try authority.issueOperator(name: name, needsRecord: grant != nil)
       let configuration = OperatorConfigurationText(
@@ -75,14 +72,9 @@ struct OperatorCommand: ParsableCommand {
         let key = try CertificateDetails(pem: credentials.certificatePEM).key
         _ = try await cluster.client().submit(.grantOperator(.init(name: name, grant: grant, key: key)))
       }
-      do {
-        try ClusterDirectory.write(credentials, as: "operator", to: output)
-        try ClusterDirectory.write(configuration.text, to: "\(output)/operator.yaml")
-      } catch let error as AuthorityError {
-        throw CommandFailure(.error, error.description)
-      } catch {
-        throw CommandFailure(.error, "\(output) cannot be made: \(error.localizedDescription)")
-      }
+      var files = NewFiles()
+      files.addOperator(configuration, credentials)
+      try files.write(output: output)
       cluster.show(
         ["name": name, "directory": output],
         or: "\(output)/ is \(name)'s: copy it to ~/.tercet/ on \(name)'s machine, and delete it here")
