@@ -9,19 +9,6 @@ import YAMLReader
 /// The parts of this machine's `tercetd.yaml` that a move to another address needs.
 struct NodeFiles {
   private struct File: Decodable {
-    struct Certificates: Decodable {
-      let authority: String
-      let certificate: String
-      let key: String
-    }
-
-    struct Manager: Decodable {
-      let name: String
-      let zone: String
-      let address: String
-      let operators: Int?
-    }
-
     let cluster: String
     let node: String
     let role: String?
@@ -30,8 +17,8 @@ struct NodeFiles {
     let dataDirectory: String?
     let dataFolder: String?
     let listen: [String: String]?
-    let certificates: Certificates
-    let managers: [Manager]
+    let certificates: OperatorHome.File.Certificates
+    let managers: [OperatorHome.File.Manager]
   }
 
   private let directory: String
@@ -74,14 +61,9 @@ struct NodeFiles {
     let saved = (file.dataDirectory ?? file.dataFolder).flatMap {
       FileManager.default.contents(atPath: absolute($0) + "/managers.json")
     }
-    let remembered = saved.flatMap { try? JSONDecoder().decode([ManagerMember].self, from: $0) }?.map {
-      NodeEndpoint(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
-    }
-    let written = file.managers.map {
-      NodeEndpoint(
-        name: $0.name, zone: $0.zone, address: $0.address,
-        port: $0.operators ?? DaemonConfigurationText.operatorsPort)
-    }
+    let remembered = saved.flatMap { try? JSONDecoder().decode([ManagerMember].self, from: $0) }?
+      .map(\.operatorsEndpoint)
+    let written = file.managers.map(\.endpoint)
     return remembered == nil || remembered == written ? [written] : [remembered ?? [], written]
   }
 

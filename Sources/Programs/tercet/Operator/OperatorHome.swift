@@ -20,7 +20,8 @@ struct OperatorHome {
 
   var hasOperator: Bool { FileManager.default.fileExists(atPath: path + "/operator.yaml") }
 
-  private struct File: Decodable {
+  /// `tercetd.yaml` names its certificates and managers in the same way.
+  struct File: Decodable {
     struct Certificates: Decodable {
       let authority: String
       let certificate: String
@@ -32,6 +33,11 @@ struct OperatorHome {
       let zone: String
       let address: String
       let operators: Int?
+
+      var endpoint: NodeEndpoint {
+        NodeEndpoint(
+          name: name, zone: zone, address: address, port: operators ?? DaemonConfigurationText.operatorsPort)
+      }
     }
 
     let cluster: String
@@ -51,11 +57,7 @@ struct OperatorHome {
         .error,
         "\(path)/operator.yaml: managers[\(place)].operators must be a port from 1 to 65535, not \(port)")
     }
-    let written = file.managers.map {
-      NodeEndpoint(
-        name: $0.name, zone: $0.zone, address: $0.address,
-        port: $0.operators ?? DaemonConfigurationText.operatorsPort)
-    }
+    let written = file.managers.map(\.endpoint)
     var configuration = OperatorClient.Configuration(
       cluster: file.cluster,
       managers: LearnedManagers.read(in: path, of: file.cluster, order: written.map(\.name)) ?? written,
