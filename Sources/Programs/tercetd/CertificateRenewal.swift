@@ -113,10 +113,10 @@ struct CertificateRenewal: ServiceLifecycle.Service {
 
   private func ask(_ view: ClusterView) async throws -> String {
     guard !view.isCurrent else {
-      return try await ask(ViewReader(view).managerMembers(configured: configuration.members))
+      return try await ask(ViewReader(view).managerMembers(configured: configuration.managers))
     }
     // The managers may have moved too, and the operator has corrected the configuration.
-    if let certificate = try? await ask(configuration.members) { return certificate }
+    if let certificate = try? await ask(configuration.managers) { return certificate }
     return try await ask(configuration.rememberedManagers)
   }
 

@@ -1,3 +1,4 @@
+import Cluster
 import ClusterAuthority
 import Foundation
 import NodeNetwork
@@ -25,8 +26,8 @@ extension DaemonConfiguration {
 
   /// The peer port must match this manager's entry in `managers`, which the others dial.
   func checkPorts(_ root: Section) {
-    guard let own = managers.firstIndex(where: { $0.id == id }), peers.port > 0 else { return }
-    let named = managers[own].peers
+    guard let own = managers.firstIndex(where: { $0.node == id }), peers.port > 0 else { return }
+    let named = managers[own].peersPort
     // At another address it may be a forwarded port.
     guard named != peers.port, peers.host == managers[own].address else { return }
     root.sections("managers")[own].report(

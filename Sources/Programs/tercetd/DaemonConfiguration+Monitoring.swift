@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import Cluster
 import ClusterAuthority
 import Foundation
 import Monitoring
@@ -73,7 +74,9 @@ extension DaemonConfiguration {
   func monitoredNode(_ store: CredentialStore) -> MonitoredNode {
     let client = OperatorClient.Configuration(
       cluster: cluster,
-      managers: managers.map { .init(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operators) },
+      managers: managers.map {
+        .init(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
+      },
       authorityPEM: credentials.authorityPEM, certificatePEM: credentials.certificatePEM,
       keyPEM: credentials.keyPEM)
     var node = MonitoredNode(

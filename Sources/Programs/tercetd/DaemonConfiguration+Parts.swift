@@ -33,7 +33,7 @@ extension DaemonConfiguration {
     node.version = Release.version
     var configuration = Manager.Configuration(
       cluster: cluster, id: id, node: node,
-      managers: managers.map { Manager.Peer(id: $0.id, name: $0.name, zone: $0.zone) }, raft: raft,
+      managers: managers.map { Manager.Peer(id: $0.node, name: $0.name, zone: $0.zone) }, raft: raft,
       control: control)
     configuration.isJoining = isJoining
     configuration.initialTolerance = .standard
@@ -45,16 +45,8 @@ extension DaemonConfiguration {
       credentials: credentials, incarnation: incarnation, softwareVersion: Release.version, host: peers.host,
       port: peers.port,
       members: managers.map {
-        Peers.Member(node: $0.id, name: $0.name, host: $0.address, port: $0.peers)
+        Peers.Member(node: $0.node, name: $0.name, host: $0.address, port: $0.peersPort)
       })
-  }
-
-  var members: [ManagerMember] {
-    managers.map {
-      ManagerMember(
-        id: $0.id.rawValue, name: $0.name, zone: $0.zone, address: $0.address, peersPort: $0.peers,
-        operatorsPort: $0.operators)
-    }
   }
 
   func operatorServer(_ inspector: Inspector) -> OperatorServer.Configuration {
@@ -62,7 +54,7 @@ extension DaemonConfiguration {
       host: operators.host, port: operators.port, cluster: cluster, authorityPEM: credentials.authorityPEM,
       certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM)
     (configuration.credentials, configuration.isWorker) = (inspector.store, isWorker)
-    (configuration.managers, configuration.accessFile) = (members, "\(dataDirectory)/access")
+    (configuration.managers, configuration.accessFile) = (managers, "\(dataDirectory)/access")
     configuration.inspect = { await inspector.inspect(probes: $0, programs: $1) }
     configuration.restartDue = { try await inspector.restarts.restartDue() }
     return configuration
@@ -80,7 +72,7 @@ extension DaemonConfiguration {
   }
 
   func nodeConnections(runtime: ManagerRuntime, store: CredentialStore) -> NodeConnections {
-    NodeConnections(runtime: runtime, cluster: cluster, members: members, store: store)
+    NodeConnections(runtime: runtime, cluster: cluster, members: managers, store: store)
   }
 
   /// Nil on a node without Docker.

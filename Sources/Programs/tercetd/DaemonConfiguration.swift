@@ -32,7 +32,7 @@ struct DaemonConfiguration: Sendable {
   var purgers: NetworkList?
   var credentials: Credentials
   var certificateFiles: CertificateFiles
-  var managers: [ManagerEntry]
+  var managers: [ManagerMember]
   var docker: Docker?
   var postgres: Postgres?
   var varnish: Varnish?
@@ -62,15 +62,6 @@ struct DaemonConfiguration: Sendable {
     var key: String
     /// To be imported if the log lacks it.
     var authorityKey: String?
-  }
-
-  struct ManagerEntry: Sendable {
-    var name: String
-    var id: NodeID
-    var zone: String
-    var address: String
-    var peers: Int
-    var operators: Int
   }
 
   struct Docker: Sendable {
@@ -201,7 +192,7 @@ extension DaemonConfiguration {
   }
 
   private func checkMembership(_ root: Section) {
-    guard let own = managers.first(where: { $0.id == id }) else {
+    guard let own = managers.first(where: { $0.node == id }) else {
       root.report("id", "id \(id.rawValue) is not among the managers")
       return
     }
@@ -306,14 +297,14 @@ extension DaemonConfiguration {
       keyPEM: contents(files.key))
   }
 
-  private static func managers(_ root: Section) -> [ManagerEntry] {
+  private static func managers(_ root: Section) -> [ManagerMember] {
     root.sections("managers").map { entry in
       entry.expect(["name", "id", "zone", "address", "peers", "operators"])
-      return ManagerEntry(
-        name: readName(entry, "name"), id: NodeID(UInt64(entry.integer("id", in: 1...1_000_000))),
+      return ManagerMember(
+        id: UInt64(entry.integer("id", in: 1...1_000_000)), name: readName(entry, "name"),
         zone: readName(entry, "zone"), address: entry.address("address"),
-        peers: entry.integer("peers", in: 1...65_535, default: 7444),
-        operators: entry.integer("operators", in: 1...65_535, default: 7443))
+        peersPort: entry.integer("peers", in: 1...65_535, default: 7444),
+        operatorsPort: entry.integer("operators", in: 1...65_535, default: 7443))
     }
   }
 

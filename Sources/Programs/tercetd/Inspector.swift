@@ -123,7 +123,7 @@ struct Inspector: Sendable {
   private func links(in view: ClusterView) async -> [NodeInspection.Link] {
     let state = view.state
     let members =
-      ViewReader(view).managerMembers(configured: configuration.members) + state.access.workers.values
+      ViewReader(view).managerMembers(configured: configuration.managers) + state.access.workers.values
     return await withTaskGroup(of: NodeInspection.Link.self) { group in
       for member in members where member.name != configuration.name {
         var ports = view.isWorker && member.node.isWorker ? [] : [member.operatorsPort, member.peersPort]

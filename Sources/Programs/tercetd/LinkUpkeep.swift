@@ -38,7 +38,7 @@ struct LinkUpkeep: ServiceLifecycle.Service {
     var alternatives: [NodeID: [String]] = [:]
     repeat {
       let view = await runtime.view()
-      if view.isCurrent { managers = ViewReader(view).managerMembers(configured: configuration.members) }
+      if view.isCurrent { managers = ViewReader(view).managerMembers(configured: configuration.managers) }
       if managers != saved {
         do {
           try configuration.remember(managers)
@@ -67,7 +67,7 @@ struct LinkUpkeep: ServiceLifecycle.Service {
       let report = view.reports.first { $0.report.description.name == manager.name }?.report
       addresses[manager.id] = report.map { [$0.description.address] }
     }
-    for member in managers + configuration.members {
+    for member in managers + configuration.managers {
       addresses[member.node, default: []].append(member.address)
     }
     return addresses
@@ -93,7 +93,7 @@ extension DaemonConfiguration {
   /// makes it apply the end of its log. `tercet node move` reads the file too.
   var rememberedManagers: [ManagerMember] {
     let saved = FileManager.default.contents(atPath: managersFile)
-    return saved.flatMap { try? JSONDecoder().decode([ManagerMember].self, from: $0) } ?? members
+    return saved.flatMap { try? JSONDecoder().decode([ManagerMember].self, from: $0) } ?? managers
   }
 
   fileprivate func remember(_ managers: [ManagerMember]) throws {

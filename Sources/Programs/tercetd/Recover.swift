@@ -138,7 +138,7 @@ private struct ExcludedManagers {
   let members: [Member]
 
   init(_ lost: LostMajority, _ configuration: DaemonConfiguration) {
-    let known = lost.joined.reversed() + configuration.rememberedManagers + configuration.members
+    let known = lost.joined.reversed() + configuration.rememberedManagers + configuration.managers
     probeDuration = configuration.lostAfter + .seconds(4)
     members = lost.others.map { id in
       let records = known.filter { $0.node == id }
