@@ -186,7 +186,7 @@ struct ImagePinningTests {
   @Test("exec takes its own options before the service, and passes the rest on")
   func execArguments() throws {
     let exec = try Exec.parse(["-it", "-e", "A=1", "shop/web.2", "--", "ls", "-t", "--help"])
-    #expect(exec.interactive && exec.tty && exec.env == ["A=1"])
+    #expect(exec.interactive && exec.tty && exec.process.env == ["A=1"])
     #expect(exec.command == ["ls", "-t", "--help"])
     for bad in [["shop/web"], ["web", "ls"], ["shop/web", "-it", "sh"]] {
       #expect(throws: (any Error).self) { try Exec.parse(bad) }

@@ -70,8 +70,9 @@ struct Activate: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let reply = try await client.submit(.activate(node: node))
-    cluster.show(reply, or: "\(node) takes tasks again; services are rebalanced after a while")
+    try await cluster.submit(
+      .activate(node: node), with: client,
+      saying: "\(node) takes tasks again; services are rebalanced after a while")
   }
 }
 

@@ -23,16 +23,7 @@ struct Exec: ClusterCommand {
   @Flag(name: .shortAndLong, help: "Give the command a terminal.")
   var tty = false
 
-  @Option(name: .shortAndLong, help: ArgumentHelp("Run as this user.", valueName: "user[:group]"))
-  var user: String?
-
-  @Option(name: .shortAndLong, help: ArgumentHelp("The working directory.", valueName: "directory"))
-  var workdir: String?
-
-  @Option(
-    name: .shortAndLong,
-    help: ArgumentHelp("Set a variable; a name alone passes your own value.", valueName: "name[=value]"))
-  var env: [String] = []
+  @OptionGroup var process: ProcessOptions
 
   @Option(help: ArgumentHelp("Take a task on this node.", valueName: "name"))
   var node: String?
@@ -66,24 +57,13 @@ struct Exec: ClusterCommand {
     }
     let services = try await client.services(ofStack: target.stack).services
     let task = try Self.task(target.description, on: node, among: services)
-    var request = ExecRequest(task: task.id, command: command)
-    request.hasInput = interactive
-    request.hasTerminal = tty
-    request.user = user
-    request.workingDirectory = workdir
-    request.environment = Self.environment(env)
+    var request = process.request(for: command, in: task.id)
+    (request.hasInput, request.hasTerminal) = (interactive, tty)
     do {
       let session = ExecSession(client: client, manager: try client.manager(on: task.node), request: request)
       Foundation.exit(Int32(truncatingIfNeeded: try await session.run()))
     } catch {
       throw CommandFailure(.error, "\(task.service).\(task.slot) on node \(task.node): \(error)")
-    }
-  }
-
-  /// `NAME=value` for each option; a name alone takes this process's value.
-  static func environment(_ options: [String]) -> [String] {
-    options.compactMap { text in
-      text.contains("=") ? text : ProcessInfo.processInfo.environment[text].map { "\(text)=\($0)" }
     }
   }
 
@@ -105,5 +85,28 @@ struct Exec: ClusterCommand {
       throw CommandFailure(.error, "\(target) has no running task\(place); see `tercet ps`")
     }
     return task
+  }
+}
+
+/// The options that `exec` and `run` have for the process in the container.
+struct ProcessOptions: ParsableArguments {
+  @Option(name: .shortAndLong, help: ArgumentHelp("Run as this user.", valueName: "user[:group]"))
+  var user: String?
+
+  @Option(name: .shortAndLong, help: ArgumentHelp("The working directory.", valueName: "directory"))
+  var workdir: String?
+
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp("Set a variable; a name alone passes your own value.", valueName: "name[=value]"))
+  var env: [String] = []
+
+  func request(for command: [String], in task: String) -> ExecRequest {
+    var request = ExecRequest(task: task, command: command)
+    (request.user, request.workingDirectory) = (user, workdir)
+    request.environment = env.compactMap { text in
+      text.contains("=") ? text : ProcessInfo.processInfo.environment[text].map { "\(text)=\($0)" }
+    }
+    return request
   }
 }

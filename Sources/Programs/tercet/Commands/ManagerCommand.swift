@@ -122,10 +122,10 @@ struct ManagerCommand: AsyncParsableCommand {
     func run(with client: OperatorClient) async throws {
       let status = try await cluster.currentStatus(client)
       let manager = try status.manager(named: name, id: id)
-      let reply = try await client.submit(.removeManager(id: manager.id ?? 0))
-      cluster.show(
-        reply,
-        or: "\(name) is being removed; when `tercet manager ls` does not show it any more, stop its tercetd "
+      try await cluster.submit(
+        .removeManager(id: manager.id ?? 0), with: client,
+        saying:
+          "\(name) is being removed; when `tercet manager ls` does not show it any more, stop its tercetd "
           + "and run `tercet node forget \(name)`")
     }
   }

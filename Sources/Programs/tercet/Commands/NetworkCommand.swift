@@ -150,8 +150,7 @@ struct NetworkCommand: AsyncParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let reply = try await client.submit(.disableNetwork)
-      cluster.show(reply, or: "the cluster network is disabled")
+      try await cluster.submit(.disableNetwork, with: client, saying: "the cluster network is disabled")
     }
   }
 }

@@ -28,7 +28,7 @@ struct Remove: ClusterCommand {
       try Question.confirm(
         "Remove stack \(stack) with \(services.count) services and \(count) running tasks?")
     }
-    let reply = try await client.submit(.remove(stack: stack))
-    cluster.show(reply, or: "removed; the nodes stop its remaining containers")
+    try await cluster.submit(
+      .remove(stack: stack), with: client, saying: "removed; the nodes stop its remaining containers")
   }
 }

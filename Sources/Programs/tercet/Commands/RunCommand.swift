@@ -28,16 +28,7 @@ struct RunCommand: ClusterCommand {
   @Flag(name: [.customShort("T"), .long], help: "Do not imply -i and -t on a terminal.")
   var noTty = false
 
-  @Option(name: .shortAndLong, help: ArgumentHelp("Run as this user.", valueName: "user[:group]"))
-  var user: String?
-
-  @Option(name: .shortAndLong, help: ArgumentHelp("The working directory.", valueName: "directory"))
-  var workdir: String?
-
-  @Option(
-    name: .shortAndLong,
-    help: ArgumentHelp("Set a variable; a name alone passes your own value.", valueName: "name[=value]"))
-  var env: [String] = []
+  @OptionGroup var process: ProcessOptions
 
   @Option(help: ArgumentHelp("Replace the entrypoint; an empty text clears it.", valueName: "program"))
   var entrypoint: String?
@@ -85,10 +76,9 @@ struct RunCommand: ClusterCommand {
       throw CommandFailure(.error, "the managers are too old for `tercet run`; upgrade them")
     }
     let isOnTerminal = !noTty && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
-    var request = ExecRequest(task: reply.task, command: command)
+    var request = process.request(for: command, in: reply.task)
     (request.hasInput, request.hasTerminal) = (interactive || isOnTerminal, tty || isOnTerminal)
-    (request.user, request.workingDirectory, request.entrypoint) = (user, workdir, entrypoint)
-    request.environment = Exec.environment(env)
+    request.entrypoint = entrypoint
     do {
       let session = ExecSession(
         client: client, manager: try client.manager(on: reply.node), request: request, isOneOff: true)

@@ -137,8 +137,7 @@ struct RemoveSecrets<Namespace: SecretNamespace>: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     _ = try await client.secrets().required()
     for id in names.map({ SecretID(Namespace.kind, $0) }) {
-      let reply = try await client.submit(.removeSecret(id))
-      cluster.show(reply, or: "removed \(id)")
+      try await cluster.submit(.removeSecret(id), with: client, saying: "removed \(id)")
     }
   }
 }

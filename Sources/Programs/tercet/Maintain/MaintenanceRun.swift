@@ -87,7 +87,7 @@ struct MaintenanceRun {
   /// Describes the work that has not left a drained node, or has moved back.
   private func unfinishedDrain(of node: String, _ status: ClusterStatus) async throws -> [String] {
     let report = try await Waiting(client: client, options: .until(timeout), isSilent: true)
-      .wait(for: CurrentReport(index: status.appliedIndex))
+      .wait(for: AppliedGoal(index: status.appliedIndex))
     var input = report.drainInput(of: node, managers: status.managers.map(\.name))
     // A backup may begin on a drained node, and is repeated if it fails.
     input.operations.removeAll { !$0.stopsServices && ClusterOperation.ID($0.id)?.kind.isRoutine == true }
@@ -150,12 +150,4 @@ struct MaintenanceRun {
   }
 
   func say(_ text: String) { if !isSilent { Terminal.standardOutput.line(text) } }
-}
-
-/// Met by the first current report.
-private struct CurrentReport: Goal {
-  let index: UInt64
-
-  func progress(in report: ProgressReport) -> Progress { .done }
-  func items(in report: ProgressReport) -> [ProgressDisplay.Item] { [] }
 }
