@@ -6,12 +6,14 @@ extension MachineAddition {
   /// The shell is nil if this operator cannot log in there. Its part of the checks is then left out.
   typealias Manager = (node: ClusterStatus.Node, shell: MachineShell?)
 
-  func managerShells() async -> [Manager] {
-    let user = options.destination.firstMatch(of: #/^(?:ssh://)?([^@/]+)@/#).map { String($0.1) } ?? "root"
+  static func managers(
+    of status: ClusterStatus?, _ known: KnownMachines, like destination: String, _ sshOptions: [String]
+  ) async -> [Manager] {
+    let user = destination.firstMatch(of: #/^(?:ssh://)?([^@/]+)@/#).map { String($0.1) } ?? "root"
     var managers: [Manager] = []
     for node in status?.nodes ?? [] where node.isWorker != true && node.health == .ready {
-      // This command's options are for the new machine, and for others only in the absence of better ones.
-      let fallback = known.nodes[node.name] == nil ? options.common.sshOption : []
+      // This command's options are for its own machine, and for others only in the absence of better ones.
+      let fallback = known.nodes[node.name] == nil ? sshOptions : []
       let login = try? await known.connect(to: node, of: status?.cluster ?? "", user: user, options: fallback)
       managers.append((node, login?.shell))
     }

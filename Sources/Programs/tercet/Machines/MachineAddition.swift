@@ -128,7 +128,8 @@ struct MachineAddition {
   /// A removed node's identity is never valid again.
   private mutating func startOver() async throws {
     say("it was removed from the cluster, and joins as a new node")
-    try await MachineCleaning(machine: machine, home: home, options: options.cluster).run()
+    _ = try await MachineCleaning(machine: machine, survey: survey, home: home, options: options.cluster)
+      .run(in: status, ssh: options.common.sshOption, packages: options.packages.source())
     survey = try await MachineSurvey.take(
       on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
     if let reason = survey.obstacle(toRunningTasks: runsTasks) {
@@ -140,7 +141,7 @@ struct MachineAddition {
     let addresses = try await nodeAddresses()
     let (address, isTranslated) = (addresses.advertised, addresses.advertised != addresses.bound)
     if client == nil { try home.prepare() }
-    let managers = await managerShells()
+    let managers = await Self.managers(of: status, known, like: machine.name, options.common.sshOption)
     say("checking the ports of \(address)" + (isTranslated ? ", which NAT leads to \(addresses.bound)" : ""))
     let check = PortCheck(
       machine: machine, addresses: addresses, runsTasks: runsTasks, peers: try await peers(managers))

@@ -21,7 +21,7 @@ extension MachineCommand {
     /// Property names are the JSON keys.
     struct Report: Encodable {
       var name: String
-      /// False if ssh did not reach the machine.
+      /// False if ssh did not reach the machine, or its containers and network setup remain.
       var cleaned: Bool
       /// `ClusterStatus.Redundancy.warning`.
       var warning: String?
@@ -69,22 +69,22 @@ extension MachineCommand {
       } else if !hasSuccessor, machine?.survey.facts["role"] == "worker" {
         try await client.revokeWorkerIfKnown(name)
       }
-      if let machine {
-        if machine.survey.isConfigured {
-          try await MachineCleaning(machine: machine.shell, home: home, options: cluster).run()
-        }
-        if !hasSuccessor, known.nodes.removeValue(forKey: name) != nil { try known.save(in: home) }
+      var cleaned = machine != nil
+      if let (shell, survey) = machine, survey.isConfigured {
+        cleaned = try await MachineCleaning(machine: shell, survey: survey, home: home, options: cluster)
+          .run(in: status, ssh: sshOption)
       }
+      let dropsRecord = machine != nil && !hasSuccessor
+      if dropsRecord, known.nodes.removeValue(forKey: name) != nil { try known.save(in: home) }
       let warning = try await client.status(isCurrent: true).redundancy?.warning
       let again = known.nodes[name] == nil ? "USER@HOST" : name
       let text =
         machine.map {
-          "\($0.shell.name) is out of the cluster, and clean. Its database files and volumes are kept."
+          "\($0.shell.name) is out of the cluster, and \(cleaned ? "clean" : "partly clean"). Its database files and volumes are kept."
         }
         ?? "\(name) is out of the cluster. If its machine returns, clean it with `tercet machine remove \(again)`."
-      cluster.show(
-        Report(name: name, cleaned: machine != nil, warning: warning),
-        or: text + (warning.map { "\n" + $0 } ?? ""))
+      let report = Report(name: name, cleaned: cleaned, warning: warning)
+      cluster.show(report, or: text + (warning.map { "\n" + $0 } ?? ""))
     }
 
     /// The machine is nil if the node is lost, and ssh does not lead to it.

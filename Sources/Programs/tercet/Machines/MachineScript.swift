@@ -5,7 +5,7 @@ enum MachineScript: String, CaseIterable {
   case listen, stopListening, probe
   case repack, receive, addRepository, download, installMissing, upgrade
   case setUp, start, invite, inviteAsRoot
-  case readSetup, clean
+  case readSetup, findCleaner, clean
 
   /// The case's name in snake case.
   var function: String { rawValue.replacing(#/[A-Z]/#) { "_" + $0.output.lowercased() } }
@@ -21,7 +21,7 @@ enum MachineScript: String, CaseIterable {
     case .listen, .stopListening, .probe: PackageResources.ports_sh
     case .repack, .receive, .addRepository, .download, .installMissing, .upgrade: PackageResources.packages_sh
     case .setUp, .start, .invite, .inviteAsRoot: PackageResources.joining_sh
-    case .readSetup, .clean: PackageResources.cleaning_sh
+    case .readSetup, .findCleaner, .clean: PackageResources.cleaning_sh
     }
   }
 }

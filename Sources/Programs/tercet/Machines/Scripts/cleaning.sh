@@ -9,19 +9,23 @@ read_setup() {
   done
 }
 
-# The arguments are the cluster and paths from `tercetd.yaml`, of which all but the first may be empty. That file goes
-# last, so an interrupted run can be repeated.
+# Prints a tercetd that has `clean`. The arguments are delivered packages. Installing them would restart the old node.
+unpacked=/var/cache/tercet/cleaner
+find_cleaner() {
+  for package; do dpkg-deb --extract "$package" "$unpacked" && rm "$package"; done
+  for program in "$unpacked/usr/bin/tercetd" tercetd; do
+    if "$program" clean --help 2>/dev/null | grep -q 'tercetd clean'; then printf '\ncleaner=%s\n' "$program"; fi
+  done
+}
+
+# The arguments are that tercetd, the cluster and paths from `tercetd.yaml`. Only the cluster and the first path cannot
+# be empty. That file goes last, so an interrupted run can be repeated.
 clean() {
-  cluster=$1 data=$2 postgres=$3 haproxy=$4 docker=$5
-  shift 5
+  cleaner=$1 cluster=$2 data=$3 postgres=$4 haproxy=$5 docker=$6
+  shift 6
   cd /etc/tercet || exit
-  tercetd clean --help 2>/dev/null | grep -q 'tercetd clean' || {
-    echo 'its node is out of the cluster, but its tercetd is missing or older than 0.5; install the current packages' \
-      'there (apt install ./tercet_*.deb ./tercetd_*.deb), and run the command again with the machine as user@host' >&2
-    exit 1
-  }
   end_processes
-  tercetd clean --cluster="$cluster" ${docker:+"--docker=$docker"}
+  [ -z "$cleaner" ] || "$cleaner" clean --cluster="$cluster" ${docker:+"--docker=$docker"}
   restore_haproxy
   delete_keys "$@"
 }
@@ -60,7 +64,7 @@ restore_haproxy() {
 
 # The log holds the cluster's secrets, and is unreadable without the manager's key.
 delete_keys() {
-  rm -rf --one-file-system /run/tercet /run/tercet-*/ /etc/unbound/tercet.conf \
+  rm -rf --one-file-system /run/tercet /run/tercet-*/ /etc/unbound/tercet.conf "$unpacked" \
     "$data"/raft.* "$data"/invitation-* \
     "$data/wireguard.key" "$data/access" "$data/managers.json" "$data/tasks-$cluster" "$data/volumes/work"
   [ -z "$postgres" ] || rm -f "$postgres"/*/tls/*.pem
