@@ -15,6 +15,7 @@ extension DockerEngine {
     }
     let pruning = EngineRequest(
       .post, "/networks/prune", query: ["filters": filters(["label": [own]])], what: "remove the networks")
-    try await client.send(pruning.timeout(.seconds(300))).accept()
+    // Docker answers 409 while another prune runs. An unused network does no harm.
+    try await client.send(pruning.timeout(.seconds(300))).accept(409)
   }
 }

@@ -4,6 +4,7 @@ import DockerEngine
 import Logging
 import NIOPosix
 import NodeNetwork
+import StandardStreams
 
 /// A step of `tercet machine remove`, which has ended the node's processes. It reads no configuration, because an
 /// interrupted cleaning may have deleted the keys. Clients of other releases run it, so its options must stay.
@@ -22,21 +23,26 @@ struct Clean: AsyncParsableCommand {
   func run() async throws {
     let logger = Logger(label: "tercetd")
     let noIngress = IngressPlan(for: "", in: State(cluster: cluster), mayTake: false)
-    try check(await IngressDriver(guardProgram: nil, secret: [0], logger: logger).perform(noIngress))
+    warn(await IngressDriver(guardProgram: nil, secret: [0], logger: logger).perform(noIngress))
     if let docker {
       let engine = DockerEngine(socket: docker, cluster: cluster, node: "", logger: logger)
       let result = await _Concurrency.Task { try await engine.clean() }.result
       try await engine.shutdown()
-      try result.get()
+      if case .failure(let error) = result { throw DaemonFailure(disclosed("\(error)")) }
     }
     // The packet filter isolates the containers, so it goes last.
-    try check(await NodeNetwork(group: MultiThreadedEventLoopGroup.singleton, keyFile: "").clean())
+    warn(await NodeNetwork(group: MultiThreadedEventLoopGroup.singleton, keyFile: "").clean())
   }
 
-  private func check(_ result: ActionResult) throws {
+  /// A reboot removes these parts too, so their failure does not keep the keys from being deleted.
+  private func warn(_ result: ActionResult) {
     switch result {
     case .done, .replaced: break
-    case .partial(let reason), .refused(let reason), .failed(let reason): throw DaemonFailure("\(reason)")
+    case .partial(let reason), .refused(let reason), .failed(let reason):
+      StandardError.line(
+        "tercetd: warning: \(disclosed(reason)); a reboot removes the rest of the network setup")
     }
   }
+
+  private func disclosed(_ text: FailureText) -> String { text.disclosed(maskedBy: Redactor([])) }
 }

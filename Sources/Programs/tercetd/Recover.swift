@@ -178,5 +178,3 @@ extension ManagerMember {
         + "a majority. To exclude it anyway, stop it first")
   }
 }
-
-/// The reason why the recovery was refused.

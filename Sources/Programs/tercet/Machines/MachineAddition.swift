@@ -128,8 +128,10 @@ struct MachineAddition {
   /// A removed node's identity is never valid again.
   private mutating func startOver() async throws {
     say("it was removed from the cluster, and joins as a new node")
-    _ = try await MachineCleaning(machine: machine, survey: survey, home: home, options: options.cluster)
-      .run(in: status, ssh: options.common.sshOption, packages: options.packages.source())
+    let cleaning = MachineCleaning(machine: machine, survey: survey, home: home, options: options.cluster)
+    guard
+      try await cleaning.run(in: status, ssh: options.common.sshOption, packages: options.packages.source())
+    else { throw CommandFailure(.error, "\(machine.name): remove the old containers, and add it again") }
     survey = try await MachineSurvey.take(
       on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
     if let reason = survey.obstacle(toRunningTasks: runsTasks) {

@@ -67,7 +67,7 @@ struct MachineCleaning {
     if cleaner != nil { return true }
     StandardError.line(
       "tercet: warning: \(machine.name): no tercetd 0.5 or later was found for it, so the old node's containers, networks, "
-        + "addresses and packet rules remain. To remove them, run as root there (drain it first if it has joined again):\n"
+        + "addresses and packet rules remain. To remove them, run as root there:\n"
         + "  for l in tercet.cluster=\(file.cluster) tercet.holds; do docker ps -aqf label=$l | xargs -r docker stop | "
         + "xargs -r docker rm; docker network prune -f --filter label=$l; done; reboot")
     return false
