@@ -262,7 +262,7 @@ struct Scheduler {
 }
 
 /// Why no node can run a task.
-struct Unplaceable: Error {
+struct Unplaceable: Error, CustomStringConvertible {
   var service: ServiceName
   var reasons: [String]
 
