@@ -39,7 +39,7 @@ struct Clean: AsyncParsableCommand {
     switch result {
     case .done, .replaced: break
     case .partial(let reason), .refused(let reason), .failed(let reason):
-      StandardError.line(
+      Daemon.output.diagnostic(
         "tercetd: warning: \(disclosed(reason)); a reboot removes the rest of the network setup")
     }
   }
