@@ -22,7 +22,11 @@ struct Explore: AsyncParsableCommand {
   @Flag(help: "Print the speed beside the targets, measured on one processor.")
   var benchmark = false
 
-  @Flag(help: "Print how often each operation was completed and hit by a fault, and fail if one never was.")
+  @Flag(
+    help: """
+      Print how often each operation was completed and hit by a fault, and for how much of the time each invariant \
+      was in force. Fail if there is a gap.
+      """)
   var coverage = false
 
   mutating func validate() throws {
@@ -49,12 +53,29 @@ struct Explore: AsyncParsableCommand {
     if coverage, !covered.gaps.isEmpty { throw ExitCode(1) }
   }
 
+  private func report(_ excused: ExcuseTally) {
+    func percent(_ share: Double) -> String { "\((share * 1_000).rounded() / 10)%" }
+    for invariant in Invariant.allCases {
+      let rest = excused.suspensions(of: invariant).map { ", \($0.excuse.name) \(percent($0.share))" }
+      console.line(
+        "invariant \(invariant.rawValue): in force \(percent(excused.shareInForce(invariant)))"
+          + rest.joined())
+    }
+    for excuse in Excuse.allCases {
+      guard let count = excused.cases[excuse] else { continue }
+      console.line("excuse \(excuse.name): \(count) checks. \(excuse.terms.reason)")
+    }
+  }
+
   private func report(_ covered: Coverage) {
     for (name, count) in covered.rows {
       console.line("\(name): \(count.completed) completed, \(count.hit) hit")
     }
     console.line(
       "tolerated faults: \(covered.tolerated.faults) in \(covered.tolerated.runs) of \(covered.runs) runs")
+    console.line(
+      "unhealed minorities: \(covered.unhealed.runs) runs, \(covered.unhealed.served) served at their end")
+    report(covered.excused)
     guard !covered.gaps.isEmpty else { return }
     console.line(
       """

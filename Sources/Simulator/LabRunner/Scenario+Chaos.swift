@@ -6,7 +6,8 @@ extension Scenario {
   package static func chaos(seed: UInt64, isPlone: Bool) -> Scenario? {
     // Real operations take about twice as long as their models.
     let limits = Limits(
-      nodes: Scenario(name: "").nodes, pace: 2, setting: { $0.isDrawnOnLab(isPlone: isPlone) },
+      nodes: Scenario(name: "").nodes, pace: 2, lastingFaults: false,
+      setting: { $0.isDrawnOnLab(isPlone: isPlone) },
       incident: { $0.isDrawnOnLab(isPlone: isPlone) })
     var scenario = Scenario.drawn(seed: seed, within: limits)
     scenario.name = "chaos-\(seed)"

@@ -1,3 +1,4 @@
+import Cluster
 import Raft
 import Testing
 
@@ -13,12 +14,12 @@ struct ScenarioDrawnTests {
     #expect(Set(Self.scenarios.map { $0.steps }).count == Self.scenarios.count)
   }
 
-  @Test("each can be written as a file and read again, and ends all its faults")
+  @Test("each can be written as a file and read again, and ends all its faults if it has goals")
   func isAFile() throws {
     for scenario in Self.scenarios {
       #expect(try Scenario(parsing: scenario.text, file: scenario.name) == scenario)
-      #expect(FaultLedger(scenario).lasting.isEmpty)
-      #expect(scenario.steps.contains { $0.incidents == [.restore(.all)] })
+      #expect(FaultLedger(scenario).lasting.isEmpty == (scenario.eventually != nil))
+      #expect(scenario.steps.contains { $0.incidents.first == .restore(.all) })
     }
   }
 
@@ -38,6 +39,16 @@ struct ScenarioDrawnTests {
     #expect(
       Set(Scenario.Load.Kind.allCases).subtracting(Self.scenarios.flatMap(\.load.mix).map(\.kind)) == [])
     #expect(Set(Self.scenarios.map(\.nodes.count)) == [1, 2, 3, 5])
+  }
+
+  @Test("some runs never heal a minority, and each released feature level is upgraded")
+  func lastingFaultsAndUpgrades() {
+    #expect(Self.scenarios.count { $0.eventually == nil } >= 15)
+    var levels: Set<UInt64> = []
+    for case .program(let program) in Self.scenarios.flatMap(\.settings) {
+      levels.insert(program.featureLevel.rawValue)
+    }
+    #expect(levels.isSuperset(of: 6..<FeatureLevel.current.rawValue))
   }
 
   @Test("limits leave out an incident together with those that need it")

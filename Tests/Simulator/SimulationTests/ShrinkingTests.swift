@@ -30,7 +30,7 @@ struct ShrinkingTests {
 
   @Test("a scenario that fails only at the end keeps its final checks and its healing steps")
   func keepsHealing() throws {
-    var faulty = Scenario.drawn(seed: 3, within: .init(nodes: Scenario(name: "").nodes))
+    var faulty = Scenario.drawn(seed: 3, within: .init(nodes: Scenario(name: "").nodes, lastingFaults: false))
     faulty.steps.insert(.init(.at(.zero), [.pause(.named("m2"))]), at: 0)
     var shrinking = Shrinking(faulty) { candidate in
       candidate.eventually?.goals.contains(.onePrimary) == true

@@ -20,6 +20,9 @@ package struct CronRule: Sendable {
   /// Called when a recovery has lost entries and the records in them. Started tasks are still remembered.
   mutating func forgetRecords() { (records, origin, last, jobs) = (SortedMap(), nil, nil, nil) }
 
+  /// The task that was started for the same due time.
+  func task(dueWith task: TaskID) -> TaskID? { dueTimes[task].flatMap { started[$0] } }
+
   /// Records that an engine creates a container of the job; returns a violation, if any.
   package mutating func start(_ task: TaskID) -> String? {
     guard let due = dueTimes[task] else { return "task \(task) starts without a committed run" }

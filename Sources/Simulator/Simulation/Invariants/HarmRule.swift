@@ -33,7 +33,7 @@ struct HarmRule: Sendable {
 
   var protected: [Subject] = []
   /// Looked up only.
-  var excusedAt: [Subject: Instant] = [:]
+  var excuses: [Subject: (excuse: Excuse, at: Instant)] = [:]
   /// The present fault, until `gap` after its end.
   var fault: (began: Instant, ended: Instant?)?
   var healedAt = Instant.origin
@@ -49,6 +49,10 @@ struct HarmRule: Sendable {
   var samples = 0
   /// The scenario's time zero.
   var origin = Instant.origin
+
+  func excuse(for subject: Subject) -> Excuse? {
+    protected.contains(subject) ? nil : excuses[subject]?.excuse ?? .unsettledCluster
+  }
 }
 
 extension ClusterSimulation {
@@ -59,7 +63,7 @@ extension ClusterSimulation {
     followFault()
     switch incident.severity {
     case .harmless: break
-    case .destructive(let subjects): excuse(subjects)
+    case .destructive(let subjects): excuse(subjects, .destructiveFault)
     case .passing, .slowness: if harm.fault == nil { protectIfCalm() }
     }
   }
@@ -71,7 +75,9 @@ extension ClusterSimulation {
   }
 
   mutating func noteForHarmRule(_ intent: Intent) {
-    guard case .settings(.tolerance(let new)) = intent else { return excuse(excused(by: intent)) }
+    guard case .settings(.tolerance(let new)) = intent else {
+      return excuse(excused(by: intent), .requestedChange)
+    }
     harm.changing = (min(new, shortestTolerance), now)
     harm.tolerance = min(new, harm.tolerance)
   }
@@ -92,9 +98,9 @@ extension ClusterSimulation {
     return present == specification
   }
 
-  mutating func excuse(_ subjects: [HarmRule.Subject]) {
+  mutating func excuse(_ subjects: [HarmRule.Subject], _ excuse: Excuse) {
     harm.protected.removeAll(where: subjects.contains)
-    for subject in subjects { harm.excusedAt[subject] = now }
+    for subject in subjects { harm.excuses[subject] = (excuse, now) }
   }
 
   private var shortestTolerance: Tolerance {
@@ -108,7 +114,7 @@ extension ClusterSimulation {
     openSessions()
     let candidates = HarmRule.Subject.allCases.filter { subject in
       !harm.protected.contains(subject)
-        && harm.excusedAt[subject].map { now - $0 >= HarmRule.excusedFor } ?? true
+        && harm.excuses[subject].map { now - $0.at >= HarmRule.excusedFor } ?? true
     }
     let background: [ClusterOperation.Kind] = [
       .rollout, .jobRun, .parameterCheck, .vacuum, .certificateOrder,
@@ -159,11 +165,11 @@ extension ClusterSimulation {
 
   private mutating func followFault() {
     if operations.running.contains(where: { HarmRule.interruptions.contains($0.kind) }) {
-      excuse(HarmRule.Subject.allCases)
+      excuse(HarmRule.Subject.allCases, .requestedChange)
     }
     guard let fault = harm.fault else { return }
     if (fault.ended ?? now) - fault.began + HarmRule.margin > harm.tolerance.duration {
-      excuse([.databases, .services])
+      excuse([.databases, .services], .longFault)
     }
     guard let ended = fault.ended else {
       // An election on slow disks takes seconds, so they prolong another fault.
@@ -193,9 +199,10 @@ extension ClusterSimulation {
   /// The cluster cannot know how long a fault will last, so harm that comes too early counts during a long fault too.
   mutating func noteHarm(to subject: HarmRule.Subject, concernsWeb: Bool = true, _ text: String) {
     followFault()
-    guard harm.protected.contains(subject), !(subject == .services && concernsWeb && harm.wasOverloaded)
-    else { return }
-    violate(.shortFaultsDoNoHarm, "\(text), although no fault came within a second of the tolerance")
+    guard harm.protected.contains(subject) else { return }
+    violate(
+      .shortFaultsDoNoHarm, "\(text), although no fault came within a second of the tolerance",
+      unless: [.overloadedTasks: subject == .services && concernsWeb && harm.wasOverloaded])
   }
 
   /// An engine is about to remove a container.
@@ -208,7 +215,7 @@ extension ClusterSimulation {
     counters[.stops] += 1
     if container.startedMilliseconds <= harm.origin.milliseconds { counters[.originalStops] += 1 }
     // A volume's scheduled backup stops its services.
-    if isStoppedOnPurpose(application.service, in: state) { excuse([.services]) }
+    if isStoppedOnPurpose(application.service, in: state) { excuse([.services], .requestedChange) }
     let name = machines[index].name
     noteHarm(
       to: .services, concernsWeb: container.isOfWeb, "\(name) stops the healthy container \(container.name)")

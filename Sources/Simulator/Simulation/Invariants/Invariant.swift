@@ -1,4 +1,4 @@
-/// The rules that must hold after every step, by the names that scenario files use. Section numbers are those of the
+/// The rules that a run must keep, by the names that scenario files use. Section numbers are those of the
 /// paper "In Search of an Understandable Consensus Algorithm" (extended version).
 public enum Invariant: String, Hashable, CaseIterable, Sendable {
   /// At most one leader is elected in a term, over all history (5.2).
@@ -55,6 +55,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case oneWriter = "one-writer"
   /// No two servers are promoted to the same timeline.
   case promoteOnce = "promote-at-most-once"
+  /// The log accepts no step of a database that was decided before its last one took effect.
+  case oneStepPerEpoch = "one-step-per-epoch"
   /// A driver never carries out a step of an earlier epoch.
   case fencesRise = "fences-rise"
   /// A replaced primary rejects clients within the tolerance and 2.5 s of its cut, whatever becomes of its manager.

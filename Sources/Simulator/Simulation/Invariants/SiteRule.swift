@@ -17,6 +17,9 @@ struct SiteRule: Sendable {
   var troubledAt = Instant.origin
   /// The last sample at which a machine was neither sound nor gone.
   var ambiguousAt = Instant.origin
+  /// The machines of the faultless majority, and the reason for not checking, at the last sample.
+  var majority: [Int] = []
+  var suspension: Excuse?
   /// The counts at the last sample.
   var faults: UInt64 = 0
   var cuts: UInt64 = 0
@@ -33,20 +36,22 @@ extension ClusterSimulation {
 
   mutating func checkSite() {
     let (all, cuts) = (counters[.faults], UInt64(faults["cut"] ?? 0))
-    if all != site.faults { site.opportunities = SmallMap() }
     if all - cuts != site.faults - site.cuts { site.troubledAt = now }
     (site.faults, site.cuts) = (all, cuts)
-    guard let leader, hasQuorum(leader), let state = newestState, isMeantToServe(state) else {
-      (site.opportunities, site.troubledAt) = (SmallMap(), now)
-      return
-    }
-    let sound = soundMajority(ledBy: leader, state)
-    if sound.count < machines.count { site.troubledAt = now }
+    guard let state = newestState else { return suspendSiteRule(.noQuorum) }
+    if let excuse = reasonNotToServe(state) { return suspendSiteRule(excuse) }
+    let majority = soundMajority(state)
+    let sound = majority.filter { hasWorkingServices($0, state) }
+    site.majority = majority.filter { $0 == leader || sound.contains($0) }
+    guard !majority.isEmpty else { return suspendSiteRule(.noQuorum) }
+    if sound.count < machines.count || leader.map(hasQuorum) != true { site.troubledAt = now }
     let isAmbiguous = machines.indices.contains { other in
       machines[other].isOn && !sound.contains(other)
         && sound.contains { network.passes(from: other, to: $0, at: now) }
     }
-    if isAmbiguous || state.ingresses.values.contains(where: { $0.failovers > 2 }) { site.ambiguousAt = now }
+    let isDamped = state.ingresses.values.contains { $0.failovers > 2 }
+    if isAmbiguous || isDamped { site.ambiguousAt = now }
+    site.suspension = sound.contains { opportunity(of: $0, state) != nil } ? nil : .noCompleteZone
     guard let shortfall = siteShortfall else {
       site.opportunities = SmallMap()
       return
@@ -56,18 +61,37 @@ extension ClusterSimulation {
       let open = sound.contains(index) ? opportunity(of: index, state) : nil
       site.opportunities[index] = open
       guard let since = open?.since else { continue }
-      var bound = patience + (site.ambiguousAt >= since ? Self.servedDespiteDoubtsWithin : Self.servedWithin)
+      var bound = patience + Self.servedWithin
       // No retry is still backing off from another fault.
       if all == cuts, open?.isBinding == true, site.troubledAt < since, site.ambiguousAt < since {
         bound = max(Self.servedAfterCutWithin, patience + .seconds(5))
       }
-      if isOverdue(since: since, bound: bound) {
-        violate(
-          .siteIsServed,
-          "\(machines[index].name) could have served the site for \((now - since).milliseconds / 1_000) s, but \(shortfall)"
-        )
-      }
+      guard isOverdue(since: since, bound: bound) else { continue }
+      let hasMoreTime =
+        site.ambiguousAt >= since
+        && !isOverdue(since: since, bound: patience + Self.servedDespiteDoubtsWithin)
+      violate(
+        .siteIsServed,
+        "\(machines[index].name) could have served the site for \((now - since).milliseconds / 1_000) s, but \(shortfall)",
+        unless: [.dampedIngress: hasMoreTime && isDamped, .halfWorkingMachine: hasMoreTime])
     }
+  }
+
+  private mutating func suspendSiteRule(_ excuse: Excuse) {
+    (site.suspension, site.opportunities, site.troubledAt) = (excuse, SmallMap(), now)
+  }
+
+  /// Whether the cluster has to react anew. Further faults of a machine that has failed already buy it no time.
+  func hitsMajority(_ incident: Incident) -> Bool {
+    guard incident.isFault, incident.severity != .harmless else { return false }
+    let victims = incident.victims.map { machines($0).filter(site.majority.contains) }
+    return !victims.contains(where: \.isEmpty)
+      && victims.joined().contains { $0 == leader || machines[$0].node.runsContainers }
+  }
+
+  mutating func restartSiteClocks() {
+    if !site.opportunities.isEmpty { grant(.faultInMajority, for: .siteIsServed) }
+    site.opportunities = SmallMap()
   }
 
   private func opportunity(of index: Int, _ state: State) -> SiteRule.Opportunity? {
@@ -98,47 +122,60 @@ extension ClusterSimulation {
     return acknowledgedRows[name].map { model.wal.begins(with: $0.mark) } ?? true
   }
 
-  /// False while an operator's choice keeps the site down, or the cluster has to wait for one.
-  private func isMeantToServe(_ state: State) -> Bool {
-    guard state.featureLevel >= .gathersSites, images.values.allSatisfy({ $0 == .healthy }),
-      probesOutside || machines.indices.allSatisfy({ machines[$0].uplink.isUp }), now >= ingress.inUseUntil,
-      !isStoreRefused(in: state), !isRateLimited
-    else { return false }
-    return siteServices(in: state).allSatisfy {
-      !state.backups.isStoppedForRestore(stack: $0.stack) && state.storage.volumeStop(of: $0) == nil
-        && state.services[$0]?.admitted != nil
+  private func reasonNotToServe(_ state: State) -> Excuse? {
+    let databases = siteDatabases(in: state)
+    let hasCut = machines.indices.contains { one in !machines.indices.allSatisfy { network.connects(one, $0) }
     }
-      && siteDatabases(in: state).allSatisfy {
-        !$0.isPaused && !$0.isInDoubt && $0.condition == .normal && $0.upgrade?.isUnderWay != true
-          && $0.specification.relaxAfter != nil
-      }
+    if state.featureLevel < .gathersSites, hasCut { return .earlierLevel }
+    if images.values.contains(where: { $0 != .healthy }) { return .badImage }
+    if hasUnprobedOutage { return .unprobedUplink }
+    if now < ingress.inUseUntil { return .addressInUse }
+    if isRateLimited { return .rateLimit }
+    if isStoreRefused(in: state) || databases.contains(where: { $0.isInDoubt || $0.condition != .normal }) {
+      return .awaitsOperator
+    }
+    if databases.contains(where: { $0.isPaused || $0.specification.relaxAfter == nil }) {
+      return .noAutomaticFailover
+    }
+    let isStopped = siteServices(in: state).contains {
+      isStoppedOnPurpose($0, in: state) || state.services[$0]?.admitted == nil
+    }
+    return isStopped || databases.contains { $0.upgrade?.isUnderWay == true } ? .stoppedOnPurpose : nil
   }
 
-  /// The most faultless machines that one voter among them has good links to; empty unless they are a quorum. Their other
-  /// links are good or cut.
-  private func soundMajority(ledBy leader: Int, _ state: State) -> [Int] {
-    guard flapping.isEmpty, let voters = machines[leader].process?.read({ $0.raft.membership.voters }) else {
-      return []
+  /// The most working managers that one voter among them has good links to; empty unless they are a quorum. Their other
+  /// links are good or cut. They need no leader: it is their job to elect one.
+  private func soundMajority(_ state: State) -> [Int] {
+    guard let voters = newest({ $0.raft.membership.voters }) else { return [] }
+    func flaps(_ one: Int, _ other: Int) -> Bool {
+      one != other && flapping.values.contains { $0.isOf(one, other) || $0.isOf(other, one) }
     }
     func isGood(_ one: Int, _ other: Int) -> Bool {
-      network.isSound(from: one, to: other, at: now) && network.isSound(from: other, to: one, at: now)
+      !flaps(one, other) && network.isSound(from: one, to: other, at: now)
+        && network.isSound(from: other, to: one, at: now)
     }
-    let faultless = taken.filter { isFaultless($0, state) }
+    let faultless = taken.filter { hasWorkingManager($0, state) }
     let groups = faultless.filter { voters.contains(machines[$0].id) }.map { hub in
       faultless.filter { isGood(hub, $0) }
     }
-    guard let group = groups.max(by: { $0.count < $1.count }), group.contains(leader),
+    guard let group = groups.max(by: { $0.count < $1.count }),
       group.count(where: { voters.contains(machines[$0].id) }) * 2 > voters.count,
-      group.allSatisfy({ one in group.allSatisfy { isGood(one, $0) || !network.connects(one, $0) } })
+      group.allSatisfy({ one in
+        group.allSatisfy { isGood(one, $0) || !network.connects(one, $0) && !flaps(one, $0) }
+      })
     else { return [] }
     return group
   }
 
-  private func isFaultless(_ index: Int, _ state: State) -> Bool {
+  private func hasWorkingManager(_ index: Int, _ state: State) -> Bool {
     let machine = machines[index]
     guard isAwake(index), !machine.disk.hasFault, machine.disk.latency == .zero else { return false }
     // The request to admit a new manager may have been lost, and only an operator repeats it.
-    guard machine.predecessor == nil || state.managers.joined[machine.id] != nil else { return false }
+    return machine.predecessor == nil || state.managers.joined[machine.id] != nil
+  }
+
+  private func hasWorkingServices(_ index: Int, _ state: State) -> Bool {
+    let machine = machines[index]
     guard machine.node.runsContainers else { return true }
     return state.nodes[machine.name]?.availability == .active && !machine.hasServiceFault
       && machine.containers.startTime == .zero

@@ -41,16 +41,29 @@ extension ClusterSimulation {
     guard let state = machines[viewer].process?.read({ $0.state }) else { return }
     let node = machines[index].name
     let (role, running) = (role(of: index, in: state), runningWork(on: index, in: state))
+    let writable = state.databases.values.first {
+      $0.primary != nil && takesWrites($0.specification.name, on: index)
+    }
     // An idle machine passes whatever the manager says, and a view is expensive.
-    guard leader == index || role != nil || running != nil,
+    guard leader == index || role != nil || running != nil || writable != nil,
       let view = machines[viewer].process?.read({ $0.view(at: local) }), view.isConfirmed,
       DrainStatus(view.drainInput(of: node)).phase == .finished
     else { return }
     let leads = leader == index && view.possibleLeaders.count > 1
-    guard let work = leads ? "it leads" : role ?? (isObserved(index, in: view) ? running : nil) else {
-      return
+    let claim = "\(view.node) takes the drain of \(node) for finished"
+    if let role = leads ? "it leads" : role { return violate(.drainedNodeIsIdle, "\(claim), but \(role)") }
+    let isUnobserved = !isObserved(index, in: view)
+    if let running {
+      violate(.drainedNodeIsIdle, "\(claim), but \(running)", unless: [.unobservedNode: isUnobserved])
     }
-    violate(.drainedNodeIsIdle, "\(view.node) takes the drain of \(node) for finished, but \(work)")
+    guard let writable else { return }
+    let name = writable.specification.name
+    violate(
+      .drainedNodeIsIdle, "\(claim), but its server of \(name) takes writes",
+      unless: [
+        .unobservedNode: isUnobserved, .abandonedPrimary: writable.lineage.completeness != .complete,
+        .replacedData: machines[index].databases[name]?.identifier == writable.replacedIdentifier,
+      ])
   }
 
   /// Describes a role that would be lost with the machine; nil if there is none.
@@ -69,20 +82,13 @@ extension ClusterSimulation {
     return provider?.routes(to: node) == true ? "the provider routes visitors to it" : nil
   }
 
-  /// Describes a container or a server that would be lost with the machine; nil if there is none.
+  /// Describes a container that would be lost with the machine; nil if there is none.
   private func runningWork(on index: Int, in state: State) -> String? {
     for container in machines[index].containers.running where container.isRunning {
       if machines[index].balancer.had(container.task, before: .never) {
         return "\(container.name) gets traffic"
       }
       if state.tasks[container.task]?.isDone == false { return "\(container.name) runs" }
-    }
-    // After a recovery or a forced takeover, the log may name another primary than the one that last ran.
-    for (name, database) in state.databases
-    where !hasRecovered && database.lineage.completeness == .complete && database.primary != nil {
-      // A rollback gives up the new version's rows, also those of a server that has not heard of it.
-      guard machines[index].databases[name]?.identifier != database.replacedIdentifier else { continue }
-      if takesWrites(name, on: index) { return "its server of \(name) takes writes" }
     }
     return nil
   }
@@ -143,8 +149,13 @@ extension ClusterSimulation {
       if obstacles.contains(.movingIngress(stack: ExampleStack.proxy.stack)) {
         limit = Self.drainWithin + rateLimitWait
       }
-      guard now - start > limit + (isTransferring ? Self.transferWithin : .zero) else { continue }
-      violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
+      guard now - start > Self.drainWithin else { continue }
+      violate(
+        .convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)",
+        unless: [
+          .rateLimit: now - start <= limit,
+          .delayedTransfer: isTransferring && now - start <= limit + Self.transferWithin,
+        ])
     }
   }
 }

@@ -11,7 +11,14 @@ extension ClusterSimulation {
   public mutating func inject(_ incident: Incident) -> Bool {
     trace?.note(now, nil, .befell(incident))
     noteForHarmRule(before: incident)
+    let hitsMajority = hitsMajority(incident)
     guard carryOut(incident) else { return false }
+    if hitsMajority { restartSiteClocks() }
+    noteUnheardDataNodes(after: incident)
+    // A link may be healed and cut again between two checks of a guard.
+    for index in machines.indices {
+      for name in machines[index].databases.keys { noteContact(ofPrimary: name, on: index) }
+    }
     noteForHarmRule(after: incident)
     if incident.isFault {
       counters[.faults] += 1
@@ -337,9 +344,9 @@ extension ClusterSimulation {
         crashServer(name, on: index)
       case .override: machines[index].databases[name]?.hasOverride = true
       case .raiseLimit: machines[index].databases[name]?.limits.configured += 1
-      // Only a backup would survive the loss of the one complete copy.
-      case .damage where isDrawn && newestDatabases?[name]?.completeCopies.count != 2: break
-      case .damage where isDrawn && hasOnlyCopy(of: name, index): break
+      case .damage
+      where isDrawn && (newestDatabases?[name]?.completeCopies.count != 2 || hasOnlyCopy(of: name, index)):
+        grant(.onlyCopy, for: .convergence)
       case .damage: machines[index].databases[name]?.isDamaged = true
       case .corruptPage: machines[index].databases[name]?.hasCorruptPage = true
       case .unpromotable: machines[index].databases[name]?.isUnpromotable = true
@@ -404,7 +411,7 @@ extension ClusterSimulation {
   /// Submits an operation; returns the requests' tokens, or none if no manager runs to take it.
   mutating func operate(_ operation: Operation, via target: Target?) -> [UInt64] {
     // It ends containers, and no manager is asked.
-    if case .volume(.delete, _, _) = operation { excuse([.services]) }
+    if case .volume(.delete, _, _) = operation { excuse([.services], .destructiveFault) }
     let candidates = machines(target ?? .all).filter { machines[$0].process != nil }
     guard let index = candidates.first else { return [] }
     switch operation {

@@ -101,6 +101,8 @@ extension ClusterSimulation {
     if status.appliedIndex != before.appliedIndex { tellApplied(status.appliedIndex, by: index) }
     if !invariants.isSound, let broken = invariants.violation { violate(broken) }
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.read({ $0.state }) {
+      if state.featureLevel < .holdsDependents { updateCommands?.unheldThrough = state.appliedIndex }
+      noteSwitchovers(in: state)
       if volumes.isActive { noteVolumes(in: state) }
       tolerances.note(state.settings.toleranceInForce, at: now)
       checkCron(in: state)
@@ -156,7 +158,9 @@ extension ClusterSimulation {
       case .halted(let reason):
         counters[.halts] += 1
         trace?.note(now, index, .halted(reason))
-        if !machines[index].disk.isFull { violate(.noHalt, "\(machines[index].name) halted: \(reason)") }
+        violate(
+          .noHalt, "\(machines[index].name) halted: \(reason)",
+          unless: [.fullDisk: machines[index].disk.isFull])
       case .assertionFailed(let invariant):
         violate(.assertionsHold, "on \(machines[index].name), this is false: \(invariant)")
       case .managers(_, let removed): machines[index].refused = removed

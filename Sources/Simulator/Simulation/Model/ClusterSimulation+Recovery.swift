@@ -2,6 +2,19 @@ import Cluster
 import Manager
 import Raft
 
+/// What the last recovery has lost, and which machines it has left behind.
+struct RecoveryLedger: Sendable {
+  let time: Instant
+  /// The end of the recovered log.
+  let index: Index
+  /// Whether committed entries were lost and that is excused, which it is only in a random run.
+  let isLossy: Bool
+  /// The machines whose managers have not caught up with the recovered log.
+  var excluded: [Int]
+  /// The tasks that only lost entries had placed.
+  var lostTasks: Set<TaskID> = []
+}
+
 // MARK: After a majority was lost
 
 extension ClusterSimulation {
@@ -16,14 +29,16 @@ extension ClusterSimulation {
         by: "operator/simulated", because: "the others are lost", wallClockMilliseconds: 0)
     else { return false }
     machines[index].disk.rewrite(recovered)
-    hasRecovered = true
     let losesCommits = invariants.recovered(machines[index].id, log: recovered)
+    recovery = RecoveryLedger(
+      time: now, index: recovered.entries.last?.index ?? 0, isLossy: losesCommits && isDrawn,
+      excluded: Array(machines.indices))
+    if recovery?.isLossy == true { excuseLostEntries() }
     // Addresses in lost entries are allocated again.
     if losesCommits { addresses = AddressRule() }
     noteRecoveryOfVolumes(losingCommits: losesCommits)
     forgetLostOperations()
     if losesCommits { cron.forgetRecords() }
-    if losesCommits, isDrawn { excuseLosses() }
     for other in machines.indices where lost.others.contains(machines[other].id) {
       machines[other].disk.exclude()
       guard isDrawn else { continue }
@@ -35,16 +50,23 @@ extension ClusterSimulation {
     return true
   }
 
-  /// Only the lost managers knew of some acknowledged requests, purges, rollouts and database moves, and the
-  /// log may not know some running containers. The cluster must still converge, but these invariants cannot
-  /// hold.
-  private mutating func excuseLosses() {
-    let excused: [Invariant] = [
-      .linearizable, .noStalePage, .noLostRow, .oneWriter, .promoteOnce, .rolloutKeepsMinimum,
-      .addressHeldWhileUsed, .dueTimeStartsOnce,
-    ]
-    watched = (watched.isEmpty ? Invariant.allCases : watched).filter { !excused.contains($0) }
-    // These hold again from here on.
+  func isLost(_ task: TaskID) -> Bool { recovery?.lostTasks.contains(task) == true }
+
+  mutating func followReplacements() {
+    guard let known = recovery else { return }
+    recovery?.excluded = known.excluded.filter { [machines] in
+      machines[$0].disk.isLost || machines[$0].process == nil
+        || machines[$0].status.appliedIndex < known.index
+    }
+  }
+
+  /// Excuses what the lost entries have done. Every invariant holds for what happens from here on.
+  private mutating func excuseLostEntries() {
+    let last = invariants.appliedAnywhere
+    let tasks = (operations.launched.map(\.id) + operations.tasks.keys).filter { $0.placedAt > last }
+    recovery?.lostTasks = Set(tasks)
+    noteLostSteps(after: last)
+    grant(.lostRecords, for: .linearizable)
     provider?.forgetCalls()
     issuer?.forgetOrders()
     updateCommands?.forgetRuns()

@@ -34,6 +34,7 @@ extension ClusterSimulation {
       // A snapshot from before its creation, restore or upgrade would take the only copy, which only a backup survives.
       let isOnly = hasOnlyCopy(of: name, index)
       if isDrawn, isOnly && earlier.line != present.line || !present.upgrade.converted.isEmpty {
+        grant(.onlyCopy, for: .noLostRow)
         continue
       }
       machines[index].databases[name]?.revert(to: earlier)

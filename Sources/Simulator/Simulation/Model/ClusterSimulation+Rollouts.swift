@@ -6,7 +6,7 @@ import Raft
 
 extension ClusterSimulation {
   /// For this long after a container or machine fault, fewer containers than desired may run.
-  private static let recovery = Duration.seconds(2)
+  static let crashNoticedWithin = Duration.seconds(2)
 
   /// Checks that enough containers of the replicated service keep serving when an action takes some out of
   /// service, by dropping them from the load balancer or by removing them while it still has them. A
@@ -14,10 +14,10 @@ extension ClusterSimulation {
   /// begun to serve is ignored: the leader may have abandoned it before hearing of it. The check is skipped
   /// shortly after a fault, when a shortfall is unavoidable.
   mutating func checkMinimum(_ action: Action, on index: Int) {
-    guard action.mayTakeTraffic, now - disturbedAt > Self.recovery else { return }
+    guard action.mayTakeTraffic, isInForce(.rolloutKeepsMinimum) else { return }
     let balancer = machines[index].balancer
     // A load balancer action waits for the previous one.
-    let delay = Self.recovery + (balancer.isSlow ? BalancerModel.slowness : .zero)
+    let delay = Self.crashNoticedWithin + (balancer.isSlow ? BalancerModel.slowness : .zero)
     let recently = now + Duration(nanoseconds: -delay.nanoseconds)
     var taken = machines[index].containers.running.filter { container in
       guard container.isHealthy, container.isOfWeb, balancer.had(container.task, before: recently) else {
@@ -33,13 +33,16 @@ extension ClusterSimulation {
     // A volume's restore in place and a hold stop the whole stack too.
     let stoppedAt =
       volumes.restores.isEmpty && !desk.hasHeld ? nil : state.services[ExampleStack.web]?.stoppedAt
+    let isForgotten = forgottenNodes.contains(machines[index].name) && state.network?.isActive == true
     taken.removeAll {
-      state.predatesRestore($0.task, ofStack: ExampleStack.web.stack)
-        || state.mayPredate($0.task, stoppedAt ?? 0)
-    }
-    // `forget` has released the addresses of the node's containers, so they cannot go on serving.
-    if forgottenNodes.contains(machines[index].name), let network = state.network, network.isActive {
-      taken.removeAll { !network.attachments.has($0.task) }
+      isExcused(
+        .rolloutKeepsMinimum,
+        by: [
+          .stoppedOnPurpose: state.predatesRestore($0.task, ofStack: ExampleStack.web.stack)
+            || state.mayPredate($0.task, stoppedAt ?? 0),
+          .forgottenNode: isForgotten && state.network?.attachments.has($0.task) == false,
+          .lostTask: isLost($0.task),
+        ])
     }
     guard !taken.isEmpty else { return }
     var left = 0

@@ -20,9 +20,7 @@ extension ClusterSimulation {
 
   mutating func checkStatus() {
     statusRule.nextCheck = now + .seconds(1)
-    // Without the probe, nothing in the cluster can know of a lost uplink.
-    let isObservable = probesOutside || machines.indices.allSatisfy { machines[$0].uplink.isUp }
-    guard let fault = (isObservable ? siteShortfall : nil) ?? whyNotBackedUp else {
+    guard let fault = (isInForce(.statusIsTruthful) ? siteShortfall : nil) ?? whyNotBackedUp else {
       statusRule.silentSeconds = 0
       return
     }

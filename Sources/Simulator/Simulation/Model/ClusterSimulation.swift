@@ -43,6 +43,7 @@ public struct ClusterSimulation: Sendable {
   var databaseNames = [ExampleStack.database]
   @Indirect var site = SiteRule()
   var harm = HarmRule()
+  var excused = ExcuseTally()
   var sessions: [Session] = []
   var tolerances = ToleranceHistory()
   /// Whether `web` has the health check of the Plone example.
@@ -113,8 +114,12 @@ public struct ClusterSimulation: Sendable {
   public internal(set) var edits: [Edit] = []
   /// The nodes that a client has asked to forget.
   var forgottenNodes: Set<String> = []
-  /// Whether an operator has recovered the cluster from one manager.
-  var hasRecovered = false
+  /// Nil unless an operator has recovered the cluster from one manager.
+  var recovery: RecoveryLedger?
+  /// The end of `Excuse.unheardNode`.
+  var dataNodesHeardFrom = Instant.origin
+  /// When the log began each database's present switchover.
+  var switchovers = SmallMap<String, Instant>()
   var lastKilled: [Int] = []
   /// The highest identity that a manager ever had.
   var lastIdentity: UInt64
@@ -271,11 +276,14 @@ public struct ClusterSimulation: Sendable {
     if now >= outage.nextCheck {
       checkWayOut()
       checkSite()
+      followReplacements()
+      sampleExcuses()
     }
     if now >= operations.nextSample { sampleOperations() }
     if now >= statusRule.nextCheck { checkStatus() }
     if now >= harm.nextSample {
       sampleHarm()
+      noteUnheardDataNodes()
       dropSilentConnections()
     }
     if let host = event.host, machines[host].isFrozen { return machines[host].postponed.append(event) }

@@ -8,6 +8,9 @@ import WireFormat
 struct Invariants: Sendable {
   private var raft = RaftInvariants()
   private var requests = RequestRule()
+  private var epochs = EpochRule()
+  /// The entries that these two rules have seen.
+  private var written: Set<Position> = []
   private var states: EqualStatesRule
   private var lastApplied: [Index]
   /// The newest report of each node that each machine's manager has, by the node's name.
@@ -56,6 +59,7 @@ struct Invariants: Sendable {
     raft.recovered(node, store: log)
     appliedAnywhere = min(appliedAnywhere, raft.committedIndex)
     requests.forget(after: raft.committedIndex)
+    epochs.forget()
     states.forget(after: raft.committedIndex)
     return raft.committedIndex < before
   }
@@ -71,7 +75,7 @@ struct Invariants: Sendable {
       switch effect {
       case .write(let write):
         raft.wrote(write, by: id)
-        requests.wrote(write.entries)
+        noteProposals(in: write.entries)
       case .send(_, let frame):
         guard PeerMessage.Kind(of: frame) == .raft else { continue }
         if case .raft(let message)? = try? PeerMessage(decoding: frame) { raft.sent(message) }
@@ -95,6 +99,16 @@ struct Invariants: Sendable {
     }
   }
 
+  private mutating func noteProposals(in entries: [Entry]) {
+    for entry in entries where written.insert(entry.position).inserted {
+      guard case .command(let command) = entry.payload, let proposal = try? Proposal(decoding: command) else {
+        continue
+      }
+      requests.wrote(proposal, at: entry.position)
+      epochs.wrote(proposal, at: entry.position)
+    }
+  }
+
   private mutating func checkReports(_ machine: Int, _ manager: Manager) {
     for (name, report) in manager.reporting.reports {
       let known = reports[machine][name]
@@ -114,6 +128,9 @@ struct Invariants: Sendable {
     guard index < newest else { return }
     for index in index + 1...newest {
       let position = Position(index: index, term: raft.committed[Int(index) - 1])
+      if let text = epochs.applied(position, state) {
+        raft.fail(.oneStepPerEpoch, "\(node): \(text)", [node], index)
+      }
       if let text = requests.applied(position, state) {
         raft.fail(.appliedOnce, "\(node): \(text)", [node], index)
       }

@@ -5,21 +5,12 @@ import WireFormat
 /// Checks that a request is applied once: if it appears in the log again, the state answers with its first
 /// index.
 struct RequestRule: Sendable {
-  /// The requests of entries that were written anywhere; those without one are nil. Looked up, never iterated.
-  private var requests: [Position: RequestID?] = [:]
+  /// The requests of entries that were written anywhere. Looked up, never iterated.
+  private var requests: [Position: RequestID] = [:]
   private var firstIndices: [RequestID: Index] = [:]
 
-  mutating func wrote(_ entries: [Entry]) {
-    for entry in entries where requests[entry.position] == nil {
-      requests[entry.position] = .some(Self.request(of: entry))
-    }
-  }
-
-  private static func request(of entry: Entry) -> RequestID? {
-    guard case .command(let command) = entry.payload, let proposal = try? Proposal(decoding: command),
-      !proposal.isShared
-    else { return nil }
-    return proposal.request
+  mutating func wrote(_ proposal: Proposal, at position: Position) {
+    if !proposal.isShared { requests[position] = proposal.request }
   }
 
   /// Forgets the requests applied after an index, whose entries are lost.
@@ -27,7 +18,7 @@ struct RequestRule: Sendable {
 
   /// The entry at a position was applied for the first time on any node, giving this state.
   mutating func applied(_ position: Position, _ state: State) -> String? {
-    guard let request = requests[position] ?? nil else { return nil }
+    guard let request = requests[position] else { return nil }
     let first = firstIndices[request] ?? position.index
     firstIndices[request] = first
     // None if it has been forgotten in favour of newer ones.

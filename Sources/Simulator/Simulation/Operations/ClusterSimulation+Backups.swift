@@ -162,10 +162,13 @@ extension ClusterSimulation {
 
   mutating func checkFreshBackup(before task: Task) {
     guard let (database, since) = operations.backupFirst, task.id.placedAt > since,
-      let run = newestState?.workloads.run(of: task),
-      (backups.lastMilliseconds[database, default: 0] + backups.clockLeadMilliseconds) / 1_000 < run.due
+      let run = newestState?.workloads.run(of: task)
     else { return }
-    violate(.backupBeforeJob, "\(task.containerName) starts without a backup made since it was due")
+    let last = backups.lastMilliseconds[database, default: 0]
+    guard last / 1_000 < run.due else { return }
+    violate(
+      .backupBeforeJob, "\(task.containerName) starts without a backup made since it was due",
+      unless: [.wrongClock: (last + backups.clockLeadMilliseconds) / 1_000 >= run.due])
   }
 
   mutating func checkStanza(of specification: DatabaseSpecification, _ model: DatabaseModel, on index: Int) {

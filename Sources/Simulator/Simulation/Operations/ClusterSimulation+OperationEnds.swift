@@ -15,10 +15,11 @@ extension ClusterSimulation {
   /// A drain is no excuse: it would have left the service running. The goals check that the new task serves.
   mutating func checkStoppedServices() {
     guard let state = newestState else { return }
-    let canSchedule = canSchedule(in: state)
     for (name, since) in operations.stopped {
-      guard canSchedule, !isStoppedOnPurpose(name, in: state), let service = state.services[name],
-        state.desiredTasks(of: service) > 0, !hasReasonToWait(name, in: state)
+      guard isInForce(.stoppedServicesReturn), let service = state.services[name],
+        state.desiredTasks(of: service) > 0,
+        !isExcused(.stoppedServicesReturn, by: [.stoppedOnPurpose: isStoppedOnPurpose(name, in: state)]),
+        !isExcused(.stoppedServicesReturn, by: [.awaitsOperator: hasReasonToWait(name, in: state)])
       else {
         operations.stopped[name] = now
         continue
@@ -31,11 +32,11 @@ extension ClusterSimulation {
   }
 
   /// Whether the leader can commit, and hears every machine and its engine.
-  private func canSchedule(in state: State) -> Bool {
-    guard let leader, hasQuorum(leader) else { return false }
+  var canSchedule: Bool {
+    guard let leader, hasQuorum(leader), let nodes = newestNodes else { return false }
     return machines.indices.allSatisfy { index in
       let engine = machines[index].containers
-      return isAwake(index) && state.nodes[machines[index].name]?.health == .ready
+      return isAwake(index) && nodes[machines[index].name]?.health == .ready
         && !machines[index].disk.isStalled && !machines[index].disk.isLost
         && network.isSound(from: index, to: leader, at: now)
         && network.isSound(from: leader, to: index, at: now)
@@ -64,6 +65,7 @@ extension ClusterSimulation {
     if isStoreRefused(in: state), state.jobs[ExampleStack.repair]?.awaitedServices.isEmpty == false {
       waiting.append(ExampleStack.repair.description)
     }
+    if !waiting.isEmpty { grant(.awaitsOperator, for: .operationsEnd) }
     // Only an operator ends these.
     let awaited = operations.running.filter {
       $0.kind != .stackHold && $0.kind != .drain
@@ -74,7 +76,8 @@ extension ClusterSimulation {
     let isLimited = awaited.contains {
       $0.kind == .ingressMove || $0.subject == ExampleStack.route.description
     }
-    trial.run(within: Self.operationEndsWithin + (isLimited ? rateLimitWait : .zero)) {
+    let waits = isExcused(.operationsEnd, by: [.rateLimit: isLimited && rateLimitWait > .zero])
+    trial.run(within: Self.operationEndsWithin + (waits ? rateLimitWait : .zero)) {
       !$0.operations.running.contains { awaited.contains($0.id) }
     }
     if trial.isGoingOn, let stuck = trial.operations.running.first(where: { awaited.contains($0.id) }) {

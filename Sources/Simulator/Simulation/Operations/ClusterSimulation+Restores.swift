@@ -94,26 +94,29 @@ extension ClusterSimulation {
 
   /// Positions in the replaced data say nothing about the new.
   mutating func beginHistory(of name: String, with rows: Acknowledged?, on index: Int?) {
+    if acknowledgedRows[name]?.mark != rows?.mark { grant(.replacedData, for: .noLostRow) }
     acknowledgedRows[name] = rows
     let old = losses[name]
     losses[name] = LossLedger(
       acknowledged: old.acknowledged, takeoverEpoch: old.takeoverEpoch,
-      givenUp: old.givenUp.filter { $0 != index })
+      givenUp: old.givenUp.filter { $0 != index }, lastStep: old.lastStep)
   }
 
   private mutating func checkTasksStopped(for name: String) {
     guard let state = newestState, let database = state.databases[name],
       database.backups.seed?.isInPlace == true
     else { return }
-    // The leader waits for no node that is lost, or whose engine has not answered for `engineAwayWithin`. Only the model
-    // starts a container unseen after its manager's death.
-    for index in machines.indices
-    where operations.unobservedAt[index, default: 0] < database.backups.stoppedAt {
+    for index in machines.indices {
       for old in machines[index].containers.running
-      where old.isRunning && old.name.hasPrefix("\(database.stack)_") && !orphanedStarts.contains(old.task)
+      where old.isRunning && old.name.hasPrefix("\(database.stack)_")
         && old.task.placedAt < database.backups.stoppedAt
       {
-        violate(.restoreIsClean, "\(old.name) still runs with what it read from the replaced data")
+        violate(
+          .restoreIsClean, "\(old.name) still runs with what it read from the replaced data",
+          unless: [
+            .unobservedNode: operations.unobservedAt[index, default: 0] >= database.backups.stoppedAt,
+            .lateStart: orphanedStarts.contains(old.task),
+          ])
       }
     }
   }

@@ -52,7 +52,7 @@ extension ClusterSimulation {
     effects.first { !operations.effects.contains($0) }.map { "no machine has done its \($0)" }
   }
 
-  private func lack(after operation: ClusterOperation, in state: State) -> String? {
+  private mutating func lack(after operation: ClusterOperation, in state: State) -> String? {
     let (subject, number) = (operation.subject, operation.id.number)
     let service = state.services.keys.first { $0.description == subject }
     switch operation.kind {
@@ -76,24 +76,28 @@ extension ClusterSimulation {
     case .volumeMove:
       return state.volumeMoves.values.first { $0.id == number }.flatMap { lack(after: $0, in: state) }
     case .recovery, .evacuation, .restoreBatch, .moveBatch:
-      // A request that was applied in the same step may have undone it already.
-      guard
-        !state.history.records(after: operations.index).contains(where: { $0.origin == Self.operatorOrigin })
+      guard let batch = state.batches.first(where: { $0.id == number }),
+        let lack = lack(of: batch.goal, in: state)
       else { return nil }
-      return state.batches.first { $0.id == number }.flatMap { lack(of: $0.goal, in: state) }
+      let hasRequest = state.history.records(after: operations.index).contains {
+        $0.origin == Self.operatorOrigin
+      }
+      return isExcused(.successHasEffect, by: [.undoneAtOnce: hasRequest]) ? nil : lack
     default: return nil
     }
   }
 
-  private func lackOfOldData(of name: String, in state: State) -> String? {
+  private mutating func lackOfOldData(of name: String, in state: State) -> String? {
     guard let database = state.databases[name], let index = machine(named: database.primary),
-      machines[index].revertedInLife == 0, let server = machines[index].databases[name]
+      !isExcused(.successHasEffect, by: [.undetectableRevert: machines[index].revertedInLife > 0]),
+      let server = machines[index].databases[name]
     else { return nil }
     return ([server] + server.upgrade.kept).contains { $0.identifier == database.systemIdentifier }
       ? nil : "\(machines[index].name) does not have the old data"
   }
 
-  private func lack(after move: VolumeMove, in state: State) -> String? {
+  private mutating func lack(after move: VolumeMove, in state: State) -> String? {
+    if isExcused(.successHasEffect, by: [.earlierLevel: operations.level < .listsOperations]) { return nil }
     let served = operations.launched.filter {
       $0.node == move.to && $0.id.placedAt > move.id && operations.healthy.contains($0.id)
     }.map(\.service)

@@ -40,8 +40,9 @@ struct OperationLedger: Sendable {
   var engineSeenAt: [Int: Instant] = [:]
   /// The database of the cron job's `tercet.backup-first`, and the last entry proposed without that label.
   var backupFirst: (database: String, since: Index)?
-  /// The last entry that was read.
+  /// The last entry that was read, and the feature level there.
   var index: Index = 0
+  var level = FeatureLevel.first
   var nextSample = Instant.origin
 }
 
@@ -66,7 +67,9 @@ extension ClusterSimulation {
     }
     if hasUpgrades { for database in state.databases.values { noteUpgrade(of: database) } }
     if running.contains(where: \.stopsServices) { noteStops(in: state) }
-    (operations.tasks, operations.index) = (state.tasks, state.appliedIndex)
+    (operations.tasks, operations.index, operations.level) = (
+      state.tasks, state.appliedIndex, state.featureLevel
+    )
     for name in operations.stopped.keys where !state.services.has(name) || !state.tasks(of: name).isEmpty {
       operations.stopped[name] = nil
     }

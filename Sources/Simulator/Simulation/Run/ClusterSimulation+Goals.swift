@@ -25,16 +25,19 @@ extension ClusterSimulation {
 
   /// Whether an intended wait holds the cluster up, and has not exceeded its length: a provider's rate limit, the
   /// retention of an orphan, or the avoidance of a node.
-  func waitsByDesign(for goals: [Scenario.Goal], since start: Instant) -> Bool {
-    if now - start < rateLimitWait, isRateLimited { return true }
-    // An orphan keeps its address and its route for as long as it is retained.
-    if now - start < .seconds(300), hasActiveNetwork, hasIrreplaceableOrphan,
-      goals.allSatisfy({ $0 == .networkReady || meets($0) })
-    {
-      return true
-    }
-    return now - start < Self.nodeAvoidedFor && faults["docker full"] != nil
+  mutating func waitsByDesign(for goals: [Scenario.Goal], since start: Instant) -> Bool {
+    let isRetained =
+      now - start < .seconds(300) && hasActiveNetwork && hasIrreplaceableOrphan
+      && goals.allSatisfy { $0 == .networkReady || meets($0) }
+    let isAvoided =
+      now - start < Self.nodeAvoidedFor && faults["docker full"] != nil
       && reportedProblems.contains { $0.code == .nodeFailing }
+    return isExcused(
+      .convergence,
+      by: [
+        .rateLimit: now - start < rateLimitWait && isRateLimited, .retainedOrphan: isRetained,
+        .avoidedNode: isAvoided,
+      ])
   }
 
   private var hasAllApplied: Bool {

@@ -14,10 +14,16 @@ public struct Coverage: Sendable {
   /// The faults that ended in time while all of `Invariant.shortFaultsDoNoHarm` was in force, and their runs.
   public fileprivate(set) var tolerated = (faults: 0, runs: 0)
 
+  /// The runs that never healed a minority, and those of them that served the site at their end.
+  public fileprivate(set) var unhealed = (runs: 0, served: 0)
+  public fileprivate(set) var excused = ExcuseTally()
+
   public init() {}
 
   public mutating func add(_ other: Coverage) {
     runs += other.runs
+    excused.add(other.excused)
+    unhealed = (unhealed.runs + other.unhealed.runs, unhealed.served + other.unhealed.served)
     tolerated = (tolerated.faults + other.tolerated.faults, tolerated.runs + other.tolerated.runs)
     counts.merge(other.counts) { Count(completed: $0.completed + $1.completed, hit: $0.hit + $1.hit) }
   }
@@ -37,7 +43,13 @@ public struct Coverage: Sendable {
       rows.filter { $0.count.completed == 0 }.map { "\($0.name) never completed" }
       + rows.filter { $0.count.hit == 0 }.map { "\($0.name) was never hit by a fault" }
     if tolerated.runs * 4 < runs { gaps.append("fewer than a quarter of the runs had a tolerated fault") }
+    if unhealed.served * 4 <= unhealed.runs {
+      gaps.append("no more than a quarter of the runs that never healed served the site")
+    }
     return gaps
+      + Invariant.allCases.filter { excused.shareInForce($0) < 0.05 }.map {
+        "\($0.rawValue) was in force for less than 5% of the time"
+      }
   }
 
   fileprivate static func name(_ kind: ClusterOperation.Kind) -> String { "operation \(kind.rawValue)" }
@@ -75,6 +87,10 @@ struct CoverageRecorder: Sendable {
 
   func coverage(of simulation: ClusterSimulation) -> Coverage {
     var coverage = hits
+    coverage.excused = simulation.excused
+    if simulation.excused.cases[.lastingFault] != nil {
+      coverage.unhealed = (1, simulation.siteShortfall == nil ? 1 : 0)
+    }
     let faults = Int(simulation.counters[.toleratedFaults])
     (coverage.runs, coverage.tolerated) = (1, (faults, min(faults, 1)))
     for (kind, count) in simulation.completedOperations {

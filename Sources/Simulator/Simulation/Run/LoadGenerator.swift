@@ -125,7 +125,8 @@ struct LoadGenerator: Sendable {
 
   // MARK: The history
 
-  /// The reads and writes of each register. An unanswered request counts only if it is in the log.
+  /// The reads and writes of each register. An unanswered request counts only if it is in the log. A recovery that
+  /// loses entries divides a register's history in two.
   func histories(
     of simulation: ClusterSimulation, initial: Int
   ) -> [(register: ClusterSimulation.Register, history: RegisterHistory)] {
@@ -145,15 +146,29 @@ struct LoadGenerator: Sendable {
     }
     let nodes = simulation.machines.map(\.name).filter { !unchecked.contains($0) }
     let ledger = simulation.newestState?.requests
-    return ([.replicas] + nodes.map { .drained(node: $0) }).map { (register: ClusterSimulation.Register) in
-      let operations = calls.compactMap { token, call in
-        Self.operation(
-          call, on: register,
-          isInLog: {
-            ledger?[RequestID(high: 1, low: token)].map { !$0.outcome.isRefused } ?? false
-          })
+    return ([.replicas] + nodes.map { .drained(node: $0) }).flatMap {
+      (register: ClusterSimulation.Register) in
+      let first = register == .replicas ? initial : 0
+      func operation(_ token: UInt64, _ call: ClusterSimulation.Call) -> RegisterHistory.Operation? {
+        Self.operation(call, on: register) {
+          ledger?[RequestID(high: 1, low: token)]?.outcome.isRefused == false
+        }
       }
-      return (register, RegisterHistory(initial: register == .replicas ? initial : 0, operations: operations))
+      guard let recovery = simulation.recovery, recovery.isLossy else {
+        return [(register, RegisterHistory(initial: first, operations: calls.compactMap(operation)))]
+      }
+      // Until the recovery, any unanswered write may have been among the lost entries.
+      let earlier = calls.filter { $0.call.called <= recovery.time }
+      let before = earlier.compactMap { Self.operation($0.call, on: register) { true } }
+      // Afterwards only the surviving writes count. A lost one that its client has repeated takes effect later.
+      let surviving = earlier.compactMap { token, call -> RegisterHistory.Operation? in
+        guard let answer = ledger?[RequestID(high: 1, low: token)] else { return nil }
+        var write = operation(token, call)
+        if answer.index > recovery.index { write?.returned = .never }
+        return write
+      }
+      let after = surviving + calls.filter { $0.call.called > recovery.time }.compactMap(operation)
+      return [before, after].map { (register, RegisterHistory(initial: first, operations: $0)) }
     }
   }
 

@@ -15,6 +15,8 @@ public struct ScenarioRun: Sendable {
   private var lastStep = Instant.origin
   private var isMeasured = false
   private var recorder = CoverageRecorder()
+  /// The requests of the setup that were sent again.
+  private var repeated: Set<UInt64> = []
 
   /// - Parameter trace: records the run's events, unless nil.
   public init(_ scenario: Scenario, seed: UInt64, trace: Trace? = nil) {
@@ -39,6 +41,7 @@ public struct ScenarioRun: Sendable {
       default: false
       }
     }
+    if hasLayout { simulation.volumes.checkedFrom = .locatesVolumes }
     if simulation.hasStore || hasLayout {
       simulation.volumes.hosts = scenario.nodes.map { _ in VolumeHost() }
     }
@@ -121,7 +124,11 @@ public struct ScenarioRun: Sendable {
     if simulation.isGoingOn, scenario.eventually?.goals.contains(.desiredIsActual) == true {
       simulation.checkOperationsEnd()
     }
-    if simulation.isGoingOn, simulation.isDrawn { simulation.checkDrainFinishes(seed: seed) }
+    if simulation.isGoingOn, simulation.isDrawn,
+      !simulation.isExcused(.convergence, by: [.lastingFault: !FaultLedger(scenario).lasting.isEmpty])
+    {
+      simulation.checkDrainFinishes(seed: seed)
+    }
     return simulation.violation
   }
 
@@ -134,7 +141,8 @@ public struct ScenarioRun: Sendable {
     if scenario.start == .settled { settle() }
     origin = simulation.now
     // The requests of the setup have been answered.
-    simulation.harm.excusedAt = [:]
+    simulation.harm.excuses = [:]
+    simulation.excused = ExcuseTally()
     simulation.harm.origin = origin
     lastStep = origin
     atOrigin = simulation.counters
@@ -153,7 +161,9 @@ public struct ScenarioRun: Sendable {
     if scenario.settings.contains(.network) || simulation.hasRoutes { enableNetwork(within: limit) }
     if simulation.eventJob != nil || simulation.updateCommands != nil {
       // The first machine takes the deployment, and refuses it until it has the level itself.
-      simulation.run(within: limit) { $0.machines[0].process?.read { $0.state.featureLevel } == .current }
+      simulation.run(within: limit) {
+        $0.machines[0].process?.read { $0.state.featureLevel } == $0.machines[0].configuration.featureLevel
+      }
     }
     deploy(jobs: 0)
     deploySiteStacks(within: limit)
@@ -172,11 +182,31 @@ public struct ScenarioRun: Sendable {
         }
         return
       }
+      repeatLostRequests()
       simulation.run(for: .milliseconds(100))
     }
     guard simulation.isGoingOn else { return }
     let missing = goals.filter { !simulation.meets($0) }.map { simulation.shortfall(of: $0) }
     fail(.convergence, "the cluster did not settle: \(missing.joined(separator: "; "))")
+  }
+
+  private mutating func awaitSetup(within limit: Duration, until condition: (ClusterSimulation) -> Bool)
+    -> Bool
+  {
+    let end = simulation.now + limit
+    while !simulation.run(within: .seconds(1), until: condition) {
+      guard simulation.isGoingOn, simulation.now < end else { return false }
+      repeatLostRequests()
+    }
+    return true
+  }
+
+  /// A request of the setup may meet a lossy link or a full backlog. The command would send it again.
+  private mutating func repeatLostRequests() {
+    for token in simulation.calls.keys.sorted()
+    where [.noQuorum, .overloaded].contains(simulation.answer(to: token)) {
+      if repeated.insert(token).inserted { simulation.submitAgain(token, to: 0) }
+    }
   }
 
   private mutating func deploySiteStacks(within limit: Duration) {
@@ -186,7 +216,7 @@ public struct ScenarioRun: Sendable {
         dataZones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
         namesDatabase: simulation.hasActiveNetwork)
       simulation.submit(.deploy(stack), to: 0)
-      if !simulation.run(within: limit, until: { $0.newestDatabases?.has(stack.name) == true }),
+      if !awaitSetup(within: limit, until: { $0.newestDatabases?.has(stack.name) == true }),
         simulation.isGoingOn
       {
         fail(.convergence, "stack \(stack.name) was not deployed")
@@ -197,7 +227,7 @@ public struct ScenarioRun: Sendable {
   private mutating func enableNetwork(within limit: Duration) {
     simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
     load.note(simulation.operate(.network(.enable), via: nil))
-    if !simulation.run(within: limit, until: \.hasActiveNetwork), simulation.isGoingOn {
+    if !awaitSetup(within: limit, until: \.hasActiveNetwork), simulation.isGoingOn {
       fail(.convergence, "the cluster network did not become active")
     }
   }
@@ -214,7 +244,7 @@ public struct ScenarioRun: Sendable {
     } else {
       deploy(jobs: 0)
     }
-    if !simulation.run(within: limit, until: \.ingress.wasHeld), simulation.isGoingOn {
+    if !awaitSetup(within: limit, until: \.ingress.wasHeld), simulation.isGoingOn {
       fail(.convergence, "no machine took the ingress")
     }
   }
@@ -421,6 +451,7 @@ public struct ScenarioRun: Sendable {
   }
 
   private mutating func checkLinearizability() {
+    if !simulation.forgottenNodes.isEmpty { simulation.grant(.forgottenNode, for: .linearizable) }
     for (register, history) in load.histories(of: simulation, initial: scenario.replicas) {
       switch history.verdict() {
       case .linearizable: continue

@@ -18,13 +18,29 @@ extension Incident {
   /// The machines on which it breaks off work: that of a manager, a link, an engine or a server.
   var disrupted: [Target] {
     switch self {
-    case .cut(let from, let to, _): [from, to]
-    case .isolate(let target), .kill(let target), .stop(let target), .pause(let target), .freeze(let target),
-      .reboot(let target, _),
-      .powerOff(let target), .revert(let target, _), .disk(let target, .stall), .disk(let target, .tearTail),
-      .disk(let target, .loseUnsynced), .docker(let target, .down), .postgres(let target, .crash):
-      [target]
+    case .cut, .isolate, .kill, .stop, .pause, .freeze, .reboot, .powerOff, .revert, .disk(_, .stall),
+      .disk(_, .tearTail), .disk(_, .loseUnsynced), .docker(_, .down), .postgres(_, .crash):
+      victims
     default: []
+    }
+  }
+
+  /// The machines that it acts on; for a link, those at each end.
+  var victims: [Target] {
+    switch self {
+    case .cut(let from, let to, _), .link(let from, let to, _, _), .clog(let from, let to, _, _),
+      .flap(let from, let to, _, _), .healLink(let from, let to):
+      [from, to]
+    case .isolate(let target), .heal(let target), .kill(let target), .stop(let target), .start(let target),
+      .pause(let target), .resume(let target), .freeze(let target), .thaw(let target), .powerOff(let target),
+      .wipe(let target), .snapshot(let target), .recover(let target), .restore(let target),
+      .internet(let target, _), .reboot(let target, _), .revert(let target, _), .install(let target, _),
+      .disk(let target, _), .diskLatency(let target, _), .clockJump(let target, _),
+      .clockDrift(let target, _), .wallClock(let target, _), .docker(let target, _),
+      .container(let target, _), .spike(let target, _), .postgres(let target, _), .varnish(let target, _),
+      .haproxy(let target, _), .firewall(let target, _), .file(let target, _), .clients(let target, _):
+      [target]
+    case .image, .repository, .operate: []
     }
   }
 

@@ -101,11 +101,22 @@ public enum Incident: Hashable, Sendable {
 public enum Program: String, Hashable, Sendable, CaseIterable {
   /// The first program, as far as the log is concerned.
   case older
+  /// The releases, by their feature levels.
+  case level6 = "level-6"
+  case level7 = "level-7"
+  case level8 = "level-8"
+  case level9 = "level-9"
+  case level10 = "level-10"
   case newer
 
   var featureLevel: FeatureLevel {
     switch self {
     case .older: .first
+    case .level6: FeatureLevel(rawValue: 6)
+    case .level7: FeatureLevel(rawValue: 7)
+    case .level8: FeatureLevel(rawValue: 8)
+    case .level9: FeatureLevel(rawValue: 9)
+    case .level10: FeatureLevel(rawValue: 10)
     case .newer: .current
     }
   }

@@ -107,8 +107,10 @@ extension ClusterSimulation {
     let (name, account) = (work.certificate.name, work.certificate.thumbprint ?? "")
     let recent = model.unsuccessful[name, default: []].filter { time - $0 < Duration.seconds(3_600) } + [time]
     model.unsuccessful[name] = recent
-    if recent.count > 5, model.lifetime >= Duration.seconds(86_400) {
-      violate(.certificateOrderedOnce, "a sixth order within an hour follows five that failed")
+    if recent.count > 5 {
+      violate(
+        .certificateOrderedOnce, "a sixth order within an hour follows five that failed",
+        unless: [.shortCertificate: model.lifetime < Duration.seconds(86_400)])
     }
     if time < model.busyUntil, model.deferred.contains(name) {
       violate(.certificateOrderedOnce, "\(name) is ordered before the time that the issuer gave")

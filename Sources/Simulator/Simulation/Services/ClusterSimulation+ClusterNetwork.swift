@@ -38,9 +38,11 @@ extension ClusterSimulation {
     guard let index = machine(named: node),
       let container = machines[index].containers.running.first(where: {
         $0.task == task && $0.condition == .running
-      }), !orphanedStarts.contains(task), !wasForgotten(node)
+      })
     else { return }
-    violate(.addressHeldWhileUsed, "the address of \(container.name) is released while it runs on \(node)")
+    violate(
+      .addressHeldWhileUsed, "the address of \(container.name) is released while it runs on \(node)",
+      unless: [.lateStart: orphanedStarts.contains(task), .forgottenNode: wasForgotten(node)])
   }
 
   /// A manager has decided to start a container.
@@ -52,9 +54,13 @@ extension ClusterSimulation {
     }
     for other in machines.indices {
       guard let holder = machines[other].containers.holder(ofAddressOf: launch) else { continue }
-      // The subnet of a forgotten node is free, whatever still runs there.
-      if other != index, wasForgotten(machines[other].name) || wasForgotten(machines[index].name) { continue }
-      violate(.addressHeldWhileUsed, "\(name) gets \(interface.address), which \(holder) is using")
+      violate(
+        .addressHeldWhileUsed, "\(name) gets \(interface.address), which \(holder) is using",
+        unless: [
+          .forgottenNode: other != index
+            && (wasForgotten(machines[other].name) || wasForgotten(machines[index].name)),
+          .lostTask: machines[other].containers.running.contains { $0.name == holder && isLost($0.task) },
+        ])
     }
   }
 

@@ -20,7 +20,10 @@ extension ClusterSimulation {
   /// An engine starts a task of the job. One in eight outlasts the period, and one in four fails.
   mutating func beginCronTask(_ task: Task, on index: Int) {
     guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
-    if let text = cron.start(task.id) { violate(.dueTimeStartsOnce, text) }
+    let earlier = cron.task(dueWith: task.id)
+    if let text = cron.start(task.id) {
+      violate(.dueTimeStartsOnce, text, unless: [.lostTask: isLost(task.id) || earlier.map(isLost) == true])
+    }
     counters[.cronStarts] += 1
     checkFreshBackup(before: task)
     if cronSkipsRunning == true, let state = newestState,

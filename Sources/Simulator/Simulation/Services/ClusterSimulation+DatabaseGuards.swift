@@ -49,8 +49,10 @@ extension ClusterSimulation {
     // After a recovery the log may name a primary again that was replaced before.
     let logged = newestDatabases?[database]
     if logged?.mayServe(on: machines[index].name) != false { model.entitledAt = now }
-    if model.isServing, !rejects, isExposed != nil, logged?.lineage.completeness == .complete {
-      checkFence(of: database, model, on: index)
+    if model.isServing, !rejects, let lateness = fenceLateness(of: database, model) {
+      violate(
+        .replacedPrimaryFenced, "\(machines[index].name) still answers clients of \(database), \(lateness)",
+        unless: [.abandonedPrimary: isExposed == nil || logged?.lineage.completeness != .complete])
     }
     model.isGuardAwake =
       model.server == .primary && (rejects || now - model.leaseRenewedAt > .milliseconds(400))
@@ -84,18 +86,16 @@ extension ClusterSimulation {
     }
   }
 
-  /// The server answers clients. The tolerance that counts is the one in force since it was replaced.
-  private mutating func checkFence(of database: String, _ model: DatabaseModel, on index: Int) {
-    guard let promotedAt = lastPromotions[database], promotedAt > model.entitledAt else { return }
+  /// Nil while the server may answer clients. The tolerance that counts is the one in force since it was replaced.
+  private func fenceLateness(of database: String, _ model: DatabaseModel) -> String? {
+    guard let promotedAt = lastPromotions[database], promotedAt > model.entitledAt else { return nil }
     let tolerance = tolerances.longest(since: model.entitledAt)
     let sinceCut = now - (model.cutAt ?? now)
     guard
       sinceCut > tolerance.duration + Self.fencedAfterCut
         || now - promotedAt > tolerance.duration + Self.fencedAfterPromotion
-    else { return }
-    violate(
-      .replacedPrimaryFenced,
-      "\(machines[index].name) still answers clients of \(database), \(sinceCut.milliseconds) ms after its cut and "
-        + "\((now - promotedAt).milliseconds) ms after the promotion, with a tolerance of \(tolerance)")
+    else { return nil }
+    return "\(sinceCut.milliseconds) ms after its cut and "
+      + "\((now - promotedAt).milliseconds) ms after the promotion, with a tolerance of \(tolerance)"
   }
 }

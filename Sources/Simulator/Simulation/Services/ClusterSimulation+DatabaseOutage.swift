@@ -21,17 +21,16 @@ extension ClusterSimulation {
 
   private mutating func checkWayOut(of name: String) {
     guard !machines.indices.contains(where: { takesWrites(name, on: $0) }), let leader,
-      let state = machines[leader].process?.manager.state, state.featureLevel >= .abandonsPromotions,
-      let database = state.databases[name], hasQuorum(leader),
-      machines.indices.contains(where: {
-        hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader)
-      })
+      let state = machines[leader].process?.manager.state, isInForce(.databaseHasWayOut),
+      let database = state.databases[name], database.systemIdentifier != nil,
+      !isExcused(.databaseHasWayOut, by: [.noCompleteZone: !reachesIntactCopy(of: database, from: leader)])
     else {
       outage.began[name] = nil
       return
     }
     let term = machines[leader].status.term
-    guard let began = outage.began[name], began.term == term else {
+    guard let began = outage.began[name], !isExcused(.databaseHasWayOut, by: [.newLeader: began.term != term])
+    else {
       outage.began[name] = (now, term)
       return
     }
@@ -48,6 +47,10 @@ extension ClusterSimulation {
     }
     return model.synchronousStandby == nil
       || machines.indices.contains { source(of: name, standby: $0) == index }
+  }
+
+  private func reachesIntactCopy(of database: Database, from leader: Int) -> Bool {
+    machines.indices.contains { hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader) }
   }
 
   private func hasIntactCopy(of database: Database, on index: Int) -> Bool {

@@ -278,12 +278,16 @@ extension ClusterSimulation {
     guard model.server != .primary else { return }
     let wasHandedOver = machines.contains { $0.databases[name]?.shutdown == model.wal.position }
     counters[wasHandedOver ? .switchovers : .failovers] += 1
+    noteRecoveredPrimary(of: name, on: index)
     if losesRows(of: name, with: model.wal, on: index) {
       violate(
         .noLostRow, "\(machines[index].name) was promoted without rows of \(name) that were acknowledged")
     }
     model.timeline += 1
-    if !isRolledBack(model) {
+    if !isExcused(
+      .promoteOnce,
+      by: [.replacedData: isRolledBack(model), .lostFailover: losses[name].awaitsRecoveredPrimary])
+    {
       if promotions[name, default: 0] >= model.timeline {
         violate(.promoteOnce, "two servers of \(name) were promoted to timeline \(model.timeline)")
       }

@@ -18,12 +18,28 @@ extension ClusterSimulation {
   /// Requests behind a slow load balancer outlast `PlannedStop.drainWithin`.
   private static let slowRequest = Duration.seconds(20)
 
-  /// Puts a manager's plan in force. Scenario files have simple faults, so they also check that a hold does
-  /// not end before its database is open.
+  /// A node that returns may have missed any part of a stop that is still under way.
+  mutating func noteUnheardDataNodes(after incident: Incident? = nil) {
+    let hosts = machines.indices.filter { machines[$0].configuration.node.runsBalancer }
+    let areInTouch = hosts.allSatisfy { host in
+      leader.map { isSound(host, withLeader: $0) } == true && !machines[host].disk.isLost
+        && machines[host].uplink.isUp && !machines[host].balancer.isDown
+        && hosts.allSatisfy { network.isSound(from: host, to: $0, at: now) }
+    }
+    switch incident {
+    case .clockJump, .install: break
+    default: if areInTouch { return }
+    }
+    dataNodesHeardFrom = now + PlannedStop.drainWithin + PlannedStop.closeWithin + .seconds(1)
+  }
+
+  /// Puts a manager's plan in force, and checks that a hold does not end before its database is open.
   mutating func setHold(_ plan: HoldPlan?, on index: Int) {
     var model = machines[index].process?.hold ?? HoldModel()
     guard model.plan != plan else { return }
-    if plan == nil, !isDrawn, model.idleAt != nil, now - model.since < PlannedStop.holdLimit {
+    if plan == nil, isInForce(.plannedStopsAreHeld), model.idleAt != nil,
+      now - model.since < PlannedStop.holdLimit
+    {
       for stop in model.plan?.stops ?? [] { checkRelease(of: stop.id.database, on: index) }
     }
     if model.plan?.stops.map(\.id) != plan?.stops.map(\.id) { model.since = now }
@@ -50,10 +66,10 @@ extension ClusterSimulation {
     let time = machines[index].clock.local(at: now)
     if machines[index].isPaused {
       machines[index].process?.hold.since = now
-    } else if now - model.since > PlannedStop.holdLimit + .seconds(5),
-      machines[index].manager?.view(at: time).isCurrent == true
-    {
-      violate(.holdsAreBounded, "\(machines[index].name) holds requests beyond the limit")
+    } else if now - model.since > PlannedStop.holdLimit + .seconds(5) {
+      violate(
+        .holdsAreBounded, "\(machines[index].name) holds requests beyond the limit",
+        unless: [.outdatedManager: machines[index].manager?.view(at: time).isCurrent != true])
     }
     guard plan.isDraining, !machines[index].balancer.isDown else { return }
     let addresses = webAddresses(on: index)
@@ -66,31 +82,29 @@ extension ClusterSimulation {
     if machines[index].lastObservations.hold.change(to: seen) { tell(.hold(seen), on: index) }
   }
 
-  /// Called when a machine begins a step. With random faults the machine may rightly not know of a node's
-  /// requests, so only scenario files are checked.
+  /// Called when a machine begins a step.
   mutating func checkHolds(before action: DatabaseAction, on index: Int) {
     let name = action.specification.name
     guard action.step == .stop, !action.isUrgent, action.specification.service != nil,
       let server = machines[index].databases[name], server.server == .primary, server.isServing,
-      !server.isFenced, !server.isOverloaded, !server.isDiskFull, !server.isDamaged,
       let state = machines[index].manager?.state, state.featureLevel >= .holdsRequests,
       state.network?.isActive == true, state.databases[name]?.mayServe(on: machines[index].name) == true
     else { return }
-    if let own = machines[index].process?.hold, own.plan != nil,
-      now - own.since + .seconds(1) >= PlannedStop.drainWithin
-    {
-      return
-    }
+    let own = machines[index].process?.hold ?? HoldModel()
+    let hasWaited = own.plan != nil && now - own.since + .seconds(1) >= PlannedStop.drainWithin
+    guard isInForce(.plannedStopsAreHeld),
+      !isExcused(.plannedStopsAreHeld, by: [.failedServer: server.hasFailed, .slowRequests: hasWaited])
+    else { return }
     let serving = machines.indices.filter {
       machines[$0].process != nil && !machines[$0].isPaused && !machines[$0].balancer.isDown
-        && network.connects($0, index) && !webAddresses(on: $0).isEmpty
+        && network.connects($0, index)
+        && !webAddresses(on: $0, balancedBefore: own.plan == nil ? now : own.since).isEmpty
     }
     if let busy = serving.first(where: { now < machines[$0].process?.hold.idleAt ?? .never }) {
-      guard !isDrawn else { return }
       violate(
         .plannedStopsAreHeld,
         "\(machines[index].name) stops the primary of \(name) while requests run on \(machines[busy].name)")
-    } else if !isDrawn, state.featureLevel >= .holdsConnections,
+    } else if state.featureLevel >= .holdsConnections,
       let open = serving.first(where: { machines[$0].process?.hold.plan?.closed == [] })
     {
       violate(
@@ -121,10 +135,12 @@ extension ClusterSimulation {
     }
   }
 
-  /// Of the containers on the cluster network.
-  private func webAddresses(on index: Int) -> [IPAddress] {
+  /// Of the containers on the cluster network. One that has had no traffic yet has no requests to wait for.
+  private func webAddresses(on index: Int, balancedBefore start: Instant? = nil) -> [IPAddress] {
     let range = newest { $0.state.network?.range } ?? nil
-    return machines[index].containers.running.filter { $0.isHealthy && $0.name.hasPrefix("example_web.") }
+    return machines[index].containers.running.filter { $0.isHealthy && $0.isOfWeb }
+      .filter { container in start.map { machines[index].balancer.had(container.task, before: $0) } ?? true }
+
       .compactMap { $0.address.flatMap { IPAddress(ipv4: $0) } }.filter { range?.contains($0) == true }
   }
 }

@@ -79,9 +79,10 @@ extension ClusterSimulation {
       if now < ingress.inUseUntil {
         violate(.ingressAddressUnused, "\(machines[index].name) takes the address from another machine")
       }
-      // Slow links can bring a node old news without a gap in them.
-      if !hasRecovered, !isNamed(index), now - model.namedAt > .seconds(isDrawn ? 5 : 1) {
-        violate(.ingressFollowsLog, "\(machines[index].name) takes the address, which the log has moved away")
+      if isInForce(.ingressFollowsLog), !isNamed(index), now - model.namedAt > .seconds(1) {
+        violate(
+          .ingressFollowsLog, "\(machines[index].name) takes the address, which the log has moved away",
+          unless: [.delayedMessages: isDrawn && now - model.namedAt <= .seconds(5)])
       }
     }
     let claims = plan.entries.map {
@@ -150,6 +151,10 @@ extension ClusterSimulation {
   private mutating func dropAddress(on index: Int) {
     machines[index].ingress.isHeld = false
     counters[.ingressDrops] += 1
+    let isStarting = machines[index].process != nil && machines[index].ingress.fence == nil
+    if isExcused(.shortFaultsDoNoHarm, by: [.deadGuard: isStarting]) {
+      return excuse([.services], .deadGuard)
+    }
     noteHarm(to: .services, "\(machines[index].name) loses the ingress address")
   }
 
@@ -179,16 +184,18 @@ extension ClusterSimulation {
     let holders = machines.indices.count { answersForAddress($0) }
     for index in machines.indices {
       if isNamed(index) { machines[index].ingress.namedAt = now }
-      // After a recovery, the lost managers may run a cluster of their own.
-      let strays = holders > 1 && answersForAddress(index) && !isNamed(index) && !hasRecovered
+      let strays = holders > 1 && answersForAddress(index) && !isNamed(index) && isInForce(.oneIngressHolder)
       let since = machines[index].ingress.strayingSince ?? now
       machines[index].ingress.strayingSince = strays ? since : nil
       // A longer tolerance explains only the rest of a lease that was renewed shortly before the move.
-      let bound = Duration.seconds(isDrawn ? 5 : 3)
-      if strays, now - since > bound,
-        isOverdue(since: min(since, machines[index].ingress.renewedAt ?? since), bound: bound)
-      {
-        violate(.oneIngressHolder, "\(machines[index].name) still holds the address beside another machine")
+      func exceeds(_ bound: Duration) -> Bool {
+        now - since > bound
+          && isOverdue(since: min(since, machines[index].ingress.renewedAt ?? since), bound: bound)
+      }
+      if strays, exceeds(.seconds(3)) {
+        violate(
+          .oneIngressHolder, "\(machines[index].name) still holds the address beside another machine",
+          unless: [.delayedMessages: isDrawn && !exceeds(.seconds(5))])
       }
     }
   }
@@ -200,19 +207,23 @@ extension ClusterSimulation {
     let isHeld = machines.indices.contains { answersForAddress($0) }
     if isHeld { ingress.wasHeld = true }
     ingress.unheldSince = isHeld || !ingress.wasHeld ? nil : ingress.unheldSince ?? now
-    guard !isHeld, ingress.exists, let leader, couldNameHolder(leader) else {
+    guard !isHeld, ingress.exists, let leader, isInForce(.ingressHasHolder) else {
       ingress.neglected = nil
       return
     }
     let term = machines[leader].status.term
-    if ingress.neglected?.term != term { ingress.neglected = (now, term) }
+    if ingress.neglected == nil
+      || isExcused(.ingressHasHolder, by: [.newLeader: ingress.neglected?.term != term])
+    {
+      ingress.neglected = (now, term)
+    }
     if let since = ingress.neglected?.since, isOverdue(since: since, bound: .seconds(10)) {
       violate(.ingressHasHolder, "nobody holds the address, although a quorum and a serving node exist")
     }
   }
 
   /// Whether the leader has good links to a majority, and to a machine that serves.
-  private func couldNameHolder(_ leader: Int) -> Bool {
+  func couldNameHolder(_ leader: Int) -> Bool {
     let sound = taken.filter { isSound($0, withLeader: leader) }
     return sound.contains(leader) && (sound.count * 2 > machines.count || votesAlone(leader))
       && sound.contains { machines[$0].configuration.node.runsBalancer && !machines[$0].balancer.isDown }

@@ -23,6 +23,10 @@ struct LossLedger: Sendable {
   /// The epoch of the last takeover, and the machines whose servers it gave up and that have not followed since.
   var takeoverEpoch: UInt64 = 0
   var givenUp: Set<Int> = []
+  /// The log's epoch, and the entry by which it had begun.
+  var lastStep: (epoch: UInt64, index: Index) = (0, 0)
+  /// A recovery has lost steps, so all servers count as given up until the recovered log's primary serves.
+  var awaitsRecoveredPrimary = false
 
   struct RevertedCopy: Sendable {
     /// The WAL that it had before.
@@ -174,7 +178,7 @@ extension ClusterSimulation {
         copy.former.begins(with: last) && own.count >= known && report(of: index) != nil && !isComparable
       let since = isBlind ? copy.blindSince ?? now : nil
       losses[name].reverted[index]?.blindSince = since
-      if isBlind, holders.isEmpty { return goOn(name, with: own, on: index, counting: .undetectedLosses) }
+      if isBlind, holders.isEmpty { return goOn(name, with: own, on: index, .undetectableRevert) }
       // Half of the wait allows for clocks and links.
       if let since, (now - since) * 2 >= wait { losses[name].reverted[index]?.isUndetectable = true }
     }
@@ -184,7 +188,12 @@ extension ClusterSimulation {
 
   /// Runs when the log has grown.
   mutating func noteTakeovers(in state: State) {
-    for name in state.databases.keys { noteTakeovers(of: name, in: state) }
+    for (name, database) in state.databases {
+      if losses[name].lastStep.epoch != database.epoch {
+        losses[name].lastStep = (database.epoch, state.appliedIndex)
+      }
+      noteTakeovers(of: name, in: state)
+    }
   }
 
   private mutating func noteTakeovers(of name: String, in state: State) {
@@ -193,10 +202,34 @@ extension ClusterSimulation {
       guard case .solo(let node) = change.mode, let index = machine(named: node)
       else { continue }
       losses[name].takeoverEpoch = change.epoch
-      losses[name].givenUp = Set(machines.indices).subtracting([index])
-      promotions[name] = machines[index].databases[name]?.timeline
-      goOn(name, with: wal(of: name, on: index), on: index, counting: .acceptedLosses)
+      choose(index, of: name, .acceptedLoss)
     }
+  }
+
+  /// Only this machine's history counts from now on.
+  private mutating func choose(_ index: Int, of name: String, _ excuse: Excuse) {
+    losses[name].awaitsRecoveredPrimary = false
+    losses[name].givenUp = Set(machines.indices).subtracting([index])
+    promotions[name] = machines[index].databases[name]?.timeline
+    goOn(name, with: wal(of: name, on: index), on: index, excuse)
+  }
+
+  // MARK: Recoveries
+
+  /// A database whose steps have all survived gets no excuse.
+  mutating func noteLostSteps(after last: Index) {
+    for name in Set(machines.flatMap(\.databases.keys)) where losses[name].lastStep.index > last {
+      losses[name].givenUp = Set(machines.indices)
+      losses[name].awaitsRecoveredPrimary = true
+    }
+  }
+
+  /// Call it before a server acknowledges rows or is promoted.
+  mutating func noteRecoveredPrimary(of name: String, on index: Int) {
+    guard losses[name].awaitsRecoveredPrimary, invariants.appliedAnywhere >= recovery?.index ?? 0,
+      newestDatabases?[name]?.mayServe(on: machines[index].name) == true
+    else { return }
+    choose(index, of: name, .lostFailover)
   }
 
   // MARK: Checks
@@ -207,16 +240,19 @@ extension ClusterSimulation {
       !losses[name].givenUp.contains(index)
     else { return false }
     guard losses[name].reverted[index]?.isUndetectable == true else { return true }
-    goOn(name, with: wal, on: index, counting: .undetectedLosses)
+    goOn(name, with: wal, on: index, .undetectableRevert)
     return false
   }
 
   /// The acknowledged history is this one from now on.
   private mutating func goOn(
-    _ name: String, with wal: WriteAheadLog, on index: Int, counting counter: Scenario.Measure.Counter
+    _ name: String, with wal: WriteAheadLog, on index: Int, _ excuse: Excuse
   ) {
     let last = Acknowledged(mark: wal.lastMark(in: losses[name].acknowledged), machine: index)
-    if acknowledgedRows[name]?.mark != last.mark { counters[counter] += 1 }
+    if acknowledgedRows[name]?.mark != last.mark {
+      grant(excuse, for: .noLostRow)
+      counters[excuse == .undetectableRevert ? .undetectedLosses : .acceptedLosses] += 1
+    }
     acknowledgedRows[name] = last
     (losses[name].observed, losses[name].known, losses[name].recorded, losses[name].due) = (
       SmallMap(), SmallMap(), 0, nil

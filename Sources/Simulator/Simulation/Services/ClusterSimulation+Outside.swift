@@ -33,6 +33,8 @@ extension ClusterSimulation {
     if machines[index].lastObservations.outside.change(to: result) { tell(.outside(result), on: index) }
   }
 
+  var hasUnprobedOutage: Bool { !probesOutside && machines.indices.contains { !machines[$0].uplink.isUp } }
+
   var hasReachablePrimary: Bool {
     guard let databases = newestDatabases else { return false }
     return databases.allSatisfy { name, database in
@@ -61,15 +63,14 @@ extension ClusterSimulation {
       (from, to) = (old, new)
     default: return violate(.movesTowardVisitors, "the outside led to \(move.mode.summary)")
     }
-    // The probe, the report and the commit take time. Faults of links and disks can hold the last two up for long.
-    let lag = isDrawn ? Duration.seconds(60) : UplinkModel.detectionTime
-    let since = Instant(nanoseconds: now.nanoseconds - lag.nanoseconds)
-    func was(_ node: String, up: Bool) -> Bool {
-      machines.contains { $0.name == node && $0.uplink.was(up: up, since: since) }
+    func wasRight(within lag: Duration) -> Bool {
+      let since = Instant(nanoseconds: now.nanoseconds - lag.nanoseconds)
+      return machines.contains { $0.name == from && $0.uplink.was(up: false, since: since) }
+        && machines.contains { $0.name == to && $0.uplink.was(up: true, since: since) }
     }
-    if !was(from, up: false) || !was(to, up: true) {
-      violate(
-        .movesTowardVisitors, "the primary moved from \(from) to \(to), which is no better for visitors")
-    }
+    guard !wasRight(within: UplinkModel.detectionTime) else { return }
+    violate(
+      .movesTowardVisitors, "the primary moved from \(from) to \(to), which is no better for visitors",
+      unless: [.delayedMessages: isDrawn && wasRight(within: .seconds(60))])
   }
 }

@@ -31,7 +31,7 @@ struct ProviderModel: Sendable {
   /// Where visitors arrive.
   fileprivate var target: String?
   /// The target was lost or has lost the address by a fault, and has not served as the holder since.
-  fileprivate var isExcused = false
+  fileprivate(set) var isExcused = false
   fileprivate var changes: [(at: Instant, target: String?)] = []
   /// The holder that each task was told of. Looked up only.
   fileprivate var calls: [TaskID: String] = [:]
@@ -122,7 +122,7 @@ extension ClusterSimulation {
       model.changes.removeFirst()
     }
     for index in machines.indices where isDrawn && isTroubled(index) { model.troubledAt[index] = now }
-    if let leader, machines[leader].clock.wallOffset != .zero { model.forgetCalls() }
+    if !isInForce(.providerRateLimit) { model.forgetCalls() }
     guard let index = machine(named: model.target) else { return }
     let name = machines[index].name
     let hasProxy = machines[index].containers.running.contains { $0.isOfProxy && $0.condition == .running }
@@ -148,7 +148,7 @@ extension ClusterSimulation {
 
   /// The ingress does not stay on a machine that is cut off from the primary, if the primary's could have it.
   mutating func checkHolderReachesPrimary() {
-    guard provider == nil, let leader,
+    guard isInForce(.ingressReachesPrimary), let leader,
       let holder = machine(named: newest({ $0.state.ingresses })?.values.first?.holder),
       let name = newestDatabases?[ExampleStack.database]?.primary,
       let primary = machine(named: name), holder != primary,
@@ -164,10 +164,11 @@ extension ClusterSimulation {
     }
     let since = ingress.strandedSince ?? now
     ingress.strandedSince = since
-    // Earlier failovers damp the move, and other faults of a drawn run may hold it up.
-    if isOverdue(since: since, bound: .seconds(isDrawn || logged.failovers > 0 ? 45 : 4)) {
-      violate(.ingressReachesPrimary, "\(machines[holder].name) keeps the ingress, cut off from \(name)")
-    }
+    guard isOverdue(since: since, bound: .seconds(4)) else { return }
+    let hasMoreTime = !isOverdue(since: since, bound: .seconds(45))
+    violate(
+      .ingressReachesPrimary, "\(machines[holder].name) keeps the ingress, cut off from \(name)",
+      unless: [.dampedIngress: hasMoreTime && logged.failovers > 0, .delayedMessages: hasMoreTime && isDrawn])
   }
 }
 

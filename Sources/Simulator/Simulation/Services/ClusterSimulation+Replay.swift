@@ -29,15 +29,30 @@ extension ClusterSimulation {
     beginReplay(of: database, on: index)
   }
 
-  /// Called when a machine begins a step. Other faults may rightly end the wait, so only scenario files are checked.
+  mutating func noteSwitchovers(in state: State) {
+    for (name, database) in state.databases {
+      switchovers[name] = if case .switching = database.mode { switchovers[name] ?? now } else { nil }
+    }
+  }
+
+  /// Called when a machine begins a step.
   mutating func checkReplay(before action: DatabaseAction, on index: Int) {
     let (name, node) = (action.specification.name, machines[index].name)
-    guard !isDrawn, action.step == .stop, !action.isUrgent,
-      machines[index].databases[name]?.isServing == true,
+    guard action.step == .stop, !action.isUrgent,
+      let server = machines[index].databases[name], server.isServing,
       case .switching(node, let successor)? = machines[index].manager?.state.databases[name]?.mode,
-      machines.first(where: { $0.name == successor })?.databases[name]?.backlogSince != nil
+      let stalled = machines.first(where: { $0.name == successor })?.databases[name]?.backlogSince
     else { return }
     violate(
-      .switchoversAwaitReplay, "\(node) stops the primary of \(name) while \(successor) replays nothing")
+      .switchoversAwaitReplay, "\(node) stops the primary of \(name) while \(successor) replays nothing",
+      unless: [
+        .failedServer: server.hasFailed,
+        // The primary's last observation of its standby may be half a second old.
+        .lateStall: isDrawn && stalled + .seconds(1) > switchovers[name] ?? .origin,
+      ])
   }
+}
+
+extension DatabaseModel {
+  var hasFailed: Bool { isFenced || isDiskFull || isDamaged || unresponsiveSince != nil }
 }

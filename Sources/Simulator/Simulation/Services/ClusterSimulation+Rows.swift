@@ -150,8 +150,9 @@ extension ClusterSimulation {
     let done = model.waiting.prefix { $0.count <= count }
     guard let last = done.last else { return }
     machines[index].databases[database]?.waiting.removeFirst(done.count)
-    guard !isRolledBack(model) else { return }
+    guard !isExcused(.oneWriter, by: [.replacedData: isRolledBack(model)]) else { return }
     for commit in done { losses[database].acknowledged.insert(model.wal.mark(at: commit.count)) }
+    noteRecoveredPrimary(of: database, on: index)
     // The operator has accepted the loss of these rows too.
     guard !losses[database].givenUp.contains(index) else { return }
     checkAcknowledged(of: database, before: model.wal, at: index)

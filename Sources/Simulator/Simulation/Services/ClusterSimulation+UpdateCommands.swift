@@ -11,6 +11,8 @@ struct UpdateCommandModel: Sendable {
   }
 
   var hasDependent = false
+  /// The last entry at a feature level at which other services did not wait for the command.
+  var unheldThrough: Index = 0
   /// All four are looked up only.
   fileprivate var started: [TaskID: Work] = [:]
   fileprivate var succeeded: Set<Work> = []
@@ -71,12 +73,16 @@ extension ClusterSimulation {
     return stack
   }
 
-  /// Whether the log has dropped the task and cannot know of its container: an operator has forgotten its node, a recovery
-  /// has lost it, or the model has started it after its manager's death.
-  private func isWrittenOff(_ task: TaskID, on index: Int) -> Bool {
-    newestState?.tasks.has(task) != true
-      && (forgottenNodes.contains(machines[index].name) || orphanedStarts.contains(task)
-        || updateCommands?.startedBeforeRecovery.contains(task) == true)
+  /// Whether the log has dropped the task and cannot know of its container.
+  private mutating func isWrittenOff(_ task: TaskID, on index: Int) -> Bool {
+    guard newestState?.tasks.has(task) != true else { return false }
+    return isExcused(
+      .updateCommandsRunOnce,
+      by: [
+        .forgottenNode: forgottenNodes.contains(machines[index].name),
+        .lateStart: orphanedStarts.contains(task),
+        .lostTask: updateCommands?.startedBeforeRecovery.contains(task) == true,
+      ])
   }
 
   /// An engine starts a task.
@@ -89,7 +95,11 @@ extension ClusterSimulation {
       updateCommands?.succeeded.contains(.init(stage: .before, image: release)) == false
     {
       violate(
-        .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
+        .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded",
+        unless: [
+          .earlierLevel: task.service != ExampleStack.web
+            && task.revision <= updateCommands?.unheldThrough ?? 0
+        ])
     }
     guard let stage = task.service.updateStage else { return }
     let others = machines.indices.flatMap { host in

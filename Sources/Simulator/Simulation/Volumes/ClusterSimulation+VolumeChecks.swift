@@ -14,8 +14,8 @@ extension ClusterSimulation {
   mutating func mountVolumes(of launch: TaskLaunch, on index: Int) {
     let task = launch.task
     guard !launch.template.mounts.isEmpty, !machines[index].containers.has(task.id) else { return }
-    // Only the model starts a container unseen after its manager's death: a real engine shows it before it starts.
-    if orphanedStarts.contains(task.id), newestState?.tasks.has(task.id) != true { return }
+    let isUnseen = orphanedStarts.contains(task.id) && newestState?.tasks.has(task.id) != true
+    if isExcused(.dataStaysWithTask, by: [.lateStart: isUnseen]) { return }
     let user = VolumeUser(
       task: task, machine: index, mounts: launch.template.mounts.filter { $0.kind != .bind },
       placedAt: volumes.placements[task.id] ?? now
@@ -56,8 +56,9 @@ extension ClusterSimulation {
 
   private mutating func checkData(of volume: String, for user: VolumeUser, _ verb: String) {
     let writes = user.mounts(volume, writing: true)
+    let isEarly = user.placedAt <= volumes[volume].firstPlacedAt ?? .origin
     guard let lack = lackOfData(of: volume, on: user.machine),
-      writes || user.placedAt > volumes[volume].firstPlacedAt ?? .origin
+      !isExcused(.dataStaysWithTask, by: [.earlyReader: !writes && isEarly])
     else { return }
     let text = "\(user.task.containerName) \(verb) \(lack)"
     violate(.dataStaysWithTask, text)
@@ -87,33 +88,36 @@ extension ClusterSimulation {
   mutating func checkStopped(for step: VolumeStep, on index: Int) {
     for user in containers(blocking: step, on: index) {
       let known = newestState?.services.users(of: step.storage.map(\.source), writing: true) ?? []
-      guard known.contains(user.task.service), currentVolumePlan(on: index)?.steps.contains(step) == true
-      else { continue }
-      violate(.oneVolumeWriter, "\(machines[index].name) begins \(step.id) beside \(user.task.containerName)")
+      guard known.contains(user.task.service) else { continue }
+      violate(
+        .oneVolumeWriter, "\(machines[index].name) begins \(step.id) beside \(user.task.containerName)",
+        unless: [.outdatedManager: currentVolumePlan(on: index)?.steps.contains(step) != true])
     }
   }
 
   mutating func checkBackup(of volume: String, by step: VolumeStep, on index: Int) {
-    guard let lack = lackOfData(of: volume, on: index),
-      currentVolumePlan(on: index)?.steps.contains(step) == true
-    else { return }
-    violate(.dataStaysWithTask, "a backup is made \(lack)")
+    guard let lack = lackOfData(of: volume, on: index) else { return }
+    violate(
+      .dataStaysWithTask, "a backup is made \(lack)",
+      unless: [.outdatedManager: currentVolumePlan(on: index)?.steps.contains(step) != true])
   }
 
   mutating func checkMismatch(with proof: VolumeProof, _ reason: String, on index: Int) {
     let (history, directory) = (
       volumes[proof.source], volumes.hosts[index].directories[proof.source] ?? .init()
     )
-    let isRight =
-      directory.content == VolumeHistory.empty
-      ? history.allows(directory.content) && !history.wasDeleted && !history.wasAwaited && !hasRecovered
-      : history.newest == [directory.content]
-    guard isRight, currentVolumePlan(on: index)?.watched.contains(proof) == true
-    else { return }
+    let isEmpty = directory.content == VolumeHistory.empty
+    guard isEmpty ? history.allows(directory.content) : history.newest == [directory.content] else { return }
+    let mayHaveHadData = isEmpty && (history.wasDeleted || history.wasAwaited || recovery != nil)
     // A container that was starting has created it anew after a deletion.
-    if history.wasDeleted, directory.mark == nil { return }
+    let isRecreated = history.wasDeleted && directory.mark == nil
     // Nobody knows how far the move got that wrote this mark.
-    if directory.predatesRecovery, directory.mark ?? 0 > proof.epoch { return }
-    violate(.rightDataIsAccepted, "\(machines[index].name) has the newest data, and says: \(reason)")
+    let isOfLostMove = directory.predatesRecovery && directory.mark ?? 0 > proof.epoch
+    violate(
+      .rightDataIsAccepted, "\(machines[index].name) has the newest data, and says: \(reason)",
+      unless: [
+        .uncertainMark: mayHaveHadData || isRecreated || isOfLostMove,
+        .outdatedManager: currentVolumePlan(on: index)?.watched.contains(proof) != true,
+      ])
   }
 }

@@ -11,7 +11,7 @@ extension ClusterSimulation {
     if volumes.tasks.change(to: state.tasks) {
       for task in state.tasks.keys where volumes.placements[task] == nil { volumes.placements[task] = now }
     }
-    if !volumes.isChecked, state.featureLevel >= .pinsVolumes { beginChecks(in: state) }
+    if !volumes.isChecked, state.featureLevel >= volumes.checkedFrom { beginChecks(in: state) }
     noteDecisions(in: state)
     noteRestores(in: state)
     for (name, volume) in state.localVolumes {
@@ -39,7 +39,10 @@ extension ClusterSimulation {
   }
 
   /// - Parameter keeper: the machine whose directory is the data from now on; nil leaves that to the next writer.
-  private mutating func giveUp(_ volume: String, for keeper: Int? = nil) {
+  private mutating func giveUp(
+    _ volume: String, for keeper: Int? = nil, because excuse: Excuse = .releasedData
+  ) {
+    grant(excuse, for: .dataStaysWithTask)
     var history = volumes[volume]
     history.newest = keeper.map { [volumes.hosts[$0].content(of: volume)] }
     history.decision = (now, invariants.appliedAnywhere, keeper)
@@ -55,7 +58,9 @@ extension ClusterSimulation {
         state.services[$0.service]?.template(of: $0.revision)?.mounts(anyOf: [volume], writing: true) == true
           && state.services.users(of: [volume], writing: true).contains($0.service)
       }
-      giveUp(volume, for: Set(writers.map(\.node)).count == 1 ? machine(named: writers[0].node) : nil)
+      giveUp(
+        volume, for: Set(writers.map(\.node)).count == 1 ? machine(named: writers[0].node) : nil,
+        because: .earlierLevel)
     }
   }
 
@@ -169,7 +174,7 @@ extension ClusterSimulation {
     for (volume, history) in volumes.histories {
       for index in machines.indices { volumes.hosts[index].directories[volume]?.predatesRecovery = true }
       if losingCommits, history.confirmedAt ?? .max > last || history.decision?.index ?? 0 > last {
-        giveUp(volume)
+        giveUp(volume, because: .unconfirmedMark)
       }
     }
   }
@@ -178,7 +183,9 @@ extension ClusterSimulation {
   mutating func noteDeletion(of volume: String, marked mark: UInt64?) {
     volumes[volume].deletedMark = mark
     volumes[volume].wasDeleted = true
-    if volumes[volume].confirmedAt == nil { volumes[volume].newest?.append(VolumeHistory.empty) }
+    if isExcused(.dataStaysWithTask, by: [.unconfirmedMark: volumes[volume].confirmedAt == nil]) {
+      volumes[volume].newest?.append(VolumeHistory.empty)
+    }
   }
 
   /// The same holds until the node has learnt of that.
@@ -186,6 +193,7 @@ extension ClusterSimulation {
     guard proof.isHome, proof.oldest == 0, proof.epoch <= volumes[proof.source].deletedMark ?? 0 else {
       return
     }
+    grant(.unconfirmedMark, for: .dataStaysWithTask)
     volumes[proof.source].deletedMark = nil
     volumes[proof.source].newest?.append(VolumeHistory.empty)
   }

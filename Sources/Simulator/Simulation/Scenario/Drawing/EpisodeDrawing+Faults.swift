@@ -99,7 +99,7 @@ extension EpisodeDrawing {
     case .unpromotable, .stallReplay:
       return once(3).at(soon, ask: .database(.promote, of: database)).at(2_000 + 2 * length, healing)
     case .damage:
-      return site.isCurrent && site.nodes.count > 1
+      return site.supports(.reportsDamagedCopies) && site.nodes.count > 1
         ? Episode(.loss, weight: 2, .postgres(server, fault)) : nil
     case .thaw, .healthy: return nil
     }

@@ -1,3 +1,4 @@
+import Cluster
 import Raft
 
 // MARK: Lost managers and lost data
@@ -34,10 +35,9 @@ extension EpisodeDrawing {
     }
   }
 
-  /// A machine returns from a snapshot, often while the other copy is off too, and they return in either order. The
-  /// older program records no positions.
+  /// A machine returns from a snapshot, often while the other copy is off too, and they return in either order.
   func revert(of machine: Target, _ scope: RevertScope) -> Episode? {
-    guard site.isCurrent, scope == .database || outlivesAManager else { return nil }
+    guard site.supports(.recognizesReverts), scope == .database || outlivesAManager else { return nil }
     let absences = [500, 3_000, 12_000]
     let episode = Episode(.loss, weight: 4, .revert(machine, scope))
       .at(-100 - dice.below(anyOf: [100, 1_000, 4_000, 15_000], "age"), .snapshot(machine))
@@ -50,7 +50,8 @@ extension EpisodeDrawing {
 
   /// The primary is lost after it went on alone, and an operator chooses the older copy.
   func takeover(by successor: Target) -> Episode? {
-    guard outlivesAManager, site.isCurrent, !site.settings.contains(.relaxAfter(nil)) else { return nil }
+    guard outlivesAManager, site.supports(.recordsCommitPositions), !site.settings.contains(.relaxAfter(nil))
+    else { return nil }
     var episode = Episode(.loss, weight: 5, .operate(.takeOver(successor), via: nil))
       .at(-9_000 - 2 * site.extraMilliseconds, .isolate(successor)).at(
         -4_500 - site.extraMilliseconds, .powerOff(firstMachines[0]), .heal(successor)

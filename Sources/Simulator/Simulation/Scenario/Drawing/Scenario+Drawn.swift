@@ -5,27 +5,31 @@ extension Scenario {
   public struct Limits: Sendable {
     let nodes: [Participant]?
     let pace: Int
+    let allowsLastingFaults: Bool
     let allowsSetting: @Sendable (ScenarioSetting) -> Bool
     let allowsIncident: @Sendable (Incident) -> Bool
 
     /// - Parameters:
     ///   - nodes: nil draws them.
     ///   - pace: multiplies the times of the steps and the length of the load.
+    ///   - lastingFaults: whether a run may end without healing a minority.
     ///   - incident: an incident is drawn only if its prerequisites and its end are allowed too.
     public init(
-      nodes: [Participant]? = nil, pace: Int = 1,
+      nodes: [Participant]? = nil, pace: Int = 1, lastingFaults: Bool = true,
       setting: @escaping @Sendable (ScenarioSetting) -> Bool = { _ in true },
       incident: @escaping @Sendable (Incident) -> Bool = { _ in true }
     ) {
       self.nodes = nodes
       self.pace = pace
+      allowsLastingFaults = lastingFaults
       allowsSetting = setting
       allowsIncident = incident
     }
   }
 
   /// A random scenario: a site, its load, overlapping operations and faults, and then a fault-free period in which
-  /// the cluster must converge. The seed determines all of it, identically on every machine.
+  /// the cluster must converge, or else a long one in which a minority stays broken.
+  /// The seed determines all of it, identically on every machine.
   public static func drawn(seed: UInt64, within limits: Limits = Limits()) -> Scenario {
     let featured = FeaturedRequest.drawn(seed: seed, limits: limits)
     let site = featured?.site ?? SiteDrawing(seed: seed, limits: limits)
@@ -37,7 +41,11 @@ extension Scenario {
     scenario.links = site.links
     scenario.load = site.load(until: schedule.length)
     scenario.steps = schedule.steps(after: featured?.episode)
-    scenario.eventually = Eventually(within: .seconds(60), goals: Goal.allCases)
+    if featured?.episode.role != .loss, let steps = schedule.neverHealing(scenario.steps) {
+      scenario.steps = steps
+    } else {
+      scenario.eventually = Eventually(within: .seconds(60), goals: Goal.allCases)
+    }
     scenario.expect = [.linearizable]
     return scenario
   }

@@ -56,6 +56,8 @@ struct ScheduleDrawing: Sendable {
 
   var length: Duration { duration(start + span + 3_000) }
 
+  private var hasLoss: Bool { dice.isOne(in: 2, "loss") }
+
   private func duration(_ time: Int) -> Duration { .milliseconds(time * limits.pace) }
 
   func steps(after featured: Episode?) -> [Scenario.Step] {
@@ -63,7 +65,7 @@ struct ScheduleDrawing: Sendable {
     let (faults, requests) = dice.pick([(0, 6), (1, 5), (1, 5), (3, 3), (7, 1)], "mix")
     let scale = max(1, span / 25_000)
     let roles: [Episode.Role] =
-      (featured?.role != .loss && dice.isOne(in: 2, "loss") ? [.loss] : [])
+      (featured?.role != .loss && hasLoss ? [.loss] : [])
       + Array(repeating: .fault, count: faults * scale)
       + Array(repeating: .request, count: requests * scale - (featured == nil ? 0 : 1))
     var timed = shortFaults + opening + deployment + upgrades
@@ -177,8 +179,42 @@ struct ScheduleDrawing: Sendable {
     let canary = Target.named(dice.pick(site.nodes, "canary's machine").name)
     steps.append(.init(time: start + 500, incidents: [.install(canary, .newer)]))
     steps.append(
-      .init(time: start + 500 + dice.below(4_000, "canary's end"), incidents: [.install(canary, .older)]))
+      .init(
+        time: start + 500 + dice.below(4_000, "canary's end"), incidents: [.install(canary, site.program)]))
     return steps
+  }
+
+  /// Faults of one machine that begin before the others end, and never end themselves. More of them follow, for longer
+  /// than any bound of `Invariant.siteIsServed`. Nil for most runs.
+  func neverHealing(_ steps: [Scenario.Step]) -> [Scenario.Step]? {
+    guard limits.allowsLastingFaults, site.nodes.count > 2, !hasLoss, dice.isOne(in: 3, "never heals"),
+      let last = steps.lastIndex(where: { $0.incidents == [.restore(.all)] })
+    else { return nil }
+    let node = dice.pick(site.nodes + site.dataNodes, "minority")
+    let (victim, other) = (
+      Target.named(node.name), site.nodes.last { $0 != node }.map { Target.named($0.name) }
+    )
+    let lasting: [Incident] = [
+      .powerOff(victim), .isolate(victim), .freeze(victim), .kill(victim), .pause(victim),
+      .disk(victim, .stall),
+      .cut(victim, .all, .oneWay), .cut(.all, victim, .oneWay), .docker(victim, .down),
+      .haproxy(victim, .down),
+      .postgres(victim, .freeze), .postgres(victim, .fill),
+    ]
+    let faults = [dice.pick(lasting, "lasting fault"), dice.pick(lasting, "lasting fault", 1)]
+    let further =
+      faults + [.postgres(victim, .crash), .container(victim, .crash), .varnish(victim, .restart)]
+    var steps = steps
+    steps[max(0, last - 1)].incidents.append(faults[0])
+    steps[last].incidents.append(faults[0])
+    // The requests that end drains, pauses and holds cannot wait for the broken machine.
+    for place in steps.indices.dropFirst(last + 1) {
+      if case .when = steps[place].trigger { steps[place].trigger = .then(.seconds(4)) }
+      steps[place].incidents = steps[place].incidents.map {
+        if case .operate(let operation, _) = $0 { .operate(operation, via: other) } else { $0 }
+      }
+    }
+    return steps + (0..<9).map { .init(.then(.seconds(10)), [dice.pick(further, "further fault", $0)]) }
   }
 
   /// Sorts the steps, and ends all faults soon after the last has begun. Only requests come later.

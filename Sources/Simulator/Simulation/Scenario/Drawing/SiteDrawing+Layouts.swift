@@ -1,3 +1,5 @@
+import Cluster
+
 // MARK: Layouts of services and volumes
 
 extension SiteDrawing {
@@ -7,9 +9,8 @@ extension SiteDrawing {
 
   var firstLayout: VolumeLayout {
     var layout = layout(after: nil, dice)
-    if !isCurrent {
-      // The older program knows neither jobs nor backups.
-      layout = VolumeLayout(members: layout.members.filter { !$0.isJob })
+    if !supports(.managesVolumeData) {
+      layout = VolumeLayout(members: layout.members.filter { !$0.isJob || supports(.runsJobs) })
     } else if dice.isOne(in: 5, "imported volumes") {
       (layout.imported, layout.backedUp) = (layout.backedUp, [])
     }

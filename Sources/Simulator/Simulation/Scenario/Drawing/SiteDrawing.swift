@@ -1,3 +1,4 @@
+import Cluster
 import Raft
 
 /// Draws the setup of a scenario: machines, stacks, settings, links and load.
@@ -36,8 +37,16 @@ struct SiteDrawing: Sendable {
 
   func has(_ key: Key) -> Bool { settings.contains { $0.key == key } }
 
-  /// False if the managers begin with the older program, which knows few features.
-  var isCurrent: Bool { !has(.program) }
+  /// The program with which the managers begin.
+  var program: Program {
+    for case .program(let program) in settings { return program }
+    return .newer
+  }
+
+  var isCurrent: Bool { program == .newer }
+
+  func supports(_ feature: FeatureLevel) -> Bool { program.featureLevel >= feature }
+
   var hasStore: Bool { has(.volume) || has(.events) }
   var zones: [String] { Set(nodes.map(\.zone)).sorted() }
   var dataZones: [String] { Array(zones.prefix(2)) }
@@ -60,7 +69,7 @@ struct SiteDrawing: Sendable {
   /// One run in `odds` has one of the values; nil if the site rules the setting out.
   private func choices(for key: Key) -> (odds: Int, values: [Scenario.ScenarioSetting])? {
     switch key {
-    case .program: (10, [.program(.older)])
+    case .program: (6, Program.allCases.filter { $0 != .newer }.map { .program($0) })
     case .noWitness: nodes.count < 3 ? (1, [.noWitness]) : nil
     case .snapshotEntries: (2, [20, 50, 200].map { .snapshotEntries($0) })
     case .entriesKept: has(.snapshotEntries) ? (1, [0, 5, 20, 100].map { .entriesKept($0) }) : nil
@@ -75,21 +84,23 @@ struct SiteDrawing: Sendable {
     case .jobs: (6, (1...4).map { .jobs($0) })
     case .volume: (3, [.volume])
     case .probe: (4, [.probe])
-    case .network: isCurrent ? (4, [.network]) : nil
-    case .cron: isCurrent ? (6, CronOverlap.allCases.map { .cron($0) }) : nil
-    case .events: isCurrent ? (10, [.events]) : nil
-    case .commands: isCurrent ? (10, [.commands]) : nil
-    case .dependent: has(.commands) ? (2, [.dependent]) : nil
-    case .certificate: isCurrent ? (12, [.certificate(.seconds(30))]) : nil
+    case .network: supports(.clusterNetwork) ? (4, [.network]) : nil
+    case .cron: supports(.runsJobs) ? (6, CronOverlap.allCases.map { .cron($0) }) : nil
+    case .events: supports(.runsJobsOnEvents) ? (10, [.events]) : nil
+    case .commands: supports(.runsUpdateCommands) ? (10, [.commands]) : nil
+    case .dependent: supports(.holdsDependents) && has(.commands) ? (2, [.dependent]) : nil
+    case .certificate: supports(.obtainsCertificates) ? (12, [.certificate(.seconds(30))]) : nil
     // The certificate's proxy publishes port 443.
-    case .routes: has(.network) && !has(.certificate) ? (2, [.routes]) : nil
-    case .stacks: isCurrent ? (4, [.stacks(stacks)]) : nil
-    case .ingress: isCurrent ? (4, [.ingress]) : nil
+    case .routes: supports(.routesHosts) && has(.network) && !has(.certificate) ? (2, [.routes]) : nil
+    case .stacks: supports(.clusterNetwork) ? (4, [.stacks(stacks)]) : nil
+    case .ingress: supports(.runsIngresses) ? (4, [.ingress]) : nil
     case .proxy: has(.ingress) ? (2, [.proxy]) : nil
-    case .provider: has(.proxy) ? (3, [.provider(.seconds(1)), .provider(.seconds(6))]) : nil
-    case .addressInUse: has(.ingress) ? (6, [.addressInUse(.seconds(2))]) : nil
-    case .mortalGuards: has(.ingress) ? (5, [.mortalGuards]) : nil
-    case .tolerance: isCurrent ? (1, Self.tolerances.map { .tolerance(.milliseconds($0)) }) : nil
+    case .provider:
+      supports(.pacesIngresses) && has(.proxy) ? (3, [.provider(.seconds(1)), .provider(.seconds(6))]) : nil
+    case .addressInUse: supports(.probesAddresses) && has(.ingress) ? (6, [.addressInUse(.seconds(2))]) : nil
+    case .mortalGuards: supports(.expiresAddresses) && has(.ingress) ? (5, [.mortalGuards]) : nil
+    case .tolerance:
+      supports(.storesSettings) ? (1, Self.tolerances.map { .tolerance(.milliseconds($0)) }) : nil
     case .ploneCheck: (12, [.ploneCheck])
     }
   }

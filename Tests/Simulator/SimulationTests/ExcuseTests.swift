@@ -1,0 +1,51 @@
+import Cluster
+import Raft
+import TestTraits
+import Testing
+
+@testable import Simulation
+
+@Suite("Excuses")
+struct ExcuseTests {
+  private func simulation(after steps: String) throws -> ClusterSimulation {
+    let text = "scenario x v1\nnodes m1@a m2@b m3@c\nmisses allowed\n\(steps)"
+    var run = ScenarioRun(try Scenario(parsing: text, file: "x"), seed: 1)
+    let failure = run.run().failure
+    #expect(failure == nil)
+    return run.simulation
+  }
+
+  @Test("an excuse counts against the invariants in its scope, for as long as it lasts")
+  func timeInForce() throws {
+    let tally = try simulation(after: "at 10s internet a down\nat 15s internet a up\nat 20s purge /").excused
+    #expect((0.7...0.8).contains(tally.shareInForce(.siteIsServed)))
+    #expect(tally.suspensions(of: .siteIsServed).map(\.excuse) == [.unprobedUplink])
+    #expect(tally.shareInForce(.noLostRow) == 1)
+  }
+
+  @Test("rows that are written after a recovery has lost a failover may not be lost", .slow)
+  func laterWrites() throws {
+    var recovered = try simulation(
+      after: """
+        load clients 2 rate 10/s mix insert:100 until 20s
+        at 1s isolate m1
+        at 6s kill all; poweroff m2; recover m1; heal all; start m1
+        """)
+    #expect(recovered.excused.cases[.lostFailover] == 1)
+    recovered.machines[0].databases["shop"]?.revert(to: DatabaseModel())
+    recovered.machines[0].databases["shop"]?.startPrimary()
+    recovered.insert(.max, into: "shop", at: 0)
+    recovered.run(for: .seconds(1))
+    #expect(recovered.violation?.invariant == .noLostRow)
+  }
+
+  @Test("only a fault that the majority has to react to gives the site more time")
+  func siteClock() throws {
+    let cut = try simulation(after: "at 0s isolate m1\nat 3s purge /")
+    let (lost, serving) = (Target.named("m1"), Target.named("m2"))
+    for fault: Incident in [.kill(lost), .cut(lost, serving, .bothWays), .varnish(serving, .restart)] {
+      #expect(!cut.hitsMajority(fault), "\(fault.text)")
+    }
+    #expect(cut.hitsMajority(.postgres(serving, .crash)))
+  }
+}
