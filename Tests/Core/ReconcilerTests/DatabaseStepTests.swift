@@ -251,7 +251,7 @@ struct DatabaseStepTests {
       subject.finish(copy.id, .failed("no space left on device"))
       let times = attempt == 0 ? "once" : "\(attempt + 1) times"
       #expect(
-        subject.report?.problems.map(\.message) == [
+        subject.report?.problems.map(\.message.encoded) == [
           "database db: the copy from the primary has failed \(times) and is retried after \(delay) s: "
             + "no space left on device"
         ])
