@@ -196,6 +196,7 @@ public enum Excuse: String, CaseIterable, Sendable {
       Terms(
         scope: [
           .siteIsServed, .databaseHasWayOut, .plannedStopsAreHeld, .successHasEffect, .updateCommandsRunOnce,
+          .stoppedServicesReturn,
           .noStalePage, .dataStaysWithTask,
           .oneVolumeWriter,
         ],

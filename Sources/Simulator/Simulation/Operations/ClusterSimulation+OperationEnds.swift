@@ -12,14 +12,20 @@ extension ClusterSimulation {
     state.backups.isStoppedForRestore(stack: service.stack) || state.storage.volumeStop(of: service) != nil
   }
 
-  /// A drain is no excuse: it would have left the service running. The goals check that the new task serves.
+  /// A drain would have left the service running, so it excuses only a stop by an earlier release. The goals
+  /// check that the new task serves.
   mutating func checkStoppedServices() {
     guard let state = newestState else { return }
     for (name, since) in operations.stopped {
       guard isInForce(.stoppedServicesReturn), let service = state.services[name],
         state.desiredTasks(of: service) > 0,
         !isExcused(.stoppedServicesReturn, by: [.stoppedOnPurpose: isStoppedOnPurpose(name, in: state)]),
-        !isExcused(.stoppedServicesReturn, by: [.awaitsOperator: hasReasonToWait(name, in: state)])
+        !isExcused(
+          .stoppedServicesReturn,
+          by: [
+            .awaitsOperator: hasReasonToWait(name, in: state),
+            .earlierLevel: hasDrained && operations.stopLevels[name] ?? .current < .listsOperations,
+          ])
       else {
         operations.stopped[name] = now
         continue

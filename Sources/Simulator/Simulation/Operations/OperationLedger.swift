@@ -34,6 +34,8 @@ struct OperationLedger: Sendable {
   var tasks = SortedMap<TaskID, Task>()
   /// The services that operations have stopped, and since when nothing has kept each from getting a task.
   var stopped = SmallMap<ServiceName, Instant>()
+  /// The feature level at each service's last stop. Looked up only.
+  var stopLevels: [ServiceName: FeatureLevel] = [:]
   /// By machine, the last entry at which the leader had no need to wait for its containers.
   var unobservedAt: [Int: Index] = [:]
   /// By machine, the last sample at which the leader knew of no fault of its engine.
@@ -83,7 +85,9 @@ extension ClusterSimulation {
 
   private mutating func noteStops(in state: State) {
     for task in operations.tasks.values where !task.isDone && !state.isJob(task.service) {
-      if isStoppedOnPurpose(task.service, in: state) { operations.stopped[task.service] = now }
+      guard isStoppedOnPurpose(task.service, in: state) else { continue }
+      operations.stopped[task.service] = now
+      operations.stopLevels[task.service] = operations.level
     }
     let isReplacing = state.databases.values.contains { $0.backups.seed?.isInPlace == true }
     for index in machines.indices {
