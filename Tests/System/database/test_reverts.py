@@ -127,12 +127,11 @@ def check_kept(zone, expected):
 @reverts
 def test_primary_reverted(drill):
     """After a power cut the primary's directory returns from a snapshot. The secondary's complete copy serves."""
-    # Both copies return, so their comparison shows the revert even if the cluster has no record of it.
+    # Both copies return within `relax_after`, so their comparison shows the revert without the cluster's record of it.
     take_snapshot(drill, "a", seconds=0)
     cut_power(drill, "a", "b")
     lab.revert("a", "database")
-    drill.start("a")
-    drill.start("b")
+    start_together(drill, "a", "b")
     check_recovers(drill)
     check(cluster.database()["primary"] == "b", "b is the primary")
 
