@@ -96,7 +96,10 @@ extension EpisodeDrawing {
       return once(10).at(2_000 + length, healing).passing([.bound(unflushed)], within: 2_000)
     case .corruptPage:
       return once(3).at(soon, ask: .database(.reinit, of: database)).at(3_000 + length, healing)
-    case .unpromotable, .stallReplay:
+    case .stallReplay:
+      // A switchover waits only for a backlog that the primary has seen.
+      return once(3).at(1_500 + soon, ask: .database(.promote, of: database)).at(4_000 + 2 * length, healing)
+    case .unpromotable:
       return once(3).at(soon, ask: .database(.promote, of: database)).at(2_000 + 2 * length, healing)
     case .damage:
       return site.supports(.reportsDamagedCopies) && site.nodes.count > 1
