@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Raft
 
-/// What the last recovery has lost, and which machines it has left behind.
+/// The losses of the last recovery, and the machines that it has excluded.
 struct RecoveryLedger: Sendable {
   let time: Instant
   /// The end of the recovered log.
