@@ -1,7 +1,8 @@
 /// The stable identifier of a kind of problem. A released name is never changed or given another meaning.
 ///
-/// To add one, add its case and name here, its next step in `ProblemCode+Advice.swift`, its row in
-/// `deploy/docs/troubleshooting.md`, and its name in `json-keys.txt`. The compiler or a test asks for each.
+/// To add one, add its case and name here, its severity and alert delay in `ProblemCode+Severity.swift`, its next step
+/// in `ProblemCode+Advice.swift`, its row in `deploy/docs/troubleshooting.md`, and its name in `json-keys.txt`. The
+/// compiler or a test asks for each.
 public enum ProblemCode: OpenEnum {
   // Managers
   case noQuorum
@@ -11,6 +12,7 @@ public enum ProblemCode: OpenEnum {
   case managerUnreachable
   case managerQuarantined
   case managerReverted
+  case logStoreDamaged
   case managerChangeWaiting
   case featureLevelHeld
 
@@ -31,6 +33,8 @@ public enum ProblemCode: OpenEnum {
   case balancerFailed
   case fallbackUsed
   case restartDue
+  case diskFilling
+  case nodeCertificateExpiring
   case other
 
   // Slowness
@@ -40,6 +44,13 @@ public enum ProblemCode: OpenEnum {
 
   // Services and jobs
   case serviceDegraded
+  case serviceDown
+  case serviceErrors
+  case crashLoop
+  case outOfMemory
+  case hostDown
+  case siteDown
+  case siteCertificateExpiring
   case servicePinned
   case siteSplit
   case visitorsImpaired
@@ -140,10 +151,6 @@ public enum ProblemCode: OpenEnum {
 
   case unrecognized(String)
 
-  /// Whether everything still works, only slowly. The status shows such a problem, but no command fails or waits
-  /// because of it.
-  public var isAdvisory: Bool { self == .packetLoss || self == .nodeStarved || self == .diskSlow }
-
   public static let names: KeyValuePairs<Self, String> = [
     .noQuorum: "no_quorum",
     .noLeader: "no_leader",
@@ -152,6 +159,7 @@ public enum ProblemCode: OpenEnum {
     .managerUnreachable: "manager_unreachable",
     .managerQuarantined: "manager_quarantined",
     .managerReverted: "manager_reverted",
+    .logStoreDamaged: "log_store_damaged",
     .managerChangeWaiting: "manager_change_waiting",
     .featureLevelHeld: "feature_level_held",
     .zoneLost: "zone_lost",
@@ -170,11 +178,20 @@ public enum ProblemCode: OpenEnum {
     .balancerFailed: "balancer_failed",
     .fallbackUsed: "fallback_used",
     .restartDue: "restart_due",
+    .diskFilling: "disk_filling",
+    .nodeCertificateExpiring: "node_certificate_expiring",
     .other: "other",
     .packetLoss: "packet_loss",
     .nodeStarved: "node_starved",
     .diskSlow: "disk_slow",
     .serviceDegraded: "service_degraded",
+    .serviceDown: "service_down",
+    .serviceErrors: "service_errors",
+    .crashLoop: "crash_loop",
+    .outOfMemory: "out_of_memory",
+    .hostDown: "host_down",
+    .siteDown: "site_down",
+    .siteCertificateExpiring: "site_certificate_expiring",
     .servicePinned: "service_pinned",
     .siteSplit: "site_split",
     .visitorsImpaired: "visitors_impaired",

@@ -25,7 +25,9 @@ struct Diagnosis {
     let certificates = reader.certificateProblems + reader.problems(ofRoutes: status.routes ?? [])
     let all = [derived, reader.ingressProblems, certificates, nodes, dataPaths, network]
       .flatMap(\.self)
-    return (all.isEmpty ? visitors : all) + missingBackups
+    let faults = all.filter { !$0.code.isAdvisory }
+    return (faults.isEmpty ? visitors : faults) + missingBackups + all.filter(\.code.isAdvisory)
+      + reader.slowness
   }
 
   /// A doubt about visitors is a problem, also if no part has one. Uptime checks are left out: a failure may lie
@@ -184,7 +186,7 @@ struct Diagnosis {
     let report = reader.view.reports.first { $0.report.description.name == node }?.report
     // A silent node's view of its links is outdated.
     let problems = (report?.problems ?? []).map { $0.code == .other ? Problem(releasedNote: $0.message) : $0 }
-      .filter { !$0.code.isAdvisory }
+      .filter { !$0.code.isSlowness }
       .filter { !$0.isAboutRejection || reader.freshReport(of: node) != nil }
     return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0

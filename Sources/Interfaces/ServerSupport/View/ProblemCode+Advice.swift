@@ -15,6 +15,8 @@ extension Problem {
       "Bring back its original disk, or run `tercet machine remove \(subject)` and add the machine again."
     case .managerReverted:
       "It returns by itself once it has heard all other managers and caught up. If that cannot happen, do what the message says."
+    case .logStoreDamaged:
+      "It does not rejoin by itself. Check the disk of \(node), run `tercet machine remove \(subject)`, and add the machine again."
     case .managerChangeWaiting: "Start the managers that it waits for, and watch `tercet manager ls`."
     case .featureLevelHeld: "Upgrade or start the remaining managers."
     case .zoneLost:
@@ -44,6 +46,8 @@ extension Problem {
     case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
     case .restartDue: "Run `tercet maintain --pending`, which drains each such node and restarts them."
+    case .diskFilling: "Free space on \(node), or enlarge the disk. Never delete WAL files."
+    case .nodeCertificateExpiring: "Run `tercet doctor`, which gives the steps to renew it."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
     case .packetLoss: "Check the network interface of \(node) with `ip -s link`, and the route with `mtr`."
     case .nodeStarved:
@@ -51,6 +55,14 @@ extension Problem {
     case .diskSlow:
       "Find the load on \(node) with `iostat -x 1`, and check the provider's limits for the disk."
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
+    case .serviceDown: "Read `tercet ps` and `tercet logs \(subject)`."
+    case .serviceErrors:
+      "Read `tercet logs \(subject)`. If an update caused this, run `tercet rollback \(subject)`."
+    case .crashLoop: "Read `tercet logs \(subject)`, and deploy a fix."
+    case .outOfMemory: "Compare its memory limit with its use in `tercet top`."
+    case .hostDown: "Read `tercet uptime` and `tercet logs \(subject)`."
+    case .siteDown: "Read `tercet uptime`. If the service is healthy, check DNS and the path to the cluster."
+    case .siteCertificateExpiring: "Renew the certificate that this URL serves."
     case .visitorsImpaired: "If this lasts, run `tercet doctor`."
     case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."
     case .siteSplit: "Repair the link. Then `tercet move` the volumes into one zone that has every database."

@@ -1,12 +1,12 @@
 import Cluster
 
 extension ViewReader {
-  /// The advisory problems that the nodes report.
+  /// The slowness that the nodes report.
   var slowness: [Problem] {
     var problems: [Problem] = []
     var lossyPeers: [String: Set<String>] = [:]
     for node in state.nodes.keys {
-      for problem in freshReport(of: node)?.problems ?? [] where problem.code.isAdvisory {
+      for problem in freshReport(of: node)?.problems ?? [] where problem.code.isSlowness {
         if problem.code == .packetLoss, let peer = problem.subject {
           lossyPeers[node, default: []].insert(peer)
           lossyPeers[peer, default: []].insert(node)
@@ -32,4 +32,8 @@ extension ViewReader {
       : Problem(.packetLoss, "node \(node): its links to \(names) lose packets", subject: node, node: node)
     return [problem] + losses(between: peers.filter { $0.key != node }.mapValues { $0.subtracting([node]) })
   }
+}
+
+extension ProblemCode {
+  var isSlowness: Bool { self == .packetLoss || self == .nodeStarved || self == .diskSlow }
 }

@@ -34,8 +34,8 @@ extension ViewReader {
     if !state.heldStacks.isEmpty { status.heldStacks = state.heldStacks }
     status.redundancy = redundancy
     let problems = Diagnosis(status, self).problems
-    status.problems = problems.map(\.message.encoded)
-    status.problemDetails = ProblemCauses(problems + slowness, status, self).details
+    status.problems = problems.filter { !$0.code.isAdvisory }.map(\.message.encoded)
+    status.problemDetails = ProblemCauses(problems, status, self).details
     status.visitors = VisitorOutlook(status: status, problems: problems, probes: probes, reader: self).verdict
     return status
   }
