@@ -68,6 +68,7 @@ def test_whole_life(empty):
     empty.add("root@a.example.org", *FIRST)
     empty.add("root@b.example.org", "--zone", "b", *PACKAGES)
     empty.add("root@c.example.org", "--zone", "c", "--witness", *PACKAGES)
+    check(all("tercetd?$" in each.shell("apt-config dump") for each in empty.all), "apt excludes the servers")
     for each in a, b:
         import_busybox(empty, each)
     empty.workstation.write("/root/stack.yml", STACK)

@@ -36,6 +36,7 @@ extension MachineAddition {
     say("installing what it lacks of tercetd, \(programs.map(\.row.title).joined(separator: ", "))")
     let requests = programs.map { $0.request(packages: $0 == .postgres ? postgres : nil) }
     try await machine.change(.installMissing, "installing packages", requests + ["--"] + own)
+    try await machine.change(.excludeServers, "excluding the servers from unattended upgrades", [])
   }
 
   /// The version for a new node.

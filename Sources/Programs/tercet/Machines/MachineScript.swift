@@ -3,7 +3,7 @@
 enum MachineScript: String, CaseIterable {
   case identify, resolve, survey, version, awaitApt, sections
   case listen, stopListening, probe
-  case repack, receive, addRepository, download, installMissing, upgrade
+  case repack, receive, addRepository, download, installMissing, excludeServers, upgrade
   case setUp, start, invite, inviteAsRoot
   case readSetup, findCleaner, clean
 
@@ -19,7 +19,8 @@ enum MachineScript: String, CaseIterable {
     switch self {
     case .identify, .resolve, .survey, .version, .awaitApt, .sections: PackageResources.facts_sh
     case .listen, .stopListening, .probe: PackageResources.ports_sh
-    case .repack, .receive, .addRepository, .download, .installMissing, .upgrade: PackageResources.packages_sh
+    case .repack, .receive, .addRepository, .download, .installMissing, .excludeServers, .upgrade:
+      PackageResources.packages_sh
     case .setUp, .start, .invite, .inviteAsRoot: PackageResources.joining_sh
     case .readSetup, .findCleaner, .clean: PackageResources.cleaning_sh
     }

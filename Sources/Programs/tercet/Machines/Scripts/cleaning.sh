@@ -27,6 +27,8 @@ clean() {
   end_processes
   [ -z "$cleaner" ] || "$cleaner" clean --cluster="$cluster" ${docker:+"--docker=$docker"}
   restore_haproxy
+  # `tercet maintain` no longer patches the servers here.
+  rm -f /etc/apt/apt.conf.d/52tercet
   delete_keys "$@"
 }
 

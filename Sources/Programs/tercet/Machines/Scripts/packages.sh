@@ -133,6 +133,12 @@ install_missing() {
   rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
 }
 
+# Keeps unattended upgrades from restarting the servers. An operator's own file stays.
+exclude_servers() {
+  set -- /usr/share/tercet/apt/unattended-upgrades.conf /etc/apt/apt.conf.d/52tercet
+  [ -e "$2" ] || [ ! -e "$1" ] || install -m 644 "$1" "$2"
+}
+
 # The arguments are Tercet's packages for apt. It ends when the installed daemon runs.
 upgrade() {
   finish_interrupted
