@@ -225,4 +225,6 @@ extension FeatureLevel {
 
   /// The state has `ClusterSettings`.
   public static let storesSettings = FeatureLevel(rawValue: 11)
+  /// A port can be published on one address: `Port.address`.
+  public static let bindsPorts = FeatureLevel(rawValue: 11)
 }

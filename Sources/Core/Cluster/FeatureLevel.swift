@@ -61,6 +61,7 @@ extension Stack {
       (.runsJobsOnEvents, jobs.contains { $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil }),
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
       (.runsUpdateCommands, hasUpdateCommands),
+      (.bindsPorts, hasPortAddresses),
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first
   }

@@ -183,8 +183,13 @@ public struct Port: Hashable, Codable, Sendable {
   public var published: Int
   public var transport: Transport
   public var mode: Mode
+  /// The only IP address on which it is published; nil for all.
+  public var address: String?
 
-  public init(target: Int, published: Int, transport: Transport = .tcp, mode: Mode = .balanced) {
+  public init(
+    target: Int, published: Int, transport: Transport = .tcp, mode: Mode = .balanced, address: String? = nil
+  ) {
+    self.address = address
     self.target = target
     self.published = published
     self.transport = transport

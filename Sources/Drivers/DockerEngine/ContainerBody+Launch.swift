@@ -46,7 +46,8 @@ extension HostConfigBody {
       temporaryFilesystems: Self.temporaryFilesystems(template.temporaryFilesystems),
       addedCapabilities: template.addedCapabilities, droppedCapabilities: template.droppedCapabilities,
       sysctls: template.sysctls.dictionary,
-      ulimits: template.ulimits.map { UlimitBody(name: $0.name, soft: $0.soft, hard: $0.hard) },
+      ulimits: template.ulimits.map { UlimitBody(name: $0.name, soft: $0.soft, hard: $0.hard) }
+        + (template.ulimits.contains { $0.name == UlimitBody.openFiles.name } ? [] : [.openFiles]),
       extraHosts: template.extraHosts, nameServers: template.nameServers,
       logging: template.logging.map { LoggingBody(driver: $0.driver, options: $0.options.dictionary) },
       sharedMemory: template.sharedMemoryBytes, securityOptions: template.securityOptions)
@@ -61,7 +62,8 @@ extension HostConfigBody {
   private static func bindings(_ ports: [Port]) -> [String: [PortBindingBody]] {
     var bindings: [String: [PortBindingBody]] = [:]
     for port in ports where port.mode == .host {
-      bindings[port.engineName, default: []].append(PortBindingBody(port: String(port.published)))
+      bindings[port.engineName, default: []].append(
+        PortBindingBody(port: String(port.published), address: port.address))
     }
     return bindings
   }

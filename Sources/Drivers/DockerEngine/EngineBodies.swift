@@ -167,7 +167,11 @@ struct MountBody: Encodable {
 
 struct PortBindingBody: Encodable, Hashable {
   var port: String
-  enum CodingKeys: String, CodingKey { case port = "HostPort" }
+  var address: String?
+  enum CodingKeys: String, CodingKey {
+    case port = "HostPort"
+    case address = "HostIp"
+  }
 }
 
 struct UlimitBody: Encodable {

@@ -24,6 +24,7 @@ extension Balancing {
       }
       try check(frontend.servers)
       try check(frontend.elsewhere)
+      if let address = frontend.address { try checkAddress(address) }
       for address in frontend.ingressAddresses { try checkAddress(address) }
     }
     for host in certificates.flatMap(\.hosts) { try checkName(host) }

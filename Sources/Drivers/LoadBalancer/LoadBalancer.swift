@@ -102,7 +102,10 @@ public actor LoadBalancer {
     if !balancing.routed.isEmpty, !open.contains(Rendering.httpsFrontendName) {
       new.append(Rendering.httpsPort)
     }
-    let published = new.filter { isTaken($0, at: configuration.bind ?? (kernelHasIPv6 ? "::" : "0.0.0.0")) }
+    let all = configuration.bind ?? (kernelHasIPv6 ? "::" : "0.0.0.0")
+    let published = new.filter { port in
+      isTaken(port, at: balancing.published.first { $0.port == port }?.address ?? all)
+    }
     guard let gateway = balancing.routing?.gateway, !open.contains(Rendering.serviceFrontendName) else {
       return (published, [])
     }

@@ -170,7 +170,8 @@ struct PacketFilter {
   private var published: [String] {
     plan.datagramPorts.filter { !$0.targets.isEmpty }.map { port in
       let targets = roundRobin(port.targets.map { "\($0.address) . \($0.port)" })
-      return "udp dport \(port.published) ct mark set \(Self.mark) dnat ip to \(targets)"
+      let address = port.address.map { "ip daddr \($0) " } ?? ""
+      return "\(address)udp dport \(port.published) ct mark set \(Self.mark) dnat ip to \(targets)"
     }
   }
 

@@ -48,6 +48,14 @@ extension OperatorClient {
       "/v1/inspection" + query, nil, at: node, within: .seconds(probes ? 60 : 5))
   }
 
+  /// - Throws: `NodeFailure`.
+  public func missingPaths(among paths: [String], at node: Manager) async throws -> [String] {
+    let reply: HostPaths = try await document(
+      "/v1/missing-paths", .bytes(ByteBuffer(string: JSON.text(HostPaths(paths)))), at: node,
+      within: .seconds(5))
+    return reply.paths
+  }
+
   /// Has a drained node restart the programs that run replaced files.
   ///
   /// - Throws: `NodeFailure`.

@@ -23,6 +23,8 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var disks: [NodeMonitoring.Disk] = []
   public var syncs: [Sync] = []
   public var links: [Link] = []
+  /// Also missing if the machine makes none.
+  public var unattendedUpgrades: UnattendedUpgrades?
 
   public struct Helper: Hashable, Codable, Sendable {
     /// Such as `restic`.

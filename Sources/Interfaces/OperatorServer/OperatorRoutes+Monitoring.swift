@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 import HTTPTypes
 import Hummingbird
 import ServerSupport
@@ -9,6 +10,21 @@ extension OperatorRoutes {
     if let inspect = configuration.inspect {
       route(router, .get, "/v1/inspection", for: .viewer) { request, _ in
         .json(await inspect(request.flag("probe"), request.flag("programs")))
+      }
+    }
+    if let missingPaths = configuration.missingPaths {
+      route(router, .post, "/v1/missing-paths", for: .deployer) { request, context in
+        let grant = try context.requireCaller().grant
+        guard grant?.role == .admin || grant?.isPrivileged == true else {
+          throw APIFailure.forbidden("a node's paths are only for privileged deployers and admins")
+        }
+        let paths = try await body(HostPaths.self, of: request).paths
+        guard paths.count <= HostPaths.maximumCount,
+          paths.allSatisfy({ $0.hasPrefix("/") && !$0.utf8.contains(0) })
+        else {
+          throw APIFailure(.badRequest, .badRequest, "name at most \(HostPaths.maximumCount) absolute paths")
+        }
+        return .json(HostPaths(await missingPaths(paths)))
       }
     }
     if let restartDue = configuration.restartDue {

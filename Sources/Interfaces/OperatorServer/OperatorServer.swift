@@ -30,6 +30,8 @@ public struct OperatorServer: ServiceLifecycle.Service {
     public var accessFile: String?
     /// Measures the node for `tercet doctor`.
     public var inspect: (@Sendable (_ probes: Bool, _ programs: Bool) async -> NodeInspection)?
+    /// Returns those of the paths that the machine lacks.
+    public var missingPaths: (@Sendable ([String]) async -> [String])?
     /// Restarts the programs that run replaced files, for `tercet maintain`. It throws `GatewayError`.
     public var restartDue: (@Sendable () async throws -> RestartReply)?
     /// A larger body gets 413; stack files are far smaller.

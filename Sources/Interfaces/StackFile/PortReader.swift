@@ -35,7 +35,7 @@ enum PortReader {
 
   private static func long(_ element: Element) -> [Port] {
     guard let record = Record(element, longKeys) else { return [] }
-    if let address = record["host_ip"], let text = address.text() { checkAddress(text, at: address) }
+    let address = record["host_ip"].flatMap { value in value.text().flatMap { readAddress($0, at: value) } }
     guard let target = record["target"]?.port() else {
       if record["target"] == nil { element.error("the port has no `target`: the container's port") }
       return []
@@ -47,16 +47,23 @@ enum PortReader {
     }
     let transport = record["protocol"]?.choice(transports) ?? .tcp
     let desired = record["mode"]?.choice(["ingress": Port.Mode.balanced, "host": .host]) ?? .balanced
-    let mode = checked(desired, transport, at: record["protocol"] ?? element)
-    return published.map { Port(target: target, published: $0, transport: transport, mode: mode) }
+    let mode = checked(desired, transport, on: address, at: record["protocol"] ?? element)
+    return published.map {
+      Port(target: target, published: $0, transport: transport, mode: mode, address: address?.description)
+    }
   }
 
-  private static func checked(_ mode: Port.Mode, _ transport: Port.Transport, at element: Element)
+  private static func checked(
+    _ mode: Port.Mode, _ transport: Port.Transport, on address: IPAddress?, at element: Element
+  )
     -> Port.Mode
   {
-    guard mode == .balanced, transport == .sctp else { return mode }
+    // The packet filter forwards only IPv4, and nothing from the loopback interface.
+    let isUnforwardable = transport == .udp && address.map { $0.isIPv6 || isLoopback($0) } == true
+    guard mode == .balanced, transport == .sctp || isUnforwardable else { return mode }
+    let kind = isUnforwardable ? "UDP on this address" : "SCTP"
     element.warning(
-      "SCTP is not balanced: this port is published by the nodes that run a task (`mode: host`)",
+      "\(kind) is not balanced: this port is published by the nodes that run a task (`mode: host`)",
       remedy: "write the long form with `mode: host`")
     return .host
   }
@@ -82,17 +89,18 @@ enum PortReader {
       return []
     }
     // An IPv6 address has colons of its own: everything before the last two parts is the address.
-    checkAddress(parts.dropLast(2).joined(separator: ":"), at: element)
+    let address = readAddress(parts.dropLast(2).joined(separator: ":"), at: element)
     guard outer.isEmpty || target.count == 1 || target.count == published.count else {
       element.error(
         "the ranges `\(text)` have different lengths", remedy: "publish as many ports as there are targets")
       return []
     }
-    let mode = checked(.balanced, transport, at: element)
+    let mode = checked(.balanced, transport, on: address, at: element)
     return (0..<max(target.count, published.count)).map { offset in
       Port(
         target: min(target.lowerBound + offset, target.upperBound),
-        published: min(published.lowerBound + offset, published.upperBound), transport: transport, mode: mode)
+        published: min(published.lowerBound + offset, published.upperBound), transport: transport, mode: mode,
+        address: address?.description)
     }
   }
 
@@ -103,15 +111,26 @@ enum PortReader {
     return Int(first)...Int(last)
   }
 
-  private static func checkAddress(_ text: String, at element: Element) {
-    let address = EngineRules.withoutBrackets(text)
-    guard !["", "0.0.0.0", "::"].contains(address) else { return }
-    guard EngineRules.isAddress(address) else {
-      return element.error("`\(text)` is not an IP address", remedy: "write the port as published:target")
+  /// Nil for all addresses.
+  private static func readAddress(_ text: String, at element: Element) -> IPAddress? {
+    guard !text.isEmpty else { return nil }
+    guard let address = IPAddress(EngineRules.withoutBrackets(text)), !(address.isIPv6 && address.isLinkLocal)
+    else {
+      element.error(
+        "`\(text)` is not an IP address that a port can have", remedy: "write the port as published:target")
+      return nil
     }
-    element.warning(
-      "the address has no effect: the port is published on all addresses of the zone's machines",
-      remedy: "protect it with a firewall")
+    if address.bytes.allSatisfy({ $0 == 0 }) { return nil }
+    if !isLoopback(address) {
+      element.warning(
+        "the port is open only on the nodes that have the address \(address)",
+        remedy: "to publish it on every node, remove the address")
+    }
+    return address
+  }
+
+  private static func isLoopback(_ address: IPAddress) -> Bool {
+    address.isIPv6 ? address.description == "::1" : address.bytes[0] == 127
   }
 }
 

@@ -56,6 +56,7 @@ extension DaemonConfiguration {
     (configuration.credentials, configuration.isWorker) = (inspector.store, isWorker)
     (configuration.managers, configuration.accessFile) = (managers, "\(dataDirectory)/access")
     configuration.inspect = { await inspector.inspect(probes: $0, programs: $1) }
+    configuration.missingPaths = { await Inspector.missingPaths(among: $0) }
     configuration.restartDue = { try await inspector.restarts.restartDue() }
     return configuration
   }

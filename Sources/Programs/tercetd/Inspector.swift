@@ -43,6 +43,7 @@ struct Inspector: Sendable {
         view.isWorker ? [] : [configuration.dataDirectory, configuration.postgres?.dataDirectory]
       for case let directory? in directories { result.syncs.append(await Self.sync(in: directory)) }
       result.links = await links(in: view)
+      result.unattendedUpgrades = await Self.unattendedUpgrades()
     }
     result.clockMilliseconds = Int64(Date().timeIntervalSince1970 * 1_000)
     return result

@@ -120,7 +120,7 @@ struct DiagnosticTests {
     "keys that Docker's stacks ignore warn and are not errors",
     arguments: [
       "build: .", "links: [a]", "network_mode: host", "privileged: true", "container_name: a", "expose: [80]",
-      "ports: ['127.0.0.1:80:80']", "extra_hosts: [a]", "volumes: ['/a:/b:rx']", "entrypoint: ''",
+      "ports: ['192.0.2.1:80:80']", "extra_hosts: [a]", "volumes: ['/a:/b:rx']", "entrypoint: ''",
       "entrypoint: []", "command: a\u{a0}b", "deploy: {rollback_config: {failure_action: rollback}}",
       "credential_spec: {file: a}",
       "deploy: {placement: {constraints: [engine.labels.a == b]}}",

@@ -88,8 +88,14 @@ struct ServiceTests {
       ("22:22", [Port(target: 22, published: 22)]),
       ("'8080-8081:80-81'", [Port(target: 80, published: 8080), Port(target: 81, published: 8081)]),
       ("'53:53/udp'", [Port(target: 53, published: 53, transport: .udp)]),
-      ("'127.0.0.1:8080:80'", [Port(target: 80, published: 8080)]),
-      ("'[::1]:8080:80/tcp'", [Port(target: 80, published: 8080)]),
+      ("'127.0.0.1:8080:80'", [Port(target: 80, published: 8080, address: "127.0.0.1")]),
+      ("'0.0.0.0:8080:80'", [Port(target: 80, published: 8080)]),
+      ("{target: 80, host_ip: '[0::1]'}", [Port(target: 80, published: 0, address: "::1")]),
+      (
+        "'127.0.0.1:53:53/udp'",
+        [Port(target: 53, published: 53, transport: .udp, mode: .host, address: "127.0.0.1")]
+      ),
+      ("'[::1]:8080:80/tcp'", [Port(target: 80, published: 8080, address: "::1")]),
     ])
   func shortPorts(_ text: String, _ ports: [Port]) throws {
     #expect(try service("ports:\n  - \(text)").template.ports == ports)

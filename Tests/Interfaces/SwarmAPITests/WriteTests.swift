@@ -143,6 +143,17 @@ import Testing
     }
   }
 
+  @Test("a port keeps its address when a client changes the ports", arguments: [81, 82])
+  func portAddress(changed: Int) throws {
+    var scene = scene
+    try scene.deploy(file: "services: {app: {image: i, ports: ['127.0.0.1:81:80', '82:80']}}", as: "p")
+    try scene.update("/services/p_app") {
+      $0.replacing("\"PublishedPort\":\(changed)", with: "\"PublishedPort\":83")
+    }
+    let ports = try scene.service("p/app").template.ports
+    #expect(ports.contains { $0.published == 83 } && ports.map(\.address) == ["127.0.0.1", nil])
+  }
+
   @Test("an update changes what the client has changed, and stores no mask", arguments: [false, true])
   func partialUpdate(masked: Bool) throws {
     var scene = scene

@@ -49,6 +49,8 @@ public struct NetworkPlan: Hashable, Sendable {
 
     public var published: Int
     public var targets: [Target]
+    /// Nil for all of the node's addresses.
+    public var address: IPAddress?
   }
 
   /// The names that some of the node's containers see.

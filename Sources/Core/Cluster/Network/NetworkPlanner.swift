@@ -172,7 +172,7 @@ package struct NetworkPlanner: Equatable, Sendable {
         published: port.published,
         targets: listeners.filter { near.contains($0.task) }.map {
           NetworkPlan.DatagramPort.Target(address: $0.task.address, port: $0.port)
-        })
+        }, address: port.address.flatMap(IPAddress.init(ipv4:)))
     }
   }
 

@@ -1,4 +1,6 @@
 extension Stack {
+  public var hasPortAddresses: Bool { services.contains { $0.template.ports.contains { $0.address != nil } } }
+
   /// The stack for a cluster that cannot balance UDP: those ports are published on their tasks' nodes.
   public var withUDPOnHosts: Stack {
     var stack = self
@@ -18,7 +20,9 @@ extension Port {
   /// Whether HAProxy listens on it.
   public var isProxied: Bool { mode == .balanced && transport == .tcp }
 
-  func isSameListener(_ other: Port) -> Bool { published == other.published && transport == other.transport }
+  public func isSameListener(_ other: Port) -> Bool {
+    published == other.published && transport == other.transport
+  }
 }
 
 extension ServiceMap {

@@ -86,7 +86,8 @@ extension ServiceMap {
     first { _, service in
       service.specification.template.ports.contains { port in
         port.published == HTTPChallenge.port && port.transport == .tcp
-          && (port.mode == .host || service.specification.declaredProtocols[port.target] == .tcp)
+          && (port.mode == .host || port.address != nil
+            || service.specification.declaredProtocols[port.target] == .tcp)
       }
     }?.0
   }

@@ -23,6 +23,8 @@ public struct Balancing: Hashable, Sendable {
     public var servers: [Server]
     /// The same port of the other nodes' load balancers, for as long as no server of the node's own is up.
     public var elsewhere: [Server]
+    /// The only address on which it listens. The node need not have it.
+    public var address: String?
     /// The port in the containers of the current revision.
     public var targetPort = 0
     /// Nil if the stack file does not declare it.

@@ -126,6 +126,12 @@ extension Service {
     }) {
       return refuse("a port is not from 1 to 65535")
     }
+    for port in template.ports {
+      guard let text = port.address else { continue }
+      guard let address = IPAddress(text), !(port.isForwarded && address.isIPv6) else {
+        return refuse("port \(port.published) cannot be published on its address")
+      }
+    }
     if policies.contains(where: { !(0...1_000).contains($0.maximumFailurePermille) }) {
       return refuse("a failure ratio is not from 0 to 1")
     }

@@ -40,7 +40,8 @@ struct BalancingPlanner: Equatable, Sendable {
       }
       var frontend = Balancing.Frontend(
         name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published, servers: own,
-        elsewhere: balancersElsewhere(port: port.published))
+        elsewhere: port.address == nil ? balancersElsewhere(port: port.published) : [])
+      frontend.address = port.address
       frontend.targetPort = port.target
       frontend.applicationProtocol = service.specification.declaredProtocols[port.target]
       return frontend

@@ -75,6 +75,7 @@ extension Port: WireRecord {
     coder.field(2, &published)
     coder.field(3, &transport)
     coder.field(4, &mode)
+    coder.field(5, &address)
   }
 }
 

@@ -22,10 +22,7 @@ extension Rendering {
 
   func frontend(_ frontend: Balancing.Frontend) -> String {
     section("frontend \(frontend.name)") {
-      "bind \(endpoint(configuration.bind ?? "0.0.0.0", frontend.port))"
-      // A socket for both versions would show IPv4 clients as ::ffff:a.b.c.d.
-      if configuration.bind == nil, kernelHasIPv6 { "bind \(endpoint("::", frontend.port)) v6only" }
-      ingressBinds(frontend)
+      binds(frontend)
       sourceACL("from_node", frontend.elsewhere.map(\.address))
       "tcp-request session set-var(sess.route) str(\(Route(frontend).id))"
       chooseMode(frontend)
@@ -39,6 +36,21 @@ extension Rendering {
       ingressHandover(frontend)
       useHTTPSFrontend(from: frontend)
       useRelay
+    }
+  }
+
+  @Lines private func binds(_ frontend: Balancing.Frontend) -> [String] {
+    switch frontend.address {
+    case let address? where address.contains(":") && !kernelHasIPv6:
+      // A frontend needs a listener.
+      "bind \(localSocket("port\(frontend.port)"))"
+    case let address?:
+      "bind \(endpoint(address, frontend.port)) transparent"
+    case nil:
+      "bind \(endpoint(configuration.bind ?? "0.0.0.0", frontend.port))"
+      // A socket for both versions would show IPv4 clients as ::ffff:a.b.c.d.
+      if configuration.bind == nil, kernelHasIPv6 { "bind \(endpoint("::", frontend.port)) v6only" }
+      ingressBinds(frontend)
     }
   }
 

@@ -20,6 +20,15 @@ extension Service {
     var result = try JSONDecoder().decode(Service.self, from: JSONEncoder().encode(merged))
     if result.endpoint == ServiceEndpoint() { result.endpoint = nil }
     (result.template.image, result.template.imagePin) = (template.image, template.imagePin)
+    // Swarm's JSON has no address, and a change of one port must not open the others.
+    for (place, port) in result.template.ports.enumerated() {
+      let earlier =
+        template.ports.first(where: port.isSameListener)
+        ?? template.ports.first { old in
+          old.target == port.target && !result.template.ports.contains(where: old.isSameListener)
+        }
+      result.template.ports[place].address = earlier?.address
+    }
     if new.template.securityOptions != shown.template.securityOptions {
       // Swarm's JSON has one of them.
       result.template.securityOptions =

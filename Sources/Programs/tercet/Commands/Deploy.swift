@@ -38,7 +38,9 @@ struct Deploy: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let stack = try await file.read().fitted(toNetworkOf: client)
     try await checkFormat(stack, client)
-    if !prune { try await checkNothingIsRemoved(stack, client) }
+    let deployed = try await client.stack(named: stack.name)
+    if !prune { try checkNothingIsRemoved(from: deployed, by: stack) }
+    try await ChangeCheck.run(from: deployed, to: stack, directory: file.directory, client)
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
@@ -149,8 +151,8 @@ struct Deploy: ClusterCommand {
   }
 
   /// Refuses to remove services or volumes' backups without `--prune`: the file may be the wrong one, or incomplete.
-  private func checkNothingIsRemoved(_ stack: Stack, _ client: OperatorClient) async throws {
-    var deployed = try await client.stack(named: stack.name)
+  private func checkNothingIsRemoved(from deployed: Stack?, by stack: Stack) throws {
+    var deployed = deployed
     deployed?.services.removeAll(where: \.isSwarmCronjob)
     let removed = Plan(from: deployed, to: stack).changes
       .filter { $0.kind == .service && $0.action == .remove }.map(\.name)

@@ -35,6 +35,7 @@ struct PlanCommand: ClusterCommand {
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
     for warning in await warnings { StandardError.line("warning: \(warning)") }
+    try await ChangeCheck.run(from: deployed, to: desired, directory: file.directory, client)
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables)
     plan.changes += secrets.changes
     plan.placement = try await client.forecast(for: secrets.planned)

@@ -14,7 +14,7 @@ extension Checkup {
       let others = (node.programs ?? []).filter { problems(with: $0, on: node.node).isEmpty }
       return others.isEmpty ? nil : "\(node.node): " + others.map(\.summary).joined(separator: ", ")
     }
-    let all = found + dueRestarts
+    let all = found + dueRestarts + unattendedUpgrades
     return (all, (all.isEmpty && lines.isEmpty ? ["no node reports any"] : lines) + unusedPrograms)
   }
 
@@ -25,6 +25,23 @@ extension Checkup {
       let rows = node.missingPrograms.filter { !needed.contains($0.rawValue) }.map(\.row)
       let list = rows.map { "\($0.title) for \($0.feature)" }.joined(separator: ", ")
       return rows.isEmpty ? nil : "\(node.node) would need \(list); `tercet machine upgrade` installs that"
+    }
+  }
+
+  private var unattendedUpgrades: [Problem] {
+    nodes.compactMap { node -> Problem? in
+      guard let upgrades = node.unattendedUpgrades else { return nil }
+      guard upgrades.excludesServers else {
+        return (
+          .warning, "unattended upgrades may restart the servers of \(node.node) without a drain",
+          "run there: cp /usr/share/tercet/apt/unattended-upgrades.conf /etc/apt/apt.conf.d/52tercet"
+        )
+      }
+      guard upgrades.reboots else { return nil }
+      return (
+        .warning, "unattended upgrades may reboot \(node.node) while another node is down",
+        "set Unattended-Upgrade::Automatic-Reboot to false in /etc/apt/apt.conf.d"
+      )
     }
   }
 

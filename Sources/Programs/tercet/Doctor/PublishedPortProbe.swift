@@ -18,7 +18,9 @@ enum PublishedPortProbe {
     var ports: Set<Int> = []
     for name in stacks {
       guard let stack = try? await client.stack(named: name) else { continue }
-      ports.formUnion(stack.services.flatMap(\.template.ports).filter(\.isProxied).map(\.published))
+      ports.formUnion(
+        stack.services.flatMap(\.template.ports).filter { $0.isProxied && $0.address == nil }.map(\.published)
+      )
       if stack.hasRoutes { ports.formUnion(HostRoute.listeners) }
       if stack.certificates?.contains(where: \.usesHTTPChallenge) == true { ports.insert(HTTPChallenge.port) }
     }
@@ -56,10 +58,6 @@ enum PublishedPortProbe {
 
   /// Whether the internet may carry traffic to the address.
   static func isPublic(_ text: String) -> Bool {
-    let local = [
-      "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "127.0.0.0/8", "fc00::/7", "::1/128",
-    ]
-    guard let address = IPAddress(text) else { return false }
-    return !address.isLinkLocal && !local.contains { IPPrefix($0)?.contains(address) == true }
+    IPAddress(text).map { IPPrefix($0).hasPublicAddresses } ?? false
   }
 }

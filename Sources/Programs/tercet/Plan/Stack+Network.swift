@@ -7,6 +7,24 @@ extension Stack {
   /// The stack as this cluster's network can run it. Warnings go to standard error.
   func fitted(toNetworkOf client: OperatorClient) async throws -> Stack {
     try await fittingInternalNetworks(client).fittingPortsAndNameServers(client).fittingDatabases(client)
+      .fittingPortAddresses(client)
+  }
+
+  /// Older managers would drop the addresses without a word.
+  private func fittingPortAddresses(_ client: OperatorClient) async throws -> Stack {
+    guard hasPortAddresses, try await client.nodes()?.featureLevel ?? 0 < FeatureLevel.bindsPorts.rawValue
+    else { return self }
+    var stack = self
+    for (index, service) in services.enumerated() {
+      for (place, port) in service.template.ports.enumerated() {
+        guard let address = port.address else { continue }
+        StandardError.line(
+          "warning: service \(service.name): the port on \(address) is open on all addresses; protect it with a "
+            + "firewall, or upgrade the managers and deploy again")
+        stack.services[index].template.ports[place].address = nil
+      }
+    }
+    return stack
   }
 
   /// Older managers choose no port, and would drop the keys that they do not know.

@@ -38,6 +38,9 @@ struct StackArgument: ParsableArguments {
     }
   }
 
+  /// Where relative paths start.
+  var directory: String? { paths.first.flatMap { InputFile(path: $0).directory?.path } }
+
   func validate() throws {
     guard !paths.isEmpty else { throw ValidationError("Name a stack file, as an argument or with -c.") }
     guard (paths + variableFiles).count(where: { $0 == "-" }) <= 1 else {

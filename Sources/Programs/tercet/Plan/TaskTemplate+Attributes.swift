@@ -101,5 +101,7 @@ extension ContainerOptions {
 extension Port {
   fileprivate var key: String { published == 0 ? "assigned:\(target)" : "\(published)" }
 
-  fileprivate var words: String { mode == .balanced ? "balanced" : "on the task's own node" }
+  fileprivate var words: String {
+    (mode == .balanced ? "balanced" : "on the task's own node") + (address.map { ", only on \($0)" } ?? "")
+  }
 }
