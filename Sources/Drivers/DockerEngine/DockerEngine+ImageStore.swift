@@ -58,7 +58,16 @@ extension DockerEngine {
       throw DockerError.replacedImageDeleted(image: name)
     }
     let before = Set(try await allImages().map(\.id))
-    let what = "load the image \(name)"
+    let loaded = try await importArchive(archive, holding: name, what: "load the image \(name)")
+    await ledger.record(loaded.id, name: name, isNew: !before.contains(loaded.id), isPushed: true)
+    return loaded
+  }
+
+  func importArchive<Archive: AsyncSequence & Sendable>(
+    _ archive: Archive, holding name: String, what: String
+  )
+    async throws -> ImageDetails where Archive.Element == ByteBuffer
+  {
     var request = EngineRequest(.post, "/images/load", query: ["quiet": "1"], what: what).timeout(
       Self.loadLimit)
     request.upload(archive, as: "application/x-tar")
@@ -72,7 +81,6 @@ extension DockerEngine {
     guard let loaded = try await image(name) else {
       throw DockerError.refused(what: what, status: 404, reason: "the archive holds no image of that name")
     }
-    await ledger.record(loaded.id, name: name, isNew: !before.contains(loaded.id), isPushed: true)
     return loaded
   }
 

@@ -16,6 +16,7 @@ public enum DockerError: QuotingError, Hashable {
   /// The build that a service was deployed with is in no registry, and not on this node.
   case pinnedImageMissing(image: String, id: String)
   case replacedImageDeleted(image: String)
+  case invalidArchive(reason: String)
   case portInUse(what: String, reason: String)
   case noSpace(what: String, reason: String)
   /// The container's name belongs to a container that is not this task's.
@@ -50,6 +51,8 @@ public enum DockerError: QuotingError, Hashable {
     case .replacedImageDeleted(let image):
       "this Docker's containerd image store would delete the present \(image), which a rollback may need; "
         + "use a new tag, or upgrade to Docker 28.1"
+    case .invalidArchive(let reason):
+      "cannot use the image's archive: \(reason); push the image again"
     case .portInUse(let what, let reason):
       "cannot \(what): a port is in use on this node (\(quoting: reason)); end what uses it, or publish another port"
     case .noSpace(let what, let reason):

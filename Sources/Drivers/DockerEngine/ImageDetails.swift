@@ -15,6 +15,8 @@ package struct ImageDetails: Decodable, Sendable {
   package let bytes: Int64
   /// Nil in the engine's list.
   package let fingerprint: String?
+  /// The digests of the uncompressed layers; empty in the engine's list.
+  let layers: [String]
 
   private enum CodingKeys: String, CodingKey {
     case id = "Id"
@@ -45,7 +47,8 @@ package struct ImageDetails: Decodable, Sendable {
     digests = Set((digested + pulled).map(\.canonical)).sorted()
     registryDigests = Set((proven + pulled).map(\.canonical)).sorted()
     bytes = try container.decodeIfPresent(Int64.self, forKey: .bytes) ?? 0
-    fingerprint = try ImageFingerprint(from: decoder).value
+    let content = try ImageFingerprint(from: decoder)
+    (fingerprint, layers) = (content.value, content.layers)
   }
 
   /// `docker image prune --all` removes all names but the last in sort order, even of an image that is in use.

@@ -39,9 +39,26 @@ extension OperatorClient {
     try await document("/v1/images/prune", .bytes(ByteBuffer()), at: manager, within: .minutes(30))
   }
 
+  /// Nil if the node's release takes only whole images.
+  public func heldLayers(among layers: [String], of name: String, at manager: Manager) async throws
+    -> LayerList?
+  {
+    do {
+      return try await document(
+        "/v1/images/layers" + Self.query([("name", name)]), Self.json(LayerList(layers)), at: manager,
+        within: .seconds(layers.isEmpty ? 10 : 90)) as LayerList
+    } catch let failure as NodeFailure where failure.code == .notFound {
+      return nil
+    }
+  }
+
   /// Streams the output of `docker save` to a node. The archive is read no faster than the node takes it. The caller
   /// limits the time.
-  public func push<Archive: AsyncSequence>(_ archive: Archive, named name: String, to manager: Manager)
+  ///
+  /// - Parameter isPartial: the archive names its layers by their digests, and may leave out the `heldLayers`.
+  public func push<Archive: AsyncSequence>(
+    _ archive: Archive, named name: String, isPartial: Bool = false, to manager: Manager
+  )
     async throws -> NodeImage where Archive.Element == ByteBuffer
   {
     var chunks = archive.makeAsyncIterator()
@@ -52,7 +69,8 @@ extension OperatorClient {
     async let image: NodeImage = {
       defer { upload.end() }
       return try await document(
-        "/v1/images/load" + Self.query([("name", name)]), .stream(upload.chunks, length: .unknown),
+        (isPartial ? "/v1/images/assemble" : "/v1/images/load") + Self.query([("name", name)]),
+        .stream(upload.chunks, length: .unknown),
         at: manager,
         within: .hours(24))
     }()

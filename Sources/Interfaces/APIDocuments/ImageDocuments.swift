@@ -55,6 +55,19 @@ public struct NodeImage: Hashable, Codable, Sendable {
   }
 }
 
+/// `POST /v1/images/layers?name=NAME`: an image's layers, by the digests of their uncompressed content. The answer lists
+/// those that may be left out of `POST /v1/images/assemble?name=NAME`.
+public struct LayerList: Hashable, Codable, Sendable {
+  public var layers: [String]
+  /// In the answer: the image that has the name now.
+  public var image: NodeImage?
+
+  public init(_ layers: [String], image: NodeImage? = nil) {
+    self.layers = layers
+    self.image = image
+  }
+}
+
 /// `POST /v1/images/resolve`: has the node ask the registry for a tag's digest.
 public struct DigestQuery: Hashable, Codable, Sendable {
   public var image: String

@@ -12,6 +12,11 @@ public protocol EngineGateway: Sendable {
   func load<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
     -> NodeImage
   where Archive.Element == ByteBuffer
+  func heldLayers(among layers: [String], of name: String) async throws -> LayerList
+  /// Like `load`, for an archive without the held layers. It sets no other tag than `name`.
+  func assemble<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
+    -> NodeImage
+  where Archive.Element == ByteBuffer
   func storedImages(in state: State) async throws -> ImageList
   /// Removes the unused images that Tercet fetched, however recently.
   func pruneImages(in state: State) async throws -> ImageList

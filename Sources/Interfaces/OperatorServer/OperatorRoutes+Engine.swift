@@ -25,6 +25,7 @@ extension OperatorRoutes {
     route(router, .post, "/v1/exec", for: .admin, exec)
     route(router, .post, "/v1/exec/{session}/input", for: .admin, execInput)
     route(router, .post, "/v1/exec/{session}/resize", for: .admin, execResize)
+    addPushRoutes(to: router)
   }
 
   @Sendable func getNodes(_ request: Request, _ context: OperatorContext) async throws -> Response {

@@ -57,7 +57,7 @@ enum Merging {
     case "cap_add", "cap_drop", "dns", "dns_search", "dns_opt", "group_add", "tmpfs", "security_opt",
       "deploy.placement.constraints", "deploy.placement.preferences":
       .append
-    case "environment", "env_file", "extra_hosts": .layers
+    case "environment", "env_file", "extra_hosts", "build": .layers
     case "deploy.replicas", "deploy.update_config.parallelism", "deploy.rollback_config.parallelism",
       "deploy.restart_policy.max_attempts", "healthcheck.retries":
       .replace

@@ -9,11 +9,10 @@ enum ServiceKeys {
       "cap_add", "cap_drop", "sysctls", "ulimits", "extra_hosts", "dns", "logging", "shm_size",
       "dns_search", "dns_opt", "group_add", "tty", "stdin_open", "oom_score_adj", "isolation",
       "security_opt",
-      "restart", "depends_on", "deploy", "secrets", "configs",
+      "restart", "depends_on", "deploy", "secrets", "configs", "build",
     ],
     ignored: [
       "attach": "it applies only to `docker compose up`",
-      "build": "Docker's stacks ignore it too: build and push the image first",
       "cgroup_parent": "Docker's stacks ignore it too",
       "cgroupns_mode": "Docker's stacks ignore it too",
       "container_name": "a container's name is made of stack, service, slot and task",

@@ -49,7 +49,7 @@ extension ServiceReader {
     if let size = record["shm_size"], size.optionalText() != nil {
       template.sharedMemoryBytes = size.byteCount()
     }
-    template.extraHosts = record["extra_hosts"]?.layers.flatMap(readExtraHosts) ?? []
+    template.extraHosts = record["extra_hosts"]?.layers.flatMap(Self.readExtraHosts) ?? []
   }
 
   private func readRights(_ record: Record, into template: inout TaskTemplate) {
@@ -133,7 +133,7 @@ extension ServiceReader {
   }
 
   /// In the order of the file, since a name may have several addresses.
-  private func readExtraHosts(_ element: Element) -> [String] {
+  static func readExtraHosts(_ element: Element) -> [String] {
     if element.isMapping {
       return (element.fields() ?? []).filter { !$0.value.isNull }.flatMap { field in
         field.value.oneOrMore.compactMap { item in item.text().flatMap { host(field.key, $0, at: item) } }
@@ -149,7 +149,7 @@ extension ServiceReader {
     }
   }
 
-  private func host(_ name: String, _ text: String, at element: Element) -> String? {
+  private static func host(_ name: String, _ text: String, at element: Element) -> String? {
     let address = EngineRules.withoutBrackets(text.filter { $0 != " " })
     guard !name.isEmpty, address == "host-gateway" || EngineRules.isAddress(address) else {
       element.error(

@@ -3,18 +3,18 @@ internal import Raft
 
 /// Reads one service. Container settings are read in `ServiceReader+Container`.
 struct ServiceReader {
+  let stackName: String
   let name: String
   let definitions: StackReader.Definitions
 
   func read(_ element: Element) -> Service? {
     guard let record = Record(element, ServiceKeys.service) else { return nil }
     let image = record["image"]
-    if image == nil {
-      element.error(
-        "the service has no image",
-        remedy: "build the image, push it where the nodes reach it, and name it here")
+    if image == nil, record["build"] == nil {
+      element.error("the service has no image", remedy: "name one in `image`, or its source in `build`")
     }
-    var template = TaskTemplate(image: image?.nonEmptyText() ?? "")
+    var template = TaskTemplate(
+      image: image.map { $0.nonEmptyText() ?? "" } ?? ImageName.ofBuild(stack: stackName, service: name))
     if !template.image.isEmpty, let problem = ImageReferenceRules.problem(with: template.image) {
       image?.error("`\(template.image)` is not an image reference: \(problem)")
     }

@@ -30,7 +30,7 @@ extension StackFile {
     var surroundings = Surroundings(readFile: readFile)
     (surroundings.isWholeStack, surroundings.fillsVariables) = (false, false)
     let reading = Reading(fileName: "", surroundings: surroundings)
-    let stack = StackReader(stackName: stackName, reading: reading).read(root.element(in: reading))
+    let stack = StackReader(stackName: stackName, reading: reading).read(root.element(in: reading)).stack
     if reading.hasErrors { throw StackFileError(diagnostics: reading.sortedDiagnostics) }
     return (stack, reading.sortedDiagnostics)
   }

@@ -48,6 +48,15 @@ public enum StackFile {
     }
   }
 
+  /// A stack, and the parts of its files that concern only the operator's machine.
+  public struct Contents: Sendable {
+    public var stack: Stack
+    /// By service; empty unless they were asked for.
+    public var builds: [String: ImageBuild] = [:]
+    /// Unless builds were asked for: the services that have `build` and no `image`.
+    public var unbuiltServices: [String] = []
+  }
+
   /// Reads a stack from one or more files. Each overrides those before it, by Docker's rules: see `Merging`.
   ///
   /// - Parameter stackName: the stack's name, which prefixes the names of volumes and networks. Nil uses the
@@ -57,6 +66,16 @@ public enum StackFile {
   public static func parse(_ sources: [Source], stackName: String?) throws(StackFileError) -> (
     Stack, [Diagnostic]
   ) {
+    let (contents, diagnostics) = try parse(sources, stackName: stackName, readsBuilds: false)
+    return (contents.stack, diagnostics)
+  }
+
+  /// Like `parse(_:stackName:)`, with the services' `build`.
+  public static func parse(_ sources: [Source], stackName: String?, readsBuilds: Bool) throws(StackFileError)
+    -> (
+      Contents, [Diagnostic]
+    )
+  {
     precondition(!sources.isEmpty, "a stack has at least one file")
     var readings: [Reading] = []
     var roots: [Element] = []
@@ -71,16 +90,16 @@ public enum StackFile {
       readings.append(reading)
       if let root = YAMLDocument.root(of: text, reading: reading), root.fields() != nil { roots.append(root) }
     }
-    var stack = Stack(name: stackName ?? "")
+    var contents = Contents(stack: Stack(name: stackName ?? ""))
     if roots.count == sources.count {
       let root = roots.dropFirst().reduce(roots[0], Merging.stack)
       let directory = sources[0].isInOwnDirectory ? sources[0].surroundings.directoryName : ""
       let name = stackName ?? root.value("name")?.quietText ?? directory
-      stack = StackReader(stackName: name, reading: readings[0]).read(root)
+      contents = StackReader(stackName: name, reading: readings[0], readsBuilds: readsBuilds).read(root)
     }
     let diagnostics = readings[0].sortedDiagnostics
     if readings[0].hasErrors { throw StackFileError(diagnostics: diagnostics) }
-    return (stack, diagnostics)
+    return (contents, diagnostics)
   }
 
   /// Reads a stack from the text of one file; otherwise like `parse(_:stackName:)`.

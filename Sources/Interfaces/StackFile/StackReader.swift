@@ -5,6 +5,7 @@ internal import Raft
 struct StackReader {
   let stackName: String
   let reading: Reading
+  var readsBuilds = false
 
   private static let keys = Keys(
     known: [
@@ -16,7 +17,7 @@ struct StackReader {
       "include": "merge the files before deploying, as `docker stack config` does"
     ])
 
-  func read(_ root: Element) -> Stack {
+  func read(_ root: Element) -> StackFile.Contents {
     if stackName.isEmpty {
       root.error("the stack has no name", remedy: "add `name:` to the file, or name it with --stack")
     } else if !isValidName(stackName) {
@@ -26,7 +27,7 @@ struct StackReader {
           "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit, or name it with --stack"
       )
     }
-    guard let record = Record(root, Self.keys) else { return Stack(name: stackName) }
+    guard let record = Record(root, Self.keys) else { return .init(stack: Stack(name: stackName)) }
     if let name = record["name"]?.text(), name != stackName {
       record.keyElement("name")?.warning("the key has no effect: the stack is deployed as `\(stackName)`")
     }
@@ -37,7 +38,7 @@ struct StackReader {
       networks: NetworkDefinitions(record["networks"], stackName: stackName),
       volumes: VolumeDefinitions(record["volumes"], stackName: stackName),
       secrets: secrets)
-    let services = read(record["services"], Self.readService(surroundings))
+    let services = read(record["services"], readService(surroundings))
     let databases = read(record["x-databases"]) {
       DatabaseReader.read($0, services: services.map(\.value), secrets: surroundings.secrets)
     }
@@ -72,7 +73,9 @@ struct StackReader {
       JobReader.checkEvents(of: service.field, in: stack)
       ServiceReader.checkFailover(of: service.field, in: stack)
     }
-    return stack
+    let fields = services.map(\.field)
+    guard readsBuilds else { return .init(stack: stack, unbuiltServices: BuildReader.skip(fields)) }
+    return .init(stack: stack, builds: BuildReader.read(fields, of: stack, secrets: secrets))
   }
 
   /// The top-level definitions that services refer to.
@@ -88,8 +91,10 @@ struct StackReader {
     let value: Value
   }
 
-  private static func readService(_ definitions: Definitions) -> (Field) -> Service? {
-    { field in ServiceReader(name: field.key, definitions: definitions).read(field.value) }
+  private func readService(_ definitions: Definitions) -> (Field) -> Service? {
+    { field in
+      ServiceReader(stackName: stackName, name: field.key, definitions: definitions).read(field.value)
+    }
   }
 
   private func read<Value>(_ element: Element?, _ readOne: (Field) -> Value?) -> [Placed<Value>] {

@@ -1,4 +1,4 @@
-// ImageFingerprint: recognises one build of an image on any Docker engine.
+// ImageFingerprint: recognises one build of an image, and finds its layers in an archive, on any Docker engine.
 
 import Crypto
 import Foundation
@@ -11,12 +11,15 @@ import Support
 package struct ImageFingerprint: Decodable, Sendable {
   /// Nil if the answer names no layers, as in the list of images.
   package let value: String?
+  /// The digests of the uncompressed layers, lowest first.
+  package let layers: [String]
 
   package init(from decoder: any Decoder) throws {
     guard var build = try? Build(from: decoder), !build.root.layers.isEmpty else {
-      value = nil
+      (value, layers) = (nil, [])
       return
     }
+    layers = build.root.layers
     // Before API 1.44 a missing time is Go's zero time.
     if build.created.hasPrefix("0001-") { build.created = "" }
     let encoder = JSONEncoder()

@@ -68,6 +68,19 @@ package struct Program: Sendable {
     return try await collect(output, error)
   }
 
+  /// Runs it to its end with both outputs on this process's standard error, where it may find a terminal.
+  package func runOnStandardError(input: [UInt8]) async throws -> Ending {
+    let result = try await Subprocess.run(
+      configuration, input: .inputWriter,
+      output: .fileDescriptor(.standardError, closeAfterSpawningProcess: false),
+      error: .fileDescriptor(.standardError, closeAfterSpawningProcess: false)
+    ) {
+      // The status tells why a program has not read everything.
+      _ = try? await $0.standardInputWriter.write(input)
+    }
+    return Ending(result.terminationStatus, error: "")
+  }
+
   var configuration: Configuration {
     var options = PlatformOptions()
     options.createSession = isDetached

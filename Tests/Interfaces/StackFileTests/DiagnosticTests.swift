@@ -26,8 +26,8 @@ struct DiagnosticTests {
         a container's name is made of stack, service, slot and task
         shop.yml:7:13: error: services.web.ports[0]: `80:http` is not a port mapping; \
         write it as published:target, such as 8080:80
-        shop.yml:9:5: error: services.db: the service has no image; build the image, push it where the nodes \
-        reach it, and name it here
+        shop.yml:9:5: error: services.db: the service has no image; name one in `image`, or its source in \
+        `build`
         shop.yml:9:24: error: services.db.deploy.replicas: `two` is not a whole number from 0 to 1000
         shop.yml:10:11: error: secrets.token: the secret needs exactly one source; \
         write `file`, `environment`, `content` or `external: true`

@@ -49,7 +49,7 @@ struct MechanismTests {
         "Database/ForegroundProgram.swift": 1, "Transfer/PostgresClient.swift": 1,
         "Maintain/MaintenanceRun.swift": 1,
         // An HTTP request pulls the output of `docker save`.
-        "Images/LocalImage.swift": 1, "Commands/ImageCommand.swift": 1,
+        "Images/LocalImage.swift": 1, "Images/ImagePush.swift": 1,
       ]),
     Rule(
       testDescription: "read an address with IPAddress", marks: ["inet_pton(", "inet_aton(", "inet_addr("],

@@ -7,6 +7,8 @@ struct Change {
   let cluster: ClusterOptions
   let waiting: WaitOptions
   var stack: String?
+  /// The images that were sent for it.
+  var pushes: [ImagePush.Report] = []
   /// The command to suggest after a timeout.
   var followUp = "tercet ps"
   /// How long its goal may stay halted.
@@ -106,7 +108,7 @@ struct Change {
   ) {
     let report = ChangeReport(
       index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings,
-      urls: urls)
+      urls: urls, images: pushes.isEmpty ? nil : pushes)
     for line in cluster.json ? [JSON.text(report)] : [sentence] + (urls ?? []) {
       Terminal.standardOutput.line(line)
     }
@@ -123,6 +125,8 @@ private struct ChangeReport: Encodable {
   var warnings: [String]?
   /// Those of a deployed stack's routes; missing if it has none.
   var urls: [String]?
+  /// Those that `deploy --build` has built.
+  var images: [ImagePush.Report]?
 }
 
 extension CommandFailure.Code {

@@ -17,6 +17,7 @@ struct Deploy: ClusterCommand {
 
       Examples:
         tercet deploy shop/stack.yml
+        tercet deploy --build compose.yml
         tercet deploy stack.yml --stack shop --timeout 5m
         tercet deploy -c base.yml -c prod.yml --env-file prod.env shop
         ./render-stack | tercet deploy -c - shop
@@ -36,7 +37,8 @@ struct Deploy: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let stack = try await file.read().fitted(toNetworkOf: client)
+    let contents = try file.read(withBuilds: images.build)
+    let stack = try await contents.stack.fitted(toNetworkOf: client)
     try await checkFormat(stack, client)
     let deployed = try await client.stack(named: stack.name)
     if !prune { try checkNothingIsRemoved(from: deployed, by: stack) }
@@ -73,14 +75,17 @@ struct Deploy: ClusterCommand {
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     if stack.volumes != nil { _ = try await client.status(isCurrent: true).supportedVolumes() }
     async let warnings = stack.warnings(onNodesOf: client)
-    let pinned = try await images.resolve(stack, client).deployment
+    let built = try await StackBuild(stack, from: contents, client).push(isSilent: cluster.json)
+    let pinned = try await images.resolve(built.stack, client).deployment
     for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
     let secrets = try await StackSecrets(of: pinned, client)
     await warnOfVolumes(in: secrets.planned, client)
     let submitted = try await secrets.upload(client)
     let commands = UpdateCommandGoal.all(in: stack)
     do {
-      try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
+      try await Change(
+        client: client, cluster: cluster, waiting: waiting, stack: stack.name, pushes: built.reports
+      ).make(
         .deploy(submitted),
         interrupted: "the deployment of \(stack.name) continues; see `tercet ps \(stack.name)`"
       ) { reply in

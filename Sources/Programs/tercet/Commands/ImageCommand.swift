@@ -2,9 +2,6 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
-import NIOCore
-import Subprocess
-import Support
 
 struct ImageCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -21,8 +18,9 @@ struct ImageCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Sends a local image to every node with a Docker engine, without a registry.",
       discussion: """
-        Reads the image with `docker save`. Nodes that have it are skipped. Nothing restarts until the next \
-        `tercet deploy`. If a node does not get the image, it is named and the exit code is 1.
+        Copies the image into TMPDIR (/var/tmp) with `docker save`, and sends each node the layers that it lacks. \
+        Nothing restarts until the next `tercet deploy`. If a node does not get the image, it is named and the exit \
+        code is 1. `tercet deploy --build` builds, sends and deploys in one step.
 
         Examples:
           docker build -t shop/web . && tercet image push shop/web && tercet deploy stack.yml
@@ -35,64 +33,13 @@ struct ImageCommand: ParsableCommand {
     @OptionGroup var nodes: NodeOption
     @OptionGroup var cluster: ClusterOptions
 
-    /// With `--json`.
-    private struct Report: Encodable {
-      struct Node: Encodable {
-        let node: String
-        /// `pushed`, `present` or `failed`.
-        let result: String
-        var id: String?
-        var sentBytes: Int64?
-        var error: String?
-      }
-
-      let image: String
-      let id: String
-      let nodes: [Node]
-    }
-
-    /// Also covers the engine's unpacking, during which nothing is sent.
-    private static let silence = Duration.seconds(600)
-
     func run(with client: OperatorClient) async throws {
       let engines = try await EngineNodes(named: nodes.names, client)
       let image = try await LocalImage(named: image)
-      let progress = PushProgress(image, isSilent: cluster.json)
       Interrupt.announce("the push is interrupted; some nodes may have the image")
-      let (done, failures) = await engines.ask { try await Self.push(image, to: $0, client, progress) }
-      if cluster.json {
-        let failed = failures.map { Report.Node(node: $0.node, result: "failed", error: "\($0.failure)") }
-        let report = Report(image: image.name, id: image.build.id, nodes: done.map(\.value) + failed)
-        Terminal.standardOutput.line(JSON.text(report))
-      }
-      try EngineNodes.check(failures, "\(image.name) did not reach every node; push it again later")
-    }
-
-    private static func push(
-      _ image: LocalImage, to manager: OperatorClient.Manager, _ client: OperatorClient,
-      _ progress: PushProgress
-    ) async throws -> Report.Node {
-      let node = manager.name
-      let present = try await client.images(ImageQuery(images: [image.name]), at: manager).named[image.name]
-      if let present, present.isSameBuild(as: image.build) {
-        progress.show("present already", on: node)
-        return Report.Node(node: node, result: "present", id: present.id, sentBytes: 0)
-      }
-      progress.show("preparing", on: node)
-      let pulse = Pulse()
-      let stalled = NodeFailure("no progress for \(silence.components.seconds) s")
-      let loaded = try await withDeadline(silence, after: pulse, throwing: stalled) {
-        try await image.withArchive { archive in
-          let counted = archive.map { chunk in
-            pulse.beat()
-            progress.add(chunk.readableBytes, on: node)
-            return chunk
-          }
-          return try await client.push(counted, named: image.name, to: manager)
-        }
-      }
-      progress.show("done, \(ImagePin.short(loaded.id))", on: node)
-      return Report.Node(node: node, result: "pushed", id: loaded.id, sentBytes: progress.sent(to: node))
+      let report = await ImagePush(image, to: engines, isSilent: cluster.json).run()
+      if cluster.json { Terminal.standardOutput.line(JSON.text(report)) }
+      try EngineNodes.check(report.failures, "\(image.name) did not reach every node; push it again later")
     }
   }
 

@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
+import StackFile
 
 struct PlanCommand: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -28,9 +29,11 @@ struct PlanCommand: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
-    let stack = try await file.read(variables: variables).fitted(toNetworkOf: client)
+    let contents = try file.read(variables: variables, withBuilds: images.build)
+    let stack = try await contents.stack.fitted(toNetworkOf: client)
     async let warnings = stack.warnings(onNodesOf: client)
-    let pinned = try await images.resolve(stack, client)
+    let built = try await StackBuild(stack, from: contents, client).planned()
+    let pinned = try await images.resolve(built, client)
     let (desired, deployed) = (pinned.stack, pinned.deployed)
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }

@@ -4,7 +4,7 @@ import APIDocuments
 /// The nodes with a Docker engine, each asked through its own manager.
 struct EngineNodes {
   let client: OperatorClient
-  private let nodes: [NodeList.Node]
+  private(set) var nodes: [NodeList.Node]
 
   init(_ list: NodeList, _ client: OperatorClient) {
     self.client = client
@@ -22,6 +22,12 @@ struct EngineNodes {
     }
     self.client = client
     nodes = all.filter { names.isEmpty || names.contains($0.name) }
+  }
+
+  func filter(_ isIncluded: (NodeList.Node) -> Bool) -> EngineNodes {
+    var some = self
+    some.nodes = nodes.filter(isIncluded)
+    return some
   }
 
   /// Asks all at once; a lost node is not waited for. Both lists are sorted by node.

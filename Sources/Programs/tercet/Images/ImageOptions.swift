@@ -17,6 +17,10 @@ struct ImageOptions: ParsableArguments {
   @Flag(help: "Use your `docker login` for the stack's registries; `deploy` stores it in the cluster.")
   var withRegistryAuth = false
 
+  @Flag(
+    help: "Build the services that have `build` with your Docker; `deploy` sends the images to the nodes.")
+  var build = false
+
   /// A stack with its images pinned.
   struct Resolved {
     /// Without logins.

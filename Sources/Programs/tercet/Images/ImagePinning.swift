@@ -10,6 +10,8 @@ struct ImagePinning {
   private(set) var deployed: Stack?
   private(set) var warnings: [String] = []
   private let resolution: ImageOptions.Resolution
+  /// The services that `StackBuild` has pinned.
+  private let built: [String]
 
   /// The nodes' answers for `images`.
   var nodes: [NodeImages] = []
@@ -22,6 +24,7 @@ struct ImagePinning {
     self.stack = stack
     self.deployed = deployed
     self.resolution = resolution
+    built = stack.services.filter { $0.template.imagePin != nil }.map(\.name)
   }
 
   /// The names to resolve; sorted, each once.
@@ -35,7 +38,7 @@ struct ImagePinning {
     if !images.isEmpty, !silentNodes.isEmpty {
       warn("no answer from node \(silentNodes.joined(separator: ", ")); images are resolved without it")
     }
-    for (place, service) in stack.services.enumerated() {
+    for (place, service) in stack.services.enumerated() where !built.contains(service.name) {
       let old = deployedTemplate(of: service)
       if isResolved(service) {
         stack.services[place].template.imagePin = pin(for: service, old: old)
@@ -49,6 +52,7 @@ struct ImagePinning {
   }
 
   private func isResolved(_ service: Service) -> Bool {
+    guard !built.contains(service.name) else { return false }
     guard resolution != .never, !ImageName(service.template.image).isImmutable else { return false }
     return resolution == .always || deployedTemplate(of: service) == nil
   }

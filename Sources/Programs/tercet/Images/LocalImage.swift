@@ -11,19 +11,25 @@ import SystemPackage
 /// An image in the operator's own Docker engine. Docker's CLI reads it, so `DOCKER_HOST` and contexts apply.
 struct LocalImage: Sendable {
   /// With its tag: without one, `docker save` would write all tags.
-  let name: String
+  var name: String
   /// For comparison with the nodes' images.
   let build: NodeImage
   /// About the size of the archive.
   let bytes: Int64
+  /// Such as `amd64`.
+  let architecture: String?
+  /// The digests of the uncompressed layers, lowest first.
+  let layers: [String]
 
   private struct Details: Decodable {
     let id: String
     let bytes: Int64?
+    let architecture: String?
 
     enum CodingKeys: String, CodingKey {
       case id = "Id"
       case bytes = "Size"
+      case architecture = "Architecture"
     }
   }
 
@@ -45,13 +51,28 @@ struct LocalImage: Sendable {
         .error,
         "cannot read the local image \(name) (\(Self.reason(ending.error))); see `docker image ls`")
     }
-    let fingerprint = try? JSONDecoder().decode([ImageFingerprint].self, from: output).first?.value
-    build = NodeImage(id: details.id, fingerprint: fingerprint)
+    let fingerprint = try? JSONDecoder().decode([ImageFingerprint].self, from: output).first
+    build = NodeImage(id: details.id, fingerprint: fingerprint?.value)
+    (architecture, layers) = (details.architecture, fingerprint?.layers ?? [])
     bytes = details.bytes ?? 0
   }
 
+  /// Asks a node for its copy of this build under the same name, and for the layers that it need not be sent.
+  /// An earlier release cannot name the layers.
+  func find(at manager: OperatorClient.Manager, _ client: OperatorClient) async throws -> (
+    copy: NodeImage?, layers: [String]?
+  ) {
+    let reply = try await client.heldLayers(among: layers, of: name, at: manager)
+    let named =
+      if let reply { reply.image } else {
+        try await client.images(ImageQuery(images: [name]), at: manager).named[name]
+      }
+    return (named?.isSameBuild(as: build) == true ? named : nil, reply?.layers)
+  }
+
   /// Runs `docker save` while `body` reads its output.
-  func withArchive<Value: Sendable>(
+  static func withArchive<Value: Sendable>(
+    of name: String,
     _ body: (AsyncMapSequence<SubprocessOutputSequence, ByteBuffer>) async throws -> Value
   ) async throws -> Value {
     var failure: (any Error)?

@@ -2,23 +2,23 @@ import Synchronization
 
 /// Shows how much of an image each node has got. The lock guards the display.
 final class PushProgress: Sendable {
-  private let image: LocalImage
+  private let image: String
   private let state: Mutex<(display: ProgressDisplay, texts: [String: String], sent: [String: Int64])>
   /// A terminal is redrawn for each percent; elsewhere each change is a line.
   private let step: Int64 = Terminal.standardOutput.isTerminal ? 1 : 25
 
-  init(_ image: LocalImage, isSilent: Bool) {
+  init(_ image: String, isSilent: Bool) {
     self.image = image
     state = Mutex((ProgressDisplay(isSilent: isSilent), [:], [:]))
   }
 
-  func add(_ bytes: Int, on node: String) {
+  func add(_ bytes: Int, of total: Int64, on node: String) {
     let sent = state.withLock {
       $0.sent[node, default: 0] += Int64(bytes)
       return $0.sent[node, default: 0]
     }
-    let percent = sent * 100 / max(image.bytes, 1) / step * step
-    show(percent >= 100 ? "loading" : "sending, \(percent)% of \(Self.size(image.bytes))", on: node)
+    let percent = sent * 100 / max(total, 1) / step * step
+    show(percent >= 100 ? "loading" : "sending, \(percent)% of \(Self.size(total))", on: node)
   }
 
   func sent(to node: String) -> Int64 { state.withLock { $0.sent[node] ?? 0 } }
@@ -28,13 +28,14 @@ final class PushProgress: Sendable {
       guard state.texts.updateValue(text, forKey: node) != text else { return }
       state.display.show(
         state.texts.sorted { $0.key < $1.key }.map {
-          .init(name: "\(image.name) to \($0.key)", text: $0.value)
+          .init(name: "\(image) to \($0.key)", text: $0.value)
         })
     }
   }
 
   /// In decimal units, as Docker shows sizes.
   static func size(_ bytes: Int64) -> String {
+    guard bytes >= 100_000 else { return "\((bytes + 500) / 1_000) kB" }
     let tenths = (bytes + 50_000) / 100_000
     return tenths < 100 ? "\(tenths / 10).\(tenths % 10) MB" : "\(tenths / 10) MB"
   }

@@ -76,15 +76,18 @@ struct StackArgument: ParsableArguments {
   ///
   /// - Parameter variables: the result of `variables()`, if the caller needs it too: a pipe can be read only once.
   /// - Throws: `CommandFailure` with all errors.
-  func read(variables: [String: String]? = nil) throws -> Stack {
+  func read(variables: [String: String]? = nil, withBuilds: Bool) throws -> StackFile.Contents {
     let variables = try variables ?? self.variables()
     let inputs = paths.map(InputFile.init)
     let sources = try inputs.map { try source($0, first: inputs[0], variables) }
     do throws(StackFileError) {
-      let (stack, warnings) = try StackFile.parse(
-        sources, stackName: stack ?? (files.isEmpty ? nil : fileOrName))
+      let (contents, warnings) = try StackFile.parse(
+        sources, stackName: stack ?? (files.isEmpty ? nil : fileOrName), readsBuilds: withBuilds)
       for warning in warnings { StandardError.line(warning.description) }
-      return stack
+      if withBuilds, contents.builds.isEmpty {
+        StandardError.line("tercet: warning: --build has no effect, because no service has `build`")
+      }
+      return contents
     } catch {
       throw CommandFailure(.error, "the stack file cannot be deployed\n\(error)")
     }

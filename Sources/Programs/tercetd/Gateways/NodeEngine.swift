@@ -80,6 +80,16 @@ final class NodeEngine: EngineGateway {
     await document(try await engine.load(archive, named: name))
   }
 
+  func heldLayers(among layers: [String], of name: String) async throws -> LayerList {
+    LayerList(try await engine.heldLayers(among: layers), image: try await image(name))
+  }
+
+  func assemble<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
+    -> NodeImage where Archive.Element == ByteBuffer
+  {
+    await document(try await engine.assemble(archive, named: name))
+  }
+
   func storedImages(in state: State) async throws -> ImageList {
     list(try await engine.storedImages(retained: state.services.retainedImages))
   }

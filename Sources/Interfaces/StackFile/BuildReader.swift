@@ -1,0 +1,158 @@
+internal import Cluster
+internal import YAMLReader
+
+/// Reads a service's `build`, by the Compose Build Specification.
+struct BuildReader {
+  private static let keys = Keys(
+    known: [
+      "context", "dockerfile", "dockerfile_inline", "args", "target", "secrets", "ssh", "labels", "tags",
+      "network",
+      "extra_hosts", "shm_size", "pull", "no_cache", "cache_from", "cache_to", "additional_contexts",
+    ],
+    ignored: [
+      "platforms": "the image is built for the nodes' architectures",
+      "isolation": "it is for Windows, and nodes run Linux",
+      "provenance": "the nodes get no attestations", "sbom": "the nodes get no attestations",
+    ],
+    unsupported: ["privileged": ownBuild, "entitlements": ownBuild, "ulimits": ownBuild])
+
+  private static let ownBuild = "build the image yourself, and send it with `tercet image push`"
+
+  private static let secretKeys = Keys(
+    known: ["source", "target"],
+    ignored: [
+      "uid": "set it in `RUN --mount`", "gid": "set it in `RUN --mount`", "mode": "set it in `RUN --mount`",
+    ])
+
+  /// The builds of a stack's services, by service.
+  static func read(_ services: [Field], of stack: Stack, secrets: SecretDefinitions) -> [String: ImageBuild] {
+    var builds: [String: ImageBuild] = [:]
+    for field in services {
+      guard let element = field.value.value("build"),
+        let image = stack.services.first(where: { $0.name == field.key })?.template.image
+      else { continue }
+      if ImageName(image).isImmutable {
+        field.value.value("image")?.error("a build cannot be named by a digest", remedy: "give it a tag")
+      }
+      let build = BuildReader(element).read(image: ImageName(image).canonical, secrets)
+      if let other = builds.filter({ $0.value.image == build.image && $0.value != build }).keys.min() {
+        element.error(
+          "`\(other)` builds the image `\(image)` differently",
+          remedy: "give each service its own `image`, or none")
+      }
+      builds[field.key] = build
+    }
+    return builds
+  }
+
+  /// Leaves `build` unread, so that a deployment from a registry needs none of its variables.
+  ///
+  /// - Returns: the services that have `build` and no `image`.
+  static func skip(_ services: [Field]) -> [String] {
+    let built = services.filter { $0.value.value("build") != nil }
+    for field in built where field.value.value("image") != nil {
+      field.value.fields()?.first { $0.key == "build" }?.keyElement.warning(
+        "the key has no effect",
+        remedy: "pass --build to build the image; otherwise the last pushed one is deployed")
+    }
+    return built.filter { $0.value.value("image") == nil }.map(\.key)
+  }
+
+  private let surroundings: StackFile.Surroundings
+  /// Each key's values, in the order of the files. The last scalar counts; lists and mappings are joined.
+  private var values: [String: [Element]] = [:]
+
+  private init(_ element: Element) {
+    surroundings = element.reading.surroundings
+    for layer in element.layers {
+      guard layer.isMapping else {
+        values["context"] = [layer]
+        continue
+      }
+      let record = Record(layer, Self.keys)
+      for field in layer.fields() ?? [] {
+        let tag = field.value.node.tag
+        if tag == "!reset" || tag == "!override" { values[field.key] = nil }
+        if tag != "!reset", let value = record?[field.key] { values[field.key, default: []].append(value) }
+      }
+    }
+  }
+
+  private subscript(key: String) -> Element? { values[key]?.last }
+
+  private func read(image: String, _ definitions: SecretDefinitions) -> ImageBuild {
+    var build = ImageBuild(image: image, directory: surroundings.directory)
+    build.context = self["context"]?.nonEmptyText().map(expandingHome) ?? "."
+    build.dockerfile = self["dockerfile"]?.optionalText().map { .path(expandingHome($0)) }
+    if let inline = self["dockerfile_inline"] {
+      if build.dockerfile != nil {
+        inline.error("the build has a `dockerfile` too", remedy: "remove one of them")
+      }
+      build.dockerfile = inline.nonEmptyText().map { .inline($0) }
+    }
+    // An argument without a value or a variable keeps the Dockerfile's default.
+    build.arguments = settings("args") { element, name in element.countedVariables()(name) }
+    build.secrets = secrets(definitions)
+    build.options = options()
+    return build
+  }
+
+  private func options() -> [String] {
+    var options: [String] = []
+    func add(_ option: String, _ values: [String?]) {
+      options += values.compactMap { value in value.map { "--\(option)=\($0)" } }
+    }
+    add("target", [self["target"]?.optionalText()])
+    add("network", [self["network"]?.optionalText()])
+    add("shm-size", [self["shm_size"]?.byteCount().map { "\($0)" }])
+    add("tag", items("tags").map { $0.optionalText() })
+    add("cache-from", items("cache_from").map { $0.optionalText() })
+    add("cache-to", items("cache_to").map { $0.optionalText() })
+    add("label", settings("labels").map { "\($0.name)=\($0.value)" })
+    add("add-host", (values["extra_hosts"] ?? []).flatMap(ServiceReader.readExtraHosts))
+    add("ssh", settings("ssh").map { $0.value.isEmpty ? $0.name : "\($0.name)=\(expandingHome($0.value))" })
+    for context in settings("additional_contexts") {
+      if context.value.hasPrefix("service:") {
+        self["additional_contexts"]?.error(
+          "another service is not supported as a context",
+          remedy: "use the stages of one Dockerfile, and `target`")
+      }
+      add("build-context", ["\(context.name)=\(expandingHome(context.value))"])
+    }
+    if self["pull"]?.bool() == true { options.append("--pull") }
+    if self["no_cache"]?.bool() == true { options.append("--no-cache") }
+    return options
+  }
+
+  private func secrets(_ definitions: SecretDefinitions) -> [String: SecretContent] {
+    var secrets: [String: SecretContent] = [:]
+    for item in items("secrets") {
+      let record = item.isMapping ? Record(item, Self.secretKeys) : nil
+      guard let source = item.isMapping ? record?["source"] : item else {
+        item.error("the secret has no `source`")
+        continue
+      }
+      guard let (key, id) = definitions.resolve(source, kind: .secret) else { continue }
+      guard let content = definitions.definitions?.first(where: { $0.id == id })?.content else {
+        source.error(
+          "the build cannot read the secret `\(key)`",
+          remedy: "define it with `file`, `environment` or `content`")
+        continue
+      }
+      secrets[record?["target"]?.optionalText() ?? key] = content
+    }
+    return secrets
+  }
+
+  private func items(_ key: String) -> [Element] { (values[key] ?? []).flatMap(\.oneOrMore) }
+
+  private func settings(_ key: String, missing: (Element, String) -> String? = { _, _ in "" }) -> [Setting] {
+    let all = (values[key] ?? []).flatMap { $0.settings(missing: missing) }
+    return Dictionary(all.map { ($0.name, $0) }) { $1 }.values.sorted()
+  }
+
+  private func expandingHome(_ path: String) -> String {
+    guard path == "~" || path.hasPrefix("~/"), let home = surroundings.variables("HOME") else { return path }
+    return home + path.dropFirst()
+  }
+}

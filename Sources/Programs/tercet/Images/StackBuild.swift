@@ -1,0 +1,149 @@
+import APIClient
+import APIDocuments
+import Cluster
+import StackFile
+
+/// Pins the services that have `build` to their images: new builds with `--build`, otherwise the deployed ones.
+struct StackBuild {
+  /// An image for one architecture, and the nodes that get it.
+  private typealias Variant = (image: LocalImage, engines: EngineNodes)
+
+  private var stack: Stack
+  private var deployed: Stack?
+  private var variants: [Variant] = []
+
+  /// Builds all images, and changes nothing on the nodes.
+  ///
+  /// - Throws: `CommandFailure`.
+  init(_ stack: Stack, from files: StackFile.Contents, _ client: OperatorClient) async throws {
+    self.stack = stack
+    guard !files.builds.isEmpty || !files.unbuiltServices.isEmpty else { return }
+    deployed = try await client.stack(named: stack.name)
+    try keepDeployedBuilds(of: files.unbuiltServices)
+    let nodes = try await client.requiredNodes()
+    var work: [(docker: DockerBuild, targets: [String: EngineNodes])] = []
+    for (service, build) in files.builds.sorted(by: { $0.key < $1.key })
+    where !work.contains(where: { $0.docker.build == build }) {
+      let docker = DockerBuild(service: ServiceName(stack: stack.name, service: service), build: build)
+      try docker.checkFiles()
+      work.append((docker, try await targets(of: docker, among: EngineNodes(nodes, client))))
+    }
+    for (docker, targets) in work {
+      for (architecture, engines) in targets.sorted(by: { $0.key < $1.key }) {
+        variants.append((try await docker.run(for: architecture), engines))
+      }
+    }
+  }
+
+  /// Sends the images to the nodes.
+  ///
+  /// - Throws: `CommandFailure` if an image has reached no node.
+  func push(isSilent: Bool) async throws -> (stack: Stack, reports: [ImagePush.Report]) {
+    var reports: [ImagePush.Report] = []
+    for (image, engines) in variants {
+      Interrupt.announce("nothing was deployed; some nodes may have the new images")
+      let report = await ImagePush(image, to: engines, isSilent: isSilent).run()
+      if report.failures.count == report.nodes.count {
+        try EngineNodes.check(report.failures, "nothing was deployed: \(image.name) has reached no node")
+      }
+      for (node, failure) in report.failures {
+        StandardError.line(
+          "tercet: warning: node \(node) did not get \(image.name) (\(failure)); it will copy the image from another node"
+        )
+      }
+      reports.append(report)
+    }
+    let ids = reports.map { $0.nodes.compactMap { node in node.id.map { Setting(node.node, $0) } } }
+    return (pinned(to: ids), reports)
+  }
+
+  /// The stack that `push` would return. The local ID stands for an image that a node lacks.
+  func planned() async -> Stack {
+    var ids: [[Setting]] = []
+    for (image, engines) in variants {
+      let (copies, _) = await engines.ask { try await image.find(at: $0, engines.client).copy }
+      ids.append(copies.map { Setting($0.manager.name, ($0.value ?? image.build).id) })
+    }
+    return pinned(to: ids)
+  }
+
+  /// The deployed pin if it stands for the same images, even though nodes have come or gone; otherwise a new one.
+  ///
+  /// - Parameter variants: for each architecture, the image's IDs by node.
+  static func pin(_ variants: [[Setting]], deployed: ImagePin?) -> ImagePin {
+    let new = ImagePin(ids: variants.flatMap(\.self), isPushed: true)
+    guard let deployed, new.ids.allSatisfy({ deployed.ids[$0.name] ?? $0.value == $0.value }),
+      variants.allSatisfy({ $0.contains { deployed.distinctIDs.contains($0.value) } })
+    else { return new }
+    return deployed
+  }
+
+  /// - Parameter ids: in the order of `variants`.
+  private func pinned(to ids: [[Setting]]) -> Stack {
+    var stack = stack
+    for (place, service) in stack.services.enumerated() {
+      let own = zip(variants, ids).filter { service.runs($0.0.image.name) }.map(\.1)
+      guard !own.isEmpty else { continue }
+      stack.services[place].template.imagePin = Self.pin(
+        own, deployed: deployedTemplate(of: service)?.imagePin)
+    }
+    return stack
+  }
+
+  private mutating func keepDeployedBuilds(of names: [String]) throws {
+    for (place, service) in stack.services.enumerated() where names.contains(service.name) {
+      let name = "\(stack.name)/\(service.name)"
+      guard let template = deployedTemplate(of: service) else {
+        throw CommandFailure(
+          .error,
+          "nothing was changed: \(name) has `build` and no `image`, and is not built yet; pass --build")
+      }
+      stack.services[place].template.imagePin = template.imagePin
+      StandardError.line("tercet: warning: \(name) keeps its deployed image; to build it again, pass --build")
+    }
+  }
+
+  private func deployedTemplate(of service: Service) -> TaskTemplate? {
+    deployed?.services.first { $0.name == service.name && $0.template.image == service.template.image }?
+      .template
+  }
+
+  /// The nodes that may run the image, by architecture. They are asked first, so that a refusal costs no build.
+  private func targets(of docker: DockerBuild, among all: EngineNodes) async throws -> [String: EngineNodes] {
+    guard all.nodes.allSatisfy({ $0.architecture != nil }) else {
+      throw docker.failure("this manager's version lacks --build; upgrade the managers")
+    }
+    let image = docker.build.image
+    let users = stack.services.filter { $0.runs(image) }
+    let engines = all.filter { node in users.contains { node.satisfies($0.placement.constraints) } }
+    guard !engines.nodes.isEmpty else {
+      throw docker.failure("no node with Docker fits its constraints; see `tercet node ls`")
+    }
+    let (answers, failures) = await engines.ask {
+      try await all.client.heldLayers(among: [], of: image, at: $0)
+    }
+    if let refusal = failures.first(where: { $0.failure.code == .forbidden }) {
+      throw docker.failure("\(refusal.failure)")
+    }
+    if answers.isEmpty {
+      try EngineNodes.check(failures, "nothing was changed: no node that may run \(docker.service) answers")
+    }
+    var targets: [String: EngineNodes] = [:]
+    for architecture in Set(engines.nodes.compactMap(\.imageArchitecture)) {
+      let group = engines.filter { $0.imageArchitecture == architecture }
+      if group.nodes.contains(where: { node in answers.contains { $0.manager.name == node.name } }) {
+        targets[architecture] = group
+      } else {
+        StandardError.line(
+          "tercet: warning: no \(architecture) node answers, so \(image) is not built for them; "
+            + "deploy with --build again when one is back")
+      }
+    }
+    return targets
+  }
+}
+
+extension Service {
+  /// - Parameter image: as `ImageName.canonical`.
+  fileprivate func runs(_ image: String) -> Bool { ImageName(template.image).canonical == image }
+}
