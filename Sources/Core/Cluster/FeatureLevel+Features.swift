@@ -223,6 +223,8 @@ extension FeatureLevel {
   /// A cluster network begins with WireGuard.
   public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
 
+  /// A route's former target and certificate serve until the new ones do: `KeptRoute`, `SpareCertificate`.
+  public static let handsOverRoutes = FeatureLevel(rawValue: 11)
   /// The state has `ClusterSettings`.
   public static let storesSettings = FeatureLevel(rawValue: 11)
   /// A port can be published on one address: `Port.address`.

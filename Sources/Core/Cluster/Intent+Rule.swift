@@ -34,7 +34,7 @@ extension Intent {
     // MARK: Stacks and services
     case .deploy(let stack):
       IntentRule("deploy \(stack.summary)", in: .stack(stack.name), needs: stack.requiredLevel) {
-        $0.deployWithCertificates(stack, time: $1.wallClockMilliseconds)
+        $0.deployWithHandovers(stack, time: $1.wallClockMilliseconds)
       }
     case .remove(let stack):
       IntentRule("remove \(stack)", in: .stack(stack), needs: .first) { state, _ in state.remove(stack: stack)
@@ -51,6 +51,11 @@ extension Intent {
       IntentRule("restart \(service)", in: .stack(service.stack), needs: .restartsServices) { state, _ in
         state.workloads.restart(service)
       }
+    case .handOver(let service, let routes):
+      IntentRule(
+        "\(service) \(routes.allSatisfy(\.isDraining) ? "has handed" : "hands") over its former routes",
+        needs: .handsOverRoutes
+      ) { state, _ in state.handOver(routes, of: service) }
     case .endDeployment(let deployment, let stack):
       IntentRule("all services of \(stack) have arrived", in: .stack(stack), needs: .holdsDependents) {
         state, _ in

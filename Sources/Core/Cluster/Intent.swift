@@ -55,6 +55,8 @@ public indirect enum Intent: Hashable, Sendable {
   /// Tasks that ended with a failure and are not to run again.
   case failed([TaskID])
   case rollout(ServiceName, revision: UInt64, RolloutEvent)
+  /// The next step in the handovers of these routes of a service.
+  case handOver(ServiceName, [KeptRoute])
   case database(DatabaseStep)
   case cachePositions([CachePosition])
   case managerStep(ManagerStep)

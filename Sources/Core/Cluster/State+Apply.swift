@@ -29,9 +29,10 @@ extension State {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
     let oldObjects = proposal.intent.mayChangeObjects && featureLevel >= .recordsObjects ? objects : nil
+    let oldRoutes = proposal.intent.mayChangeRoutes && featureLevel >= .handsOverRoutes ? tls : nil
     let outcome =
       refusal(ofAuthorOf: proposal).map { Outcome.refused(reason: $0) } ?? perform(proposal)
-    if !proposal.intent.isPurge { runPasses(after: proposal, outcome, since: oldObjects) }
+    if !proposal.intent.isPurge { runPasses(after: proposal, outcome, since: oldObjects, oldRoutes) }
     if let request = proposal.request, !proposal.isShared {
       requests.record(request, RequestLedger.Answer(index: index, outcome: outcome))
     }

@@ -36,6 +36,7 @@ extension State: WireRecord {
     coder.field(130, entries: &objectLabels)
     coder.field(145, entries: &objectRecords)
     coder.field(110, &certificates, by: \.name)
+    coder.field(111, &spareCertificates)
     coder.field(40, entries: &registryLogins)
     coder.field(64, &access, unless: .blank)
     coder.field(84, entries: &stackRecords)

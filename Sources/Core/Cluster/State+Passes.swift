@@ -10,11 +10,15 @@ extension State {
   /// A pass comes after all that write to what it reads. The order is part of the log's meaning, so changing it needs a
   /// feature level. No pass writes to a part that stays the same, so that the part keeps sharing its storage with earlier
   /// states and compares in constant time.
-  mutating func runPasses(after proposal: Proposal, _ outcome: Outcome, since oldObjects: Objects?) {
+  mutating func runPasses(
+    after proposal: Proposal, _ outcome: Outcome, since oldObjects: Objects?, _ oldRoutes: Certificates?
+  ) {
     let (intent, time) = (proposal.intent, proposal.wallClockMilliseconds)
     // Access records what the intent itself has declared.
     if !outcome.isRefused, featureLevel >= .recordsStackVolumes { recordStacks(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersWithheldSecrets { recordWithheldSecrets(after: intent) }
+    // Routes follow the declared services, and remove those that have handed theirs over.
+    if case .accepted = outcome { followRoutes(after: oldRoutes, time: time) }
     // Jobs follow their services, and the gates of updates follow the jobs' runs.
     workloads.recordJobs(after: proposal)
     workloads.recordUpdateCommands(after: proposal)
@@ -57,7 +61,7 @@ extension Intent {
   /// Whether it may change tasks or the labels of their services.
   fileprivate var movesTasks: Bool {
     switch self {
-    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release: true
+    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release, .handOver: true
     default: false
     }
   }

@@ -79,6 +79,7 @@ public struct State: Hashable, Sendable {
   var objectRecords = ObjectRecordMap()
   /// By `stack/name`.
   public internal(set) var certificates = CertificateMap()
+  var spareCertificates: [SpareCertificate] = []
   /// Invariant: exactly the caches that nodes describe, and the unfinished tasks of cache services.
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()

@@ -65,6 +65,7 @@ public struct Controllers: Hashable, Sendable {
       decideServices(input, &pass)
       decideCaches(input, &pass)
       decideCertificates(input, &pass)
+      decideRoutes(input, &pass)
       decideSettings(input, &pass)
       // Only a full pass has checked every condition. A node that joins or leaves must not reset other
       // timers.

@@ -70,6 +70,7 @@ enum Condition: Hashable, Comparable, Sendable {
   case ingressIdle(stack: String)
   case certificateDue(String)
   case certificateOutdated(ServiceName)
+  case routeDraining(String, since: UInt64)
 
   case cachesMoved
   case toleranceLeased(replacedAt: UInt64)

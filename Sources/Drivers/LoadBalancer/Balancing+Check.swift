@@ -8,7 +8,7 @@ extension Balancing {
     var ports: Set<Int> = routed.isEmpty ? [] : [Rendering.httpsPort]
     for frontend in frontends {
       try checkName(frontend.name)
-      if frontend.routes.isEmpty { try checkPort(frontend.port, of: frontend.name) }
+      if !frontend.isRouted { try checkPort(frontend.port, of: frontend.name) }
       guard names.insert(frontend.name).inserted else { throw .invalid("'\(frontend.name)' is there twice") }
       guard frontend.port == 0 || ports.insert(frontend.port).inserted else {
         throw .invalid("port \(frontend.port) is published twice, by '\(frontend.name)' and another service")

@@ -66,7 +66,9 @@ public actor LoadBalancer {
     if taken.published.contains(Rendering.httpsPort) {
       blocked = balancing.certificates.map { .init(name: $0.name, reason: "another program has port 443") }
       // The tasks still serve the visitors of other nodes.
-      for index in rest.frontends.indices { rest.frontends[index].routes = [] }
+      for index in rest.frontends.indices {
+        (rest.frontends[index].routes, rest.frontends[index].standbyRoutes) = ([], [])
+      }
     }
     if !taken.gateway.isEmpty { rest.routing = nil }
     do throws(LoadBalancerError) {

@@ -49,7 +49,7 @@ struct Route {
     }
     elsewhere = frontend.elsewhere
     isProxy = frontend.isProxy
-    hasHosts = !frontend.routes.isEmpty
+    hasHosts = frontend.isRouted
   }
 
   /// A server without a port gets the port that the client asked for.

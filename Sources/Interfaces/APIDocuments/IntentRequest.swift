@@ -59,6 +59,8 @@ public struct IntentReply: Hashable, Codable, Sendable {
   public var reason: String?
   /// It had been applied before, at `index`.
   public var repeated: Bool
+  /// Missing if there are none.
+  public var warnings: [String]?
 
   package init(_ applied: Applied) {
     index = applied.index

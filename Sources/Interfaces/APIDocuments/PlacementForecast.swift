@@ -10,6 +10,8 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var zoneLoss: [ZoneLoss]
   /// Volumes of which tasks would see different copies, or that keep a service from starting; missing if there are none.
   public var volumeWarnings: [String]?
+  /// Certificates that clients may refuse, and routes that pause; missing if there are none.
+  public var routeWarnings: [String]?
 
   package init(refusal: String? = nil, unplaceable: [Finding], zoneLoss: [ZoneLoss]) {
     self.refusal = refusal

@@ -6,7 +6,7 @@ public struct RouteStatus: Hashable, Codable, Sendable {
   public enum Phase: OpenEnum {
     /// There is none yet.
     case pending
-    case selfSigned, issued, expired
+    case selfSigned, issued, expired, notYetValid
     /// From `tercet.route.certificate`.
     case own
     /// The host's former one, until another is issued.
@@ -17,8 +17,17 @@ public struct RouteStatus: Hashable, Codable, Sendable {
 
     public static let names: KeyValuePairs<Self, String> = [
       .pending: "pending", .selfSigned: "selfSigned", .issued: "issued", .expired: "expired", .own: "own",
-      .kept: "kept", .mismatched: "mismatched",
+      .kept: "kept", .mismatched: "mismatched", .notYetValid: "notYetValid",
     ]
+  }
+
+  public struct Handover: Hashable, Codable, Sendable {
+    /// The former service, as `stack/service`.
+    public var from: String
+    /// The new service has the route, and the nodes are following.
+    public var switched: Bool
+
+    package init(from: String, switched: Bool) { (self.from, self.switched) = (from, switched) }
   }
 
   public var url: String
@@ -37,6 +46,8 @@ public struct RouteStatus: Hashable, Codable, Sendable {
   public var awaitsOrder = false
   /// The active nodes whose HAProxy lacks the host's present routes or certificate, sorted.
   public var pendingNodes: [String] = []
+  /// Missing unless a former service still gets requests of this route.
+  public var handover: Handover?
 
   package init(_ route: HostRoute, service: String) {
     (url, host, self.service, port) = (route.url, route.host, service, route.port)
@@ -48,6 +59,7 @@ public struct RouteStatus: Hashable, Codable, Sendable {
     case .pending: "\(host) has no certificate yet"
     case .selfSigned: "the certificate of \(host) is self-signed"
     case .expired: "the certificate of \(host) has expired"
+    case .notYetValid: "the certificate of \(host) is not valid yet"
     case .mismatched: "the certificate of \(host) is for other names"
     case .issued, .own, .kept, .unrecognized: nil
     }

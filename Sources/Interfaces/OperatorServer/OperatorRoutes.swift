@@ -56,7 +56,7 @@ struct OperatorRoutes {
   @Sendable private func postIntent(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let caller = try context.requireCaller()
     let intentRequest = try await body(IntentRequest.self, of: request)
-    let reply = IntentReply(try await submit(intentRequest, of: caller))
+    let reply = try await submit(intentRequest, of: caller)
     context.logger.info(
       "an operator's intent was applied",
       metadata: [
@@ -65,36 +65,46 @@ struct OperatorRoutes {
     return .json(reply, status: reply.outcome == .refused ? .conflict : .ok)
   }
 
-  private func submit(_ request: IntentRequest, of caller: Caller) async throws -> Applied {
+  private func submit(_ request: IntentRequest, of caller: Caller) async throws -> IntentReply {
     let intent = request.intent.intent
-    // A deployer's rights and a cancellation depend on the state, so the view must be current.
+    // A deployer's rights, a cancellation and a review depend on the state, so the view must be current.
     let isDeployer = caller.grant?.role != .admin
     let cancelled: ClusterOperation.ID? =
       if case .cancelOperation(let order) = request.intent { order.id } else { nil }
-    let readsState = isDeployer || cancelled != nil
+    let isReviewed = RouteReview.isNeeded(for: intent, in: await gateway.view().state)
+    let readsState = isDeployer || cancelled != nil || isReviewed
     if readsState { try await gateway.barrier() }
-    let state = await gateway.view().state
+    let view = await gateway.view()
+    let state = view.state
+    func refuse(_ reason: String) -> IntentReply {
+      IntentReply(Applied(index: state.appliedIndex, outcome: .refused(reason: reason)))
+    }
     // Answer a retry from the stored result: otherwise it would be authorized against the state that it has
     // already changed.
     if readsState, let answer = state.requests[request.requestID] {
-      return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
+      return IntentReply(Applied(index: answer.index, outcome: answer.outcome, isRepeated: true))
     }
     if case .deploy(let stack) = intent,
       let reason = PlaceholderCheck.sizeRefusal(of: stack) ?? stack.unreadCommand ?? stack.unreadRoute
     {
-      return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
+      return refuse(reason)
     }
     // Until entries are checked when they are applied, one whose result is unknown must not reach the log.
     if let reason = try caller.authorize(intent, in: state), state.featureLevel < .authorizesEntries {
-      return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
+      return refuse(reason)
     }
     if let cancelled, let reason = state.refusal(toCancel: cancelled) {
-      return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
+      return refuse(reason)
     }
+    let review = RouteReview(of: intent, origin: caller.origin, in: view)
+    if let reason = review.refusal { return refuse(reason) }
     if case .storeAuthority(let key) = request.intent { _ = try authority(key: key) }
     // A plain deployer cannot change a backup, and must not make this node contact a repository.
     if !isDeployer || caller.grant?.isPrivileged == true { try await checkPassphrases(of: intent) }
-    return try await gateway.submit(intent, request: request.requestID, origin: caller.origin)
+    var reply = IntentReply(
+      try await gateway.submit(intent, request: request.requestID, origin: caller.origin))
+    if reply.outcome != .refused, !review.warnings.isEmpty { reply.warnings = review.warnings }
+    return reply
   }
 
   func body<Document: Decodable & Sendable>(
@@ -192,7 +202,15 @@ struct OperatorRoutes {
       if masked.backup == volume.backup { stack.volumes?[place].backup = deployed.backup }
     }
     _ = try context.requireCaller().authorize(.deploy(stack), in: reader.state)
-    return .json(reader.forecast(for: stack))
+    let review = RouteReview(of: .deploy(stack), origin: "plan", in: reader.view)
+    if let reason = review.refusal {
+      return .json(PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: []))
+    }
+    var forecast = reader.forecast(for: stack)
+    if case let warnings = review.faults + review.warnings, !warnings.isEmpty {
+      forecast.routeWarnings = warnings
+    }
+    return .json(forecast)
   }
 
   @Sendable private func getHistory(_ request: Request, _ context: OperatorContext) async throws -> Response {

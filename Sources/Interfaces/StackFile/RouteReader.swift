@@ -100,15 +100,6 @@ struct RouteReader {
         "the label does not name two secrets", remedy: "write CHAIN,KEY with keys of the top-level `secrets`")
       return []
     }
-    for (id, part) in zip(ids, ["CERTIFICATE", "PRIVATE KEY"]) {
-      guard let bytes = secrets.definitions?.first(where: { $0.id == id })?.content?.bytes else { continue }
-      if !bytes.contains(Array("\(part)-----".utf8)) {
-        place.error(
-          "\(id) has no \(part.lowercased()) in PEM", remedy: "name the chain first, and then its key")
-      } else if bytes.contains(Array("ENCRYPTED".utf8)) {
-        place.error("\(id) is encrypted", remedy: "remove its passphrase with `openssl pkey`")
-      }
-    }
     return ids.map(\.name)
   }
 

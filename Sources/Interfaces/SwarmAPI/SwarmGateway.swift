@@ -7,8 +7,10 @@ public protocol SwarmGateway: Sendable {
   /// Returns once the view holds everything that was acknowledged before the call.
   func barrier() async throws(GatewayError)
 
-  /// Proposes an intent and waits until this manager has applied it.
-  func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> Outcome
+  /// Reviews an intent, proposes it and waits until this manager has applied it.
+  func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> (
+    outcome: Outcome, warnings: [String]
+  )
 
   func endedTasks(on node: String) async throws -> [EndedTask]
 

@@ -71,7 +71,7 @@ struct RouteTests {
     }
   }
 
-  @Test("the user's own certificate is two secrets, the chain first")
+  @Test("the user's own certificate is two secrets")
   func pair() throws {
     func text(_ keys: String) -> String {
       file(
@@ -81,7 +81,6 @@ struct RouteTests {
     let (stack, warnings) = try parse(text("crt, key"))
     #expect(stack.services[0].routeTLS?.pair == ["shop_crt", "key"] && warnings.isEmpty)
     #expect(stack.externalSecrets.map(\.name) == ["key"])
-    #expect(errors(text("key,crt")).joined().contains("chain first"))
     #expect(errors(text("hush")).map { $0.contains("hush") } == [false])
   }
 }

@@ -10,8 +10,10 @@ import Testing
 private struct OneLineGateway: SwarmGateway {
   func barrier() async throws(GatewayError) {}
 
-  func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> Outcome {
-    .refused(reason: "\(origin): \(intent.summary)")
+  func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> (
+    outcome: Outcome, warnings: [String]
+  ) {
+    (.refused(reason: "\(origin): \(intent.summary)"), [])
   }
 
   func endedTasks(on node: String) async throws -> [EndedTask] {

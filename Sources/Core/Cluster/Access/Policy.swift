@@ -100,6 +100,12 @@ public struct Policy {
       return .invalid(reason: reason)
     }
     if let reason = refusal(ofNewServicesIn: after, ownership) { return forbid(reason) }
+    for (name, service) in before.services
+    where !grant.stacks.contains(name.stack)
+      && after.services[name]?.specification.routes != service.specification.routes
+    {
+      return forbid("it may not take a host from stack \(name.stack)")
+    }
     for changed in [stack] + otherStacks(changedIn: after, besides: stack) {
       let reason = refusal(
         ofChanging: changed, to: after, isDeployed: isDeploy && changed == stack, ownership)
@@ -290,7 +296,9 @@ public struct Policy {
         "an uptime check of a loopback or link-local address",
         unless: before.featureLevel < .restrictsUptimeTargets)
     case .unknownLabel(let label):
-      let isKnown = before.featureLevel >= .routesHosts && ServiceLabel(rawValue: label.name) != nil
+      let known = ServiceLabel(rawValue: label.name)
+      let isKnown =
+        known != nil && before.featureLevel >= (known == .routeFrom ? .handsOverRoutes : .routesHosts)
       return privilege("the unknown label \(label.name)", unless: isKnown)
     }
   }

@@ -38,7 +38,10 @@ extension State {
     time: Int64
   ) -> String? {
     guard services.routedService != nil || old.services.routedService != nil else { return nil }
+    if featureLevel >= .handsOverRoutes { services.takeHosts(for: stack) }
+    let trusted = old.tls.trustedPairs(
+      for: stack, spares: spareCertificates.filter { time <= $0.endMilliseconds })
     return tls.routeError(inStack: stack) ?? tls.routeConflict(after: stack, databases: databases)
-      ?? tls.provideCertificates(toStack: stack, after: old.tls, imported: imported, time: time)
+      ?? tls.provideCertificates(toStack: stack, trusted: trusted, imported: imported, time: time)
   }
 }

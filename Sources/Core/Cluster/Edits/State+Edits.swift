@@ -238,7 +238,7 @@ extension State {
   }
 
   /// A stack exists from its first part to its last.
-  private mutating func updateMembership(ofStack stack: String) {
+  mutating func updateMembership(ofStack stack: String) {
     let hasParts =
       services.keys.contains { $0.stack == stack } || databases.values.contains { $0.stack == stack }
       || secrets.values.contains { $0.stack == stack } || purgers.has(stack) || ingresses.has(stack)

@@ -98,7 +98,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     let ports =
       template(of: id)?.ports ?? state.services[attachment.service]?.specification.template.ports
     return ports?.contains { $0.mode == .balanced } != true
-      && state.services[attachment.service]?.specification.routes.isEmpty != false
+      && state.services[attachment.service]?.routeTargets.isEmpty != false
   }
 
   private func attachments(thatAre condition: Health) -> SortedMap<ServiceName, [NetworkAttachment]> {

@@ -93,7 +93,7 @@ extension State {
     // The remedies of last resort, and the steps and cancellations of operations.
     case .takeOver, .release, .forget, .recovery, .database, .backup, .volume, .rollout, .assign, .done,
       .failed,
-      .managerStep, .elapsed, .endDeployment:
+      .managerStep, .elapsed, .endDeployment, .handOver:
       return nil
     // Declarations and facts. An operation that one of them makes pointless ends by itself.
     case .deploy, .remove, .scale, .rollBack, .restart, .oneOff, .label, .edit, .purge, .drain, .activate,

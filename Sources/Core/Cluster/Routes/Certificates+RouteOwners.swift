@@ -48,8 +48,9 @@ extension Certificates {
     for (name, service) in routed {
       for route in service.specification.routes {
         if let owner = hosts.updateValue(name, forKey: route.host), owner.stack != name.stack {
+          let label = ", or move it with the label `\(ServiceLabel.routeFrom.rawValue): \(owner.stack)`"
           return "host \(route.host) of \(name) is routed to \(owner); a host belongs to one stack, "
-            + "so remove it there first"
+            + "so remove it there first" + (log.level >= .handsOverRoutes ? label : "")
         }
         if let owner = locations.updateValue(name, forKey: route.location) {
           return "\(route.location) is routed to both \(owner) and \(name); remove one, or give it a path"

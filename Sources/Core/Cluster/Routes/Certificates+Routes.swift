@@ -4,14 +4,10 @@
 extension Certificates {
   /// Adds, changes and removes the certificates that follow from a stack's routes. Returns a refusal.
   mutating func provideCertificates(
-    toStack stack: String, after old: Certificates, imported: [CertificateSpecification],
+    toStack stack: String, trusted: SortedMap<String, CertificatePair>, imported: [CertificateSpecification],
     time: Int64
   ) -> String? {
     let declared = certificates.declared
-    var trusted = SortedMap<String, CertificatePair>()
-    for host in old.certificates.routedHosts(of: old.services, inStack: stack) {
-      trusted[host.host] = old.trustedPair(of: host)
-    }
     certificates.removeAll {
       $1.stack == stack && $1.isStandIn && $1.issued?.notAfterMilliseconds ?? .max < time
     }
@@ -59,8 +55,20 @@ extension Certificates {
     }
   }
 
+  /// By host, the pairs that a stack's routes may have until their own are issued.
+  func trustedPairs(for stack: String, spares: [SpareCertificate]) -> SortedMap<String, CertificatePair> {
+    var trusted = SortedMap<String, CertificatePair>()
+    for spare in spares {
+      for host in spare.hosts { trusted[host] = spare.pair }
+    }
+    for host in certificates.routedHosts(of: services, inStack: log.level >= .handsOverRoutes ? nil : stack) {
+      trusted[host.host] = trustedPair(of: host)
+    }
+    return trusted
+  }
+
   /// Nil if it is known to be self-signed, or to lack the host.
-  private func trustedPair(of host: RoutedHost) -> CertificatePair? {
+  func trustedPair(of host: RoutedHost) -> CertificatePair? {
     if case .certificate(let name) = host.source, let certificate = certificates[name],
       certificate.leaf != nil,
       !certificate.isIssued(for: host.host)

@@ -18,11 +18,6 @@ public struct RoutedHost: Hashable, Sendable {
 
   /// The name of the certificate that the cluster makes for it, if it needs one.
   var certificateName: String { "\(stack)/\(host)" }
-
-  /// Stands for one host's routes and chain in `Report.routes`.
-  package static func digest(of routes: [HostRoute], chain: [UInt8]) -> UInt64 {
-    routes.reduce(fnv1a(chain, as: UInt64.self)) { $0 &+ fnv1a($1.description.utf8, as: UInt64.self) }
-  }
 }
 
 extension CertificateMap {
@@ -63,9 +58,12 @@ extension CertificateMap {
     return contents.count == 2 ? CertificatePair(chain: contents[0], key: contents[1]) : nil
   }
 
-  /// `Report.routes` has it once the node serves the host's present routes with its present certificate.
-  public func digest(of host: RoutedHost, in secrets: SecretMap) -> UInt64? {
-    pair(from: host.source, in: secrets).map { RoutedHost.digest(of: host.routes, chain: $0.chain.bytes) }
+  /// Nil for the user's own.
+  public func certificate(of host: RoutedHost) -> CertificateState? {
+    switch host.source {
+    case .certificate(let name): self[name]
+    case .secrets(let files): files.first.flatMap(providing)
+    }
   }
 
   func files(of source: RoutedHost.Source) -> [SecretID] {

@@ -40,6 +40,11 @@ public struct Balancing: Hashable, Sendable {
     /// The load balancer answers these itself.
     public var challenges: [HTTPChallenge] = []
     public var routes: [HostRoute] = []
+    /// Routes in a handover that lead elsewhere on this node. Other nodes may be a step ahead or behind.
+    public var standbyRoutes: [HostRoute] = []
+
+    /// Whether it is reached by host name, and has no port of its own.
+    public var isRouted: Bool { !routes.isEmpty || !standbyRoutes.isEmpty }
 
     /// The name of a frontend that no service publishes.
     public static let challengesOnly = "tercet.challenges"

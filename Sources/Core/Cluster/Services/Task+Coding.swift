@@ -40,6 +40,8 @@ extension ServiceState: WireRecord {
     coder.field(45, &stoppedAt)
     coder.field(50, &gate)
     coder.field(51, &updatedService)
+    coder.field(70, &keptRoutes)
+    coder.field(71, &isLeaving)
     coder.field(80, &wait)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
   }

@@ -71,6 +71,10 @@ public struct ServiceState: Hashable, Sendable {
   public var wait: UpdateWait?
   /// For the job of an update command: its service, in the same stack. No stack file lists such a job.
   public var updatedService: String?
+  /// The routes that it is handing over to other targets.
+  public var keptRoutes: [KeptRoute] = []
+  /// A deploy has removed it, and it stays only for `keptRoutes`.
+  public var isLeaving = false
 
   public struct Revision: Hashable, Sendable {
     public var number: UInt64

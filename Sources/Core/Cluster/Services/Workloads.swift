@@ -17,7 +17,7 @@ public struct Workloads {
     let changed =
       isRetry || state.specification.template != service.template
       || service.routes.changesPorts(of: state.specification.routes)
-    state.specification = service
+    (state.specification, state.isLeaving) = (service, false)
     if changed { state.begin(service.template, at: log.index) } else { state.recordRoutes() }
     services[name] = state
   }

@@ -4,13 +4,18 @@ import Cluster
 
 extension BalancingPlanner {
   /// One for each container port with routes. Other nodes are reached only through the cluster network.
-  func routedFrontends(of name: ServiceName, _ service: ServiceState) -> [Balancing.Frontend] {
-    service.specification.routedPorts.map { port in
+  func routedFrontends(of name: ServiceName, _ service: ServiceState, _ table: RouteTable) -> [Balancing
+    .Frontend]
+  {
+    let (active, standby) = table.routes(of: service)
+    return service.routeTargets.map { target in
+      let port = Port(target: target, published: HostRoute.httpsPort)
       // A revision from before the route gets requests if it listens there.
       var frontend = Balancing.Frontend(
         name: HostRoute.frontendName(of: name, port: port.target), port: 0,
         servers: servers(of: name, at: port) { service.routedPort(port, of: $0) ?? port })
-      frontend.routes = service.specification.routes.filter { $0.port == port.target }
+      frontend.routes = active.filter { $0.port == target }
+      frontend.standbyRoutes = standby.filter { $0.port == target }
       (frontend.targetPort, frontend.applicationProtocol) = (port.target, .http)
       return frontend
     }
@@ -39,11 +44,10 @@ struct ServedRoutes: Equatable, Sendable {
   let refused: [BalancerObservation.RefusedCertificate]
 
   var digests: [UInt64] {
-    // Looked up only, never iterated.
-    let routes = Dictionary(grouping: balancing.frontends.flatMap(\.routes), by: \.host)
+    let routes = RouteDigests(balancing.frontends)
     let loaded = balancing.certificates.filter { own in !refused.contains { $0.name == own.name } }
     return loaded.flatMap { certificate in
-      certificate.hosts.map { RoutedHost.digest(of: routes[$0] ?? [], chain: certificate.chain) }
+      certificate.hosts.map { routes.digest(of: $0, chain: certificate.chain) }
     }
   }
 }

@@ -22,8 +22,9 @@ struct BalancingPlanner: Equatable, Sendable {
 
   private var frontends: [Balancing.Frontend] {
     var frontends: [Balancing.Frontend] = []
+    let routes = RouteTable(state.services)
     for (name, service) in state.services {
-      for var frontend in publishedFrontends(of: name, service) + routedFrontends(of: name, service) {
+      for var frontend in publishedFrontends(of: name, service) + routedFrontends(of: name, service, routes) {
         frontend.isProxy = state.isProxy(name)
         frontend.sendsProxyProtocol = service.specification.proxyProtocolPorts.contains(frontend.targetPort)
         state.addIngress(ofStack: name.stack, to: &frontend, on: node)

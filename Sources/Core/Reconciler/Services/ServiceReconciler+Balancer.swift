@@ -36,7 +36,10 @@ extension ServiceReconciler {
       for (place, frontend) in next.frontends.enumerated() {
         let published = service.template.ports.first { $0.isProxied && $0.published == frontend.port }?
           .published
-        let routes = frontend.routes.filter(service.routes.contains)
+        // In a handover, another service's frontend has the same route.
+        let routes = frontend.routes.filter {
+          service.routes.contains($0) && frontend.name == HostRoute.frontendName(of: name, port: $0.port)
+        }
         let missing = containers.map(\.task).filter { task in
           !frontend.servers.contains { $0.name.hasPrefix("\(task)_") }
         }

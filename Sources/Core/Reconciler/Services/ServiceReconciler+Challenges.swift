@@ -4,7 +4,7 @@ extension [Balancing.Frontend] {
   /// With the HTTP challenges on port 80, which is opened for them and for the routes' redirects if no service publishes it.
   func answeringChallenges(of state: some PlanningState) -> [Balancing.Frontend] {
     let challenges = state.certificates.httpChallenges
-    let routed = filter { !$0.routes.isEmpty }
+    let routed = filter(\.isRouted)
     guard !challenges.isEmpty || !routed.isEmpty, state.services.serviceBlockingChallenges == nil else {
       return self
     }

@@ -19,6 +19,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case routeCertificate = "tercet.route.certificate"
   case routeDirectory = "tercet.route.directory"
   case routeEmail = "tercet.route.email"
+  case routeFrom = "tercet.route.from"
   case swarmAPI = "tercet.swarm-api"
   case tcpPorts = "tercet.tcp-ports"
   case uptimeInterval = "tercet.uptime.*.interval"
@@ -43,6 +44,8 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     // The routes have the effects. Entries of earlier releases have only the label, which was unknown.
     case .route, .routeAuthority, .routeCertificate, .routeDirectory, .routeEmail:
       return service.routes.isEmpty ? .unknownLabel(label) : nil
+    // `Policy` knows it from its feature level on, and checks the stack that loses a host.
+    case .routeFrom: return .unknownLabel(label)
     case .swarmAPI: return label.value == "write" ? .writesSwarmAPI : nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
     case .uptimePush, .uptimeURL:

@@ -49,6 +49,8 @@ public struct SecretDefinition: Hashable, Codable, Sendable {
   /// Ends the version of content that is a Go template (`template_driver: golang`). As a part of the version, it
   /// reaches mounts, workers and exports, and a change of it is rolled out.
   public static let templateSuffix = ".golang"
+  /// In a plan, the version of a changed secret whose content the client has not sent.
+  package static let plannedVersion = "planned"
 
   public var isTemplate: Bool { version.hasSuffix(Self.templateSuffix) }
 }

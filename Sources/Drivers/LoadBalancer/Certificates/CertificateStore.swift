@@ -5,7 +5,8 @@ import Support
 /// The routes' certificates, in a directory that only root can enter. It is on a tmpfs, so the calls do not block.
 ///
 /// HAProxy's master reads the list there at each start and reload, and one bad entry would stop it. So a file is
-/// listed only after HAProxy has accepted it. After a boot the list is empty (`deploy/systemd/tmpfiles.conf`).
+/// listed only after HAProxy has accepted it: earlier releases committed pairs unchecked, and this node's OpenSSL may
+/// be stricter than `CertificateCheck`. After a boot the list is empty (`deploy/systemd/tmpfiles.conf`).
 struct CertificateStore: Sendable {
   /// Names another list in HAProxy's environment. A check of the configuration then saves 4 ms for each certificate.
   static let listVariable = "TERCET_CERTIFICATES"
@@ -35,9 +36,7 @@ struct CertificateStore: Sendable {
       throw .fileUnwritable(path: directory, reason: String(cString: strerror(errno)))
     }
     let previous = readList()
-    let results = certificates.map { certificate in
-      known[certificate] ?? Result { () throws(CertificateFile.Refusal) in try CertificateFile(certificate) }
-    }
+    let results = certificates.map { known[$0] ?? .success(CertificateFile($0)) }
     let listed = Set(previous.values)
     let new = results.compactMap { try? $0.get() }.filter { !listed.contains(path(of: $0)) }
     for file in new { try write(file.text, to: path(of: file)) }

@@ -164,8 +164,7 @@ extension Rendering {
 }
 
 extension Balancing {
-  /// The frontends that are reached by host name, and have no port of their own.
-  var routed: [Frontend] { frontends.filter { !$0.routes.isEmpty } }
+  var routed: [Frontend] { frontends.filter(\.isRouted) }
 }
 
 func percentDecoded(_ text: String) -> [UInt8] {

@@ -233,7 +233,7 @@ function drawServices() {
 
 function drawChecks() {
   section("routes", "Routes", ["URL", "Service", "Certificate", "Expires"], (cluster.status.routes ?? []).map((route) => [
-    route.url, `${route.service}:${route.port}`,
+    route.url, `${route.service}:${route.port}${route.handover ? `, still served by ${route.handover.from}` : ""}`,
     [span(["issued", "own", "kept"].includes(route.certificateState) ? "good" : "bad", route.certificateState.replace("selfSigned", "self-signed")),
       route.pendingNodes.length > 0 && span("warn", ` · not on ${route.pendingNodes.join(", ")}`)],
     route.notAfterMilliseconds ? ago(route.notAfterMilliseconds) : "–",

@@ -5,7 +5,7 @@ import Manager
 extension ViewReader {
   var certificates: [CertificateStatus] {
     let hosts = Dictionary(grouping: state.certificates.routedHosts(of: state.services)) {
-      certificate(of: $0)?.name
+      state.certificates.certificate(of: $0)?.name
     }
     return listedCertificates.map { certificate in
       var status = certificateStatus(certificate)

@@ -9,59 +9,61 @@ extension ViewReader {
   func routes(ofStack stack: String? = nil) -> [RouteStatus] {
     let balancers = state.nodes.values.filter { $0.description.runsBalancer && $0.availability == .active }
       .compactMap { node in freshReport(of: node.name).map { (name: node.name, digests: Set($0.routes)) } }
-    var owners: [HostRoute: ServiceName] = [:]
+    let (table, digests) = (RouteTable(state.services), RouteDigests(state.services))
+    var handovers: [HostRoute: RouteStatus.Handover] = [:]
     for (name, service) in state.services {
-      for route in service.specification.routes { owners[route] = name }
+      for kept in service.keptRoutes {
+        guard let route = table.declaredTarget(of: kept.route.location)?.route,
+          handovers[route]?.switched != false || kept.route.path == route.path && !kept.isDraining
+        else { continue }
+        handovers[route] = .init(from: name.description, switched: kept.isDraining)
+      }
     }
-    var outlines: [RoutedHost.Source: CertificateOutline] = [:]
+    var checks: [RoutedHost.Source: CertificateCheck] = [:]
     return state.certificates.routedHosts(of: state.services, inStack: stack).flatMap {
       host -> [RouteStatus] in
       let (digest, certificate) = (
-        state.certificates.digest(of: host, in: state.secrets), certificate(of: host)
+        digests.digest(of: host, in: state), state.certificates.certificate(of: host)
       )
-      if certificate?.leaf == nil, outlines[host.source] == nil {
-        outlines[host.source] = state.certificates.pair(from: host.source, in: state.secrets)?.chain.text
-          .flatMap(CertificateOutline.init)
+      if certificate?.leaf == nil, checks[host.source] == nil {
+        checks[host.source] = state.certificates.pair(from: host.source, in: state.secrets).map(
+          CertificateCheck.init)
       }
       return host.routes.sorted { $0.path < $1.path }.map { route in
-        var status = RouteStatus(route, service: owners[route]?.description ?? "")
+        var status = RouteStatus(
+          route, service: table.declaredTarget(of: route.location)?.service.description ?? "")
+        status.handover = handovers[route]
         status.certificate = certificate?.name
         if let certificate, certificate.specification.directory != nil, certificate.failures == 0 {
           status.awaitsOrder =
             certificate.specification.covers(host.host) && !certificate.isIssued(for: host.host)
         }
-        if digest != nil { describe(certificate, outlines[host.source], in: &status) }
+        if digest != nil { describe(certificate, checks[host.source], in: &status) }
         status.pendingNodes = balancers.filter { digest.map($0.digests.contains) != true }.map(\.name)
         return status
       }
     }
   }
 
-  /// Nil for the user's own.
-  func certificate(of host: RoutedHost) -> CertificateState? {
-    switch host.source {
-    case .certificate(let name): state.certificates[name]
-    case .secrets(let files): files.first.flatMap { state.certificates.providing($0) }
-    }
-  }
-
-  /// - Parameter outline: of a chain that the cluster has not made.
+  /// - Parameter check: of a pair that the cluster has not made for this certificate.
   private func describe(
-    _ certificate: CertificateState?, _ outline: CertificateOutline?, in status: inout RouteStatus
+    _ certificate: CertificateState?, _ check: CertificateCheck?, in status: inout RouteStatus
   ) {
-    let issued = certificate?.issued
-    status.notAfterMilliseconds = issued?.notAfterMilliseconds ?? outline?.notAfterMilliseconds
-    if let domains = issued?.domains ?? outline?.domains,
-      !CertificateRules.domains(domains, cover: status.host)
-    {
-      status.certificateState = .mismatched
-    } else if status.notAfterMilliseconds ?? .max <= view.wallClockMilliseconds {
-      status.certificateState = .expired
-    } else if let certificate {
-      status.certificateState = issued != nil ? .issued : certificate.leaf == nil ? .kept : .selfSigned
-    } else {
-      status.certificateState = .own
+    let now = view.wallClockMilliseconds
+    status.notAfterMilliseconds = certificate?.issued?.notAfterMilliseconds ?? check?.notAfterMilliseconds
+    if let certificate, let issued = certificate.issued {
+      status.certificateState =
+        !certificate.isIssued(for: status.host)
+        ? .mismatched : issued.notAfterMilliseconds <= now ? .expired : .issued
+      return
     }
+    status.certificateState =
+      switch check?.fault(for: status.host, at: now) {
+      case .otherNames: .mismatched
+      case .expired: .expired
+      case .notYetValid: .notYetValid
+      case nil: certificate == nil ? .own : certificate?.leaf == nil ? .kept : .selfSigned
+      }
   }
 
   /// Those of the certificates that `tercet.route.certificate` names, which no order will repair.

@@ -60,9 +60,12 @@ extension ClientSession {
     }
     // Another run of `docker stack deploy` may write between the view and the entry. A new view tells which goes on.
     var attemptsLeft = swarm.deployment == nil ? 0 : 5
-    while let edit = write.edit,
-      case .refused(let reason) = try await submit(.edit(edit), by: swarm.author.get())
-    {
+    while let edit = write.edit {
+      let (outcome, warnings) = try await submit(.edit(edit), by: swarm.author.get())
+      guard case .refused(let reason) = outcome else {
+        write.add(warnings)
+        break
+      }
       guard attemptsLeft > 0 else { throw APIError(.conflict, reason) }
       attemptsLeft -= 1
       swarm = try await swarmView(for: route, body: body)
@@ -71,7 +74,7 @@ extension ClientSession {
       guard write.edit != edit else { throw APIError(.conflict, reason) }
     }
     let origin = try swarm.author.get()
-    if let intent = write.followUp, case .refused(let reason) = try await submit(intent, by: origin) {
+    if let intent = write.followUp, case .refused(let reason) = try await submit(intent, by: origin).outcome {
       throw APIError(.conflict, reason)
     }
     for warning in write.warnings {
@@ -97,22 +100,24 @@ extension ClientSession {
   func remove(networks: [String], in swarm: SwarmView) async throws(APIError) -> [String] {
     var removed: [String] = []
     for name in networks {
-      let outcome = try await submit(.edit(Edit(.removeNetwork(name))), by: swarm.author.get())
+      let outcome = try await submit(.edit(Edit(.removeNetwork(name))), by: swarm.author.get()).outcome
       if outcome == .accepted { removed.append(name) }
     }
     return removed
   }
 
-  private func submit(_ intent: Intent, by origin: String) async throws(APIError) -> Outcome {
+  private func submit(_ intent: Intent, by origin: String) async throws(APIError) -> (
+    outcome: Outcome, warnings: [String]
+  ) {
     guard let gateway else { preconditionFailure("a client of a worker is no author") }
-    let outcome: Outcome
-    do throws(GatewayError) { outcome = try await gateway.submit(intent, origin: origin) } catch {
+    let result: (Outcome, [String])
+    do throws(GatewayError) { result = try await gateway.submit(intent, origin: origin) } catch {
       let remark = error == .noQuorum ? "; the change may still be applied, see `tercet log`" : ""
       throw APIError(.serviceUnavailable, "\(error)\(remark)")
     }
     // So that its event is not merged with that of the client's next write.
     events.observe(await view())
-    return outcome
+    return result
   }
 
   /// The digest that the image's tag has in its registry; nil if that does not answer, or the image was built here.

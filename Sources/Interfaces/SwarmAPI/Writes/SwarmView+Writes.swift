@@ -17,6 +17,12 @@ struct Write: Equatable {
   var warnings: [String] = []
   /// As in `ServiceTranslation`.
   var replicaWarnings: [String] = []
+
+  /// Only the replies about services have a place for warnings.
+  mutating func add(_ more: [String]) {
+    warnings += more
+    if !more.isEmpty, case .service? = edit?.change { reply?["Warnings"] = .array(warnings.map(JSON.string)) }
+  }
 }
 
 extension SwarmView {

@@ -27,6 +27,7 @@ struct Change {
     Interrupt.announce("not confirmed yet: it may still be applied; see `tercet log`")
     let reply = try await client.submit(intent)
     Interrupt.announce(interrupted)
+    for warning in reply.warnings ?? [] { StandardError.line("tercet: warning: \(warning)") }
     guard !waiting.detach else {
       printResult(reply, result: "detached", "accepted at index \(reply.index); the cluster continues")
       return nil
@@ -106,6 +107,7 @@ struct Change {
   private func printResult(
     _ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [], urls: [String]? = nil
   ) {
+    let warnings = (reply.warnings ?? []) + warnings
     let report = ChangeReport(
       index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings,
       urls: urls, images: pushes.isEmpty ? nil : pushes)

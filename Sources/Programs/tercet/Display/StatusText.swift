@@ -70,7 +70,8 @@ struct StatusText {
     for route in shown {
       let state = route.certificateState == .selfSigned ? "self-signed" : route.certificateState.description
       let nodes = route.pendingNodes.isEmpty ? "" : ", not on " + route.pendingNodes.joined(separator: ", ")
-      table.add([route.url, "\(route.service):\(route.port)", state + nodes])
+      let former = route.handover.map { ", still served by \($0.from)" } ?? ""
+      table.add([route.url, "\(route.service):\(route.port)" + former, state + nodes])
     }
     return table.text + "\n"
       + (shown.count < all.count ? "… and \(all.count - shown.count) more; see --json\n" : "")

@@ -4,7 +4,7 @@ import Cluster
 extension PlacementForecast {
   /// Whether every task finds a node and its data, and no zone's loss interrupts anything.
   var isUneventful: Bool {
-    refusal == nil && unplaceable.isEmpty && volumeWarnings == nil
+    refusal == nil && unplaceable.isEmpty && volumeWarnings == nil && routeWarnings == nil
       && zoneLoss.allSatisfy { $0.stops.isEmpty && $0.restarts.isEmpty }
   }
 
@@ -16,8 +16,10 @@ extension PlacementForecast {
     let unplaced = unplaceable.map {
       terminal.paint("! No node can take \($0.kind) \($0.name): \($0.reason)", .red)
     }
-    let volumes = (volumeWarnings ?? []).map { terminal.paint("! Warning: \($0)".escapingControls, .yellow) }
-    return [unplaced + volumes, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
+    let warnings = ((volumeWarnings ?? []) + (routeWarnings ?? [])).map {
+      terminal.paint("! Warning: \($0)".escapingControls, .yellow)
+    }
+    return [unplaced + warnings, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
       .map { "\n" + $0.joined(separator: "\n") + "\n" }.joined()
   }
 }

@@ -44,15 +44,22 @@ struct StackSecrets {
   /// The stack as the cluster would store it, to compare with the deployed one.
   var resolved: Stack { stack.resolvingSecretVersions { known[$0]?.version } }
 
-  /// For the forecast, which judges the stack as a deploy would. It needs to know which secrets change, but not their
-  /// content. With obstacles it gets no secrets, and checks the rest.
+  /// For the forecast, which judges the stack as a deploy would. It needs to know which secrets change, and the content
+  /// of the routes' certificates. With obstacles it gets no secrets, and checks the rest.
   var planned: Stack {
     var result = stack
     guard !obstacles.isEmpty else {
+      var room = Self.inlineBytes
       result.secrets = stack.secrets?.map { secret in
-        known[secret.id]?.version == secret.version
-          ? SecretDefinition(secret.id, version: secret.version, content: nil)
-          : SecretDefinition(secret.id, version: "planned", content: SecretContent(Array("planned".utf8)))
+        guard known[secret.id]?.version != secret.version else {
+          return SecretDefinition(secret.id, version: secret.version, content: nil)
+        }
+        if let size = secret.content?.bytes.count, size <= room, mayServeRoute(secret) {
+          room -= size
+          return secret
+        }
+        return SecretDefinition(
+          secret.id, version: SecretDefinition.plannedVersion, content: SecretContent(Array("planned".utf8)))
       }
       return result
     }
@@ -64,6 +71,17 @@ struct StackSecrets {
     for place in result.databases.indices { result.databases[place].replaceSecretsByPlaceholders() }
     for place in (result.volumes ?? []).indices { result.volumes?[place].replaceSecretsByPlaceholders() }
     return result
+  }
+
+  /// Another stack's route may name a secret that exists already.
+  private func mayServeRoute(_ secret: SecretDefinition) -> Bool {
+    if stack.services.contains(where: { $0.routeTLS?.pairSecrets.contains(secret.id) == true }) {
+      return true
+    }
+    guard secret.id.kind == .secret, known[secret.id] != nil, let bytes = secret.content?.bytes else {
+      return false
+    }
+    return PEMBlock.key(in: bytes) != nil || !PEMBlock.certificates(in: bytes).isEmpty
   }
 
   var changes: [Plan.Change] {

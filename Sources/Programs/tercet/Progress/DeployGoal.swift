@@ -43,6 +43,7 @@ struct DeployGoal: Goal {
     if let status = ingress.flatMap({ report.ingress(of: $0) }), !status.held {
       return .halted("the ingress is not held: \(status.summary); \(status.obstacles)")
     }
+    if let handovers = report.routes?.handovers, handovers != .done { return handovers }
     // Orders keep changing the certificates, so the sequel waits for those.
     if let routes = report.routes, !routes.contains(where: \.awaitsOrder), routes.loading != .done {
       return routes.loading

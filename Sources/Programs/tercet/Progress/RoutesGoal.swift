@@ -27,6 +27,17 @@ struct RoutesGoal: Goal {
 }
 
 extension [RouteStatus] {
+  /// Whether their former services are relieved.
+  var handovers: Progress {
+    for route in self {
+      guard let handover = route.handover, !handover.switched else { continue }
+      return .halted(
+        "\(route.url) is still served by \(handover.from), because no task of \(route.service) listens on all "
+          + "ports of its routes; see `tercet status`")
+    }
+    return contains { $0.handover != nil } ? .moving : .done
+  }
+
   /// Whether the nodes serve them with their present certificates.
   var loading: Progress {
     if contains(where: { $0.certificateState == .pending }) { return .moving }

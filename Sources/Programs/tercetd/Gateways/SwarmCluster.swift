@@ -3,6 +3,7 @@ import APIDocuments
 import Cluster
 import Manager
 import ManagerRuntime
+import OperatorServer
 import ServerSupport
 import SwarmAPI
 
@@ -15,8 +16,13 @@ struct SwarmCluster: SwarmGateway {
 
   func barrier() async throws(GatewayError) { try await runtime.barrier() }
 
-  func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> Outcome {
-    try await runtime.submit(intent, request: .random(), origin: origin).outcome
+  func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> (
+    outcome: Outcome, warnings: [String]
+  ) {
+    let review = RouteReview(of: intent, origin: origin, in: await runtime.view())
+    if let reason = review.refusal { return (.refused(reason: reason), []) }
+    let applied = try await runtime.submit(intent, request: .random(), origin: origin)
+    return (applied.outcome, review.faults + review.warnings)
   }
 
   func endedTasks(on node: String) async throws -> [EndedTask] {

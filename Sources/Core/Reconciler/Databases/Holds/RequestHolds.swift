@@ -175,8 +175,8 @@ struct RequestHolds: Sendable {
     let address = state.network?.serviceAddresses[service]?.description
     let ports = (state.services[service]?.specification.template.ports ?? [])
       .filter(\.isProxied).map(\.published)
-    let routed = (state.services[service]?.specification.routedPorts ?? []).map {
-      HostRoute.frontendName(of: service, port: $0.target)
+    let routed = (state.services[service]?.routeTargets ?? []).map {
+      HostRoute.frontendName(of: service, port: $0)
     }
     return (balancing.routing?.services ?? []).filter { $0.address == address }.map(\.name)
       + balancing.frontends.filter { ports.contains($0.port) || routed.contains($0.name) }.map(\.name)
