@@ -19,6 +19,8 @@ public indirect enum Observation: Hashable, Sendable {
   case host([Problem])
   /// The machine's slow disks, lossy links and lack of processor time, which are only reported.
   case slowness([Problem])
+  /// The receivers of alerts that fail or are missing on this manager, which are only reported.
+  case receivers([Problem])
   /// The machine shuts down.
   case shutdown
   /// The local service does not answer, so its last observation may be out of date.

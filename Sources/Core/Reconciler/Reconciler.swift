@@ -22,6 +22,7 @@ package struct Reconciler: Sendable {
   private var isShuttingDown = false
   private var hostProblems: [Problem] = []
   private var slowness: [Problem] = []
+  private var receiverProblems: [Problem] = []
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
@@ -159,6 +160,10 @@ package struct Reconciler: Sendable {
       defer { slowness = problems }
       return slowness != problems
     }
+    if case .receivers(let problems) = observation {
+      defer { receiverProblems = problems }
+      return receiverProblems != problems
+    }
     if case .shutdown = observation {
       defer { isShuttingDown = true }
       return !isShuttingDown
@@ -189,7 +194,7 @@ package struct Reconciler: Sendable {
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
     report.problems = problems.all(on: report.description.name) + hostProblems
     // An older manager would take the advice for a fault, and fail `tercet status --check`.
-    if state.featureLevel >= .storesSettings { report.problems += slowness }
+    if state.featureLevel >= .storesSettings { report.problems += slowness + receiverProblems }
   }
 
   /// Whether this process has configured the load balancer, and it answers.

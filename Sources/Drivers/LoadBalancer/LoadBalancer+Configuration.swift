@@ -1,3 +1,5 @@
+public import Cluster
+
 extension LoadBalancer {
   /// Where HAProxy's file and sockets are, and its settings.
   public struct Configuration: Sendable {
@@ -26,6 +28,8 @@ extension LoadBalancer {
     public var trustedProxies: [String] = []
     /// Where traffic at published ports is logged: `stdout`, or a syslog server's socket path or `address:port`.
     public var accessLog: String?
+    /// The settings above that come from the node's file, and so win over the cluster's.
+    public var overrides: Set<SettingName> = []
     public var timeouts = Timeouts()
     /// With more than one, a request may change threads between relay and router, which adds latency.
     public var threads = 1
@@ -41,6 +45,17 @@ extension LoadBalancer {
       self.adminSocket = adminSocket
       self.bind = bind
       self.user = user
+    }
+
+    func withSettings(of balancing: Balancing) -> Self {
+      var result = self
+      if let target = balancing.accessLog, !overrides.contains(.accessLog) {
+        result.accessLog = target == "off" ? nil : target
+      }
+      if let networks = balancing.trustedProxies, !overrides.contains(.trustedProxies) {
+        result.trustedProxies = networks
+      }
+      return result
     }
   }
 

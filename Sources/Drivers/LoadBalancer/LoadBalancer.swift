@@ -180,7 +180,9 @@ extension LoadBalancer {
   /// Includes the values that HAProxy has learned from its peers, if it runs, so that a reload keeps them.
   private func rendering(_ balancing: Balancing) async -> Rendering {
     let token = try? await worker.variable(Rendering.tokenVariable)
-    var rendering = Rendering(balancing: balancing, configuration: configuration, token: token ?? newToken)
+    var rendering = Rendering(
+      balancing: balancing, configuration: configuration.withSettings(of: balancing), token: token ?? newToken
+    )
     let learned = balancing.databases.flatMap { $0.peers.map($0.variable) } + rendering.peerTokenVariables
     for name in learned where token != nil { rendering.variables[name] = try? await worker.variable(name) }
     for database in balancing.databases {

@@ -1,4 +1,5 @@
 package import APIDocuments
+import AsyncHTTPClient
 package import NIOCore
 
 /// The answers of all managers to one question.
@@ -15,6 +16,16 @@ extension OperatorClient {
     await ask(managers, "/v1/monitoring", within: limit)
   }
 
+  /// Asks every node, without probes.
+  package func inspections() async -> NodeAnswers<NodeInspection> {
+    await ask(nodes, "/v1/inspection", within: .seconds(2))
+  }
+
+  /// Has every manager send a test message to each of its receivers.
+  package func testReceivers() async -> NodeAnswers<[ReceiverTest]> {
+    await ask(managers, "/v1/alerts/test", posting: .bytes(ByteBuffer()), within: .seconds(60))
+  }
+
   /// - Parameter since: the history begins at this time, in milliseconds since 1970; nil for none.
   package func usage(historySince since: Int64? = nil) async -> NodeAnswers<NodeUsage> {
     let (path, known) = ("/v1/usage" + Self.query([("since", since.map(String.init))]), nodes)
@@ -27,7 +38,8 @@ extension OperatorClient {
   }
 
   private func ask<Document: Decodable & Sendable>(
-    _ managers: [Manager], _ path: String, within limit: TimeAmount
+    _ managers: [Manager], _ path: String, posting body: HTTPClientRequest.Body? = nil,
+    within limit: TimeAmount
   ) async
     -> NodeAnswers<Document>
   {
@@ -35,7 +47,7 @@ extension OperatorClient {
       for (index, manager) in managers.enumerated() {
         group.addTask {
           do {
-            let document: Document = try await self.document(path, nil, at: manager, within: limit)
+            let document: Document = try await self.document(path, body, at: manager, within: limit)
             return (index, .success(document))
           } catch {
             return (index, .failure(error))

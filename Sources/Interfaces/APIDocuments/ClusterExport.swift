@@ -1,9 +1,24 @@
 public import Cluster
+internal import Raft
 
 /// `GET /v1/export`: all that operators have asked of the cluster, with passwords and the content of secrets. Property
 /// names are the JSON keys.
 public struct ClusterExport: Hashable, Codable, Sendable {
+  public struct Settings: Hashable, Codable, Sendable {
+    public var toleranceMilliseconds: UInt32
+    /// With their secrets.
+    public var values: [Setting]
+
+    package init(_ settings: ClusterSettings) {
+      (toleranceMilliseconds, values) = (UInt32(settings.tolerance.duration.milliseconds), settings.values)
+    }
+
+    package var tolerance: Tolerance { Tolerance(.milliseconds(Int(toleranceMilliseconds))) }
+  }
+
   public var appliedIndex: UInt64
+  /// Missing before version 0.5.0.
+  public var settings: Settings?
   /// Missing if the cluster network is not enabled.
   public var network: NetworkSettings?
   /// True if the cluster network uses WireGuard; otherwise missing.

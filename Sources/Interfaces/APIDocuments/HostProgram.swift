@@ -4,7 +4,7 @@
 /// Debian's control file.
 package enum HostProgram: String, CaseIterable, Sendable {
   case docker, haproxy, unbound, nftables, iptables, conntrack, wireguard, wireguardGo
-  case varnish, postgres, pgbackrest, restic, rsync, lego, authorities
+  case varnish, postgres, pgbackrest, restic, rsync, lego, curl, authorities
 
   /// The work of a node that needs the program.
   package enum Duty: Sendable {
@@ -55,6 +55,7 @@ package enum HostProgram: String, CaseIterable, Sendable {
       Row("restic", .tasks, "volume backups", ["restic"], command: "restic", tested: ("0.14", "0.18"))
     case .rsync: Row("rsync", .tasks, "volume moves", ["rsync"], command: "rsync")
     case .lego: Row("lego", .manager, "certificates", ["lego"], command: "lego", tested: ("4.9", "4.35"))
+    case .curl: Row("curl", .manager, "alerts by mail", ["curl"], command: "curl")
     case .authorities:
       Row("CA certificates", .node, "outgoing HTTPS", ["ca-certificates"], command: "update-ca-certificates")
     }

@@ -11,6 +11,8 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var authorityExpiresMilliseconds: Int64?
   /// The lifetime of a renewed certificate; missing if certificates are not renewed.
   public var renewalSeconds: Int?
+  /// The settings that the cluster or the node's file sets. Missing before version 0.5.0.
+  public var settings: [NodeSetting]?
   /// Missing unless the request has `programs=1`.
   public var programs: [ProgramVersion]?
   /// The programs that run replaced files, apart from Postgres. Missing like `programs`.

@@ -4,6 +4,10 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var node: String
   public var zone: String
   public var hasQuorum = false
+  /// Missing before version 0.5.0.
+  public var isLeader: Bool?
+  /// The receivers in the manager's own tercetd.yaml, such as `webhook`. Missing on a worker, and before version 0.5.0.
+  public var fileReceivers: [String]?
   public var probes: [Probe] = []
   /// Tasks that failed on this node in the last five minutes, oldest first.
   public var failures: [TaskFailure] = []
@@ -71,7 +75,8 @@ public struct Alert: Hashable, Codable, Sendable {
   public var summary: String
   public var startedMilliseconds: Int64
   public var resolvedMilliseconds: Int64?
-  /// The notices that are done with, such as `webhook:firing` and `sentry:resolved`; sorted.
+  /// The notices that are done with, such as `webhook:firing` and `sentry:resolved`; sorted. See also `skippedMark`
+  /// and `droppedMark`.
   public var sent: [String] = []
 
   package init(id: String, key: String, kind: String, summary: String, startedMilliseconds: Int64) {

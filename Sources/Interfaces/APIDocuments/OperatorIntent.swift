@@ -48,6 +48,7 @@ internal import Raft
 ///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
 ///     {"renewCertificate": {"name": "shop/site"}}
 ///     {"setTolerance": {"milliseconds": 600}}
+///     {"setSettings": [{"name": "accessLog", "value": "/dev/log"}]}   (an empty value removes a setting)
 ///     {"encryptNetwork": {"enabled": true}}
 ///     {"grantOperator": {"name": "ci", "grant": {"role": "deployer", "stacks": ["shop"], "isPrivileged": false}}}
 ///     {"revokeOperator": {"name": "ci"}}
@@ -99,6 +100,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case renewCertificate(String)
   case encryptNetwork(Bool)
   case setTolerance(milliseconds: UInt32)
+  case setSettings([Setting])
   case grantOperator(GrantOrder)
   case revokeOperator(String)
   case removeToken(id: String)
@@ -153,6 +155,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .joinNetwork: .network(.join)
     case .encryptNetwork(let isOn): .network(.encrypt(isOn))
     case .setTolerance(let milliseconds): .settings(.tolerance(Tolerance(.milliseconds(Int(milliseconds)))))
+    case .setSettings(let changes): .settings(.values(changes))
     case .grantOperator(let order): .access(.grant(operator: order.name, order.grant, key: order.key))
     case .revokeOperator(let name): .access(.revoke(operator: name))
     case .removeToken(let id): .access(.removeToken(id: id))
@@ -187,7 +190,7 @@ extension OperatorIntent: Codable {
     case renewCertificate
     case upgradeDatabase, cancelReinit
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
-    case setTolerance
+    case setTolerance, setSettings
     case encryptNetwork, grantOperator, revokeOperator, removeToken, removeWorker, storeAuthority
     case certificateLifetime
   }
@@ -289,6 +292,7 @@ extension OperatorIntent: Codable {
       self = kind == .runJob ? .runJob(job) : .stopJob(job)
     case .enableNetwork: self = .enableNetwork(try container.decode(NetworkSettings.self, forKey: kind))
     case .joinNetwork: self = .joinNetwork
+    case .setSettings: self = .setSettings(try container.decode([Setting].self, forKey: kind))
     case .setTolerance:
       self = .setTolerance(milliseconds: try container.decode(Time.self, forKey: kind).milliseconds)
     case .encryptNetwork: self = .encryptNetwork(try container.decode(Switch.self, forKey: kind).enabled)
@@ -381,6 +385,7 @@ extension OperatorIntent: Codable {
     case .encryptNetwork(let isOn): try container.encode(Switch(enabled: isOn), forKey: .encryptNetwork)
     case .setTolerance(let milliseconds):
       try container.encode(Time(milliseconds: milliseconds), forKey: .setTolerance)
+    case .setSettings(let changes): try container.encode(changes, forKey: .setSettings)
     case .grantOperator(let order): try container.encode(order, forKey: .grantOperator)
     case .revokeOperator(let name): try container.encode(Named(name: name), forKey: .revokeOperator)
     case .removeToken(let id): try container.encode(Named(name: id), forKey: .removeToken)

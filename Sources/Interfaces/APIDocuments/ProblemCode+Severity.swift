@@ -45,6 +45,8 @@ extension ProblemCode {
     case .nodeDrained, .restartDue: (.warning, 86_400)
     case .fallbackUsed: (.warning, nil)
     case .packetLoss, .nodeStarved, .diskSlow: (.advice, 3_600)
+    case .receiverFailing: (.warning, 60)
+    case .receiverMissing: (.advice, 3_600)
     case .diskFilling, .nodeCertificateExpiring: (.advice, 0)
 
     // Services

@@ -38,6 +38,7 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
     for need in state.certificates.values.compactMap({ of($0.specification) }) where !needs.contains(need) {
       needs.append(need)
     }
+    if state.settings[.mailServer] != nil { needs.append(Self(.curl, for: "alerts by mail")) }
     guard let network = state.network, node.runsContainers else { return needs }
     let programs: [HostProgram] = [.unbound, .nftables, .iptables, .conntrack]
     return needs

@@ -46,12 +46,9 @@ actor DashboardData {
     let load = ServiceLoad.all(from: usage, to: latest)
     usage = latest
     let nodes = await answers.documents
-    let alerts = Dictionary(nodes.flatMap(\.alerts).map { ($0.id, $0) }) {
-      $0.resolvedMilliseconds == nil ? $1 : $0
-    }
     return Measurements(
       uptime: UptimeStatus.all(from: nodes),
-      alerts: alerts.values.sorted { $0.startedMilliseconds < $1.startedMilliseconds },
+      alerts: Alert.all(from: nodes),
       disks: Dictionary(nodes.map { ($0.node, $0.disks) }) { first, _ in first }, load: load,
       traffic: latest.flatMap(\.history))
   }

@@ -28,6 +28,8 @@ package struct Delivery: Equatable, Sendable {
   }
 
   package var outcome: Outcome
+  /// Nil without a response.
+  package var status: UInt?
   /// How long the receiver wants no further request.
   package var delay: Duration?
   package var partialSuccess: PartialSuccess?
@@ -54,6 +56,7 @@ extension Delivery {
     } else {
       self.init(outcome: .rejected(reason: reason))
     }
+    self.status = status
     delay = seconds.map { .seconds(Int(min(max($0, 1), Self.maximumDelaySeconds).rounded(.up))) }
   }
 

@@ -14,9 +14,13 @@ struct Instruments: Sendable {
     func measure(_ send: () async -> Delivery) async -> Delivery {
       let began = ContinuousClock.now
       let delivery = await send()
-      duration.recordNanoseconds(Int64((.now - began) / .nanoseconds(1)))
-      if delivery.outcome != .accepted { failures.increment() }
+      record(since: began, hasFailed: delivery.outcome != .accepted)
       return delivery
+    }
+
+    func record(since began: ContinuousClock.Instant, hasFailed: Bool) {
+      duration.recordNanoseconds(Int64((.now - began) / .nanoseconds(1)))
+      if hasFailed { failures.increment() }
     }
   }
 

@@ -27,6 +27,9 @@ package final class Monitor: MonitoringGateway {
   private let prober: Prober
   private let peers: PeerPoller
   private let alerter: Alerter
+  private let dispatcher: AlertDispatcher
+  private let reportReceivers: @Sendable ([Problem]) -> Void
+  private let fileReceivers: [String]
   private let forwarder: LogForwarder?
   /// Guards the last certificate that was read, and when it or the authority expires.
   private let lastExpiry = Mutex<(certificate: String, milliseconds: Int64?)>(("", nil))
@@ -35,7 +38,7 @@ package final class Monitor: MonitoringGateway {
 
   package init(
     _ telemetry: Telemetry, gateway: any ManagerGateway, engine: DockerEngine?, balancer: LoadBalancer?,
-    logger: Logger
+    logger: Logger, reportReceivers: @escaping @Sendable ([Problem]) -> Void
   ) {
     (self.telemetry, self.gateway, self.engine, self.logger) = (telemetry, gateway, engine, logger)
     let node = telemetry.node
@@ -43,7 +46,10 @@ package final class Monitor: MonitoringGateway {
     sampler = UsageSampler(node: node, gateway: gateway, engine: engine, balancer: balancer)
     prober = Prober(sender: sender, instruments: telemetry.instruments, logger: logger)
     peers = PeerPoller(node: node)
-    alerter = Alerter(telemetry: telemetry, peers: peers, logger: logger)
+    alerter = Alerter(telemetry: telemetry, logger: logger)
+    dispatcher = AlertDispatcher(
+      telemetry: telemetry, alerter: alerter, peers: peers, sender: sender, logger: logger)
+    (self.reportReceivers, fileReceivers) = (reportReceivers, telemetry.receivers.names)
     let forwardsLogs = telemetry.receivers.collector?.forwardsContainerLogs == true
     forwarder = engine.flatMap { forwardsLogs ? LogForwarder(engine: $0, telemetry: telemetry) : nil }
     telemetry.registry.addCollector { [self] in
@@ -57,7 +63,12 @@ package final class Monitor: MonitoringGateway {
   }
 
   package func monitoring() async -> NodeMonitoring {
-    await monitoring(hasQuorum: ViewReader(await gateway.view()).isCurrent)
+    await monitoring(ViewReader(await gateway.view()))
+  }
+
+  package func testReceivers() async -> [ReceiverTest] {
+    await dispatcher.configure(gateway.view().state.settings)
+    return await dispatcher.test()
   }
 
   package func usage(historySince since: Int64?) async -> NodeUsage {
@@ -76,11 +87,13 @@ package final class Monitor: MonitoringGateway {
     }
   }
 
-  private func monitoring(hasQuorum: Bool) async -> NodeMonitoring {
+  private func monitoring(_ reader: ViewReader) async -> NodeMonitoring {
     var own = NodeMonitoring(node: telemetry.node.name, zone: telemetry.node.zone)
     (own.hasQuorum, own.disks, own.certificateExpiresMilliseconds) = (
-      hasQuorum, disks.disks, certificateExpiry
+      reader.isCurrent, disks.disks, certificateExpiry
     )
+    own.isLeader = reader.view.leadership.isLeader
+    own.fileReceivers = reader.view.isWorker ? nil : fileReceivers
     (own.probes, own.failures, own.alerts) = await (prober.results, sampler.recentFailures, alerter.alerts)
     return own
   }
@@ -95,12 +108,10 @@ package final class Monitor: MonitoringGateway {
         group.addTask {
           await self.telemetry.run(gateway: self.gateway, sender: self.sender, logger: self.logger)
         }
-        for (receiver, counters) in alerter.receivers {
-          group.addTask { await self.alerter.deliver(to: receiver, counters, by: self.sender) }
-        }
         await followCluster()
       }
     }
+    await dispatcher.stop()
     await prober.stop()
     await forwarder?.stop()
     await telemetry.flush(by: sender)
@@ -119,6 +130,8 @@ package final class Monitor: MonitoringGateway {
     let receivers = telemetry.receivers
     var recorder = TraceRecorder()
     var polledAt: ContinuousClock.Instant?
+    var hasJustPolled = false
+    var reported: [Problem] = []
     while !_Concurrency.Task.isCancelled {
       let reader = ViewReader(await gateway.view())
       let isLeader = reader.isCurrent && reader.view.leadership.isLeader
@@ -128,28 +141,37 @@ package final class Monitor: MonitoringGateway {
         for trace in recorder.observe(reader, at: wallClock()) where isLeader { telemetry.add(trace) }
       }
       let hasChecks = await prober.hasChecks
-      if receivers.hasAlertReceiver && !reader.view.isWorker || isLeader && hasChecks {
-        if polledAt.map({ .now - $0 >= .seconds(1) }) ?? true {
+      if !reader.view.isWorker { await dispatcher.configure(reader.state.settings) }
+      let hasReceivers = await dispatcher.hasReceivers
+      if !reader.view.isWorker {
+        // Without a receiver, alerts only fill `tercet alert ls`, and a manager at rest saves most of the work.
+        let isUrgent = hasReceivers || isLeader && hasChecks || !reader.isCurrent
+        let evaluates = isUrgent || hasJustPolled
+        hasJustPolled = polledAt.map { .now - $0 >= .seconds(isUrgent ? 1 : 5) } ?? true
+        if hasJustPolled {
           polledAt = .now
-          await peers.poll(
-            reader.view.managers.map(\.name), joined: reader.state.managers.joined.values.map(\.member),
-            workers: reader.state.access.workers.values,
-            addresses: Dictionary(
-              uniqueKeysWithValues: reader.state.nodes.map { ($0, $1.description.address) }))
+          await pollPeers(reader)
         }
-        if await peers.hasAskedAll {
-          let nodes = await [monitoring(hasQuorum: reader.isCurrent)] + peers.documents
-          if receivers.hasAlertReceiver {
-            await alerter.evaluate(reader, nodes: nodes, answering: peers.answering)
-          }
-          if isLeader {
-            await prober.sendHeartbeats(for: UptimeStatus.all(from: nodes), secretsIn: reader.state)
-          }
-        }
+        if evaluates, await peers.hasAskedAll { await evaluate(reader, isLeader: isLeader) }
+        let problems = await dispatcher.problems
+        if problems != reported { reportReceivers(problems) }
+        reported = problems
       }
-      await nextTick(
-        of: .milliseconds(
-          receivers.hasAlertReceiver || receivers.collector != nil || hasChecks ? 500 : 1_000))
+      await nextTick(of: .milliseconds(hasReceivers || receivers.collector != nil || hasChecks ? 500 : 1_000))
     }
+  }
+
+  private func pollPeers(_ reader: ViewReader) async {
+    await peers.poll(
+      reader.view.managers.map(\.name), joined: reader.state.managers.joined.values.map(\.member),
+      workers: reader.state.access.workers.values,
+      addresses: Dictionary(uniqueKeysWithValues: reader.state.nodes.map { ($0, $1.description.address) }))
+  }
+
+  private func evaluate(_ reader: ViewReader, isLeader: Bool) async {
+    let nodes = await [monitoring(reader)] + peers.documents
+    let forgotten = await alerter.evaluate(reader, nodes: nodes, answering: peers.answering)
+    await dispatcher.dispatch(nodes: nodes, forgotten: forgotten)
+    if isLeader { await prober.sendHeartbeats(for: UptimeStatus.all(from: nodes), secretsIn: reader.state) }
   }
 }

@@ -1,4 +1,5 @@
 package import APIClient
+import Cluster
 import Foundation
 import MonitoringLabels
 
@@ -24,18 +25,24 @@ package struct Receivers: Sendable {
 
   package init() {}
 
-  var hasAlertReceiver: Bool { sentry != nil || webhook != nil }
+  /// The names of the receivers of alerts.
+  var names: [String] {
+    AlertReceiver.Kind.allCases.filter { AlertReceiver($0, file: self, cluster: ClusterSettings()) != nil }
+      .map(\.rawValue)
+  }
 
   /// A header such as `Bearer TOKEN` gives both its value and the token.
   var secrets: [String] {
     let values = collector?.headers.map(\.value) ?? []
-    return [sentry?.key, webhook].compactMap(\.self) + values
+    let tokens = webhook.flatMap(SettingURL.init)?.tokens ?? []
+    return [sentry?.key, webhook].compactMap(\.self) + tokens + values
       + values.compactMap { $0.split(separator: " ").last.map(String.init) }
   }
 }
 
 /// Sentry's `https://KEY@HOST/PROJECT`.
-package struct SentryDSN: Sendable {
+package struct SentryDSN: Equatable, Sendable {
+  package let text: String
   let key: String
   let envelopeURL: String
 
@@ -47,7 +54,7 @@ package struct SentryDSN: Sendable {
     (url.user, url.password) = (nil, nil)
     url.path = "\(url.path[..<slash])/api\(url.path[slash...])/envelope/"
     guard let envelopeURL = url.string, isHTTPURL(envelopeURL) else { return nil }
-    (self.key, self.envelopeURL) = (key, envelopeURL)
+    (self.text, self.key, self.envelopeURL) = (text, key, envelopeURL)
   }
 }
 

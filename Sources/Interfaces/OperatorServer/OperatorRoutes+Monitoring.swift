@@ -35,5 +35,11 @@ extension OperatorRoutes {
     route(router, .get, "/v1/usage", for: .observer) { request, _ in
       .json(await monitoring.usage(historySince: try request.number("since", as: Int64.self)))
     }
+    guard !configuration.isWorker else { return }
+    route(router, .post, "/v1/alerts/test", for: .admin) { _, _ in
+      // The settings may have just changed. Without a quorum, the test uses those that alerts would use.
+      try? await gateway.barrier()
+      return .json(await monitoring.testReceivers())
+    }
   }
 }

@@ -145,7 +145,8 @@ struct OperatorRoutes {
   @Sendable private func getSettings(_ request: Request, _ context: OperatorContext) async throws -> Response
   {
     try await gateway.barrier()
-    return .json(SettingsStatus(await gateway.view().state.settings))
+    return .json(
+      SettingsStatus(await gateway.view().state.settings, showsHosts: context.caller?.grant?.role == .admin))
   }
 
   @Sendable private func getServices(_ request: Request, _ context: OperatorContext) async throws -> Response

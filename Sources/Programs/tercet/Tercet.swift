@@ -24,7 +24,8 @@ struct Tercet: AsyncParsableCommand {
       CommandGroup(
         name: "Monitoring",
         subcommands: [
-          Status.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self, DashboardCommand.self,
+          Status.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self, AlertCommand.self,
+          DashboardCommand.self,
         ]),
       CommandGroup(
         name: "Stack",

@@ -149,7 +149,8 @@ struct Daemon: AsyncParsableCommand {
     }
     await drivers.connectVolumes(by: configuration.nodeConnections(runtime: runtime, store: store))
     let monitor = Monitor(
-      telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger)
+      telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger,
+      reportReceivers: { runtime.report(receiverProblems: $0) })
     let restarts = RestartWatch(
       drivers: drivers, managesVarnish: configuration.varnish != nil, runtime: runtime, logger: logger)
     let inspector = Inspector(

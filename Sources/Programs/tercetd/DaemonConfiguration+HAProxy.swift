@@ -1,3 +1,4 @@
+import Cluster
 import LoadBalancer
 import ZoneEndpoint
 
@@ -8,7 +9,9 @@ extension DaemonConfiguration {
     var masterSocket: String
     var adminSocket: String
     var bind: String?
-    var trustedProxies: [String]
+    /// Nil leaves it to the cluster's setting.
+    var trustedProxies: [String]?
+    /// Nil leaves it to the cluster's setting, and `off` does not.
     var accessLog: String?
     var timeouts: LoadBalancer.Timeouts
     var threads: Int
@@ -25,8 +28,8 @@ extension DaemonConfiguration.HAProxy {
     masterSocket = section.text("masterSocket")
     adminSocket = section.text("adminSocket")
     bind = section.has("bind") ? section.bindAddress("bind") : nil
-    trustedProxies = Self.trustedProxies(section)
-    accessLog = Self.accessLog(section)
+    trustedProxies = section.has("trustedProxies") ? Self.trustedProxies(section) : nil
+    accessLog = section.has("accessLog") ? Self.accessLog(section) : nil
     timeouts = section.section("timeouts").map(Self.timeouts) ?? LoadBalancer.Timeouts()
     threads = section.integer("threads", in: 1...64, default: 1)
   }
@@ -34,16 +37,16 @@ extension DaemonConfiguration.HAProxy {
   var driverConfiguration: LoadBalancer.Configuration {
     var result = LoadBalancer.Configuration(
       file: configuration, masterSocket: masterSocket, adminSocket: adminSocket, bind: bind)
-    result.trustedProxies = trustedProxies
-    result.accessLog = accessLog
+    result.trustedProxies = trustedProxies ?? SettingName.items(of: SettingName.trustedProxies.defaultValue)
+    result.accessLog = accessLog == "off" ? nil : accessLog
+    if trustedProxies != nil { result.overrides.insert(.trustedProxies) }
+    if accessLog != nil { result.overrides.insert(.accessLog) }
     result.timeouts = timeouts
     result.threads = threads
     return result
   }
 
   private static func trustedProxies(_ section: Section) -> [String] {
-    // The node's own Varnish connects from there.
-    guard section.has("trustedProxies") else { return ["127.0.0.0/8", "::1/128"] }
     do {
       return try NetworkList(parsing: section.texts("trustedProxies")).networks.map(\.description)
     } catch {
@@ -54,7 +57,7 @@ extension DaemonConfiguration.HAProxy {
 
   private static func accessLog(_ section: Section) -> String? {
     let text = section.text("accessLog", default: "off")
-    if text == "off" { return nil }
+    if text == "off" { return text }
     let isPlain = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/._-:[]".contains($0)) }
     if text == "stdout" || (isPlain && text.hasPrefix("/") && text.count <= 96) { return text }
     guard isPlain, text.contains(":") else {

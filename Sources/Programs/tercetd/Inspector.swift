@@ -36,6 +36,7 @@ struct Inspector: Sendable {
     if view.isWorker || view.state.access.authorityKey != nil {
       result.renewalSeconds = view.state.access.certificateSeconds
     }
+    result.settings = configuration.settings(beside: view.state.settings)
     if programs { await addPrograms(to: &result, in: view) }
     if probes {
       result.disks = await monitor.monitoring().disks

@@ -167,6 +167,9 @@ public final class ManagerRuntime: Sendable {
   /// Replaces the slowness in this node's report.
   public func report(slowness: [Problem]) { mailbox.put(.observed(.slowness(slowness))) }
 
+  /// Replaces the problems of the alerts' receivers in this node's report.
+  public func report(receiverProblems: [Problem]) { mailbox.put(.observed(.receivers(receiverProblems))) }
+
   /// Adds a receiver of the log's commit times. It is called on the manager's loop, and must not block.
   public func observeCommits(_ callback: @escaping @Sendable (_ seconds: Double) -> Void) {
     commits.callbacks.withLock { $0.append(callback) }

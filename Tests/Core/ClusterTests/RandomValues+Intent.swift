@@ -46,9 +46,10 @@ extension RandomValues {
   }
 
   mutating func settingsChange() -> SettingsChange {
-    switch below(3) {
+    switch below(4) {
     case 0: .tolerance(Tolerance(duration()))
     case 1: .initialize(Tolerance(duration()))
+    case 2: .values(settings())
     default: .endFormerTolerance(replacedAt: uint())
     }
   }

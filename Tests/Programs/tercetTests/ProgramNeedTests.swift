@@ -36,10 +36,12 @@ struct ProgramNeedTests {
   @Test("each role gets the programs of its features")
   func roles() {
     let witness = HostProgram.all(isManager: true, runsTasks: false, runsDatabases: false, runsCache: false)
-    #expect(witness == [.nftables, .lego, .authorities])
+    #expect(witness == [.nftables, .lego, .curl, .authorities])
     let worker = HostProgram.all(isManager: false, runsTasks: true, runsDatabases: false, runsCache: false)
     #expect(
-      HostProgram.allCases.filter { !worker.contains($0) } == [.varnish, .postgres, .pgbackrest, .lego])
+      HostProgram.allCases.filter { !worker.contains($0) } == [
+        .varnish, .postgres, .pgbackrest, .lego, .curl,
+      ])
   }
 
   @Test("a missing program is named only where the stack needs it")

@@ -50,7 +50,7 @@ class Inbox(Receivers):
     def __init__(self):
         super().__init__()
         self.status = 200
-        self.mails, self.logins, self.events = [], [], []
+        self.mails, self.logins, self.events, self.process_lists = [], [], [], []
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tercet-inbox-")))
         self.certificate, self.key = self.directory / "mail.pem", self.directory / "mail.key"
         subprocess.run(
@@ -90,7 +90,14 @@ class Inbox(Receivers):
 
     def log_in(self, _server, _session, _envelope, _mechanism, login):
         self.logins.append(login.login.decode())
+        self.process_lists.append(subprocess.run(["ps", "-wwC", "curl", "e"], capture_output=True, check=True).stdout)
         return AuthResult(success=(login.login.decode(), login.password.decode()) == (USER, PASSWORD), handled=False)
+
+    async def handle_RCPT(self, _server, _session, envelope, address, _options):
+        if address.startswith("gone@"):
+            return "550 No such mailbox"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
 
     async def handle_DATA(self, _server, _session, envelope):
         message = email.message_from_bytes(envelope.content, policy=email.policy.default)

@@ -77,11 +77,12 @@ def database():
     return lab.status()["databases"][0]
 
 
-def wait_until_healthy():
+def wait_until_healthy(apart_from=None):
     def is_healthy():
         status = lab.status()
         services = all(each["converged"] for each in status["services"])
-        return services and status["databases"][0]["replicated"] and not status["problems"]
+        expected = {each["message"] for each in status["problemDetails"] if each["code"] == apart_from}
+        return services and status["databases"][0]["replicated"] and set(status["problems"]) <= expected
 
     wait_until("the shop is healthy", is_healthy, seconds=120)
 

@@ -178,7 +178,7 @@ def test_bad_receivers(receivers):
         wait_until("the database fails over", has_moved, 30)
         say(f"scaling took {scaled - began:.1f} s and the failover {time.monotonic() - scaled:.1f} s")
         lab.run("start", primary)
-        shop.wait_until_healthy()
+        shop.wait_until_healthy(apart_from="receiver_failing")
 
     def attempts():
         return [at for at, source, path in receivers.refusals if source == lab.address("c") and path == "/v1/metrics"]
@@ -194,7 +194,11 @@ def test_bad_receivers(receivers):
     check(resident_mib("a") - before < 30, f"the manager has grown by {resident_mib('a') - before:.0f} MiB")
     lab.tercet("remove", "flood", "-y")
     receivers.counts_only, receivers.mode = True, "up"
-    wait_until("the three incidents are reported late", lambda: len(receivers.notices("resolved")) >= 3, 120)
+
+    def incidents():
+        return [each for each in receivers.notices("resolved") if each["kind"] != "receiver_failing"]
+
+    wait_until("the three incidents are reported late", lambda: len(incidents()) >= 3, 120)
     shop.deploy()
     shop.wait_until_healthy()
     check_no_secret(receivers)

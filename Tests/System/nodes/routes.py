@@ -41,6 +41,7 @@ ROUTES = {
     "GET /v1/ended-tasks": f"{READERS} manager",
     "POST /v1/restarts": "admin",
     "POST /v1/missing-paths": "admin",
+    "POST /v1/alerts/test": "admin",
     "POST /v1/run": "admin",
     "POST /v1/run/start": "admin",
     "POST /v1/exec": "admin",

@@ -19,6 +19,7 @@ package struct KnownSecrets: Equatable, Sendable {
     }
     for volume in state.volumes.values { addKeys([], volume.specification.backup) }
     for known in state.registryLogins.values { addKeys(known.logins.map(\.secret), nil) }
+    addKeys(state.settings.secrets, nil)
   }
 
   private mutating func addKeys(_ texts: [String], _ backup: BackupSettings?) {
@@ -26,7 +27,7 @@ package struct KnownSecrets: Equatable, Sendable {
     others += (texts + keys).map { Value(stack: nil, text: $0) }
   }
 
-  /// Secrets, database passwords, backup keys, registry logins, and variables whose names sound secret.
+  /// Secrets, database passwords, backup keys, registry logins, receivers, and variables whose names sound secret.
   ///
   /// - Parameter stacks: nil for the whole cluster. Otherwise only the values that their deployers can get at, because
   ///   a mask confirms a guess. The drivers hide backup keys and logins themselves.

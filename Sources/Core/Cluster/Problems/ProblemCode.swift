@@ -37,6 +37,10 @@ public enum ProblemCode: OpenEnum {
   case nodeCertificateExpiring
   case other
 
+  // Receivers of alerts
+  case receiverFailing
+  case receiverMissing
+
   // Slowness
   case packetLoss
   case nodeStarved
@@ -178,6 +182,8 @@ public enum ProblemCode: OpenEnum {
     .balancerFailed: "balancer_failed",
     .fallbackUsed: "fallback_used",
     .restartDue: "restart_due",
+    .receiverFailing: "receiver_failing",
+    .receiverMissing: "receiver_missing",
     .diskFilling: "disk_filling",
     .nodeCertificateExpiring: "node_certificate_expiring",
     .other: "other",

@@ -80,6 +80,9 @@ public struct Balancing: Hashable, Sendable {
   @Indirect public var routing: ServiceRouting?
   /// Sorted by name. A new host has none until the leader has made its first keys.
   public var certificates: [Certificate] = []
+  /// The cluster's settings of these names; nil if they are not set.
+  public var accessLog: String?
+  public var trustedProxies: [String]?
 
   public init(frontends: [Frontend] = [], routing: ServiceRouting? = nil) {
     self.frontends = frontends

@@ -14,8 +14,27 @@ public struct ClusterSettings: Hashable, Sendable {
   public private(set) var tolerance = Tolerance.shortest
   /// Nil once every guard has the chosen tolerance.
   public private(set) var formerTolerance: FormerTolerance?
+  /// The settings of `SettingName` that are set; sorted.
+  public private(set) var values: [Setting] = []
 
   public init() {}
+
+  public subscript(name: SettingName) -> String? { values[setting: name] }
+
+  /// Without the receivers.
+  var sharedWithWorkers: Self {
+    var shared = self
+    shared.values.removeAll { SettingName(rawValue: $0.name)?.isForReceiver != false }
+    return shared
+  }
+
+  /// The texts to mask. A mail user is left out if it is an address or a short word, which occur in ordinary text.
+  var secrets: [String] {
+    let urls = [SettingName.webhook, .sentry, .heartbeat].compactMap { self[$0] }
+    let user = self[.mailUser].flatMap { $0.count < 16 || SettingName.isMailAddress($0) ? nil : $0 }
+    return urls + urls.flatMap { SettingURL($0)?.tokens ?? [] }
+      + [user, self[.mailPassword]].compactMap(\.self)
+  }
 
   /// The tolerance of the controllers. It is never shorter than that of a guard, which would fence too late.
   public var toleranceInForce: Tolerance { formerTolerance?.tolerance ?? tolerance }
@@ -34,7 +53,27 @@ public struct ClusterSettings: Hashable, Sendable {
     case .endFormerTolerance(let replacedAt):
       guard formerTolerance?.replacedAt == replacedAt else { return .unchanged }
       formerTolerance = nil
+    case .values(let changes): return set(changes)
     }
+    return .accepted
+  }
+
+  private mutating func set(_ changes: [Setting]) -> Outcome {
+    var new = self
+    for change in changes {
+      guard let name = SettingName(rawValue: change.name) else {
+        let names = SettingName.allCases.map(\.rawValue).joined(separator: ", ")
+        return .refused(reason: "a setting is unknown; the names are: \(names)")
+      }
+      if let reason = name.refusal(of: change.value) { return .refused(reason: reason) }
+      let replaced = name == .mailServer && change.value.isEmpty ? SettingName.mail : [name]
+      new.values.removeAll { replaced.map(\.rawValue).contains($0.name) }
+      if !change.value.isEmpty { new.values.append(change) }
+    }
+    new.values.sort()
+    if let reason = MailSettings.refusal(of: new.values) { return .refused(reason: reason) }
+    guard new != self else { return .unchanged }
+    self = new
     return .accepted
   }
 }
@@ -45,6 +84,7 @@ extension ClusterSettings: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &tolerance, unless: .shortest)
     coder.field(2, &formerTolerance)
+    coder.field(3, &values)
   }
 }
 

@@ -5,6 +5,9 @@ public import WireFormat
 public enum SettingsChange: Hashable, Sendable {
   /// The operator's request.
   case tolerance(Tolerance)
+  /// Sets all of these `SettingName`s or none. An empty value removes a setting, and `mailServer` takes the other mail
+  /// settings with it.
+  case values([Setting])
   /// Gives a new cluster its settings. It precedes the first rise of the feature level, after which the cluster
   /// would look like an upgraded one.
   case initialize(Tolerance)
@@ -18,11 +21,27 @@ public enum SettingsChange: Hashable, Sendable {
     case .tolerance(let tolerance): "set tolerance=\(tolerance)"
     case .initialize(let tolerance): "the new cluster has tolerance=\(tolerance)"
     case .endFormerTolerance: "the shorter tolerance is in force"
+    case .values(let changes):
+      "set " + changes.prefix(SettingName.allCases.count).map(Self.summary).joined(separator: " ")
     }
+  }
+
+  /// The history also has refused entries, in which a secret may stand under any name.
+  private static func summary(of change: Setting) -> String {
+    guard let name = SettingName(rawValue: change.name) else { return "(unknown)" }
+    return "\(change.name)=\(name.refusal(of: change.value) == nil ? name.masked(change.value) : "(invalid)")"
   }
 }
 
 extension SettingsChange: WireRecord {
+  private struct Values: WireRecord {
+    static let blank = Self(changes: [])
+
+    var changes: [Setting]
+
+    mutating func describe(to coder: inout WireCoder) { coder.field(1, &changes) }
+  }
+
   public static let blank = tolerance(.blank)
 
   public mutating func describe(to coder: inout WireCoder) {
@@ -31,6 +50,9 @@ extension SettingsChange: WireRecord {
       $0.add(2, Self.initialize) { if case .initialize(let tolerance) = $0 { tolerance } else { nil } }
       $0.add(3, Self.endFormerTolerance) {
         if case .endFormerTolerance(let index) = $0 { index } else { nil }
+      }
+      $0.add(4, { (values: Values) in Self.values(values.changes) }) {
+        if case .values(let changes) = $0 { Values(changes: changes) } else { nil }
       }
     }
   }

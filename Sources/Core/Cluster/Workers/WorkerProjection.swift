@@ -24,7 +24,7 @@ public struct WorkerProjection: Sendable {
     shared.localVolumes.updateAll { $0.formerBackups = nil }
     shared.jobs.updateAll { $0.removeMessages() }
     (shared.caches, shared.purgers, shared.network) = (state.caches, state.purgers, state.network)
-    (shared.ingresses, shared.settings) = (state.ingresses, state.settings)
+    (shared.ingresses, shared.settings) = (state.ingresses, state.settings.sharedWithWorkers)
     for (name, service) in state.services {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
     }

@@ -17,6 +17,10 @@ struct BalancingPlanner: Equatable, Sendable {
   var balancing: Balancing {
     var result = Balancing(frontends: frontends, routing: routing)
     result.certificates = certificates
+    result.accessLog = state.settings[.accessLog]
+    result.trustedProxies = state.settings[.trustedProxies].map {
+      $0 == "none" ? [] : SettingName.items(of: $0)
+    }
     return result
   }
 

@@ -1,18 +1,14 @@
 import APIDocuments
 import Cluster
-import CoreMetrics
 import Logging
 import Manager
 import Raft
 import ServerSupport
-import Support
 
-/// Opens, resolves and sends alerts. The leader does all of that; without a quorum, one manager reports only that.
+/// Opens and resolves alerts. The leader does that; without a quorum, one manager reports only that.
 actor Alerter {
   private let telemetry: Telemetry
-  private let peers: PeerPoller
   private let logger: Logger
-  nonisolated let receivers: [(receiver: AlertReceiver, counters: Instruments.Destination)]
   private var ledger = AlertLedger()
   private var isLeader = false
   private var hasQuorum = false
@@ -21,19 +17,13 @@ actor Alerter {
   private var quorumKey: String { "quorum:\(node.name)" }
   var alerts: [Alert] { ledger.alerts }
 
-  init(telemetry: Telemetry, peers: PeerPoller, logger: Logger) {
-    (self.telemetry, self.peers, self.logger) = (telemetry, peers, logger)
-    let all = [
-      telemetry.receivers.sentry.map(AlertReceiver.sentry),
-      telemetry.receivers.webhook.map(AlertReceiver.webhook),
-    ]
-    receivers = all.compactMap(\.self).map { ($0, telemetry.instruments.destination($0.name)) }
-  }
+  init(telemetry: Telemetry, logger: Logger) { (self.telemetry, self.logger) = (telemetry, logger) }
 
   /// - Parameters:
   ///   - nodes: this node's measurements and its peers'.
   ///   - answering: the peers that answer at present.
-  func evaluate(_ reader: ViewReader, nodes: [NodeMonitoring], answering: [String]) {
+  /// - Returns: the alerts that the ledger has forgotten.
+  func evaluate(_ reader: ViewReader, nodes: [NodeMonitoring], answering: [String]) -> [Alert] {
     let now = wallClock()
     for peer in nodes where peer.node != node.name { ledger.merge(peer.alerts, at: now) }
     (hasQuorum, isLeader) = (reader.isCurrent, reader.isCurrent && reader.view.leadership.isLeader)
@@ -68,60 +58,37 @@ actor Alerter {
     for alert in ledger.update(findings, resolves: isLeader, at: now) {
       logger.warning("alert: \(alert.summary)", metadata: ["kind": "\(alert.kind)", "id": "\(alert.id)"])
     }
-    let forgotten = ledger.prune(at: now)
-    for (receiver, counters) in receivers where isLeader {
-      counters.dropped.increment(by: AlertLedger.notices(of: forgotten, for: receiver.name).count)
-    }
+    return ledger.prune(at: now)
   }
 
-  private func next(for receiver: AlertReceiver) -> AlertLedger.Notice? {
-    AlertLedger.notices(of: ledger.alerts, for: receiver.name).first { notice in
-      guard notice.alert.kind == AlertLedger.quorumKind, !notice.isResolution else { return isLeader }
+  static func notices(of alerts: [Alert], for receiver: String) -> [AlertLedger.Notice] {
+    AlertLedger.notices(
+      of: alerts.filter { !$0.sent.contains(Alert.skippedMark(for: receiver)) }, for: receiver)
+  }
+
+  /// - Parameter isSender: whether this manager sends the cluster's alerts to the receiver.
+  func next(for receiver: String, isSender: Bool) -> AlertLedger.Notice? {
+    Self.notices(of: ledger.alerts, for: receiver).first { notice in
+      guard notice.alert.kind == AlertLedger.quorumKind, !notice.isResolution else { return isSender }
       return !hasQuorum && notice.alert.key == quorumKey
     }
   }
 
-  /// Sends one receiver its notices in order, until the task is cancelled.
-  func deliver(to receiver: AlertReceiver, _ counters: Instruments.Destination, by sender: HTTPSender) async {
-    let warning = RareNotice(logger)
-    var failures = 0
-    while !_Concurrency.Task.isCancelled {
-      guard let notice = next(for: receiver) else {
-        failures = 0
-        await nextTick(of: .milliseconds(250))
-        continue
-      }
-      if !isLeader, await !isStillWithoutQuorum(reaching: receiver) {
-        await pause(for: .seconds(1))
-        continue
-      }
-      let (body, headers) = receiver.request(for: notice, from: node)
-      let delivery = await counters.measure {
-        await sender.send(Array(body.utf8), to: receiver.url, headers: headers, rules: receiver.rules)
-      }
-      switch delivery.outcome {
-      case .accepted:
-        counters.sent.increment()
-      case .rejected(let reason):
-        counters.dropped.increment()
-        logger.error("an alert was dropped: \(reason); check monitoring.\(receiver.name)")
-      case .postponed(let reason):
-        warning.tell("cannot send an alert to monitoring.\(receiver.name), retrying: \(reason)")
-        failures += 1
-        await pause(for: delivery.delay ?? retryDelay(afterFailures: failures))
-        continue
-      }
-      failures = 0
-      ledger.markSent(notice)
-      if let delay = delivery.delay { await pause(for: delay) }
+  func markSent(_ notice: AlertLedger.Notice) { ledger.markSent(notice) }
+
+  func markDropped(_ notice: AlertLedger.Notice, by receiver: String) {
+    ledger.markSent(notice)
+    if !notice.isResolution { mark(notice.alert, Alert.droppedMark(for: receiver)) }
+  }
+
+  /// Keeps past incidents from a receiver that is set up later.
+  func skipResolved(for receiver: String) {
+    for notice in Self.notices(of: ledger.alerts, for: receiver) where notice.isResolution {
+      mark(notice.alert, Alert.skippedMark(for: receiver))
     }
   }
 
-  /// A reconnecting zone reaches the receiver just before it hears from the leader. It must not report the
-  /// quorum loss that has just ended.
-  private func isStillWithoutQuorum(reaching receiver: AlertReceiver) async -> Bool {
-    guard await HTTPSender.connects(to: receiver.url) else { return false }
-    await peers.refresh()
-    return await !peers.documents.contains(where: \.hasQuorum) && !hasQuorum
+  private func mark(_ alert: Alert, _ mark: String) {
+    ledger.markSent(AlertLedger.Notice(alert: alert, isResolution: false, mark: mark))
   }
 }

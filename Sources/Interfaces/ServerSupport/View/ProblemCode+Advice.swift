@@ -45,6 +45,9 @@ extension Problem {
     case .nodeFailing: "Remove that cause on \(node). Its share of the tasks returns by itself."
     case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
+    case .receiverFailing:
+      "Repair the receiver, or change it with `tercet cluster settings`. Then run `tercet alert test`."
+    case .receiverMissing: "Give the receiver to all managers, as with `tercet cluster settings webhook=-`."
     case .restartDue: "Run `tercet maintain --pending`, which drains each such node and restarts them."
     case .diskFilling: "Free space on \(node), or enlarge the disk. Never delete WAL files."
     case .nodeCertificateExpiring: "Run `tercet doctor`, which gives the steps to renew it."

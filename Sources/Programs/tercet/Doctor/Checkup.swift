@@ -14,7 +14,7 @@ struct Checkup {
 
   enum Check: String, Encodable, CaseIterable {
     case nodes, ports, published, encryption, mtu, path, clocks, disks, fsync, versions, programs,
-      certificates, volumes
+      certificates, volumes, settings, alerts
   }
 
   /// Property names are the JSON keys.
@@ -73,6 +73,10 @@ struct Checkup {
       either(syncs, "at most \(Self.time(nodes.flatMap(\.syncs).compactMap(\.milliseconds).max() ?? 0))")
     case .versions: either(versions, "\(clientVersion) everywhere")
     case .programs: programs
+    case .settings where nodes.allSatisfy { $0.settings == nil }: ([], [])
+    case .settings: either(settingDifferences, "no node's file differs from the cluster's settings")
+    case .alerts where nodes.contains { $0.settings == nil }: ([], [])
+    case .alerts: either(receiverProblems, "they go to \(receivers.joined(separator: ", "))")
     case .volumes where status?.volumes?.isEmpty ?? true: ([], [])
     case .volumes: either(unprotectedVolumes, "each has `x-backup`, or is disposable")
     case .certificates:

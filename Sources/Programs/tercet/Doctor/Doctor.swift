@@ -8,7 +8,7 @@ import Support
 struct Doctor: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract:
-      "Checks the machines: ports, encryption, MTU, clocks, disks, versions, programs and certificates.",
+      "Checks the machines: ports, encryption, MTU, clocks, disks, versions, programs, certificates and settings.",
     discussion: """
       Each node measures itself and its paths to the others, and this machine tries the published ports. Every \
       finding comes with a remedy. A tunnel gets 10 s to come up. Exit code 1 if there is an error; warnings leave \

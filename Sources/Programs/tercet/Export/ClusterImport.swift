@@ -5,8 +5,8 @@ import Cluster
 /// Submits the content of an export. Each step changes nothing when it is repeated.
 struct ClusterImport {
   let export: ClusterExport
-  private let replaces: Bool
-  private let client: OperatorClient
+  let replaces: Bool
+  let client: OperatorClient
 
   /// - Parameter names: the stacks to import, with the secrets that they use; empty for everything.
   init(_ whole: ClusterExport, only names: [String], replaces: Bool, client: OperatorClient) throws {
@@ -17,6 +17,7 @@ struct ClusterImport {
     }
     var export = whole
     if !names.isEmpty {
+      export.settings = nil
       let defined = whole.stacks.filter { names.contains($0.name) }.flatMap { $0.secrets ?? [] }
       export.secrets += whole.stacks.flatMap { $0.secrets ?? [] }.filter { !defined.contains($0) }
       export.stacks.removeAll { !names.contains($0.name) }
@@ -58,6 +59,7 @@ struct ClusterImport {
       _ = try await client.submit(.withholdSecret(secret))
     }
     try await setLabels()
+    try await importSettings(progress: progress)
     if let settings = export.network { try await enableNetwork(settings, progress: progress) }
     if export.encrypted == true {
       progress("encrypting the cluster network")

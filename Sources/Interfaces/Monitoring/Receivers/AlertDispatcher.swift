@@ -1,0 +1,183 @@
+import APIDocuments
+import Cluster
+import CoreMetrics
+import Logging
+import Support
+
+/// Sends alerts and heartbeats to the receivers, and knows which of them fail.
+actor AlertDispatcher {
+  private typealias Kind = AlertReceiver.Kind
+
+  private static let heartbeatInterval = Swift.Duration.seconds(60)
+
+  private let telemetry: Telemetry
+  private let alerter: Alerter
+  private let peers: PeerPoller
+  private let sender: HTTPSender
+  private let logger: Logger
+  private let warning: RareNotice
+  private var settings: ClusterSettings?
+  private var receivers: [Kind: AlertReceiver] = [:]
+  private var health: [Kind: ReceiverHealth] = [:]
+  private var counters: [Kind: Instruments.Destination] = [:]
+  /// One for each receiver with a message under way, so that a slow receiver delays no other.
+  private var deliveries: [Kind: _Concurrency.Task<Void, Never>] = [:]
+  /// This manager's measurements, followed by its peers'.
+  private var nodes: [NodeMonitoring] = []
+
+  init(telemetry: Telemetry, alerter: Alerter, peers: PeerPoller, sender: HTTPSender, logger: Logger) {
+    (self.telemetry, self.alerter, self.peers, self.sender) = (telemetry, alerter, peers, sender)
+    (self.logger, warning) = (logger, RareNotice(logger))
+  }
+
+  /// Whether any manager has a receiver.
+  var hasReceivers: Bool {
+    !receivers.isEmpty || Kind.allCases.contains { !managers(withFileFor: $0).isEmpty }
+  }
+
+  var problems: [Problem] {
+    Kind.allCases.compactMap { kind in
+      if let reason = health[kind]?.problem(at: .now) {
+        return Problem(
+          .receiverFailing, "the \(kind.rawValue) receiver fails: \(reason)", subject: kind.rawValue)
+      }
+      let others = managers(withFileFor: kind).map(\.node).joined(separator: ", ")
+      guard receivers[kind] == nil, !others.isEmpty else { return nil }
+      return Problem(
+        .receiverMissing,
+        "it lacks the \(kind.rawValue) receiver, which is only in tercetd.yaml on \(others)",
+        subject: kind.rawValue)
+    }
+  }
+
+  /// A receiver that has changed starts without failures.
+  func configure(_ new: ClusterSettings) {
+    guard new != settings else { return }
+    settings = new
+    for kind in Kind.allCases {
+      let receiver = AlertReceiver(kind, file: telemetry.receivers, cluster: new)
+      guard receiver != receivers[kind] else { continue }
+      (receivers[kind], health[kind]) = (receiver, ReceiverHealth())
+      if counters[kind] == nil { counters[kind] = telemetry.instruments.destination(kind.destination) }
+    }
+  }
+
+  /// Starts the deliveries that are due.
+  ///
+  /// - Parameter forgotten: the alerts that have just left the ledger.
+  func dispatch(nodes: [NodeMonitoring], forgotten: [Alert]) async {
+    self.nodes = nodes
+    for kind in Kind.allCases {
+      if kind != .heartbeat, isSender(to: kind) {
+        if receivers[kind] != nil {
+          counters[kind]?.dropped.increment(by: Alerter.notices(of: forgotten, for: kind.rawValue).count)
+        } else if managers(withFileFor: kind).isEmpty {
+          await alerter.skipResolved(for: kind.rawValue)
+        }
+      }
+      guard receivers[kind] != nil, deliveries[kind] == nil else { continue }
+      if hasQuorum, !isSender(to: kind) {
+        health[kind]?.handOver()
+      } else {
+        deliveries[kind] = _Concurrency.Task {
+          while await sendNext(to: kind) {}
+          deliveries[kind] = nil
+        }
+      }
+    }
+  }
+
+  func stop() async {
+    for delivery in deliveries.values { delivery.cancel() }
+    for delivery in deliveries.values { await delivery.value }
+  }
+
+  /// Sends a message to each receiver.
+  func test() async -> [ReceiverTest] {
+    let name = telemetry.node.name
+    let alert = Alert(
+      id: randomHex(bytes: 16), key: "test:\(name)", kind: "test",
+      summary: "test from manager \(name): alerts reach this receiver", startedMilliseconds: wallClock())
+    let notice = AlertLedger.Notice(alert: alert, isResolution: false, mark: "")
+    return await withTaskGroup(of: ReceiverTest.self) { group in
+      for (kind, receiver) in receivers {
+        group.addTask {
+          let result = await self.send(notice, to: receiver, kind, isTest: true)
+          return ReceiverTest(manager: name, receiver: kind.rawValue, failure: result.failure)
+        }
+      }
+      var tests: [ReceiverTest] = []
+      for await test in group { tests.append(test) }
+      return tests.sorted { $0.receiver < $1.receiver }
+    }
+  }
+
+  private var hasQuorum: Bool { nodes.first?.hasQuorum == true }
+
+  private func managers(withFileFor kind: Kind) -> [NodeMonitoring] {
+    nodes.filter { $0.fileReceivers?.contains(kind.rawValue) == true }
+  }
+
+  /// The leader sends. If the receiver is only in other managers' files, the first of those managers sends.
+  private func isSender(to kind: Kind) -> Bool {
+    guard let leader = nodes.first(where: { $0.isLeader == true && $0.hasQuorum }) else { return false }
+    if leader.node == telemetry.node.name { return true }
+    let candidates = managers(withFileFor: kind).filter(\.hasQuorum).map(\.node)
+    return settings?[kind.setting] == nil && !candidates.contains(leader.node)
+      && candidates.min() == telemetry.node.name
+  }
+
+  /// Returns false if no message is due.
+  private func sendNext(to kind: Kind) async -> Bool {
+    guard !_Concurrency.Task.isCancelled, let receiver = receivers[kind],
+      health[kind]?.isDue(at: .now) == true
+    else { return false }
+    if kind == .heartbeat {
+      if isSender(to: kind) { _ = await send(nil, to: receiver, kind) }
+      return false
+    }
+    guard let notice = await alerter.next(for: kind.rawValue, isSender: isSender(to: kind)) else {
+      return false
+    }
+    if !isSender(to: kind), await !isStillWithoutQuorum(reaching: receiver) { return false }
+    switch await send(notice, to: receiver, kind) {
+    case .accepted, .partial: await alerter.markSent(notice)
+    case .unavailable, .refused: break
+    case .dropped(let reason):
+      counters[kind]?.dropped.increment()
+      logger.error("an alert was dropped: \(reason); check the \(kind.rawValue) receiver")
+      await alerter.markDropped(notice, by: kind.rawValue)
+    }
+    return true
+  }
+
+  private func send(
+    _ notice: AlertLedger.Notice?, to receiver: AlertReceiver, _ kind: Kind, isTest: Bool = false
+  )
+    async -> ReceiverResult
+  {
+    let began = ContinuousClock.now
+    var (result, delay) = await receiver.send(
+      notice, from: telemetry.node, by: sender, authorityFile: telemetry.receivers.authorityFile)
+    guard !_Concurrency.Task.isCancelled else { return result }
+    counters[kind]?.record(since: began, hasFailed: result != .accepted)
+    if let reason = result.failure {
+      warning.tell("cannot send to the \(kind.rawValue) receiver: \(reason)")
+    } else {
+      counters[kind]?.sent.increment()
+    }
+    if kind == .heartbeat, result.failure.map({ result != .unavailable($0) }) ?? true {
+      delay = Self.heartbeatInterval
+    }
+    if receivers[kind] == receiver { health[kind]?.record(result, isTest: isTest, delay: delay, at: .now) }
+    return result
+  }
+
+  /// A reconnecting zone reaches the receiver just before it hears from the leader. It must not report the
+  /// quorum loss that has just ended.
+  private func isStillWithoutQuorum(reaching receiver: AlertReceiver) async -> Bool {
+    guard await HTTPSender.connects(to: receiver.url) else { return false }
+    await peers.refresh()
+    return await !peers.documents.contains(where: \.hasQuorum) && !hasQuorum
+  }
+}

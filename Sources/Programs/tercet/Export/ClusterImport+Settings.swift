@@ -1,0 +1,38 @@
+import APIClient
+import APIDocuments
+import Cluster
+
+extension ClusterImport {
+  /// Without `replaces`, the cluster keeps the settings that an operator has given it. Mail counts as one setting.
+  func importSettings(progress: (String) -> Void) async throws {
+    guard let exported = export.settings else { return }
+    guard try await client.supports(.storesSettings) else {
+      return StandardError.line(
+        "tercet: warning: the export's settings are left out, because a manager is too old")
+    }
+    let own = try await client.settings()
+    var (changes, kept) = ([Setting](), [String]())
+    for name in SettingName.allCases {
+      let key = SettingName.mail.contains(name) ? .mailServer : name
+      guard exported.values[key.rawValue] != nil else { continue }
+      if replaces || own[key] == nil {
+        changes.append(Setting(name.rawValue, exported.values[name.rawValue] ?? ""))
+      } else if name == key {
+        kept.append(name.rawValue)
+      }
+    }
+    if !changes.isEmpty {
+      progress("setting \(changes.filter { !$0.value.isEmpty }.map(\.name).joined(separator: ", "))")
+      _ = try await client.submit(.setSettings(changes))
+    }
+    if own.tolerance != "\(exported.tolerance)" {
+      if replaces || own.tolerance == "\(Tolerance.standard)" {
+        progress("setting the tolerance to \(exported.tolerance)")
+        _ = try await client.submit(.setTolerance(milliseconds: exported.toleranceMilliseconds))
+      } else {
+        kept.append("tolerance")
+      }
+    }
+    if !kept.isEmpty { progress("keeping the cluster's own \(kept.joined(separator: ", "))") }
+  }
+}
