@@ -90,7 +90,7 @@ class Inbox(Receivers):
 
     def log_in(self, _server, _session, _envelope, _mechanism, login):
         self.logins.append(login.login.decode())
-        self.process_lists.append(subprocess.run(["ps", "-wwC", "curl", "e"], capture_output=True, check=True).stdout)
+        self.process_lists.append(subprocess.check_output(["pgrep", "-af", "curl .*--mail-rcpt"]))
         return AuthResult(success=(login.login.decode(), login.password.decode()) == (USER, PASSWORD), handled=False)
 
     async def handle_RCPT(self, _server, _session, envelope, address, _options):

@@ -89,6 +89,18 @@ def zones_of_tasks(machines):
     return sorted(task["zone"] for task in tasks if task["phase"] == "serving")
 
 
+def set_up_alerts(machines):
+    """The workstation's web server stands in for the chat, and collects the messages in /root/alerts."""
+    workstation = machines.workstation
+    workstation.run("mkdir", "-p", "/srv/cgi-bin")
+    script = '#!/bin/sh\nhead -c "$CONTENT_LENGTH" >>/root/alerts\nprintf "Content-Length: 0\\r\\n\\r\\n"\n'
+    workstation.write("/srv/cgi-bin/hook", script)
+    workstation.run("chmod", "+x", "/srv/cgi-bin/hook")
+    setting, test = commands("Get alerts")
+    print(machines.command(f"echo http://{workstation.address}/cgi-bin/hook | {setting} && {test}"))
+    check(workstation.run("cat", "/root/alerts").count('"test:') == 3, "each machine has sent a test message")
+
+
 def check_workstation(machines):
     """The database's port is closed to it."""
     check("4242" in machines.command("tercet db psql site -- -Atc 'select 4242'"), "psql works")
@@ -175,6 +187,7 @@ def test_tutorial(empty):
         empty.wait_until_healthy()
     check(empty.status()["redundancy"] == {"voters": 3}, "the line about a loss is gone")
     empty.command(f"curl --fail --resolve 'www.example.org:443:[{ipv6}]' https://www.example.org/healthcheck")
+    set_up_alerts(empty)
     check_workstation(empty)
     check_nothing_readable(empty)
 
@@ -182,6 +195,7 @@ def test_tutorial(empty):
     empty.a.cut_power()
     follow(commands("Pull a plug"))
     wait_until("the primary has moved", lambda: empty.status()["databases"][0]["primary"] == "b", 30)
+    wait_until("the webhook is told", lambda: "node_lost" in empty.workstation.run("cat", "/root/alerts"), 30)
     empty.b.run("nft", "delete table inet tercet_hairpin")
     wait_until("b restores its way to itself", lambda: "tercet_hairpin" in empty.b.run("nft", "list", "tables"), 15)
     empty.a.boot()

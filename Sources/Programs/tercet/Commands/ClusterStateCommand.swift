@@ -20,7 +20,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
 
   struct Export: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Writes the stacks, secrets and configs to an encrypted file.",
+      abstract: "Writes the stacks, secrets, configs and settings to an encrypted file.",
       discussion: """
         Only the key of the cluster's authority opens the file. The export needs no more than an operator's directory, \
         so it can run unattended. It holds no data of databases or volumes and no images, and lists what \
@@ -85,7 +85,8 @@ struct ClusterStateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Creates the secrets and configs of an export, and deploys its stacks.",
       discussion: """
-        It enables the cluster network if the export had it. Databases start empty, and services whose volumes have \
+        It enables the cluster network if the export had it. Without --stack, it restores the cluster's settings and \
+        receivers. Databases start empty, and services whose volumes have \
         `x-backup` wait: restore both with `tercet backup restore`, or use `tercet cluster recover`. The command does \
         not wait for the services, and can be repeated after an interruption.
         """)
