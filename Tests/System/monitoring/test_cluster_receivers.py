@@ -157,6 +157,8 @@ def test_export(inbox):
 def test_restart_without_quorum(inbox):
     """A manager that starts alone still knows the receivers."""
     set_all(inbox)
+    # A manager stores that an entry is committed only with the next entry.
+    settings("accessLog=off")
     assert not failures()
     for zone in "cab":
         lab.run("kill", zone)

@@ -25,6 +25,11 @@ extension ClusterImport {
       progress("setting \(changes.filter { !$0.value.isEmpty }.map(\.name).joined(separator: ", "))")
       _ = try await client.submit(.setSettings(changes))
     }
+    if changes[SettingName.heartbeat.rawValue] != nil {
+      StandardError.line(
+        "tercet: warning: this cluster now sends the exported cluster's heartbeat, which would hide that cluster's "
+          + "loss; if both run, use `tercet cluster settings heartbeat=` here")
+    }
     if own.tolerance != "\(exported.tolerance)" {
       if replaces || own.tolerance == "\(Tolerance.standard)" {
         progress("setting the tolerance to \(exported.tolerance)")
