@@ -24,7 +24,7 @@ struct AlertCommand: AsyncParsableCommand {
         Examples:
           tercet alert ls
           tercet alert ls --open --json
-        """, aliases: ["list"])
+        """)
 
     @Flag(help: "Leave out the alerts that are resolved.")
     var open = false
