@@ -30,7 +30,12 @@ extension Action {
     case .runTask(let launch): "run \(launch.task.containerName)"
     case .drainTask(_, let name, _): "drain \(name)"
     case .removeTask(_, let name, _): "remove \(name)"
-    case .fetchImage(let image): "get the image \(image.key)"
+    case .fetchImage(let image):
+      switch image.source {
+      case .local: "look for the image \(image.key)"
+      case .registry: "get the image \(image.key)"
+      case .node(let sender): "copy the image \(image.key) from \(sender)"
+      }
     case .database(let action):
       "\(action.step.summary) database \(action.specification.name) (epoch \(action.epoch))"
     case .validateParameters(let specification, _):
@@ -99,4 +104,6 @@ public enum ActionResult: Hashable, Sendable {
   case refused(FailureText)
   /// It may have been carried out in part.
   case failed(FailureText)
+  /// Nothing was done, because the node lacks the image. That is not a failure.
+  case lacksImage
 }

@@ -227,6 +227,8 @@ extension FeatureLevel {
   public static let handsOverRoutes = FeatureLevel(rawValue: 11)
   /// The state has `ClusterSettings`.
   public static let storesSettings = FeatureLevel(rawValue: 11)
+  /// Nodes copy images from the managers: `Report.pullingImages`.
+  public static let copiesImages = FeatureLevel(rawValue: 11)
   /// A port can be published on one address: `Port.address`.
   public static let bindsPorts = FeatureLevel(rawValue: 11)
 }

@@ -17,8 +17,10 @@ public struct Report: Hashable, Sendable {
   public var caches: [CacheReport] = []
   /// The node's problems. The leader adds those of its controllers.
   public var problems: [Problem] = []
-  /// The results of pulling the images that stop-first updates wait for; sorted.
+  /// The services' images that the node holds, or has failed to get; sorted.
   public var images: [ImageReport] = []
+  /// The keys of the images that it is pulling for the first time. Nil if the node does not copy images.
+  public var pullingImages: [String]?
   /// The keys of the images whose pull or launch failed recently through a fault of the node; sorted.
   public var refusedImages: [String] = []
   /// As in `Observation.oneOffs`.
@@ -50,4 +52,8 @@ public struct Report: Hashable, Sendable {
     self.sequence = sequence
     self.appliedIndex = appliedIndex
   }
+
+  public var copiesImages: Bool { pullingImages != nil }
+
+  public func holds(image key: String) -> Bool { images.contains { $0.image == key && $0.isThere } }
 }

@@ -9,6 +9,8 @@ struct Attempts: Sendable {
     case pull, launch
     /// Pulls ahead of an update, which are less urgent than those of a starting task.
     case fetch
+    /// Copies from other nodes, which hanging pulls must not delay.
+    case copy
 
     /// How many at the same time.
     static let width = 4
@@ -23,7 +25,7 @@ struct Attempts: Sendable {
     var at: Instant
 
     func takesRoom(in limit: ConcurrencyLimit, at now: Instant) -> Bool {
-      self.limit == limit && (limit == .fetch || now - at < ConcurrencyLimit.startTime)
+      self.limit == limit && (limit == .fetch || limit == .copy || now - at < ConcurrencyLimit.startTime)
     }
   }
 
@@ -113,6 +115,7 @@ struct Attempts: Sendable {
     case .done, .replaced:
       failures[retryKey] = nil
       diagnostics[target] = nil
+    case .lacksImage: break
     case .partial(let message):
       noteFailure(of: action, message, isDoneInPart: true, at: now)
     case .failed(let message), .refused(let message):

@@ -29,7 +29,10 @@ struct Problems {
       return
     }
     for (service, reason) in outages.reasons { self.outages[service] = reason }
-    for (target, diagnostic) in attempts.diagnostics { failures[target] = diagnostic }
+    // One source of an image may fail while another works: see `imageProblems`.
+    for (target, diagnostic) in attempts.diagnostics where target.kind != .image {
+      failures[target] = diagnostic
+    }
     for (target, notice) in attempts.notices.problems { notices[target] = notice }
     self.others += others
   }

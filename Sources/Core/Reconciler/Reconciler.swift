@@ -222,7 +222,9 @@ extension Action {
     case .runTask(let launch): RetryKey(target: .container(launch.task.containerName), word: "run")
     case .drainTask(_, let name, _): RetryKey(target: .container(name), word: "drain")
     case .removeTask(_, let name, _): RetryKey(target: .container(name), word: "remove")
-    case .fetchImage(let image): RetryKey(target: .image(image.key), word: "fetch")
+    case .fetchImage(let image):
+      // `ImageSearch` paces the rounds.
+      RetryKey(target: .image(image.key), word: "fetch", longestRetryDelay: .zero)
     case .balance: Self.balancerRetryKey
     case .database(let action): action.retryKey
     case .validateParameters(let specification, let change):

@@ -79,7 +79,7 @@ extension ActionResult {
   var failure: FailureText? {
     switch self {
     case .failed(let message), .refused(let message): message
-    case .done, .partial, .replaced: nil
+    case .done, .partial, .replaced, .lacksImage: nil
     }
   }
 }

@@ -23,6 +23,9 @@ func sleep(_ duration: Duration) async throws {
 actor SingleFlight {
   private var running: [String: _Concurrency.Task<Void, any Error>] = [:]
 
+  /// Waits for the operation under way, whatever its result.
+  func join(_ key: String) async { _ = await running[key]?.result }
+
   func run(_ key: String, _ operation: @escaping @Sendable () async throws -> Void) async throws {
     if let task = running[key] { return try await task.value }
     let task = _Concurrency.Task { try await operation() }

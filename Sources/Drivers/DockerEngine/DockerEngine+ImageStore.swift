@@ -35,7 +35,8 @@ extension DockerEngine {
   /// `repository@digest` of the registries that the image is known to be in: from the engine, and from the
   /// driver's own pulls by tag.
   package func registryDigests(of image: ImageDetails) async -> [String] {
-    guard image.hasManifestID, let entry = await ledger.entries[image.id], !entry.isPushed else {
+    guard image.hasManifestID, let entry = await ledger.entries[image.id], !entry.isPushed, !entry.isCopy
+    else {
       return image.registryDigests
     }
     return Set(image.registryDigests + entry.names.map { "\(ImageName($0).repository)@\(image.id)" }).sorted()
@@ -68,20 +69,32 @@ extension DockerEngine {
   )
     async throws -> ImageDetails where Archive.Element == ByteBuffer
   {
-    var request = EngineRequest(.post, "/images/load", query: ["quiet": "1"], what: what).timeout(
-      Self.loadLimit)
-    request.upload(archive, as: "application/x-tar")
-    let answer = try await client.follow(request) { line in
-      if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).failure {
-        throw DockerError.refusal(what: what, status: 500, reason: error)
-      }
-    }
-    try answer.accept()
+    try await loadArchive(archive, what: what)
     hasNewImages.withLock { $0 = true }
     guard let loaded = try await image(name) else {
       throw DockerError.refused(what: what, status: 404, reason: "the archive holds no image of that name")
     }
     return loaded
+  }
+
+  /// - Returns: the image IDs that the engine has named, as it does for images without a tag.
+  @discardableResult
+  func loadArchive<Archive: AsyncSequence & Sendable>(_ archive: Archive, what: String) async throws
+    -> [String] where Archive.Element == ByteBuffer
+  {
+    var request = EngineRequest(.post, "/images/load", query: ["quiet": "1"], what: what).timeout(
+      Self.loadLimit)
+    request.upload(archive, as: "application/x-tar")
+    let answer = try await client.send(request).accept()
+    return try answer.body.readableBytesView.split(separator: UInt8(ascii: "\n")).flatMap {
+      line -> [String] in
+      if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).failure {
+        throw DockerError.refusal(what: what, status: 500, reason: error)
+      }
+      return String(decoding: line, as: UTF8.self).matches(of: /sha256:[0-9a-f]{64}/).map {
+        String($0.output)
+      }
+    }
   }
 
   /// - Parameter retained: `ServiceMap.retainedImages`.
@@ -91,7 +104,7 @@ extension DockerEngine {
     let entries = await ledger.entries
     let inContainers = Set(try await imageUses([:]).map(\.image))
     return try await allImages().compactMap { image in
-      let users = retained.filter { image.serves($0.image, on: node) }
+      let users = retained.filter { image.serves($0.image, on: node, entries[image.id]) }
       let entry = entries[image.id]
       guard entry != nil || !users.isEmpty else { return nil }
       let known = users.isEmpty ? entry?.names ?? [] : users.map(\.image.name)
@@ -132,7 +145,7 @@ extension DockerEngine {
   }
 
   /// Never by force: the engine keeps an image that has got a container or a child image meanwhile.
-  private func remove(_ image: ImageDetails) async throws -> Bool {
+  func remove(_ image: ImageDetails) async throws -> Bool {
     // The engine removes an image by its ID only if it has one name at most. In the containerd store one digest
     // stands for all pulls of it, under any tag.
     let names = image.retentionTags + image.tags + image.digests

@@ -8,13 +8,18 @@ internal import Synchronization
 // MARK: Getting the image of a task
 
 extension DockerEngine {
-  /// Fetches an image ahead of the containers that need it.
-  public func perform(fetchImage image: ImageRequest) async -> ActionResult {
+  /// Makes one attempt to get a runnable image from the request's source.
+  ///
+  /// - Returns: `failed` after a definite answer, and `refused` if a later attempt or another node may succeed.
+  public func perform(fetchImage request: ImageRequest) async -> ActionResult {
+    if case .node(let sender) = request.source { return await copy(request, from: sender) }
     do {
-      _ = try await ensureImage(image)
+      if request.source == .registry { try await pullUnlessHeld(request) }
+      guard let held = try await heldImage(request) else { return .lacksImage }
+      try held.details.requireRunnable(as: request.name)
       return .done
     } catch {
-      return (error as? DockerError)?.isFaultOfNode == true ? .refused("\(error)") : .failed("\(error)")
+      return (error as? DockerError)?.isAboutImage == true ? .failed("\(error)") : .refused("\(error)")
     }
   }
 
@@ -26,50 +31,50 @@ extension DockerEngine {
     return answer.status == 404 ? nil : try answer.decode(ImageDetails.self)
   }
 
-  /// Pulls the image when the node lacks it.
+  /// For work that the reconciler does not prepare: one-off containers, drills and moves of volumes.
   ///
   /// - Returns: the reference to create the container from.
-  func ensureImage(_ request: ImageRequest) async throws -> String {
-    if let pin = request.pin, pin.digest == nil, let local = try await localImage(request.name, pin) {
-      return local
-    }
-    let reference = request.reference
-    if try await image(reference) == nil {
-      try await flights.run("image \(reference)") { [self] in
-        try await retrying(after: pullPauses, while: { $0.isTransient }) {
-          try await self.pull(reference, login: request.login)
-        }
-      }
-    }
-    return reference
-  }
-
-  /// Repeats a request to a registry once after each pause.
-  private func retrying<Value>(
-    after pauses: [Duration], while mayPass: (DockerError) -> Bool, _ attempt: () async throws -> Value
-  ) async throws -> Value {
-    for pause in pauses {
+  package func ensureImage(_ request: ImageRequest) async throws -> String {
+    var pauses = pullPauses[...]
+    while true {
+      await flights.join("copy \(request.key)")
       do {
-        return try await attempt()
-      } catch let error as DockerError where mayPass(error) {
-        logger.info("a registry has failed; retrying", metadata: ["reason": "\(error)"])
-        try await sleep(pause)
+        try await pullUnlessHeld(request)
+        break
+      } catch DockerError.pullFailed where !pauses.isEmpty {
+        try await sleep(pauses.removeFirst())
       }
     }
-    return try await attempt()
+    guard let held = try await heldImage(request) else { throw DockerError.imageMissing(image: request.key) }
+    return held.reference
   }
 
-  /// Nil if the node goes by the name alone: it was not asked at the deployment, and each node has its own build.
-  private func localImage(_ name: String, _ pin: ImagePin) async throws -> String? {
-    let own = pin.ids[node]
-    let ids = own.map { [$0] } ?? pin.distinctIDs
-    // Prefer the name while it refers to the pinned build, so that `docker ps` shows it.
-    if let named = try await image(name), ids.contains(named.id) { return name }
-    for id in ids where try await image(id) != nil { return id }
-    guard own == nil, !pin.isPushed else {
-      throw DockerError.pinnedImageMissing(image: name, id: ImagePin.short(ids.first ?? ""))
+  private func pullUnlessHeld(_ request: ImageRequest) async throws {
+    guard try await heldImage(request) == nil, request.goesByName(on: node) else { return }
+    try await flights.run("image \(request.reference)") { [self] in
+      try await pull(request.reference, login: request.login)
     }
-    return nil
+  }
+
+  /// The node's image for the request, and the reference to create a container from. An image for another platform
+  /// comes last.
+  func heldImage(_ request: ImageRequest) async throws -> (reference: String, details: ImageDetails)? {
+    let own = request.pin?.ids[node].map { [$0] } ?? []
+    let pinned = own + (request.pin?.distinctIDs ?? []).filter { !own.contains($0) }
+    let named = request.goesByName(on: node) ? [request.reference] : []
+    let copies = await ledger.copies(of: request.identities)
+    var foreign: (reference: String, details: ImageDetails)?
+    for reference in pinned.isEmpty ? named + copies : pinned + copies + named {
+      guard let details = try await image(reference) else { continue }
+      // Unlike the node's own build, a copy of an earlier build does not stand in for the pinned one.
+      if !pinned.isEmpty, named.contains(reference), await isCopy(details.id) { continue }
+      // Prefer the name while it refers to the pinned build, so that `docker ps` shows it.
+      let hasName = !pinned.isEmpty && details.tags.contains(ImageName(request.name).canonical)
+      let found = (reference: hasName ? request.name : reference, details: details)
+      if details.isRunnable { return found }
+      foreign = foreign ?? found
+    }
+    return foreign
   }
 
   /// The idle timeout of a pull. There is no total limit, because the engine discards a partial pull when its
@@ -88,10 +93,10 @@ extension DockerEngine {
       let answer = try await client.follow(request) { line in
         // The status was sent before the pull began, so a failure arrives as a line of the body.
         if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).failure {
-          throw Self.refusal(image, error, login)
+          throw Self.refusal(image, status: 500, error, login)
         }
       }
-      guard answer.isSuccess else { throw Self.refusal(image, answer.reason, login) }
+      guard answer.isSuccess else { throw Self.refusal(image, status: answer.status, answer.reason, login) }
     }
     hasNewImages.withLock { $0 = true }
     if let pulled = try await self.image(image) {
@@ -101,21 +106,22 @@ extension DockerEngine {
       "pulled an image", metadata: ["image": "\(image)", "after": "\(ContinuousClock.now - started)"])
   }
 
-  /// The digest that the image's registry has under its tag now.
-  package func registryDigest(of image: String, login: RegistryLogin?, within limit: Duration) async throws
-    -> String
+  /// The digest that the image's registry has under its tag now, and the image's platforms. Docker names none for a
+  /// single manifest in the OCI format.
+  package func registryEntry(of image: String, login: RegistryLogin?, within limit: Duration) async throws
+    -> (digest: String, platforms: [String])
   {
-    // Without an answer, a deploy would keep the earlier build of the tag.
-    let pauses = pullPauses.map { _ in Duration.milliseconds(1_250) }
-    return try await withDeadline(limit, what: "ask the registry for \(image)") { [self] in
-      try await retrying(after: pauses, while: { $0.isRegistryBusy }) {
-        try await self.askRegistry(for: image, login: login, within: limit)
-      }
+    let answer = try await withDeadline(limit, what: "ask the registry for \(image)") { [self] in
+      try await askRegistry(for: image, login: login, within: limit)
     }
+    let platforms = answer.platforms?.compactMap {
+      HostPlatforms.name(system: $0.os, architecture: $0.architecture)
+    }
+    return (answer.descriptor.digest, platforms ?? [])
   }
 
   private func askRegistry(for image: String, login: RegistryLogin?, within limit: Duration) async throws
-    -> String
+    -> DistributionAnswer
   {
     try await authenticated(for: image, login: login) { header in
       var request = EngineRequest(
@@ -124,37 +130,37 @@ extension DockerEngine {
       ).timeout(limit + .seconds(1))
       request.headers = header
       let answer = try await client.send(request)
-      guard answer.isSuccess else { throw Self.refusal(image, answer.reason, login) }
-      return try answer.decode(DistributionAnswer.self).descriptor.digest
+      guard answer.isSuccess else { throw Self.refusal(image, status: answer.status, answer.reason, login) }
+      return try answer.decode(DistributionAnswer.self)
     }
   }
 
-  /// Tries the stack's login first. If the registry refuses it, as it does an expired token, tries the node's own.
+  /// Tries the stack's login, the node's own, and none: a registry refuses an expired token even for a public image.
+  ///
+  /// - Throws: the failure of the first attempt.
   private func authenticated<Value>(
     for image: String, login: RegistryLogin?,
     _ attempt: ([(name: String, value: String)]) async throws -> Value
   ) async throws -> Value {
-    let own = credentials.header(forImage: image).map { [(name: "X-Registry-Auth", value: $0)] } ?? []
-    guard let header = login.flatMap(RegistryCredentials.header) else { return try await attempt(own) }
-    do {
-      return try await attempt([(name: "X-Registry-Auth", value: header)])
-    } catch DockerError.imageNotFound where !own.isEmpty {
-      return try await attempt(own)
+    let logins = [login.flatMap(RegistryCredentials.header), credentials.header(forImage: image)]
+    var first: DockerError?
+    for case let header? in logins {
+      do {
+        return try await attempt([(name: "X-Registry-Auth", value: header)])
+      } catch let error as DockerError {
+        first = first ?? error
+      }
     }
+    do { return try await attempt([]) } catch let error as DockerError { throw first ?? error }
   }
 
-  private static func refusal(_ image: String, _ reason: String, _ login: RegistryLogin?) -> DockerError {
+  /// Classifies by the engine's status alone. The wording differs between registries, image stores and versions.
+  package static func refusal(_ image: String, status: Int, _ reason: String, _ login: RegistryLogin?)
+    -> DockerError
+  {
     // The text comes from the registry, which may echo the password.
     let reason = login.map { $0.secret.isEmpty ? reason : reason.replacing($0.secret, with: "***") } ?? reason
-    let lowered = reason.lowercased()
-    if lowered.contains("no space left on device") {
-      return .noSpace(what: "pull the image \(image)", reason: reason)
-    }
-    let isMissing = [
-      "not found", "manifest unknown", "no such image", "access denied", "does not exist", "denied:",
-      "unauthorized", "no basic auth",
-    ].contains { lowered.contains($0) }
-    return isMissing
+    return [400, 401, 403, 404].contains(status)
       ? .imageNotFound(image: image, reason: reason) : .pullFailed(image: image, reason: reason)
   }
 
@@ -167,7 +173,12 @@ extension DockerEngine {
 
 private struct DistributionAnswer: Decodable {
   struct Descriptor: Decodable { let digest: String }
+  struct Platform: Decodable { let os, architecture: String? }
   let descriptor: Descriptor
+  let platforms: [Platform]?
 
-  enum CodingKeys: String, CodingKey { case descriptor = "Descriptor" }
+  enum CodingKeys: String, CodingKey {
+    case descriptor = "Descriptor"
+    case platforms = "Platforms"
+  }
 }

@@ -21,7 +21,10 @@ extension DockerEngine {
     defer { isRetaining.store(false, ordering: .releasing) }
     hasNewImages.withLock { $0 = false }
     let (images, requests) = (try await allImages(), Set(requests))
-    let retained = images.filter { image in requests.contains { image.serves($0, on: node) } }
+    let entries = await ledger.entries
+    let retained = images.filter { image in
+      requests.contains { image.serves($0, on: node, entries[image.id]) }
+    }
     let holders = try await containers(matching: [Labels.holds]).filter { $0.state == "created" }
     var failure: (any Error)?
     for image in retained {
@@ -45,15 +48,15 @@ extension DockerEngine {
     if let failure { throw failure }
   }
 
-  private func tag(_ image: ImageDetails, as name: String) async throws {
+  func tag(_ image: ImageDetails, as name: String) async throws {
     let request = EngineRequest(
       .post, "/images/\(percentEncoded(image.id))/tag",
-      query: ["repo": ImageDetails.retentionRepository, "tag": ImageName(name).tag ?? ""],
+      query: ["repo": ImageName(name).repository, "tag": ImageName(name).tag ?? ""],
       what: "tag the image \(image.shortID)")
     try await client.send(request).accept(404)
   }
 
-  private func hold(_ image: ImageDetails) async throws {
+  func hold(_ image: ImageDetails) async throws {
     let request = try EngineRequest(
       .post, "/containers/create", query: ["name": "tercet-retained-\(image.shortID)"],
       what: "make a container that holds the image \(image.shortID)"

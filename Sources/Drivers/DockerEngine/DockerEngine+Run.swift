@@ -7,7 +7,7 @@ extension DockerEngine {
   /// Disconnecting too early would leave a volume half filled.
   static let launchLimit = Duration.seconds(300)
 
-  /// Creates and starts a task's container with its image, networks and volumes, reusing any that exist. A
+  /// Creates and starts a task's container with its networks and volumes, reusing any that exist. It pulls no image. A
   /// container of the task that has exited is left alone, because a task runs only once.
   ///
   /// - Parameter checkVolumes: throws if the container must not mount its volumes. Docker would create a missing one.
@@ -19,6 +19,10 @@ extension DockerEngine {
     do {
       try await runThroughRestart(launch, checkVolumes)
       return .done
+    } catch DockerError.imageMissing {
+      guard let message = launch.imageFailure else { return .lacksImage }
+      await archiveFailure(of: launch, message)
+      return .failed(message)
     } catch {
       let message = FailureText(Redaction(launch.template.environment).apply(to: "\(error)"))
       if !(error is CancellationError) { await archiveFailure(of: launch, message) }
@@ -27,7 +31,7 @@ extension DockerEngine {
   }
 
   /// Retries while the engine is down. An engine that is being upgraded returns soon, and that should not
-  /// fail a launch, which may have spent minutes pulling.
+  /// fail a launch.
   private func runThroughRestart(_ launch: TaskLaunch, _ checkVolumes: @Sendable () async throws -> Void)
     async throws
   {
@@ -61,7 +65,10 @@ extension DockerEngine {
     // The watch reports such a task as ended.
     guard await archive?.hasStarted(launch.task.id) != true else { return }
     var launch = launch
-    launch.template.image = try await ensureImage(launch.imageRequest)
+    guard let image = try await heldImage(launch.imageRequest) else {
+      throw DockerError.imageMissing(image: launch.template.imageKey)
+    }
+    launch.template.image = image.reference
     try await checkVolumes()
     try await keepingNetworks(of: launch.task.service.stack) { [launch] in
       for network in launch.networks { try await ensureNetwork(network, launch) }

@@ -24,6 +24,8 @@ public final class DockerEngine: Sendable {
   let oneOffSessions = Mutex<Set<TaskID>>([])
   /// An image has arrived since `retainImages` last began.
   let hasNewImages = Mutex(false)
+  /// Nil until the daemon has connected it.
+  let imageCopier = Mutex<ImageCopier?>(nil)
   /// A call of `retainImages` is running.
   let isRetaining = Atomic(false)
   /// The path of the Swarm API's socket, once this process serves it.
@@ -39,7 +41,7 @@ public final class DockerEngine: Sendable {
   ///   - imagesFile: where the images that this driver fetches are listed, so that they can be pruned after a restart.
   ///   - tasks: where ended tasks and single starts are recorded, and a lasting secret of the node that
   ///     encrypts them; nil records none.
-  ///   - retriesPulls: whether a pull waits up to 15 s for a registry that fails.
+  ///   - retriesPulls: whether `ensureImage` waits up to 15 s for a registry that fails.
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
     credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,

@@ -13,8 +13,10 @@ public enum DockerError: QuotingError, Hashable {
   case unsupportedVersion(String)
   case imageNotFound(image: String, reason: String)
   case pullFailed(image: String, reason: String)
-  /// The build that a service was deployed with is in no registry, and not on this node.
-  case pinnedImageMissing(image: String, id: String)
+  /// The image is not on this node, and was not pulled.
+  case imageMissing(image: String)
+  case foreignPlatform(image: String, platform: String, host: String)
+  case copyDiffers(image: String)
   case replacedImageDeleted(image: String)
   case invalidArchive(reason: String)
   case portInUse(what: String, reason: String)
@@ -45,9 +47,13 @@ public enum DockerError: QuotingError, Hashable {
     case .imageNotFound(let image, let reason):
       "there is no image \(image) (\(quoting: reason)): check its name and tag, and whether this node may pull it"
     case .pullFailed(let image, let reason):
-      "cannot pull the image \(image) (\(quoting: reason)): check that this node reaches the registry"
-    case .pinnedImageMissing(let image, let id):
-      "this node lacks the build \(id) of the image \(image): run `tercet image push \(image)` and deploy again"
+      "cannot pull the image \(image) (\(quoting: reason)): check the login, this node's disk, and that it reaches the registry"
+    case .imageMissing(let image):
+      "this node lacks the image \(image): see `tercet status`"
+    case .foreignPlatform(let image, let platform, let host):
+      "the image \(image) is for \(platform), which this node cannot run: build it with `--platform \(host)`"
+    case .copyDiffers(let image):
+      "the copy of the image \(image) differs from its original"
     case .replacedImageDeleted(let image):
       "this Docker's containerd image store would delete the present \(image), which a rollback may need; "
         + "use a new tag, or upgrade to Docker 28.1"
@@ -82,43 +88,26 @@ public enum DockerError: QuotingError, Hashable {
     }
   }
 
-  /// Whether a pull may succeed when it is repeated.
-  var isTransient: Bool {
-    guard case .pullFailed(_, let reason) = self else { return false }
-    let lowered = reason.lowercased()
-    // A failed look-up quotes the error of its socket, such as "connection refused".
-    let isLookup = lowered.contains("lookup ")
-    let signs =
-      isLookup
-      ? ["timeout", "server misbehaving", "temporary failure"]
-      : [
-        "timeout", "deadline exceeded", "connection refused", "connection reset", "no route to host", " eof",
-      ]
-    return isRegistryBusy || signs.contains { lowered.contains($0) }
-  }
-
-  /// Whether the registry answered with a server error or a rate limit.
-  var isRegistryBusy: Bool {
-    guard case .pullFailed(_, let reason) = self else { return false }
-    let lowered = reason.lowercased()
-    return [
-      "http status: 5", "status 5", "status code 5", "internal server error", "bad gateway", "unavailable",
-      "gateway time", "too many requests", "toomanyrequests",
-    ].contains { lowered.contains($0) }
+  /// Whether the image itself is the cause, so that repeating the request is useless.
+  package var isAboutImage: Bool {
+    switch self {
+    case .imageNotFound, .foreignPlatform, .refused(_, 400, _): true
+    default: false
+    }
   }
 
   /// Whether another node may succeed with the same task.
   package var isFaultOfNode: Bool {
     switch self {
     case .noSpace, .startNotRecorded: return true
-    case .pullFailed(_, let reason), .refused(_, _, let reason):
+    case .refused(_, _, let reason):
       let lowered = reason.lowercased()
       // The runtime also says so when a task mounts something into its own read-only file system.
       let isReadOnly = lowered.contains("read-only file system") && !lowered.contains("oci runtime")
       let signs = [
         "input/output error", "disk quota exceeded", "too many open files", "cannot allocate memory",
       ]
-      return isTransient || isReadOnly || signs.contains { lowered.contains($0) }
+      return isReadOnly || signs.contains { lowered.contains($0) }
     default: return false
     }
   }

@@ -17,12 +17,16 @@ package struct ImageDetails: Decodable, Sendable {
   package let fingerprint: String?
   /// The digests of the uncompressed layers; empty in the engine's list.
   let layers: [String]
+  /// Such as `linux/amd64`. Nil in the engine's list.
+  package let platform: String?
 
   private enum CodingKeys: String, CodingKey {
     case id = "Id"
     case tags = "RepoTags"
     case digests = "RepoDigests"
     case bytes = "Size"
+    case system = "Os"
+    case architecture = "Architecture"
   }
 
   package init(from decoder: any Decoder) throws {
@@ -49,6 +53,16 @@ package struct ImageDetails: Decodable, Sendable {
     bytes = try container.decodeIfPresent(Int64.self, forKey: .bytes) ?? 0
     let content = try ImageFingerprint(from: decoder)
     (fingerprint, layers) = (content.value, content.layers)
+    platform = HostPlatforms.name(
+      system: try container.decodeIfPresent(String.self, forKey: .system),
+      architecture: try container.decodeIfPresent(String.self, forKey: .architecture))
+  }
+
+  var isRunnable: Bool { platform.map(HostPlatforms.runs) ?? true }
+
+  func requireRunnable(as name: String) throws {
+    guard !isRunnable, let platform, let host = HostPlatforms.all?.first else { return }
+    throw DockerError.foreignPlatform(image: name, platform: platform, host: host)
   }
 
   /// `docker image prune --all` removes all names but the last in sort order, even of an image that is in use.
@@ -62,12 +76,11 @@ package struct ImageDetails: Decodable, Sendable {
   /// Whether the ID is the digest of a manifest, as in the containerd store.
   package var hasManifestID: Bool { digests.contains { $0.hasSuffix("@\(id)") } }
 
-  /// Whether `DockerEngine.ensureImage` may choose this image for the request.
-  func serves(_ request: ImageRequest, on node: String) -> Bool {
-    if let pin = request.pin, pin.digest == nil {
-      if pin.distinctIDs.contains(id) { return true }
-      if pin.isPushed || pin.ids[node] != nil { return false }
-    }
+  /// Whether `DockerEngine.heldImage` may choose this image for the request.
+  func serves(_ request: ImageRequest, on node: String, _ entry: ImageLedger.Entry?) -> Bool {
+    if request.pin?.distinctIDs.contains(id) == true { return true }
+    if entry?.copyOf?.contains(where: request.identities.contains) == true { return true }
+    guard request.goesByName(on: node) else { return false }
     let name = ImageName(request.reference)
     return id == request.name || id == name.digest || (tags + digests).contains(name.canonical)
   }

@@ -4,7 +4,8 @@ internal import Logging
 internal import Support
 
 /// The images that Tercet brought to this node. Docker cannot label an existing image, so they are listed in a file.
-/// Losing the file is safe: the images are then never pruned. The actor guards the entries and the file.
+/// Losing the file is safe: the images are then never pruned, and copies are made again.
+/// The actor guards the entries and the file.
 actor ImageLedger {
   struct Entry: Codable, Equatable {
     /// The references that Tercet gave the image, as `ImageName.canonical`.
@@ -14,6 +15,10 @@ actor ImageLedger {
     var isPushed: Bool
     /// When it arrived or was last seen in use, in seconds since 1970.
     var lastUsed: Double
+    /// The `ImageRequest.identities` for which it was copied from another node.
+    var copyOf: [String]?
+
+    var isCopy: Bool { isFetched && copyOf != nil }
   }
 
   private let file: String?
@@ -34,11 +39,17 @@ actor ImageLedger {
     }
   }
 
-  func record(_ id: String, name: String, isNew: Bool, isPushed: Bool) {
-    guard isNew || isPushed || entries[id] != nil else { return }
+  /// The IDs of the copies.
+  func copies(of identities: [String]) -> [String] {
+    entries.filter { $0.value.copyOf?.contains(where: identities.contains) == true }.keys.sorted()
+  }
+
+  func record(_ id: String, name: String, isNew: Bool, isPushed: Bool, copyOf original: String? = nil) {
+    guard isNew || isPushed || original != nil || entries[id] != nil else { return }
     var entry = entries[id] ?? Entry(names: [], isFetched: isNew, isPushed: false, lastUsed: 0)
     entry.names = Set(entry.names + [ImageName(name).canonical]).sorted()
     entry.isPushed = entry.isPushed || isPushed
+    if let original { entry.copyOf = Set((entry.copyOf ?? []) + [original]).sorted() }
     entry.lastUsed = Date().timeIntervalSince1970
     entries[id] = entry
     save()

@@ -26,6 +26,7 @@ struct VolumeReceiver: Sendable {
       workspace.progress("getting the image \(image.name)")
       switch await workspace.host.fetch(image) {
       case .failed(let reason), .refused(let reason): throw VolumeError(reason)
+      case .lacksImage: throw VolumeError("this node lacks the image \(image.name)")
       case .done, .partial, .replaced: break
       }
     }

@@ -152,7 +152,14 @@ extension OperatorClient {
     _ order: ExecRequest, isOneOff: Bool = false, at manager: Manager, take: (ExecFrame) async throws -> Void
   ) async throws {
     let path = isOneOff ? "/v1/run/start" : "/v1/exec"
-    let body = try await send(path, Self.json(order), at: manager, within: .seconds(10))
+    try await readFrames(path, Self.json(order), at: manager, take: take)
+  }
+
+  func readFrames(
+    _ path: String, _ request: HTTPClientRequest.Body?, at manager: Manager,
+    take: (ExecFrame) async throws -> Void
+  ) async throws {
+    let body = try await send(path, request, at: manager, within: .seconds(10))
     var buffer = ByteBuffer()
     var silentBeats = 0
     for try await part in body.withBeats(every: .nanoseconds(silence.nanoseconds / 10)) {

@@ -6,8 +6,11 @@ public import Cluster
 public struct ImageQuery: Hashable, Codable, Sendable {
   public var images: [String]
   public var stack: String?
+  /// By service; see `NodeImages.fittingServices`.
+  public var constraints: [String: [Constraint]]?
 
-  public init(images: [String], stack: String? = nil) {
+  public init(images: [String], stack: String? = nil, constraints: [String: [Constraint]]? = nil) {
+    self.constraints = constraints
     self.images = images
     self.stack = stack
   }
@@ -20,6 +23,10 @@ public struct NodeImages: Hashable, Codable, Sendable {
   public var named: [String: NodeImage]
   /// By service, without the stack: the images of the containers of its current revision.
   public var running: [String: [NodeImage]]
+  /// The platforms whose images the node can run, its own first, such as `linux/amd64`.
+  public var platforms: [String]?
+  /// The services of the query whose constraints the node fits. Missing if it takes no tasks.
+  public var fittingServices: [String]?
 
   public init(node: String, named: [String: NodeImage] = [:], running: [String: [NodeImage]] = [:]) {
     self.node = node
@@ -38,6 +45,10 @@ public struct NodeImage: Hashable, Codable, Sendable {
   public var unverifiedDigest: String?
   /// Equal for one build in any image store, unlike the ID.
   public var fingerprint: String?
+  /// Such as `linux/amd64`.
+  public var platform: String?
+  /// True if the node has copied it from another node.
+  public var isCopy: Bool?
 
   public init(
     id: String, digests: [String] = [], isPushed: Bool = false, unverifiedDigest: String? = nil,
@@ -48,6 +59,10 @@ public struct NodeImage: Hashable, Codable, Sendable {
     self.isPushed = isPushed
     self.unverifiedDigest = unverifiedDigest
     self.fingerprint = fingerprint
+  }
+
+  public func hasDigest(_ digest: String) -> Bool {
+    id == digest || digests.contains { $0.hasSuffix("@\(digest)") }
   }
 
   public func isSameBuild(as other: NodeImage) -> Bool {
@@ -91,8 +106,13 @@ public struct DigestReply: Hashable, Codable, Sendable {
   public var failure: String?
   /// True if the failure is the registry's answer that it has no such image.
   public var isMissing: Bool?
+  /// Such as `linux/amd64`; missing or empty if unknown.
+  public var platforms: [String]?
 
-  public init(digest: String? = nil, failure: String? = nil, isMissing: Bool? = nil) {
+  public init(
+    digest: String? = nil, failure: String? = nil, isMissing: Bool? = nil, platforms: [String]? = nil
+  ) {
+    self.platforms = platforms
     self.digest = digest
     self.failure = failure
     self.isMissing = isMissing
@@ -134,5 +154,42 @@ public struct ImageList: Hashable, Codable, Sendable {
       self.source = source
       self.services = services
     }
+  }
+}
+
+/// `GET /v1/images/offer?key=KEY`, between nodes: the image that `GET /v1/images/export` sends.
+public struct ImageOffer: Hashable, Codable, Sendable {
+  /// The digest or ID in the service's pin that the image stands for; without a pin, its name.
+  public var identity: String
+  /// As in `NodeImage`.
+  public var fingerprint: String?
+  /// The service's tag refers to it on the sender.
+  public var isTagged: Bool
+
+  public init(identity: String, fingerprint: String?, isTagged: Bool) {
+    (self.identity, self.fingerprint, self.isTagged) = (identity, fingerprint, isTagged)
+  }
+}
+
+/// An image that a node should hold for a service, and does not.
+public struct MissingImage: Hashable, Codable, Sendable {
+  public var node: String
+  /// Its name and build.
+  public var image: String
+  /// Only a rollback needs it.
+  public var isFormer: Bool
+  /// Missing while the node is still getting it.
+  public var failure: String?
+
+  public init(node: String, image: String, isFormer: Bool, failure: String?) {
+    (self.node, self.image, self.isFormer, self.failure) = (node, image, isFormer, failure)
+  }
+
+  public func message(for service: String) -> String {
+    let purpose = isFormer ? "roll \(service) back" : "run \(service)"
+    guard let failure else {
+      return "node \(node) is getting the image \(image), which it needs to \(purpose)"
+    }
+    return "node \(node) lacks the image \(image), so it cannot \(purpose): \(failure)"
   }
 }

@@ -56,6 +56,7 @@ extension ProblemCode {
     case .servicePinned, .taskRestartLimit: (.warning, 60)
     case .portClosed, .taskUnplaceable, .containerFailed, .imagePullFailed: (.warning, 300)
     case .serviceDegraded: (.warning, 600)
+    case .imageMissing: (.advice, 3_600)
     case .crashLoop, .outOfMemory, .siteCertificateExpiring: (.advice, 0)
     case .siteDown: (.advice, 1)
 

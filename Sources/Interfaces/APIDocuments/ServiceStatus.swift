@@ -49,11 +49,13 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   /// Missing when the service may run on any node.
   public var pin: PinStatus?
   public var volumeObstacle: VolumeObstacle?
+  /// Missing when every node that may run the service holds its images.
+  public var missingImages: [MissingImage]?
   /// Missing unless the service is a job; `desired` and `serving` are 0 then.
   public var job: JobStatus?
 
   private enum CodingKeys: String, CodingKey {
-    case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle
+    case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle, missingImages
     case desired = "wanted"
   }
 

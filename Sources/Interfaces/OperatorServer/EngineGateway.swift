@@ -17,6 +17,9 @@ public protocol EngineGateway: Sendable {
   func assemble<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
     -> NodeImage
   where Archive.Element == ByteBuffer
+  func offer(of image: ImageRequest) async throws -> ImageOffer
+  /// Passes on the output of `docker save`. The next chunk is read when `write` has returned.
+  func save(_ image: ImageRequest, write: (ByteBuffer) async -> Void) async throws
   func storedImages(in state: State) async throws -> ImageList
   /// Removes the unused images that Tercet fetched, however recently.
   func pruneImages(in state: State) async throws -> ImageList

@@ -20,6 +20,7 @@ extension OperatorRoutes {
     route(router, .post, "/v1/images/resolve", for: .deployer, resolveImage)
     route(router, .post, "/v1/images/load", for: .deployer, loadImage)
     route(router, .post, "/v1/images/prune", for: .admin, pruneImages)
+    addImageCopyRoutes(to: router)
     route(router, .get, "/v1/ended-tasks", for: .observer, getEndedTasks)
     route(router, .post, "/v1/run/start", for: .admin, needsQuorum: true, startOneOff)
     route(router, .post, "/v1/exec", for: .admin, exec)

@@ -131,7 +131,7 @@ extension Trace.Kind {
     case .said: "said"
     case .asked: "asked"
     case .acts: "acts"
-    case .acted(_, .done), .acted(_, .replaced): "acted"
+    case .acted(_, .done), .acted(_, .replaced), .acted(_, .lacksImage): "acted"
     case .acted(_, .partial), .acted(_, .failed), .acted(_, .refused): "failed"
     case .befell(let incident): incident.isFault ? "befell" : "step"
     case .violation: "violation"

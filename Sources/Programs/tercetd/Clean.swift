@@ -37,7 +37,7 @@ struct Clean: AsyncParsableCommand {
   /// A reboot removes these parts too, so their failure does not keep the keys from being deleted.
   private func warn(_ result: ActionResult) {
     switch result {
-    case .done, .replaced: break
+    case .done, .replaced, .lacksImage: break
     case .partial(let reason), .refused(let reason), .failed(let reason):
       Daemon.output.diagnostic(
         "tercetd: warning: \(disclosed(reason)); a reboot removes the rest of the network setup")

@@ -147,7 +147,9 @@ struct Daemon: AsyncParsableCommand {
       await drivers.close()
       throw error
     }
-    await drivers.connectVolumes(by: configuration.nodeConnections(runtime: runtime, store: store))
+    let connections = configuration.nodeConnections(runtime: runtime, store: store)
+    await drivers.connectVolumes(by: connections)
+    drivers.connectImages(by: connections)
     let monitor = Monitor(
       telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger,
       reportReceivers: { runtime.report(receiverProblems: $0) })

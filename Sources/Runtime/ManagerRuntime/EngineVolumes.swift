@@ -20,7 +20,10 @@ public struct EngineVolumes: VolumeHost {
     try await engine.containers(using: storage, at: directory, writing: writing)
   }
 
-  public func fetch(_ image: ImageRequest) async -> ActionResult { await engine.perform(fetchImage: image) }
+  public func fetch(_ image: ImageRequest) async -> ActionResult {
+    do { _ = try await engine.ensureImage(image) } catch { return .failed("\(error)") }
+    return await engine.perform(fetchImage: image.from(.local))
+  }
 
   public func exec(_ command: [String], in service: ServiceName) async throws -> (
     code: Int, lastOutput: String

@@ -196,6 +196,7 @@ final class ManagerLoop<Core: NodeCore> {
       case .failed(let reason), .refused(let reason): debug("action failed", reason)
       case .partial(let reason): debug("action done in part", reason)
       case .replaced(let reason): debug("action done in another way", reason)
+      case .lacksImage: debug("action not done", "the node lacks the image")
       case .done:
         if !action.isFrequent {
           handlers.logger.info("action done", metadata: ["action": "\(action.summary)"])

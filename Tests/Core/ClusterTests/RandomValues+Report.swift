@@ -13,6 +13,7 @@ extension RandomValues {
     report.caches = list { $0.cacheReport() }
     report.problems = list { $0.problem() }
     report.images = list { $0.imageReport() }
+    report.pullingImages = optional { $0.texts() }
     (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
     report.ingresses = list { $0.ingressReport() }
     report.guardKey = octets()

@@ -222,7 +222,7 @@ struct ReconcilerTests {
     see([])
     subject.finish(subject.takeActions()[0].id, .done)
     see([container(of: old)])
-    // Four tasks with another image, whose launches take long.
+    // Four tasks with another image, whose pull takes long.
     let other = Service(name: "other", template: TaskTemplate(image: "big:1"), mode: .replicated(4))
     subject.commit(.deploy(Stack(name: "other", services: [other])))
     let name = ServiceName(stack: "other", service: "other")
@@ -231,7 +231,10 @@ struct ReconcilerTests {
       .assign(
         remove: [],
         add: (1...4).map { Assignment(service: name, slot: $0, node: "a", revision: revision) }))
-    #expect(launched().count == 4)
+    let launches = subject.takeActions()
+    #expect(launches.count == 4)
+    for launch in launches { subject.finish(launch.id, .lacksImage) }
+    #expect(subject.takeActions().map(\.action) == [.fetchImage(ImageRequest("big:1"))])
     // One more of the known image, and one to remove.
     subject.commit(
       .assign(
@@ -391,13 +394,16 @@ struct ReconcilerTests {
     see([container(of: task)])
     let service = Service(name: "web", template: TaskTemplate(image: "shop:2"), mode: .replicated(1))
     subject.commit(.deploy(Stack(name: "shop", services: [service])))
+    let check = try #require(subject.takeActions().last)
+    #expect(check.action == .fetchImage(ImageRequest("shop:2").from(.local)))
+    subject.finish(check.id, .lacksImage)
     for (result, failure) in [
       (ActionResult.failed("no such image"), FailureText("no such image")), (.done, nil),
     ] {
       let fetch = try #require(subject.takeActions().last)
       #expect(fetch.action == .fetchImage(ImageRequest("shop:2")))
       subject.finish(fetch.id, result)
-      #expect(subject.report?.images == [ImageReport(image: "shop:2", failure: failure)])
+      #expect(subject.report?.images.last == ImageReport(image: "shop:2", failure: failure))
       subject.pass(.seconds(2))
     }
     #expect(subject.takeActions().isEmpty)
@@ -418,22 +424,11 @@ struct ReconcilerTests {
     }
   }
 
-  @Test("images of containers that are there already count as pulled after a restart")
+  @Test("images of containers that are there already count as held after a restart")
   mutating func imagesThere() {
-    let web = place(5)
-    let other = Service(name: "other", template: TaskTemplate(image: "big:1"), mode: .replicated(4))
-    subject.commit(.deploy(Stack(name: "other", services: [other])))
-    let name = ServiceName(stack: "other", service: "other")
-    let revision = subject.manager.state.services[name]!.revision
-    subject.commit(
-      .assign(
-        remove: [],
-        add: (1...4).map { Assignment(service: name, slot: $0, node: "a", revision: revision) }))
-    let big = subject.manager.state.tasks(on: "a").filter { $0.service == name }
-    see([container(of: web[0])])
-    let begun = launched()
-    #expect(begun.filter { id in big.contains { $0.id == id } }.count == 4)
-    #expect(begun.filter { id in web.contains { $0.id == id } }.count == 4)
+    see([container(of: place(1)[0])])
+    #expect(subject.takeActions().isEmpty)
+    #expect(subject.report?.images == [ImageReport(image: "shop:1", failure: nil)])
   }
 
   @Test("what has done its work is not done again when its container is removed")

@@ -195,7 +195,8 @@ extension RealContainers {
     func missingImage() async throws {
       try await Lab.with { lab in
         let launch = lab.launch(1, "") { $0.image = "127.0.0.1:1/none/such:3" }
-        let failure = await lab.engine.perform(runTask: launch).failure
+        #expect(await lab.engine.perform(runTask: launch) == .lacksImage)
+        let failure = await lab.engine.perform(fetchImage: launch.imageRequest).failure
         #expect(
           failure?.hasPrefix("cannot pull the image 127.0.0.1:1/none/such:3 (") == true, "\(failure ?? "")")
         let left = try await lab.engine.containers()

@@ -199,20 +199,11 @@ struct PartsTests {
   }
 
   @Test(
-    "a pull's failure is the node's only if another node or a later attempt may succeed",
-    arguments: [
-      ("received unexpected HTTP status: 503 Service Unavailable", true),
-      ("unexpected status from HEAD request to http://r/v2/web/manifests/1: 502 Bad Gateway", true),
-      ("toomanyrequests: You have reached your pull rate limit", true),
-      ("dial tcp 10.0.0.1:5000: connect: connection refused", true), ("unexpected EOF", true),
-      ("mkdir /var/lib/docker/tmp/x: read-only file system", true),
-      ("dial tcp: lookup registry.example on [::1]:53: read: connection refused", false),
-      ("dial tcp: lookup registry.example: no such host", false),
-      ("no matching manifest for linux/amd64 in the manifest list entries", false),
-      ("x509: certificate signed by unknown authority", false),
-    ])
-  func pullFaults(reason: String, isFault: Bool) {
-    #expect(DockerError.pullFailed(image: "web", reason: reason).isFaultOfNode == isFault)
+    "the status of a failed pull tells whether to repeat it, whatever its words",
+    arguments: [(401, true), (403, true), (404, true), (429, false), (500, false), (503, false)],
+    ["manifest unknown", "unauthorized", "connection refused", "too many requests", ""])
+  func pullFaults(answer: (status: Int, isFinal: Bool), reason: String) {
+    #expect(DockerEngine.refusal("web", status: answer.status, reason, nil).isAboutImage == answer.isFinal)
   }
 
   @Test("lines are found however the stream is cut")

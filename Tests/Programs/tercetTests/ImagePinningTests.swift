@@ -46,7 +46,26 @@ struct ImagePinningTests {
     var warning: String?
   }
 
+  private static func copy(_ image: NodeImage) -> NodeImage {
+    var image = image
+    image.isCopy = true
+    return image
+  }
+
   static let cases = [
+    Case(
+      testDescription: "a rebuild on one node replaces the other nodes' copies", deployed: ids(a: "1"),
+      nodes: [node("a", has: two, runs: one), node("b", has: copy(one), runs: one)], pin: ids(a: "2"),
+      rollsOut: true, warning: "b lacks"),
+    Case(
+      testDescription: "a copy outlives its original's node", deployed: ids(a: "1"),
+      nodes: [node("b", has: copy(two), runs: two)], pin: ids(a: "1", b: "2")),
+    Case(
+      testDescription: "a rebuild rolls out although only a copy of the former build runs",
+      deployed: ids(a: "1"),
+      nodes: [node("a", has: two), node("b", has: copy(one), runs: copy(one))], pin: ids(a: "2"),
+      rollsOut: true,
+      warning: "b lacks"),
     Case(
       testDescription: "imports from before pinning are adopted",
       nodes: [node("a", has: one, runs: one), node("b", has: two, runs: two)], pin: ids(a: "1", b: "2"),

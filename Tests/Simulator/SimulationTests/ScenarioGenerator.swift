@@ -142,7 +142,7 @@ struct ScenarioGenerator {
   private mutating func engineFault() -> EngineFault {
     pick([
       .down, .up, .slow(duration()), .slowStart(duration()), .failing, .halfDone, .answersTwice, .full,
-      .prune, .healthy,
+      .prune, .healthy, .noLogin, .stalledPulls,
     ])
   }
 

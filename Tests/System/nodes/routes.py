@@ -53,6 +53,8 @@ ROUTES = {
     "POST /v1/authority/renew": "admin",
     "GET /v1/membership": "manager worker",
     "POST /v1/volumes/receive": "manager worker",
+    "GET /v1/images/offer": "manager worker",
+    "GET /v1/images/export": "manager worker",
     "POST /v1/certificate": "worker",
     "GET /v1/authority": f"{READERS} manager worker nobody",
     "POST /v1/join": f"{READERS} manager worker nobody",

@@ -63,6 +63,7 @@ public enum ProblemCode: OpenEnum {
   case taskRestartLimit
   case containerFailed
   case imagePullFailed
+  case imageMissing
   case rolloutPaused
   case rolloutRolledBack
   case jobFailed
@@ -206,6 +207,7 @@ public enum ProblemCode: OpenEnum {
     .taskRestartLimit: "task_restart_limit",
     .containerFailed: "container_failed",
     .imagePullFailed: "image_pull_failed",
+    .imageMissing: "image_missing",
     .rolloutPaused: "rollout_paused",
     .rolloutRolledBack: "rollout_rolled_back",
     .jobFailed: "job_failed",

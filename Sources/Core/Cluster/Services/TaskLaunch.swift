@@ -5,6 +5,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var template: TaskTemplate
   /// For the image's registry.
   public var login: RegistryLogin?
+  /// Why the node could not get the image. If it is still missing, the launch fails with this, and is recorded so.
+  public var imageFailure: FailureText?
   /// The node's networks the container joins, by full name; each is made when missing. The service's name and
   /// the task's hostname resolve on them.
   public var networks: [String]

@@ -41,8 +41,11 @@ public struct WorkerProjection: Sendable {
   }
 
   /// Without purges and without the applied index, which `StateDelta` adds.
-  public func state(for node: String) -> State {
+  ///
+  /// - Parameter copiesImages: see `Report.copiesImages`. Other workers would try to pull private images without a login.
+  public func state(for node: String, copiesImages: Bool = false) -> State {
     var result = shared
+    if copiesImages { addPrivateImages(for: node, to: &result) }
     // A worker without a key has no use for the others', and may be too old to read them.
     if full.nodes[node]?.description.guardKey.isEmpty != false {
       for (name, other) in shared.nodes where !other.description.guardKey.isEmpty {
@@ -64,14 +67,15 @@ public struct WorkerProjection: Sendable {
       servesSwarmAPI = servesSwarmAPI || template.mounts.contains(where: \.isEngineSocket)
     }
     for name in awaitingImages {
-      guard let service = full.services[name]?.specification,
-        full.nodes[node]?.satisfies(service.placement.constraints) == true
+      guard let service = full.services[name],
+        full.nodes[node]?.satisfies(service.specification.placement.constraints) == true
       else { continue }
       result.services.update(name) {
-        $0.specification.template.image = service.template.image
-        $0.specification.template.imagePin = service.template.imagePin
+        $0.revealImages(of: service)
+        $0.specification.template.image = service.specification.template.image
+        $0.specification.template.imagePin = service.specification.template.imagePin
       }
-      addLogin(for: service.template.image, of: name.stack, to: &result)
+      addLogin(for: service.specification.template.image, of: name.stack, to: &result)
     }
     if full.nodes[node]?.description.runsBalancer == true { addRouteKeys(to: &result) }
     if full.storage.hasVolumeData { addVolumes(on: node, to: &result) }
@@ -80,6 +84,13 @@ public struct WorkerProjection: Sendable {
       result.services.update(name) { $0.specification.labels = service.specification.labelsForWorkers }
     }
     return result
+  }
+
+  private func addPrivateImages(for node: String, to result: inout State) {
+    for (name, service) in full.services where full.registryLogins.has(name.stack) {
+      guard full.nodes[node]?.satisfies(service.specification.placement.constraints) == true else { continue }
+      result.services.update(name) { $0.revealImages(of: service) }
+    }
   }
 
   /// Every load balancer ends TLS for all routes. It gets the pairs in use, and no account.
@@ -194,7 +205,13 @@ extension ServiceState {
     if number == revision { specification.template = service.specification.template }
     for place in revisions.indices {
       if revisions[place].number == number { revisions[place] = service.revisions[place] }
-      // The node keeps the images of all revisions, for a rollback.
+    }
+    revealImages(of: service)
+  }
+
+  /// The node keeps the images of all revisions, for a rollback.
+  fileprivate mutating func revealImages(of service: ServiceState) {
+    for place in revisions.indices {
       revisions[place].template.image = service.revisions[place].template.image
       revisions[place].template.imagePin = service.revisions[place].template.imagePin
     }

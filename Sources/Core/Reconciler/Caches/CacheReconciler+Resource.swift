@@ -26,6 +26,7 @@ extension CacheReconciler: ResourceReconciler {
     switch result {
     case .done, .replaced: didFinish(action)
     case .partial(let reason): noteGap(in: action, reason)
+    case .lacksImage: preconditionFailure("a purge needs no image")
     case .failed, .refused: break
     }
   }

@@ -110,7 +110,7 @@ extension IngressReconciler: ResourceReconciler {
     appliedAt = now
     switch result {
     case .done, .replaced: (applied, needsRepair, holdsAlone) = (plan, false, plan.holdsAlone)
-    case .partial, .refused, .failed: needsRepair = true
+    case .partial, .refused, .failed, .lacksImage: needsRepair = true
     }
   }
 

@@ -6,26 +6,24 @@ import Raft
 extension ServiceReconciler {
   /// How long the load balancer may take to remove a container.
   private static let balancerPatience = Duration.seconds(30)
-  /// An image that no container has had for so long may have been pruned.
-  private static let imagesStayFor = Duration.seconds(600)
 
   mutating func runContainers(
     of tasks: [OwnTask], _ state: State, besides needed: Orphans, _ pass: Pass, _ desired: inout [Action]
   ) {
     let now = pass.now
     guard let containers, let runsBalancer = state.nodes[node]?.description.runsBalancer else { return }
-    images.removeAll { _, seen in now - seen >= Self.imagesStayFor }
-    for own in tasks {
-      guard let imageKey = own.imageKey else { continue }
+    for own in tasks where own.imageKey != nil {
       gracePeriods[own.id] = own.stopGracePeriod
       let condition = containers.first { $0.task == own.id }?.condition
-      if condition != nil { images[imageKey] = now }
       if own.startsOnce, holdsBack(job: own.task, containers, state, at: now) { continue }
       // An exited container stays until the leader replaces its task. A done task needs no container.
       guard condition == nil || condition == .created, !launchFailures.has(own.id), !own.task.isDone,
-        !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, among: tasks, state, pass.facts)
+        !awaitingImages.has(own.id), !attempts.isBusy(.container(own.containerName)),
+        mayLaunch(own.task, among: tasks, state, pass.facts)
       else { continue }
-      if let launch = state.launch(of: own.task, cluster: cluster) { desired.append(.runTask(launch)) }
+      guard var launch = state.launch(of: own.task, cluster: cluster) else { continue }
+      launch.imageFailure = imageFailures[own.id]
+      desired.append(.runTask(launch))
     }
     for container in containers where !tasks.contains(where: { $0.id == container.task }) {
       if needed.values.contains(where: { $0.contains(container) }) {

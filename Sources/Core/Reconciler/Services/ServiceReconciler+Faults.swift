@@ -21,17 +21,16 @@ extension ServiceReconciler {
   mutating func noteFault(of action: Action, _ result: ActionResult, at now: Instant) {
     switch (action, result) {
     case (.runTask(let launch), .refused(let message)):
-      faults[launch.template.imageKey] = NodeFault(message: message, until: now + Self.faultsLast)
-    case (.fetchImage(let image), .refused(let message)):
-      faults[image.key] = NodeFault(message: message, until: now + Self.faultsLast)
+      noteFault(with: launch.template.imageKey, message, at: now)
     case (.runTask(let launch), .done):
       faults[launch.template.imageKey] = nil
-    // Finding an image that was there all along shows nothing.
-    case (.fetchImage(let image), .done) where fetched[image.key]?.isThere == false:
-      faults[image.key] = nil
     default:
       break
     }
+  }
+
+  mutating func noteFault(with image: String, _ message: FailureText, at now: Instant) {
+    faults[image] = NodeFault(message: message, until: now + Self.faultsLast)
   }
 
   mutating func forgetFaults(_ state: State, at now: Instant) {

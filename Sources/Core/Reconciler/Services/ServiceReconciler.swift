@@ -29,10 +29,12 @@ struct ServiceReconciler: Sendable {
   var hasSeenContainers = false
   var closedPorts = ClosedPorts()
   var unhealthy = UnhealthyTasks()
-  /// Images of the containers that are here or were lately, with when that was: they need not be pulled.
-  var images = SortedMap<String, Instant>()
-  /// The results of prefetching images.
-  var fetched = SortedMap<String, ImageReport>()
+  /// By the image's key.
+  var images = SortedMap<String, TrackedImage>()
+  /// The tasks whose launch found no image, with its key.
+  var awaitingImages = SortedMap<TaskID, String>()
+  /// Those that wait no longer: see `TaskLaunch.imageFailure`.
+  var imageFailures = SortedMap<TaskID, FailureText>()
   /// By the image's key.
   var faults = SortedMap<String, NodeFault>()
   /// How long a task's container may take to stop, kept beyond the task itself.
@@ -48,7 +50,7 @@ struct ServiceReconciler: Sendable {
   var balancings = Memo<BalancingPlanner, Balancing>()
   private var servedRoutes = Memo<ServedRoutes, [UInt64]>()
   var ownReports = Memo<TaskReporter, [TaskReport]>()
-  var neededImages = Memo<SharedExcerpt, NeededImages>()
+  var imageNeeds = Memo<SharedExcerpt, ImageNeeds>()
 
   var attempts = Attempts()
   private let anchor = Anchor()
@@ -74,6 +76,7 @@ struct ServiceReconciler: Sendable {
       !tasks.contains { $0.id == task } && !containers.contains { $0.task == task }
     }
     launchFailures.removeAll { task, _ in isGone(task) }
+    imageFailures.removeAll { task, _ in isGone(task) }
     gracePeriods.removeAll { task, _ in isGone(task) }
     startedJobs.removeAll { task, _ in isGone(task) }
     leavingSince.removeAll { task, _ in isGone(task) }
@@ -142,6 +145,7 @@ extension ServiceReconciler: ResourceReconciler {
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     let now = pass.now
     let tasks = ownTasks(state)
+    let fetches = imageFetches(for: tasks, pass)
     forgetFaults(state, at: now)
     noteOrphans(state, wasAway: pass.wasAway, at: now)
     noteClosedPorts(pass, state)
@@ -151,19 +155,32 @@ extension ServiceReconciler: ResourceReconciler {
       balance(pass.excerpt, with: needed, &desired)
       runContainers(of: tasks, state, besides: needed, pass, &desired)
     }
-    fetchImages(pass.excerpt, &desired)
+    desired += fetches
   }
 
   func limit(of action: Action) -> Attempts.ConcurrencyLimit? {
     switch action {
-    case .runTask(let launch): images[launch.template.imageKey] != nil ? .launch : .pull
-    case .fetchImage: .fetch
+    case .runTask: .launch
+    case .fetchImage(let image):
+      switch image.source {
+      case .local: nil
+      case .registry: awaitingImages.values.contains(image.key) ? .pull : .fetch
+      case .node: .copy
+      }
     // A container that is stopped has left the load balancer, and its successor waits for its end: all stop together.
     default: nil
     }
   }
 
+  /// A pull may hang, so the other sources of its image do not wait for it.
+  static func supersedes(_ action: Action, _ underWay: Action) -> Bool {
+    guard case (.fetchImage(let new), .fetchImage(let old)) = (action, underWay) else { return false }
+    return old.source == .registry && new.source != .registry
+  }
+
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
+    if case .fetchImage(let image) = action { return didFetch(image, result, at: now) }
+    if case .runTask(let launch) = action, result == .lacksImage { return awaitImage(of: launch, at: now) }
     noteFault(of: action, result, at: now)
     if let message = result.failure { didFail(action, message) } else { didFinish(action, at: now) }
   }
@@ -181,9 +198,6 @@ extension ServiceReconciler: ResourceReconciler {
       lastContainers?.removeAll { $0.task == task }
       gracePeriods[task] = nil
       launchFailures[task] = nil
-    case .fetchImage(let image):
-      images[image.key] = now
-      fetched[image.key] = ImageReport(image: image.key, failure: nil)
     case .balance(let balancing):
       self.balancing = balancing
       perhapsBalanced = []
@@ -198,7 +212,6 @@ extension ServiceReconciler: ResourceReconciler {
     // An unreachable load balancer must not keep a container forever.
     case .drainTask(let task, _, _): drained[task] = .awaitingRemoval
     case .removeTask(let task, _, _): drained.update(task) { $0 = .removalFailed }
-    case .fetchImage(let image): fetched[image.key] = ImageReport(image: image.key, failure: message)
     case .balance(let balancing):
       perhapsBalanced.formUnion((containers ?? []).map(\.task).filter(balancing.contains))
     default: break
@@ -206,7 +219,7 @@ extension ServiceReconciler: ResourceReconciler {
   }
 
   var problems: [Problem] {
-    faultProblems
+    faultProblems + imageProblems
       + (balancer?.refusedCertificates ?? []).map {
         Problem(
           .certificateRefused, "HAProxy on \(node) refuses the certificate of \($0.name): \($0.reason)",
@@ -216,7 +229,7 @@ extension ServiceReconciler: ResourceReconciler {
 
   mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
-    report.images = fetched.values
+    fillImages(&report, state)
     report.challenges = balancing?.frontends.flatMap(\.challenges).map(\.digest) ?? []
     if let balancing, !balancing.certificates.isEmpty, let balancer {
       let served = ServedRoutes(balancing: balancing, refused: balancer.refusedCertificates)

@@ -44,10 +44,19 @@ public struct ImagePin: Hashable, Codable, Sendable {
 
 /// Everything a node needs to get an image.
 public struct ImageRequest: Hashable, Sendable {
+  /// The place in which a node looks for the image.
+  public enum Source: Hashable, Sendable {
+    /// Only its own engine.
+    case local
+    case registry
+    case node(String)
+  }
+
   /// As in the stack file.
   public var name: String
   public var pin: ImagePin?
   public var login: RegistryLogin?
+  public var source = Source.registry
 
   public init(_ name: String, pin: ImagePin? = nil, login: RegistryLogin? = nil) {
     self.name = name
@@ -60,6 +69,25 @@ public struct ImageRequest: Hashable, Sendable {
 
   /// The name, with its digest if it is pinned to one: what Docker pulls.
   public var reference: String { pin?.digest.map { "\(name)@\($0)" } ?? name }
+
+  /// From its pin or its name.
+  public var digest: String? {
+    pin?.digest ?? (name.utf8.contains(UInt8(ascii: "@")) ? ImageName(name).digest : nil)
+  }
+
+  /// Whether it names content, and not only a tag.
+  public var isResolved: Bool { pin != nil || digest != nil }
+
+  /// Whether the node may run whatever it has, or pulls, under `reference`.
+  public func goesByName(on node: String) -> Bool {
+    pin.map { $0.digest != nil || !$0.isPushed && $0.ids[node] == nil } ?? true
+  }
+
+  public func from(_ source: Source) -> ImageRequest {
+    var request = self
+    request.source = source
+    return request
+  }
 }
 
 extension TaskTemplate {

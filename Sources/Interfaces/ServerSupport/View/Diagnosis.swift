@@ -27,7 +27,7 @@ struct Diagnosis {
       .flatMap(\.self)
     let faults = all.filter { !$0.code.isAdvisory }
     return (faults.isEmpty ? visitors : faults) + missingBackups + all.filter(\.code.isAdvisory)
-      + reader.slowness
+      + reader.slowness + reader.imageAdvice
   }
 
   /// A doubt about visitors is a problem, also if no part has one. Uptime checks are left out: a failure may lie

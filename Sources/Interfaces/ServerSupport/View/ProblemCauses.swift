@@ -144,6 +144,7 @@ struct ProblemCauses {
       candidates = [
         outage, sibling(.volumesSplit), taskHosts(of: problem).lazy.compactMap(absence(of:)).first,
       ]
+    case .imageMissing: candidates = [outage, local(.nodeFailing, .imagePullFailed)]
     case .containerFailed, .imagePullFailed:
       let task = reader.state.tasks.values.first {
         $0.node == problem.node && $0.containerName == problem.subject

@@ -75,6 +75,7 @@ extension Problem {
       "Read `tercet logs \(subject)`, then deploy a fix or run `tercet restart \(subject)`."
     case .containerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .imagePullFailed: "Check the image's name, the registry and its login, or use `tercet image push`."
+    case .imageMissing: "If this stays, deploy again with `--with-registry-auth`, or use `tercet image push`."
     case .rolloutPaused:
       "Read `tercet logs \(subject)`, then deploy a fix or run `tercet rollback \(subject)`."
     case .rolloutRolledBack: "Read `tercet logs \(subject)`, and deploy a fix."

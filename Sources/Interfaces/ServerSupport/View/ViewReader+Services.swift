@@ -23,6 +23,8 @@ extension ViewReader {
       status.rollout?.reason = disclose(reason, ofStack: name.stack)
     }
     status.volumeObstacle = volumeObstacle(of: name, in: state)
+    let missing = missingImages(of: name, service)
+    if !missing.isEmpty { status.missingImages = missing }
     if let job = job(name) {
       (status.job, status.serving) = (job, 0)
       status.converged = !job.active.contains { $0.trigger == .deploy }

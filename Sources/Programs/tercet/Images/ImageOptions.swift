@@ -3,6 +3,7 @@ import APIDocuments
 import ArgumentParser
 import Cluster
 import Foundation
+import Support
 
 /// How `deploy` and `plan` resolve the images of a stack.
 struct ImageOptions: ParsableArguments {
@@ -20,6 +21,9 @@ struct ImageOptions: ParsableArguments {
   @Flag(
     help: "Build the services that have `build` with your Docker; `deploy` sends the images to the nodes.")
   var build = false
+
+  /// Without an answer of the registry, a deploy would keep the earlier build of a tag.
+  private static let registryPatience = Swift.Duration.seconds(5)
 
   /// A stack with its images pinned.
   struct Resolved {
@@ -49,21 +53,34 @@ struct ImageOptions: ParsableArguments {
     let logins = withRegistryAuth ? try await logins(for: stack) : []
     var pinning = ImagePinning(stack: stack, deployed: deployed, resolution: resolveImage)
     let engines = EngineNodes(nodes, client)
-    if !pinning.images.isEmpty { await ask(engines, for: &pinning, logins) }
+    if !(pinning.images + pinning.immutableImages).isEmpty { await ask(engines, for: &pinning, logins) }
     pinning.pin()
-    for warning in pinning.warnings { StandardError.line("tercet: warning: \(warning)") }
+    let platforms = PlatformCheck(pinning)
+    guard platforms.refusals.isEmpty else {
+      throw CommandFailure(.error, "nothing was changed: \(platforms.refusals.joined(separator: "\n  "))")
+    }
+    for warning in pinning.warnings + platforms.warnings { StandardError.line("tercet: warning: \(warning)") }
     return Resolved(stack: pinning.stack, deployed: pinning.deployed, logins: logins)
   }
 
   private func ask(_ engines: EngineNodes, for pinning: inout ImagePinning, _ logins: [RegistryLogin]) async {
     let (client, stack) = (engines.client, pinning.stack.name)
-    let query = ImageQuery(images: pinning.images, stack: stack)
+    let constraints = Dictionary(pinning.stack.services.map { ($0.name, $0.placement.constraints) }) { $1 }
+    let query = ImageQuery(
+      images: pinning.images + pinning.immutableImages, stack: stack, constraints: constraints)
     let (answers, failures) = await engines.ask { try await client.images(query, at: $0) }
     pinning.nodes = answers.map(\.value)
     pinning.silentNodes = failures.filter { $0.failure.code != .notFound }.map(\.node)
     // A second node may reach a registry that the first does not.
     let askers = answers.prefix(2).map(\.manager)
-    pinning.digests = await digests(of: pinning.registryImages, stack: stack, logins, askers, client)
+    let deadline = ContinuousClock.now + Self.registryPatience
+    var open = pinning.registryImages + pinning.immutableImages.filter { ImageName($0).digest != nil }
+    repeat {
+      let replies = await digests(of: open, stack: stack, logins, askers, client)
+      pinning.digests.merge(replies) { $1 }
+      open = pinning.unansweredImages
+      guard !open.isEmpty, ContinuousClock.now < deadline else { break }
+    } while await pause(for: .milliseconds(1_250))
     let verified = await digests(of: pinning.unverifiedReferences, stack: stack, logins, askers, client)
     pinning.digests.merge(verified) { $1 }
   }

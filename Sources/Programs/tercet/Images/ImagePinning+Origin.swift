@@ -16,9 +16,12 @@ extension ImagePinning {
     return Set(references).sorted()
   }
 
-  /// The images that the nodes have under a name.
+  /// The images that the nodes have under a name. A copy from another node does not count once the name
+  /// has moved on to another build there.
   func copies(of image: String) -> [(node: String, image: NodeImage)] {
-    nodes.compactMap { node in node.named[image].map { (node.node, $0) } }
+    let all = nodes.compactMap { node in node.named[image].map { (node: node.node, image: $0) } }
+    let originals = all.map(\.image).filter { $0.isCopy != true }
+    return all.filter { originals.isEmpty || originals.contains(where: $0.image.isSameBuild) }
   }
 
   func origin(of copy: NodeImage, named image: String) -> Origin {
@@ -43,6 +46,15 @@ extension ImagePinning {
       $0.template.image == image && $0.template.imagePin?.digest != nil
     }
     return !wasPulled || held.contains(where: \.isPushed) || held.count == nodes.count
+  }
+
+  /// Those of `registryImages` whose registry has failed, and may answer a moment later. A likely local build is left out.
+  var unansweredImages: [String] {
+    registryImages.filter { image in
+      guard digests[image]?.failure != nil, digests[image]?.isMissing != true else { return false }
+      let held = copies(of: image)
+      return held.isEmpty || held.contains { origin(of: $0.image, named: image) == .registry }
+    }
   }
 
   /// Why the registry did not say whether it has a copy's digest.

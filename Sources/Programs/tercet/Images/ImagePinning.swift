@@ -30,6 +30,12 @@ struct ImagePinning {
   /// The names to resolve; sorted, each once.
   var images: [String] { Set(stack.services.filter(isResolved).map(\.template.image)).sorted() }
 
+  /// The new names that have a digest or are an ID. They need no pin, but `PlatformCheck` needs their platforms.
+  var immutableImages: [String] {
+    let new = stack.services.filter { resolution != .never && deployedTemplate(of: $0) == nil }
+    return Set(new.map(\.template.image).filter { ImageName($0).isImmutable }).sorted()
+  }
+
   /// Those of `images` to ask a registry for.
   var registryImages: [String] { nodes.isEmpty ? [] : images.filter { !isLocal($0) } }
 
@@ -67,9 +73,12 @@ struct ImagePinning {
     guard var new = resolved(service.template.image, deployed: old?.imagePin) else { return old?.imagePin }
     guard let old else { return announced(new, of: service) }
     let running = nodes.flatMap { node in (node.running[service.name] ?? []).map { (node.node, $0) } }
+    let builds = copies(of: service.template.image).map(\.image)
     let runsNew = running.allSatisfy { node, image in
-      new.digest.map { digest in image.id == digest || image.digests.contains { $0.hasSuffix("@\(digest)") } }
-        ?? (new.ids[node] ?? image.id == image.id)
+      new.digest.map(image.hasDigest)
+        ?? new.ids[node].map { $0 == image.id }
+        // Without a build of its own, the node would copy one.
+        ?? (image.isCopy != true || builds.contains(where: image.isSameBuild))
     }
     guard let oldPin = old.imagePin else {
       // Nobody can tell what the silent nodes run.
@@ -130,7 +139,8 @@ struct ImagePinning {
   private mutating func announced(_ pin: ImagePin, of service: Service) -> ImagePin {
     guard pin.digest == nil else { return pin }
     let image = service.template.image
-    let lacking = nodes.map(\.node).filter { pin.ids[$0] == nil }
+    // A node of an earlier release names no platforms, and copies no image.
+    let lacking = nodes.filter { $0.platforms == nil && pin.ids[$0.node] == nil }.map(\.node)
     let held = copies(of: image).map(\.image)
     if held.contains(where: { copy in held.contains { !$0.isSameBuild(as: copy) } }) {
       warn(

@@ -12,6 +12,9 @@ struct DeployGoal: Goal {
   var index: UInt64 { services.index }
   var sequel: (any Goal)? { RoutesGoal(index: index) }
 
+  private var images: ImagesGoal { ImagesGoal(index: index, names: services.names) }
+
+  func warnings(in report: ProgressReport) -> [String] { images.warnings(in: report) }
   func urls(in report: ProgressReport) -> [String]? { report.routes?.map(\.url) }
 
   func progress(in report: ProgressReport) -> Progress {
@@ -51,11 +54,11 @@ struct DeployGoal: Goal {
     if let obstacle = own.compactMap(\.relocationObstacle).first { return .halted(obstacle) }
     if own.contains(where: { $0.awaitsSetup == true && $0.paused != true }) { return .moving }
     return own.allSatisfy { $0.writable && $0.relocation == nil && $0.parameterChange == nil }
-      ? .done : .moving
+      ? images.progress(in: report) : .moving
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    services.items(in: report) + commands.flatMap { $0.items(in: report) }
+    services.items(in: report) + images.items(in: report) + commands.flatMap { $0.items(in: report) }
       + report.databases.filter { databases.contains($0.name) }.map(\.progressItem)
   }
 }

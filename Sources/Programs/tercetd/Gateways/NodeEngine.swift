@@ -29,6 +29,10 @@ final class NodeEngine: EngineGateway {
 
   func images(_ query: ImageQuery, in state: State) async throws -> NodeImages {
     var answer = NodeImages(node: node)
+    answer.platforms = HostPlatforms.all
+    if let own = state.nodes[node], own.takesTasks {
+      answer.fittingServices = query.constraints?.filter { own.satisfies($0.value) }.keys.sorted()
+    }
     for name in query.images { answer.named[name] = try await image(name) }
     guard let stack = query.stack else { return answer }
     for (id, imageID) in try await engine.imageIDs(ofStack: stack) {
@@ -52,17 +56,20 @@ final class NodeEngine: EngineGateway {
   }
 
   private func document(_ image: ImageDetails) async -> NodeImage {
-    NodeImage(
+    var document = NodeImage(
       id: image.id, digests: await engine.registryDigests(of: image),
       isPushed: await engine.isPushed(image.id),
       unverifiedDigest: image.hasManifestID ? image.id : nil, fingerprint: image.fingerprint)
+    document.platform = image.platform
+    if await engine.isCopy(image.id) { document.isCopy = true }
+    return document
   }
 
   func digest(of image: String, login: RegistryLogin?) async -> DigestReply {
     let seconds = DigestQuery.limitSeconds
     do {
-      return DigestReply(
-        digest: try await engine.registryDigest(of: image, login: login, within: .seconds(seconds)))
+      let entry = try await engine.registryEntry(of: image, login: login, within: .seconds(seconds))
+      return DigestReply(digest: entry.digest, platforms: entry.platforms)
     } catch DockerError.imageNotFound(_, let reason) {
       return DigestReply(failure: reason, isMissing: true)
     } catch DockerError.pullFailed(_, let reason) {
@@ -88,6 +95,16 @@ final class NodeEngine: EngineGateway {
     -> NodeImage where Archive.Element == ByteBuffer
   {
     await document(try await engine.assemble(archive, named: name))
+  }
+
+  func offer(of image: ImageRequest) async throws -> ImageOffer {
+    let original = try await engine.original(of: image)
+    return ImageOffer(
+      identity: original.identity, fingerprint: original.fingerprint, isTagged: original.isTagged)
+  }
+
+  func save(_ image: ImageRequest, write: (ByteBuffer) async -> Void) async throws {
+    try await engine.save(image, write: write)
   }
 
   func storedImages(in state: State) async throws -> ImageList {

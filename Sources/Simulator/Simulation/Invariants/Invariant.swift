@@ -103,6 +103,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case shortFaultsDoNoHarm = "short-faults-do-no-harm"
   /// Neither a silence nor a spike stops a task before its replacement serves, or takes the traffic from all tasks.
   case tasksStayUntilReplaced = "tasks-stay-until-replaced"
+  /// No task fails for its image before its node has asked a manager that holds it.
+  case imagesReachNodes = "images-reach-nodes"
   /// A node whose drain has finished runs no serving container and no primary, and does not lead.
   case drainedNodeIsIdle = "drained-node-is-idle"
   /// No node begins work that it knows to be done.

@@ -187,7 +187,8 @@ extension Machine {
   var hasServiceFault: Bool {
     let faults = [
       !uplink.isUp, network.fault != .healthy, containers.isDown, containers.isFailing, containers.isHalfDone,
-      containers.isFull, containers.extraTime > .zero, balancer.isDown, balancer.isFailing,
+      containers.isFull, containers.images.registry != .working, containers.extraTime > .zero,
+      balancer.isDown, balancer.isFailing,
       balancer.isHalfDone, balancer.isSlow,
     ]
     return faults.contains(true) || databases.values.contains(where: \.hasFault)

@@ -311,6 +311,8 @@ extension ClusterSimulation {
     case .halfDone: machines[index].containers.isHalfDone = true
     case .answersTwice: machines[index].containers.answersTwice = true
     case .full: machines[index].containers.isFull = true
+    case .noLogin: machines[index].containers.images.registry = .refusing
+    case .stalledPulls: machines[index].containers.images.registry = .stalled
     case .prune:
       // A manager takes note of its containers only once it has heard a leader.
       let isCurrent =
@@ -326,6 +328,7 @@ extension ClusterSimulation {
       machines[index].containers.isHalfDone = false
       machines[index].containers.answersTwice = false
       machines[index].containers.isFull = false
+      machines[index].containers.images.registry = .working
     }
     changed(index)
   }
@@ -425,7 +428,9 @@ extension ClusterSimulation {
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
       return [
         submit(
-          .deploy(addingSecret(to: addingExtras(to: keepingChoices(in: stack)), image: image, via: index)),
+          .deploy(
+            addingSecret(
+              to: addingExtras(to: keepingChoices(in: pinningImages(of: stack))), image: image, via: index)),
           to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]

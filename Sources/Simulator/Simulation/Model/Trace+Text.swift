@@ -26,6 +26,7 @@ extension Trace.Kind {
     case .acts(let action): "begins: \(action.words)"
     case .acted(let action, .done): "done: \(action.words)"
     case .acted(let action, .replaced(let reason)): "in another way: \(action.words): \(reason.encoded)"
+    case .acted(let action, .lacksImage): "no image: \(action.words)"
     case .acted(let action, .partial(let reason)): "in part: \(action.words): \(reason.encoded)"
     case .acted(let action, .failed(let reason)): "failed: \(action.words): \(reason.encoded)"
     case .acted(let action, .refused(let reason)): "refused: \(action.words): \(reason.encoded)"

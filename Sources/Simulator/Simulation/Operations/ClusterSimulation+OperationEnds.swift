@@ -46,7 +46,7 @@ extension ClusterSimulation {
         && !machines[index].disk.isStalled && !machines[index].disk.isLost
         && network.isSound(from: index, to: leader, at: now)
         && network.isSound(from: leader, to: index, at: now)
-        && !engine.isDown && !engine.isFailing && !engine.isFull
+        && !engine.isDown && !engine.isFailing && !engine.isFull && engine.images.registry == .working
     }
   }
 }

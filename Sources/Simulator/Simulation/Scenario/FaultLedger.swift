@@ -116,7 +116,8 @@ public struct FaultLedger: Sendable {
     switch fault {
     case .down: begin(.engineDown, target, at: place)
     case .up: end([.engineDown], of: target)
-    case .slow, .slowStart, .failing, .halfDone, .answersTwice, .full: begin(.engineOdd, target, at: place)
+    case .slow, .slowStart, .failing, .halfDone, .answersTwice, .full, .noLogin, .stalledPulls:
+      begin(.engineOdd, target, at: place)
     case .prune: break
     case .healthy: end([.engineOdd], of: target)
     }

@@ -76,7 +76,8 @@ extension EngineFault {
   fileprivate var runners: Runners {
     switch self {
     case .down, .up, .healthy: .both
-    case .slow, .slowStart, .failing, .halfDone, .answersTwice, .full, .prune: .simulated
+    case .slow, .slowStart, .failing, .halfDone, .answersTwice, .full, .prune, .noLogin, .stalledPulls:
+      .simulated
     }
   }
 }

@@ -170,7 +170,11 @@ public enum EngineFault: Hashable, Sendable {
   case full
   /// `docker container prune` removes the containers that have exited.
   case prune
-  /// Ends slow, slow-start, failing, half-done, answers-twice and full.
+  /// The registry refuses its pulls.
+  case noLogin
+  /// Its pulls neither end nor fail.
+  case stalledPulls
+  /// Ends all faults but `down`.
   case healthy
 }
 

@@ -109,7 +109,7 @@ extension ClusterSimulation {
     let engine = machines[index].containers
     return leader.map { isSound(index, withLeader: $0) } != true
       || machines[index].balancer.isDown || !machines[index].uplink.isUp
-      || engine.isDown || engine.isFailing || engine.isFull
+      || engine.isDown || engine.isFailing || engine.isFull || engine.images.registry != .working
       || machines.indices.contains { $0 != index && !network.connects($0, index) }
   }
 

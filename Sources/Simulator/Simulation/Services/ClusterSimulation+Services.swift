@@ -10,11 +10,12 @@ extension ClusterSimulation {
     let machine = machines[index]
     let usual: Duration =
       switch action {
+      case .runTask(let launch) where !holds(launch.imageRequest, on: index): .milliseconds(2)
       case .runTask: .milliseconds(400) + machine.containers.extraTime
       case .drainTask(let task, _, let timeout):
         .milliseconds(20) + min(timeout, machine.containers.backlog(of: task, at: now))
       case .removeTask: .milliseconds(300) + machine.containers.extraTime
-      case .fetchImage: .milliseconds(400) + machine.containers.extraTime
+      case .fetchImage(let image): .milliseconds(image.source == .local ? 2 : 100)
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
       case .backups, .volumes: .milliseconds(1)
@@ -65,20 +66,24 @@ extension ClusterSimulation {
       isAlive || chance.below(2, .action, UInt64(index), id ^ UInt64(life) << 32) == 0
     else { return }
     if case .database = action, life <= machines[index].revertedInLife { return }
+    if isStalled(action, on: index) {
+      if isAlive { schedule(.finished(machine: index, life: life, id, action), after: .seconds(1)) }
+      return
+    }
     checkMinimum(action, on: index)
     if !isAlive, case .runTask(let launch) = action { orphanedStarts.insert(launch.task.id) }
     let result: ActionResult =
       switch action {
-      case .runTask(let launch) where images[launch.template.image] == .missing: .failed("no such image")
-      case .fetchImage(let image) where images[image.name] == .missing: .failed("no such image")
+      case .runTask(let launch)
+      where !holds(launch.imageRequest, on: index) && !machines[index].containers.isFull:
+        launchWithoutImage(launch, on: index)
+      case .fetchImage(let image): fetch(image, on: index)
       case .runTask(let launch) where machines[index].containers.holder(ofAddressOf: launch) != nil:
         .failed("address already in use")
-      case .runTask where machines[index].containers.isFull,
-        .fetchImage where machines[index].containers.isFull:
+      case .runTask where machines[index].containers.isFull:
         .refused("the disk is full")
       case .network(let plan): machines[index].network.apply(plan, life: life)
       case .ingress(let plan): apply(plan, on: index)
-      case .fetchImage: inEngine(on: index) { _ in }
       case .runTask(let launch):
         verifyVolumes(of: launch, on: index) ?? inEngine(on: index) { $0.run(launch, on: index) }
       case .drainTask: .done

@@ -19,6 +19,7 @@ public struct ContainerModel: Sendable {
   var isHalfDone = false
   var answersTwice = false
   var isFull = false
+  var images = ImageStoreModel()
   /// The tasks whose exited containers were pruned.
   private(set) var pruned: [TaskID] = []
   private var marked: [ContainerObservation] = []

@@ -17,25 +17,6 @@ extension PlanningState {
     }
   }
 
-  /// Whether a node should hold a service's image in case it has to take a task over. A tag that was never resolved is
-  /// not fetched in advance: it may exist in no registry.
-  public func prefetchesImage(of name: ServiceName, on node: String) -> Bool {
-    let isKnown = services[name].map { service in
-      guard let pin = service.specification.template.imagePin else {
-        return service.specification.template.image.utf8.contains(UInt8(ascii: "@"))
-      }
-      return pin.digest != nil || pin.isPushed || pin.ids[node] != nil
-    }
-    return isKnown == true && pins.pinnedNode(of: name) ?? writtenHome(of: name) ?? node == node
-  }
-
-  /// A worker does not know the mounts of the services that run elsewhere.
-  private func writtenHome(of name: ServiceName) -> String? {
-    guard services[name]?.specification.followsVolumes == true else { return nil }
-    return localVolumes.values.lazy.filter { $0.unusedSince == nil }.compactMap {
-      $0.slots[.init(service: name)]
-    }.first
-  }
 }
 
 extension State {

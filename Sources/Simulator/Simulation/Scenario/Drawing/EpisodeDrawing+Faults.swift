@@ -57,6 +57,9 @@ extension EpisodeDrawing {
     case .docker(_, .slow), .docker(_, .failing), .docker(_, .halfDone), .docker(_, .answersTwice),
       .docker(_, .full):
       return lasting(3, until: .docker(.all, .healthy))
+    case .docker(_, .noLogin), .docker(_, .stalledPulls):
+      // It shows only with a new image.
+      return once(4).at(0, ask: deployment).at(5_000 + length, .docker(.all, .healthy))
     case .docker(_, .prune), .container: return once(3)
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): return nil
     case .image(let image, _):

@@ -70,6 +70,8 @@ extension EngineFault {
     case .answersTwice: "answers-twice"
     case .full: "full"
     case .prune: "prune"
+    case .noLogin: "no-login"
+    case .stalledPulls: "stalled-pulls"
     case .healthy: "well"
     }
   }

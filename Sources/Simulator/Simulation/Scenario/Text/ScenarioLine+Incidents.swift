@@ -26,6 +26,8 @@ extension EngineFault {
     case slowStart = "slow-start"
     case halfDone = "half-done"
     case answersTwice = "answers-twice"
+    case noLogin = "no-login"
+    case stalledPulls = "stalled-pulls"
 
     var takesTime: Bool { self == .slow || self == .slowStart }
 
@@ -40,6 +42,8 @@ extension EngineFault {
       case .answersTwice: .answersTwice
       case .full: .full
       case .prune: .prune
+      case .noLogin: .noLogin
+      case .stalledPulls: .stalledPulls
       case .healthy: .healthy
       }
     }

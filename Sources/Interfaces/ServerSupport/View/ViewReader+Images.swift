@@ -1,0 +1,37 @@
+import APIDocuments
+import Cluster
+
+extension ViewReader {
+  /// The images of a service that nodes should hold, and do not. A node that cannot tell has another problem.
+  func missingImages(of name: ServiceName, _ service: ServiceState) -> [MissingImage] {
+    state.nodes.values.flatMap { node -> [MissingImage] in
+      guard node.takesTasks, let report = freshReport(of: node.name), !report.lacksEngine else { return [] }
+      let current = service.specification.template.imageKey
+      return state.images(of: name, service, on: node).compactMap { image, urgency in
+        let key = image.key
+        guard urgency >= .standby || urgency == .former && key != current else { return nil }
+        let result = report.images.first { $0.image == key }
+        // An earlier release does not try to get every image.
+        guard result.map({ !$0.isThere }) ?? report.copiesImages else { return nil }
+        return MissingImage(
+          node: node.name, image: key, isFormer: urgency == .former,
+          failure: result?.failure.map { disclose($0, ofStack: name.stack) })
+      }
+    }
+  }
+
+  /// One for each node and image. An image that a node is still getting counts only once the service has settled.
+  var imageAdvice: [Problem] {
+    var seen: Set<[String]> = []
+    return state.services.flatMap { name, service in
+      missingImages(of: name, service).compactMap { missing -> Problem? in
+        guard missing.failure != nil || isConverged(name, service),
+          seen.insert([missing.node, missing.image]).inserted
+        else { return nil }
+        return Problem(
+          .imageMissing, FailureText(missing.message(for: name.description)), subject: name.description,
+          node: missing.node)
+      }
+    }
+  }
+}

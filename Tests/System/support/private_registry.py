@@ -1,0 +1,62 @@
+"""Debian's docker-registry in zone c, with a login that can expire, and images of busybox for it."""
+
+import base64
+import json
+import secrets
+import tarfile
+
+import lab
+from timing import within
+
+HOST = f"{lab.address('c')}:5002"
+WORK = lab.DIRECTORY / "private-registry"
+PASSWORD = "lab-Registry-pw-7"
+BCRYPT = "$2b$04$4KoU1WS19W8Yy73.K5XY/eXd83p4X.EZKMf9Q/3NiS1F3zDEBcnY."
+
+
+def start():
+    """The registry ends with the lab. `WORK` is a DOCKER_CONFIG with the login `ci`."""
+    is_running = WORK.exists()
+    WORK.mkdir(exist_ok=True)
+    admit("ci")
+    if is_running:
+        return
+    login = base64.b64encode(f"ci:{PASSWORD}".encode()).decode()
+    (WORK / "config.json").write_text(json.dumps({"auths": {HOST: {"auth": login}}}))
+    settings = {
+        "version": 0.1,
+        "storage": {"filesystem": {"rootdirectory": str(WORK / "data")}},
+        "http": {"addr": HOST},
+        "auth": {"htpasswd": {"realm": "lab", "path": str(WORK / "htpasswd")}},
+    }
+    (WORK / "registry.yml").write_text(json.dumps(settings))
+    server = "env OTEL_TRACES_EXPORTER=none docker-registry serve registry.yml"
+    lab.run("exec", "c", "bash", "-c", f"cd {WORK}; setsid {server} &>registry.log &")
+    within(40, "the registry answers", lambda: lab.run("exec", "c", "curl", "-s", f"{HOST}/v2/", exit_codes=(0, 7)))
+
+
+def admit(user):
+    """Every other login expires."""
+    (WORK / "htpasswd").write_text(f"{user}:{BCRYPT}\n")
+
+
+def build(zone, name, version, architecture=None):
+    """With another architecture, the program is one that the machine cannot run."""
+    archive = WORK / "root.tar"
+    with tarfile.open(archive, "w") as tar:
+        tar.add("/etc/os-release" if architecture else "/bin/busybox", "bin/busybox")
+        for each in "sh", "httpd", "mkdir", "sleep", secrets.token_hex(8):
+            link = tarfile.TarInfo(f"bin/{each}")
+            link.type, link.linkname = tarfile.SYMTYPE, "busybox"
+            tar.addfile(link)
+    platform = ["--platform", f"linux/{architecture}"] if architecture else []
+    lab.docker(zone, "import", *platform, "--change", f"ENV PATH=/bin VERSION={version}", str(archive), name)
+    return name
+
+
+def publish(repository, version, architecture=None):
+    """Leaves the image in the registry only, and returns its name and its digest."""
+    name = build("b", f"{HOST}/{repository}", version, architecture)
+    pushed = lab.docker("b", "--config", str(WORK), "push", name)
+    lab.docker("b", "rmi", name)
+    return name, pushed.split("digest: ")[1].split()[0]
