@@ -231,4 +231,8 @@ extension FeatureLevel {
   public static let copiesImages = FeatureLevel(rawValue: 11)
   /// A port can be published on one address: `Port.address`.
   public static let bindsPorts = FeatureLevel(rawValue: 11)
+  /// A paused rollout starts the former version again: `ServiceState.fallback`.
+  public static let restartsFormerVersions = FeatureLevel(rawValue: 11)
+  /// A rollback is refused if a service would get a separate, empty volume.
+  public static let checksVolumesOnRollback = FeatureLevel(rawValue: 11)
 }

@@ -88,6 +88,8 @@ extension TaskReport: WireRecord {
     coder.field(19, &container)
     coder.field(20, &wasHealthy)
     coder.field(21, &isLastResort)
+    coder.field(30, &strayListeners)
+    coder.field(31, &listensElsewhere)
     coder.skipUnknownFields()
   }
 }

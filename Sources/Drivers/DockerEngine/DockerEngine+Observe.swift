@@ -21,6 +21,11 @@ extension DockerEngine {
     if observation.hasExited { await archiveExit(of: details, observation.condition) }
     if observation.condition == .running {
       observation.address = details.networkSettings?.address(in: details.hostConfig?.networkMode)
+      if Self.now(CLOCK_REALTIME) - observation.startedMilliseconds < SocketTable.readsForMilliseconds,
+        let process = details.state.process
+      {
+        observation.listeners = SocketTable.listeners(ofProcess: process, container: details.id)
+      }
     }
     return observation
   }

@@ -122,9 +122,11 @@ public struct TaskStatus: Hashable, Codable, Sendable {
   public var message: String?
   /// When it was placed, milliseconds since 1970 by the leader's clock; missing when that is long ago.
   public var placedMilliseconds: Int64?
+  /// True if it has failed at the limit of its restart policy, or listens in the wrong place; otherwise missing.
+  public var stuck: Bool?
 
   private enum CodingKeys: String, CodingKey {
-    case id, service, slot, node, zone, revision, image, phase, message, placedMilliseconds
+    case id, service, slot, node, zone, revision, image, phase, message, placedMilliseconds, stuck
     case desired = "wanted"
   }
 
@@ -169,6 +171,18 @@ public struct RolloutStatus: Hashable, Codable, Sendable {
   public var reason: String?
   /// True during a rollback that an operator has asked for; otherwise missing.
   public var requested: Bool?
+  /// While it is paused: the former revision that runs in place of its failed tasks.
+  public var fallback: UInt64?
+  /// While it is paused: why the former revision does not start.
+  public var fallbackObstacle: String?
+
+  /// The words that follow the reason for a pause.
+  package var fallbackNote: String {
+    if fallback != nil { return "; the former version takes the place of failed tasks" }
+    // A refused automatic rollback has named it already.
+    guard let fallbackObstacle, reason?.hasSuffix(fallbackObstacle) != true else { return "" }
+    return "; the former version does not start again, because \(fallbackObstacle)"
+  }
 
   package init(phase: Phase, from: UInt64, to: UInt64, failures: Int, reason: String? = nil) {
     self.phase = phase

@@ -15,6 +15,11 @@ extension RandomValues {
     var state = ServiceState(specification: service(), revision: uint())
     state.previousRevision = optional { $0.uint() }
     state.rollbackRevision = optional { $0.uint() }
+    state.fallback = optional {
+      var fallback = Fallback(revision: $0.uint())
+      fallback.predatesMigration = $0.bool()
+      return fallback
+    }
     state.gate = raw(3)
     state.wait = optional {
       var wait = UpdateWait.blank

@@ -172,14 +172,20 @@ extension Workloads {
     for place in services.values.indices {
       guard var wait = services.values[place].wait else { continue }
       let name = services.keys[place]
+      var isMigrated = false
       wait.services.removeAll {
         let other = name.sibling($0)
         guard let awaited = gated[other], follows(name, other) else { return false }
+        guard awaited.specification.updateCommands?.before != nil else { return true }
         // Behind an open gate, a success is that of an earlier update.
-        return awaited.specification.updateCommands?.before == nil
-          || awaited.gate != .open && latestRun(.before, of: other)?.phase == .succeeded
+        guard awaited.gate != .open, latestRun(.before, of: other)?.phase == .succeeded else { return false }
+        isMigrated = true
+        return true
       }
-      services.update(name) { $0.wait = wait.isOver ? nil : wait }
+      services.update(name) {
+        $0.wait = wait.isOver ? nil : wait
+        if isMigrated { $0.noteMigration() }
+      }
       // The failure of its own command has paused it.
       guard latestRun(.before, of: name)?.hasFailed != true else { continue }
       let (standing, owesOwn) = (updateWait(of: name), owesCommand(name))

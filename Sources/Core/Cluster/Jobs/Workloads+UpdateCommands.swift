@@ -114,7 +114,9 @@ extension Workloads {
         let reason: FailureText =
           "`\(UpdateCommands.Stage.before.label)` did not succeed (\(run.reason.stored)); see `tercet job logs \(job)`"
         service.rollout?.phase = run.hasFailed ? .paused(reason: reason) : .updating
-        if run.phase == .succeeded { service.openGate() }
+        guard run.phase == .succeeded else { return }
+        service.noteMigration()
+        service.openGate()
       }
     }
   }
@@ -133,7 +135,7 @@ extension Workloads {
 extension ServiceState {
   mutating func openGate() {
     guard wait == nil else { return }
-    if gate == .beforeFirstVersion { (rollout, previousRevision, rollbackRevision) = (nil, nil, nil) }
+    if gate == .beforeFirstVersion { (rollout, previousRevision, rollbackRevision, fallback) = (nil, nil, nil, nil) }
     gate = .open
   }
 }

@@ -26,6 +26,8 @@ public struct ContainerObservation: Hashable, Sendable {
   public var address: String?
   /// Milliseconds since 1970 by the engine's clock; 0 before it ran.
   public var startedMilliseconds: Int64 = 0
+  /// Nil if the driver has not read them; it does so only while the container is young.
+  public var listeners: [ListeningSocket]?
 
   public init(task: TaskID, name: String, container: String, condition: Condition, health: Health) {
     self.task = task
@@ -98,6 +100,10 @@ public struct TaskReport: Hashable, Sendable {
   public var phase: Phase
   /// The published ports at which the healthy task has accepted no connection for a while.
   public var closedPorts: [Int] = []
+  /// See `ContainerObservation.strayListeners`; only with `closedPorts`, or while it is unhealthy.
+  public var strayListeners: [String] = []
+  /// It is not ready, and has had the same `strayListeners` for so long that it is no slow starter.
+  public var listensElsewhere = false
   /// Docker's ID of the container; empty before it is created, and for an orphan.
   public var container = ""
   /// It is unhealthy, and has passed its check before, so it may only be busy.

@@ -5,14 +5,46 @@ extension ServiceState {
   public var rollbackTarget: UInt64? {
     guard gate != .beforeFirstVersion, updatedService == nil,
       let target = rollbackRevision ?? previousRevision,
-      let old = template(of: target),
-      old != template(of: revision) || specification.routes.changesPorts(of: routes(of: target))
+      keeps(target), differs(from: target)
     else { return nil }
     return target
+  }
+
+  /// Whether the current revision has another template or routed port than this one.
+  public func differs(from other: UInt64) -> Bool {
+    template(of: other) != template(of: revision) || specification.routes.changesPorts(of: routes(of: other))
   }
 }
 
 extension State {
+  /// Why a service cannot run an earlier revision again; nil if it can. It applies to every rollback, and to a `Fallback`.
+  ///
+  /// - Parameter level: whose rules apply. Only `apply` has to keep to those of the cluster's level.
+  public func obstacle(toReturning name: ServiceName, to revision: UInt64, at level: FeatureLevel = .current) -> String? {
+    // Two services on one port would block every update of the load balancers.
+    if let holder = ports.holder(ofPortsOf: revision, of: name) { return holder }
+    return level >= .checksVolumesOnRollback ? separatedVolume(returning: name, to: revision) : nil
+  }
+
+  /// A rollback joins the old mounts with the new constraints, which no stack file has asked for.
+  private func separatedVolume(returning name: ServiceName, to revision: UInt64) -> String? {
+    guard let template = services[name]?.template(of: revision),
+      template.mounts != services[name]?.specification.template.mounts
+    else { return nil }
+    var restored = services
+    restored.update(name) { $0.restore(revision, template) }
+    let before = storage.volumeHomes
+    let after = VolumeHomes(nodes: nodes, services: restored, tasks: tasks, localVolumes: localVolumes)
+    for volume in template.volumeNames(for: name) {
+      for user in services.keys where before.missedHome(ofVolume: volume, for: user) == nil {
+        guard let home = after.missedHome(ofVolume: volume, for: user) else { continue }
+        return "\(user) would get a separate, empty \(volume), since its constraints exclude node \(home), "
+          + "which has the data; deploy the earlier version with constraints that fit"
+      }
+    }
+    return nil
+  }
+
   /// Returns to the previous template under the rollback policy. Tasks that still run it stay. The services that wait
   /// for its command return too.
   mutating func rollBack(_ name: ServiceName) -> Outcome {
@@ -21,12 +53,15 @@ extension State {
     guard let target = service.rollbackTarget, let template = service.template(of: target) else {
       return .refused(reason: "\(name) has no earlier version to roll back to; deploy the one that you want")
     }
-    if let holder = ports.holder(ofPortsOf: target, of: name) {
-      return .refused(reason: "\(name) cannot roll back: \(holder)")
+    if let obstacle = obstacle(toReturning: name, to: target, at: featureLevel) {
+      return .refused(reason: "\(name) cannot roll back: \(obstacle)")
     }
     // As in Docker, a second rollback undoes the first; but never to a version that did not finish rolling out.
     let hasFinished = service.wait == nil && service.rollout?.phase ?? .completed == .completed
     service.rollbackRevision = hasFinished ? service.revision : nil
+    if featureLevel >= .restartsFormerVersions {
+      service.fallback = Fallback(revision: hasFinished ? service.revision : target)
+    }
     service.rollout = Rollout(from: service.revision, to: target, phase: .rollingBack(.requested))
     (service.previousRevision, service.gate) = (target, .open)
     service.restore(target, template)

@@ -150,13 +150,18 @@ extension Service {
 extension ServiceState {
   /// Starts the rollout of a new template. If the current revision has not finished rolling out, the older
   /// one, which is known to work, stays the rollback target.
-  mutating func begin(_ template: TaskTemplate, at index: Index) {
+  mutating func begin(_ template: TaskTemplate, at index: Index, level: FeatureLevel) {
     let settled =
       switch rollout?.phase {
       case .completed?, .rolledBack?, nil: wait == nil
       case .updating?, .paused?, .rollingBack?: false
       }
-    let from = settled ? revision : (previousRevision ?? revision)
+    let from = settled ? revision : (activeFallback ?? previousRevision ?? revision)
+    if settled, level >= .restartsFormerVersions {
+      fallback = Fallback(revision: from)
+    } else {
+      fallback?.revision = from
+    }
     if template != self.template(of: revision) || specification.routes.changesPorts(of: routes(of: revision))
     {
       rollbackRevision = nil
@@ -235,10 +240,10 @@ extension State {
       guard let template = service.template(of: rollout.from) else {
         return .refused(reason: "\(name) has no revision to roll back to")
       }
-      if featureLevel >= .checksPortsOnRollback, let holder = ports.holder(ofPortsOf: rollout.from, of: name)
-      {
-        return .refused(reason: holder)
+      if featureLevel >= .checksPortsOnRollback, let obstacle = obstacle(toReturning: name, to: rollout.from, at: featureLevel) {
+        return .refused(reason: obstacle)
       }
+      service.fallback?.predatesMigration = false
       service.restore(rollout.from, template)
       rollout = Rollout(from: rollout.to, to: rollout.from, phase: .rollingBack(.restoring(reason)))
     default:

@@ -43,7 +43,17 @@ extension ServiceState: WireRecord {
     coder.field(70, &keptRoutes)
     coder.field(71, &isLeaving)
     coder.field(80, &wait)
+    coder.field(90, &fallback)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
+  }
+}
+
+extension Fallback: WireRecord {
+  public static let blank = Self(revision: 0)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &revision)
+    coder.field(2, &predatesMigration)
   }
 }
 

@@ -63,6 +63,8 @@ public struct ServiceState: Hashable, Sendable {
   public var revisions: [Revision]
   /// Invariant: it leads to `revision`.
   public var rollout: Rollout?
+  /// That of the last rollout; nil if no version had run before it, or an earlier release began it.
+  public var fallback: Fallback?
   /// The last entry that stopped it for the sake of a volume; 0 if none has. Earlier containers must not serve.
   public var stoppedAt: UInt64 = 0
   /// While it is closed, `assign` refuses tasks of `revision`.

@@ -18,7 +18,7 @@ public struct Workloads {
       isRetry || state.specification.template != service.template
       || service.routes.changesPorts(of: state.specification.routes)
     (state.specification, state.isLeaving) = (service, false)
-    if changed { state.begin(service.template, at: log.index) } else { state.recordRoutes() }
+    if changed { state.begin(service.template, at: log.index, level: log.level) } else { state.recordRoutes() }
     services[name] = state
   }
 
@@ -63,7 +63,7 @@ public struct Workloads {
     guard !jobs.has(name) else {
       return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
     }
-    services.update(name) { $0.begin($0.specification.template, at: log.index) }
+    services.update(name) { $0.begin($0.specification.template, at: log.index, level: log.level) }
     return .accepted
   }
 

@@ -24,6 +24,7 @@ extension ServicePlan {
     {
       return
     }
+    if let failure = wrongListener(in: rollout), abortRollout(rollout, because: failure) { return }
     let isTooMany = isBeyondTolerance(rollout.failures + newFailures + 1)
     let mayMove = !isTooMany || rollout.phase != .updating || policy.failureAction == .proceed
     if let failure = missingImage(mayMove: mayMove), isTooMany,
@@ -75,6 +76,27 @@ extension ServicePlan {
       }
     }
     return found
+  }
+
+  /// Describes a task of the new version that listens in the wrong place. All others would too, so no ratio applies.
+  /// A restart or a rollback starts a version that has served, so its task can only be slow.
+  private func wrongListener(in rollout: Rollout) -> FailureText? {
+    guard rollout.phase == .updating else { return nil }
+    for place in places {
+      for entry in place.tasks where entry.standing.isGood && entry.phase == .healthy {
+        guard report(of: entry.task)?.listensElsewhere == true, service.differs(from: rollout.from) else { continue }
+        return portDiagnosis(of: entry.task).map { "\($0)" }
+      }
+    }
+    return nil
+  }
+
+  func portDiagnosis(of task: Task) -> String? {
+    report(of: task).flatMap { PortDiagnosis(of: [(task.revision, $0)], in: service).text() }
+  }
+
+  private func report(of task: Task) -> TaskReport? {
+    input.reports[task.node]?.tasks.first { $0.task == task.id }
   }
 
   /// Whether outdated tasks remain after the rollout: their node was lost, and no other had capacity.
@@ -212,9 +234,8 @@ extension ServicePlan {
     switch (policy.failureAction, rollout.phase) {
     case (.proceed, _): return false
     case (.rollBack, .updating):
-      // Two services on one port would block every update of the load balancers.
-      if let holder = input.state.ports.holder(ofPortsOf: rollout.from, of: name) {
-        report(.paused(reason: "\(reason); it does not go back, because \(holder)"))
+      if let obstacle = input.state.obstacle(toReturning: name, to: rollout.from) {
+        report(.paused(reason: "\(reason); it does not go back, because \(obstacle)"))
       } else {
         report(.rollBack(reason: reason))
       }

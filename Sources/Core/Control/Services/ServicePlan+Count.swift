@@ -57,10 +57,10 @@ extension ServicePlan {
   static let startsAtOnce = 50
 
   private mutating func addMissing(_ missing: Int, _ pass: inout ControllerPass) {
-    // Use the previous revision only while one of its tasks remains.
+    // Without a fallback, use the previous revision only while one of its tasks remains.
     let preferred = revisionOfNewPlaces
     let isKept = places.contains { $0.tasks.contains { $0.task.revision == preferred } }
-    let revision = isKept ? preferred : service.revision
+    let revision = fallback ?? (isKept ? preferred : service.revision)
     var slot = 0
     for _ in 0..<min(missing, Self.startsAtOnce) {
       repeat { slot += 1 } while places.contains { $0.slot == slot }

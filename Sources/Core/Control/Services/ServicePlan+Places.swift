@@ -6,10 +6,11 @@ import Raft
 extension ServicePlan {
   mutating func settlePlaces(_ timers: inout Timers, _ pass: inout ControllerPass) {
     // Replacing a surplus task of a pinned service would start a second writer on its volumes.
-    let survivor = survivingSlot
+    let (survivor, fallback) = (survivingSlot, fallback)
     for place in places where survivor == nil || place.slot == survivor {
       let newest = place.tasks[place.tasks.count - 1]
       for entry in place.tasks { keepTimers(of: entry, &timers) }
+      if let fallback, withdrawUnproven(from: place, for: fallback) { continue }
       if isLeavingData(place) {
         drop(newest.task)
       } else if place.tasks.count > 1 {
@@ -139,7 +140,7 @@ extension ServicePlan {
       break
     case .unreachable, .starting, .nothing:
       if !holders.isEmpty || older.contains(where: \.mayRecover)
-        || start(slot: place.slot, on: place.node, revision: service.revision, &pass)
+        || start(slot: place.slot, on: place.node, revision: fallback ?? service.revision, &pass)
       {
         drop(newest.task)
       }
@@ -279,9 +280,10 @@ extension ServicePlan {
   }
 
   /// The revision of a replacement task. During a running or paused rollout, a crashed or lost task keeps its
-  /// revision, so that failures do not speed the rollout up.
+  /// revision, so that failures do not speed the rollout up. With a fallback, only a task that serves keeps it.
   func revision(inPlaceOf task: Task) -> UInt64 {
-    switch service.rollout?.phase {
+    if let fallback, input.index.phase(of: task) != .serving { return fallback }
+    return switch service.rollout?.phase {
     case .updating?, .paused?: service.template(of: task.revision) == nil ? service.revision : task.revision
     case .completed?, .rollingBack?, .rolledBack?, nil: service.revision
     }
@@ -303,6 +305,9 @@ extension ServicePlan {
 
   /// The revision for an added place: the previous one while a rollout is paused.
   var revisionOfNewPlaces: UInt64 {
+    if let fallback { return fallback }
+    // An obstacle bars the fallback.
+    if service.activeFallback != nil { return service.revision }
     guard case .paused? = service.rollout?.phase, let previous = service.previousRevision,
       service.template(of: previous) != nil
     else { return service.revision }
@@ -326,6 +331,6 @@ extension ServicePlan {
     // A task from before the update says nothing about its rollback. One power cut would start and pause that.
     if case .rollingBack = rollout.phase, task.id.placedAt < rollout.from { return }
     newFailures += 1
-    lastFailure = message
+    lastFailure = portDiagnosis(of: task).map { "\(message); \($0)" } ?? message
   }
 }

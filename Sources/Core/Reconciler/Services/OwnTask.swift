@@ -19,6 +19,7 @@ final class OwnTask: Equatable, Sendable {
   let startsOnce: Bool
 
   var id: TaskID { task.id }
+  var balancedPorts: [Port] { service?.balancedPorts(of: task.revision) ?? [] }
 
   private init(_ task: Task, of service: ServiceState?) {
     self.task = task

@@ -135,7 +135,7 @@ extension ServiceReconciler {
       namesContainers: state.featureLevel >= .reportsContainers,
       runsBalancer: state.nodes[node]?.description.runsBalancer == true,
       attached: state.network?.attachments.keys ?? [], serving: balancer?.serving,
-      tolerated: closedPorts.tolerated,
+      tolerated: closedPorts.tolerated, listeningElsewhere: closedPorts.listeningElsewhere,
       avoided: state.featureLevel >= .skipsUnknownFields ? unhealthy.avoided : nil)
     var reports = ownReports.stableValue(for: reporter, \.reports)
     guard let containers else { return reports }
@@ -170,6 +170,7 @@ extension ContainerObservation {
       return self
     }
     var same = self
+    if condition == .running { same.listeners = listeners ?? last.listeners }
     // A slow engine may not have told when it began.
     let hasRunOn =
       [0, last.startedMilliseconds].contains(startedMilliseconds) || last.startedMilliseconds == 0

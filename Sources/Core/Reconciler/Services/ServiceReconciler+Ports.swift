@@ -17,9 +17,21 @@ struct ClosedPorts: Sendable {
     }
   }
 
+  fileprivate struct StrayListeners: Hashable, Sendable {
+    var sockets: [String]
+    var since: Instant
+  }
+
   /// By the server's name. An entry outlasts a reload, after which the load balancer briefly knows nothing.
   fileprivate var closures = SortedMap<String, Closure>()
   fileprivate var hasSeenBalancer = false
+  /// Of the tasks with a closed port. A change shows that the program is still starting.
+  fileprivate var strays = SortedMap<TaskID, StrayListeners>()
+  /// For each unfinished rollout, the published ports at which the replaced tasks were last seen serving. A `stop-first`
+  /// update stops the only one before its successor starts.
+  fileprivate var served = SortedMap<ServiceName, [Int]>()
+  /// See `TaskReport.listensElsewhere`.
+  fileprivate(set) var listeningElsewhere: [TaskID] = []
   /// The published ports that have been closed for longer than a start usually takes.
   fileprivate(set) var overdue = SortedMap<TaskID, [Int]>()
   /// The servers that their tasks no longer wait for.
@@ -28,19 +40,20 @@ struct ClosedPorts: Sendable {
 
 extension ServiceReconciler {
   private static let portPatience = Duration.seconds(10)
-  /// For a task without any open port, and for a port that the previous revision serves.
+  /// For a task without any open port, a port that the previous revision serves, and a program that listens elsewhere.
   private static let longPortPatience = Duration.seconds(60)
 
   mutating func noteClosedPorts(_ pass: Pass, _ state: State) {
     guard let balancer else { return }
     var next = ClosedPorts()
     next.hasSeenBalancer = true
+    next.served = portsOfPredecessors(pass, state)
     defer { closedPorts = next }
     guard !balancer.closed.isEmpty || !closedPorts.closures.isEmpty else { return }
     let fresh = ClosedPorts.Closure(since: closedPorts.hasSeenBalancer ? pass.now : nil)
-    let reports = taskReports(state) + pass.others.flatMap(\.tasks)
     for task in ownTasks(state).map(\.task) {
-      let ports = state.services[task.service]?.balancedPorts(of: task.revision) ?? []
+      guard let service = state.services[task.service] else { continue }
+      let ports = service.balancedPorts(of: task.revision)
       let closed = ports.compactMap { port -> (port: Int, server: String, closure: ClosedPorts.Closure)? in
         let server = Balancing.serverName(task.id, port)
         guard !balancer.serving.contains(server) else { return nil }
@@ -48,35 +61,65 @@ extension ServiceReconciler {
         return closure.map { (port.published, server, $0) }
       }
       guard !closed.isEmpty else { continue }
-      let served = portsOfPredecessors(of: task, in: reports, state)
+      let container = (containers ?? lastContainers)?.first { $0.task == task.id }
+      let sockets = container?.strayListeners(expecting: ports.map(\.target)) ?? []
+      let since = closedPorts.strays[task.id].flatMap { $0.sockets == sockets ? $0.since : nil } ?? pass.now
+      next.strays[task.id] = .init(sockets: sockets, since: since)
+      let isCurrent = task.revision == service.revision
+      let evidence = PortEvidence(
+        hasOpenPort: closed.count < ports.count, passesCheck: container?.health == .healthy,
+        hasStrays: !sockets.isEmpty, isUpdate: isCurrent && service.rollout?.phase == .updating,
+        served: isCurrent ? next.served[task.service] : nil)
       for (port, server, closure) in closed {
         next.closures[server] = closure
         guard closure.hasLasted(Self.portPatience, at: pass.now) else { continue }
         next.overdue[task.id] = (next.overdue[task.id] ?? []) + [port]
-        let patience = patience(
-          for: task, hasOpenPort: closed.count < ports.count, isServed: served.contains(port))
-        if let patience, closure.hasLasted(patience, at: pass.now) { next.tolerated.append(server) }
+        if let patience = Self.patience(for: port, evidence) {
+          if closure.hasLasted(patience, at: pass.now) { next.tolerated.append(server) }
+        } else if evidence.hasStrays, pass.now - since >= Self.longPortPatience {
+          next.listeningElsewhere.append(task.id)
+        }
       }
     }
   }
 
-  /// How long a task waits for a closed port. Nil if it must not count as serving: it would replace a task that
-  /// serves while it does not, or nothing shows that it works.
-  private func patience(for task: Task, hasOpenPort: Bool, isServed: Bool) -> Duration? {
-    if hasOpenPort { return isServed ? Self.longPortPatience : Self.portPatience }
-    let passesCheck = (containers ?? lastContainers)?.first { $0.task == task.id }?.health == .healthy
-    return passesCheck && !isServed ? Self.longPortPatience : nil
+  /// The facts about a task with a closed port.
+  private struct PortEvidence {
+    let hasOpenPort: Bool
+    let passesCheck: Bool
+    let hasStrays: Bool
+    let isUpdate: Bool
+    /// See `ClosedPorts.served`; nil if this process has seen no predecessor.
+    let served: [Int]?
   }
 
-  /// The published ports at which tasks serve that this one's revision replaces.
-  private func portsOfPredecessors(of task: Task, in reports: [TaskReport], _ state: State) -> [Int] {
-    guard state.services[task.service]?.revision == task.revision else { return [] }
-    return reports.flatMap { report -> [Int] in
-      guard report.phase == .serving, let other = state.tasks[report.task], other.service == task.service,
-        other.revision != task.revision
-      else { return [] }
-      let ports = state.services[task.service]?.balancedPorts(of: other.revision) ?? []
-      return ports.map(\.published).filter { !report.closedPorts.contains($0) }
+  /// How long a task waits for a closed port. Nil if it must not count as serving: it would replace a task that
+  /// serves while it does not, or nothing shows that it works.
+  private static func patience(for port: Int, _ task: PortEvidence) -> Duration? {
+    if task.hasOpenPort {
+      guard task.served?.contains(port) == true else { return portPatience }
+      return task.hasStrays ? nil : longPortPatience
     }
+    // A health check runs inside the container, so it passes on 127.0.0.1 too.
+    let losesTraffic = task.served.map { !$0.isEmpty } ?? (task.isUpdate && task.hasStrays)
+    return task.passesCheck && !losesTraffic ? longPortPatience : nil
+  }
+
+  /// The next value of `ClosedPorts.served`.
+  private mutating func portsOfPredecessors(_ pass: Pass, _ state: State) -> SortedMap<ServiceName, [Int]> {
+    var served = SortedMap<ServiceName, [Int]>()
+    let unfinished = state.services.filter { $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true }
+    guard !unfinished.isEmpty else { return served }
+    let serving = (taskReports(state) + pass.others.flatMap(\.tasks)).filter { $0.phase == .serving }
+    for (name, service) in unfinished {
+      let ports = serving.compactMap { report -> [Int]? in
+        guard let task = state.tasks[report.task], task.service == name, task.revision != service.revision
+        else { return nil }
+        let ports = service.balancedPorts(of: task.revision).map(\.published)
+        return ports.isEmpty ? nil : ports.filter { !report.closedPorts.contains($0) }
+      }
+      served[name] = ports.isEmpty ? closedPorts.served[name] : Set(ports.joined()).sorted()
+    }
+    return served
   }
 }

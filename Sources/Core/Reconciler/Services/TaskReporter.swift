@@ -17,7 +17,8 @@ struct TaskReporter: Equatable, Sendable {
   let serving: [String]?
   /// See `ClosedPorts.tolerated`.
   let tolerated: [String]
-  /// See `UnhealthyTasks.avoided`. Nil if the feature level does not allow the fields about such tasks.
+  let listeningElsewhere: [TaskID]
+  /// See `UnhealthyTasks.avoided`. Nil if the feature level does not allow the fields about such tasks and about listeners.
   let avoided: [TaskID]?
 
   /// By task.
@@ -29,6 +30,10 @@ struct TaskReporter: Equatable, Sendable {
       if namesContainers { report.container = container?.container ?? "" }
       if let avoided, container?.mayRecover == true, report.phase == .unhealthy {
         (report.wasHealthy, report.isLastResort) = (true, !avoided.contains(own.id))
+      }
+      if avoided != nil, let container, !report.closedPorts.isEmpty || report.phase == .unhealthy {
+        report.strayListeners = container.strayListeners(expecting: own.balancedPorts.map(\.target))
+        report.listensElsewhere = report.phase == .healthy && listeningElsewhere.contains(own.id)
       }
       return report
     }

@@ -248,7 +248,7 @@ extension ClusterStatus.Node {
 }
 
 extension ClusterStatus.Service {
-  fileprivate var why: String { rollout?.reason ?? "no reason was given" }
+  fileprivate var why: String { (rollout?.reason ?? "no reason was given") + (rollout?.fallbackNote ?? "") }
 }
 
 extension CacheStatus {

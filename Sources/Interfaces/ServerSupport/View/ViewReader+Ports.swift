@@ -6,27 +6,26 @@ extension ViewReader {
   /// One for each service, as in "service shop/web: nothing listens on port 90 (published as 9090) on a, b".
   var portProblems: [Problem] {
     state.services.keys.compactMap { name in
-      let tasks = state.tasks(of: name).filter { !closedPorts(of: $0).isEmpty }
-      guard let text = Self.describe(closed: tasks.flatMap(closedPorts)) else { return nil }
+      let tasks = state.tasks(of: name).filter {
+        report(of: $0.id)?.closedPorts.isEmpty == false && freshReport(of: $0.node) != nil
+      }
       let nodes = Set(tasks.map(\.node)).sorted().joined(separator: ", ")
-      return Problem(.portClosed, "service \(name): \(text) on \(nodes)", subject: name.description)
+      return portDiagnosis(of: tasks)?.text(place: " on \(nodes)").map {
+        Problem(.portClosed, "service \(name): \($0)", subject: name.description)
+      }
     }
   }
 
-  /// Nil unless the task has a closed port.
-  func closedPortMessage(of task: Task) -> String? { Self.describe(closed: closedPorts(of: task)) }
-
-  private func closedPorts(of task: Task) -> [Port] {
-    guard let closed = report(of: task.id)?.closedPorts, !closed.isEmpty, freshReport(of: task.node) != nil
-    else { return [] }
-    let ports = state.services[task.service]?.balancedPorts(of: task.revision) ?? []
-    return ports.filter { closed.contains($0.published) }
+  /// Nil unless the task has a closed port, or is unhealthy and listens elsewhere.
+  func closedPortMessage(of task: Task) -> String? {
+    guard let report = report(of: task.id), !report.closedPorts.isEmpty || !report.strayListeners.isEmpty
+    else { return nil }
+    return portDiagnosis(of: [task])?.text()
   }
 
-  private static func describe(closed ports: [Port]) -> String? {
-    guard !ports.isEmpty else { return nil }
-    let names = Set(ports).sorted { ($0.target, $0.published) < ($1.target, $1.published) }
-      .map { "port \($0.target) (published as \($0.published))" }
-    return "nothing listens on " + names.joined(separator: " or ")
+  /// - Parameter tasks: of one service.
+  private func portDiagnosis(of tasks: [Task]) -> PortDiagnosis? {
+    guard let first = tasks.first, let service = state.services[first.service] else { return nil }
+    return PortDiagnosis(of: tasks.compactMap { task in report(of: task.id).map { (task.revision, $0) } }, in: service)
   }
 }

@@ -22,6 +22,11 @@ extension ViewReader {
     {
       status.rollout?.reason = disclose(reason, ofStack: name.stack)
     }
+    if service.gate == .open, let fallback = service.activeFallback, fallback != service.revision {
+      let obstacle = state.fallbackObstacle(of: name)
+      status.rollout?.fallback = obstacle == nil ? fallback : nil
+      status.rollout?.fallbackObstacle = obstacle
+    }
     status.volumeObstacle = volumeObstacle(of: name, in: state)
     let missing = missingImages(of: name, service)
     if !missing.isEmpty { status.missingImages = missing }
@@ -34,12 +39,25 @@ extension ViewReader {
 
   private func status(of task: Task, _ service: ServiceState) -> TaskStatus {
     let (phase, message) = phase(of: task)
-    return TaskStatus(
+    var status = TaskStatus(
       id: task.id.description, service: task.service.description, slot: task.slot, node: task.node,
       zone: zone(of: task.node), revision: task.revision,
       image: service.template(of: task.revision)?.image ?? "",
       desired: task.revision == service.revision || state.isJob(task.service), phase: phase, message: message,
       placedMilliseconds: state.workloads.run(of: task)?.startedMilliseconds ?? placedMilliseconds(task.id))
+    if isStuck(task, in: phase, service) { status.stuck = true }
+    return status
+  }
+
+  private func isStuck(_ task: Task, in phase: TaskStatus.Phase, _ service: ServiceState) -> Bool {
+    guard phase == .failed || phase == .unhealthy && report(of: task.id)?.wasHealthy == false else {
+      return phase == .healthy && report(of: task.id)?.listensElsewhere == true
+    }
+    let restart = service.specification.restart
+    let isAtLimit = restart.maximumAttempts > 0 && task.attempt >= restart.maximumAttempts
+    // With a window, a task that has run for long is still replaced after the delay.
+    let mayReturn = restart.window > .zero && restart.delay > RestartPolicy().delay
+    return !service.isJob && (service.specification.isOver(succeeded: false) || isAtLimit && !mayReturn)
   }
 
   private func phase(of task: Task) -> (TaskStatus.Phase, message: String?) {
@@ -52,7 +70,7 @@ extension ViewReader {
     case .starting: (.starting, nil)
     case .healthy: (.healthy, closedPortMessage(of: task))
     case .serving: (.serving, closedPortMessage(of: task))
-    case .unhealthy: (.unhealthy, nil)
+    case .unhealthy: (.unhealthy, closedPortMessage(of: task))
     case .ended(true, let text): (.completed, message(text, of: task.service))
     case .ended(false, let text): (.failed, message(text, of: task.service))
     }

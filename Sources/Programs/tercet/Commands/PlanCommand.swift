@@ -39,7 +39,8 @@ struct PlanCommand: ClusterCommand {
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
     for warning in await warnings { StandardError.line("warning: \(warning)") }
     try await ChangeCheck.run(from: deployed, to: desired, directory: file.directory, client)
-    var plan = Plan(from: deployed, to: secrets.resolved, variables: variables)
+    let globalTasks = try await deployed?.globalTasks(client) ?? [:]
+    var plan = Plan(from: deployed, to: secrets.resolved, variables: variables, globalTasks: globalTasks)
     plan.changes += secrets.changes
     plan.placement = try await client.forecast(for: secrets.planned)
     if plan.placement == nil { StandardError.line("warning: upgrade the managers to have placement checked") }

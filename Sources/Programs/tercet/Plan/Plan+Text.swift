@@ -30,7 +30,8 @@ extension Plan.Change {
     let keys = self.keys.filter { showsDefaults || action != .add || !$0.isDefault }
     let head = terminal.paint("\(action.sign) \(kind.rawValue) \(name)", action.colour) + "\n"
     let width = keys.map(\.key.count).max() ?? 0
-    let note = effect.map { "    (\($0))\n" } ?? ""
+    var note = effect.map { "    (\($0))\n" } ?? ""
+    if let downtime { note += "    " + terminal.paint("downtime", .red) + ": \(downtime)\n" }
     return head + keys.map { $0.text(width: width, isNew: action == .add, terminal) }.joined() + note
   }
 }

@@ -20,6 +20,8 @@ struct Plan: Encodable, Equatable {
     let keys: [KeyChange]
     /// The effect on running tasks.
     let effect: String?
+    /// Why the service is down during its update, and the remedy; missing if it stays up.
+    var downtime: String?
   }
 
   struct KeyChange: Encodable, Equatable {
@@ -42,13 +44,15 @@ struct Plan: Encodable, Equatable {
 
   var isEmpty: Bool { changes.allSatisfy { $0.action == .keep } }
 
-  /// - Parameter variables: those used to read the file; secret values among them are masked.
-  init(from deployed: Stack?, to desired: Stack, variables: [String: String] = [:]) {
+  /// - Parameters:
+  ///   - variables: those used to read the file; secret values among them are masked.
+  ///   - globalTasks: the present number of tasks of each global service.
+  init(from deployed: Stack?, to desired: Stack, variables: [String: String] = [:], globalTasks: [String: Int] = [:]) {
     let desired = desired.keepingAssignedPorts(of: deployed?.services ?? [])
     stack = desired.name
     let secrets = SecretValues(of: [deployed, desired].compactMap(\.self), variables: variables)
     changes =
-      Self.services(from: deployed?.services ?? [], to: desired.services, secrets)
+      Self.services(from: deployed?.services ?? [], to: desired.services, globalTasks: globalTasks, secrets)
       + Self.databases(from: deployed?.databases ?? [], to: desired.databases, secrets)
       + Self.purger(from: deployed?.purger, to: desired.purger, secrets)
     changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, secrets)
@@ -61,7 +65,7 @@ struct Plan: Encodable, Equatable {
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }
 
   private static func services(
-    from old: [Service], to new: [Service], _ secrets: SecretValues
+    from old: [Service], to new: [Service], globalTasks: [String: Int], _ secrets: SecretValues
   ) -> [Change] {
     names(old.map(\.name), new.map(\.name)).compactMap { name in
       let before = old.first { $0.name == name }
@@ -71,7 +75,7 @@ struct Plan: Encodable, Equatable {
         kind: .service, name: name, action: action(before, after),
         keys: keys(
           from: before?.attributes, to: after?.attributes, defaults: Service.defaults, secrets),
-        effect: effect(before, after))
+        effect: effect(before, after), downtime: before.flatMap { after?.downtime(replacing: $0, onNodes: globalTasks[name]) })
     }
   }
 
@@ -187,10 +191,8 @@ struct Plan: Encodable, Equatable {
 
   private static func effect(_ before: Service?, _ after: Service?) -> String? {
     if let before, let after, after.job != nil { return Job.effect(from: before, to: after) }
-    guard let before, let after,
-      before.template != after.template || after.routes.changesPorts(of: before.routes)
-    else { return nil }
-    let policy = after.update
+    guard let before, let after, after.replacesTasks(of: before) else { return nil }
+    let policy = after.effectiveUpdate
     let pace = policy.parallelism == 0 ? "all at once" : "\(policy.parallelism) at a time"
     let labels = after.updateCommands?.stages.map(\.label) ?? []
     return "its tasks are replaced \(pace), \(policy.order == .stopFirst ? "stop-first" : "start-first")"

@@ -57,6 +57,11 @@ struct DeployGoal: Goal {
       ? images.progress(in: report) : .moving
   }
 
+  func startingServices(in report: ProgressReport) -> [ServiceStatus] {
+    let own = report.databases.filter { databases.contains($0.name) }
+    return own.allSatisfy { $0.writable && $0.awaitsSetup != true } ? services.startingServices(in: report) : []
+  }
+
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     services.items(in: report) + images.items(in: report) + commands.flatMap { $0.items(in: report) }
       + report.databases.filter { databases.contains($0.name) }.map(\.progressItem)

@@ -21,6 +21,8 @@ protocol Goal: Sendable {
   func progress(in report: ProgressReport) -> Progress
   /// The lines of the progress display.
   func items(in report: ProgressReport) -> [ProgressDisplay.Item]
+  /// The services whose crash loop ends the wait; none while they may be waiting for a database.
+  func startingServices(in report: ProgressReport) -> [ServiceStatus]
   /// The flaws of a goal that is reached.
   func warnings(in report: ProgressReport) -> [String]
   /// A further goal that depends on others, such as an issuer. The command gives it some time, and succeeds anyway.
@@ -30,6 +32,7 @@ protocol Goal: Sendable {
 }
 
 extension Goal {
+  func startingServices(in report: ProgressReport) -> [ServiceStatus] { [] }
   func warnings(in report: ProgressReport) -> [String] { [] }
   var sequel: (any Goal)? { nil }
   func urls(in report: ProgressReport) -> [String]? { nil }

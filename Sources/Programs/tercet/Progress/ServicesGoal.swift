@@ -33,13 +33,19 @@ struct ServicesGoal: Goal {
       case .paused where service.rollout?.touches(index) == true: stuck.append("\(name): \(service.why)")
       // An earlier change's rollout: the tasks stay on two revisions until the next deploy.
       case .paused: isMoving = isMoving || !service.isComplete
-      default: isMoving = isMoving || !service.converged
+      default:
+        isMoving = isMoving || !service.converged
+        if let reason = service.startFailure { halt = halt ?? .halted(reason) }
       }
     }
     if isMoving { return halt ?? .moving }
     if !rolledBack.isEmpty { return .rolledBack("rolled back: " + rolledBack.joined(separator: "; ")) }
     if !stuck.isEmpty { return .stuck("the rollout is paused: " + stuck.joined(separator: "; ")) }
     return .done
+  }
+
+  func startingServices(in report: ProgressReport) -> [ServiceStatus] {
+    report.services.filter { names.contains($0.name) }
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
@@ -74,12 +80,20 @@ extension ServiceStatus {
     return isCertain ? .stuck(reason) : .halted(reason)
   }
 
+  /// Describes a task that will not become ready, if no rollout will report it.
+  fileprivate var startFailure: String? {
+    guard !converged, !awaitsFailureAction, let task = tasks.first(where: { $0.desired && $0.stuck == true })
+    else { return nil }
+    let outcome = task.phase == .healthy ? "gets no traffic" : "has failed and is not restarted"
+    return "\(name).\(task.slot) \(outcome): \(task.message ?? "see `tercet logs \(name)`")"
+  }
+
   /// Whether the desired number of tasks exists and is ready, of any revision.
   fileprivate var isComplete: Bool { tasks.count == desired && serving >= desired }
 
   fileprivate var why: String {
     let failure = tasks.first { $0.phase == .failed }?.message
-    return (rollout?.reason ?? "no reason was given") + (failure.map { " (\($0))" } ?? "")
+    return (rollout?.reason ?? "no reason was given") + (failure.map { " (\($0))" } ?? "") + (rollout?.fallbackNote ?? "")
   }
 }
 

@@ -33,6 +33,7 @@ struct Waiting {
 
   private func follow(_ goal: some Goal, _ stall: StallDetector) async throws -> ProgressReport {
     var display = ProgressDisplay(isSilent: isSilent)
+    var crashLoops = CrashLoopDetector()
     for try await report in client.progress(ofStack: stack, after: goal.index) {
       // A lagging manager shows the state before the change.
       guard report.appliedIndex >= goal.index, report.isCurrent else { continue }
@@ -40,7 +41,10 @@ struct Waiting {
       let progress = goal.progress(in: report)
       await stall.note(progress)
       switch progress {
-      case .moving, .halted: continue
+      case .moving, .halted:
+        if let reason = crashLoops.note(goal.startingServices(in: report), at: .now) {
+          throw CommandFailure(.unfinished, reason)
+        }
       case .done: return report
       case .rolledBack(let reason): throw CommandFailure(.rolledBack, reason)
       case .stuck(let reason): throw CommandFailure(.unfinished, reason)

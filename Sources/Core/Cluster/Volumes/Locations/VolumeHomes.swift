@@ -49,6 +49,14 @@ struct VolumeHomes: VolumePins {
     }
   }
 
+  /// The node with a volume's data, if the service's current version mounts the volume and gets a copy of its own.
+  func missedHome(ofVolume name: String, for user: ServiceName) -> String? {
+    guard services[user]?.specification.template.volumeNames(for: user).contains(name) == true,
+      follows(user, volume: name), homeNodes(ofVolume: name, for: user).isEmpty
+    else { return nil }
+    return localVolumes[name]?.homes.first { $0.role != .spread }?.node
+  }
+
   /// Whether a service that mounts the volume has to run where its data is. Every machine has its own `/var/log`, so a host
   /// path that only other stacks write to is not taken for the service's data.
   func follows(_ user: ServiceName, volume name: String) -> Bool {

@@ -1,0 +1,29 @@
+import Cluster
+import Raft
+
+// MARK: The former version of a paused rollout
+
+extension ServicePlan {
+  /// The revision that fills the places which a paused rollout has left without a working task; nil if none may.
+  var fallback: UInt64? {
+    service.activeFallback.flatMap { input.state.fallbackObstacle(of: name) == nil ? $0 : nil }
+  }
+
+  /// Removes a place's tasks of other revisions that are not ready, and returns whether there were any. `adjustCount`
+  /// fills an emptied place, and for `stop-first` only after the container has exited.
+  mutating func withdrawUnproven(from place: Place, for fallback: UInt64) -> Bool {
+    let unproven = place.tasks.filter { entry in
+      // A task that may only be busy is replaced by the rules for such tasks.
+      guard entry.task.revision != fallback, !entry.mayRecover else { return false }
+      // It moves a task that has served.
+      if entry.isStarting,
+        place.tasks.contains(where: { $0.task.revision == entry.task.revision && $0.phase == .serving })
+      {
+        return false
+      }
+      return contribution(of: entry) == .nothing || contribution(of: entry) == .starting
+    }
+    for entry in unproven { drop(entry.task) }
+    return !unproven.isEmpty
+  }
+}
