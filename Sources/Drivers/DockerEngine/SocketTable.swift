@@ -13,7 +13,8 @@ enum SocketTable {
   static func listeners(ofProcess process: Int, container: String) -> [ListeningSocket]? {
     // The process ID may have been reused, or belong to another PID namespace.
     guard head(of: "/proc/\(process)/cgroup").contains(container) else { return nil }
-    return listeners(in: ["tcp", "tcp6"].map { head(of: "/proc/\(process)/net/\($0)") }.joined(separator: "\n"))
+    return listeners(
+      in: ["tcp", "tcp6"].map { head(of: "/proc/\(process)/net/\($0)") }.joined(separator: "\n"))
   }
 
   /// Parses lines such as `0: 0100007F:1F90 00000000:0000 0A …` (Linux, `Documentation/networking/proc_net_tcp.rst`).
@@ -22,7 +23,8 @@ enum SocketTable {
       let fields = line.split(separator: " ", maxSplits: 4)
       guard fields.count > 3, fields[3] == listeningState else { return nil }
       let local = fields[1].split(separator: ":")
-      guard local.count == 2, let address = address(local[0]), address != resolver, let port = Int(local[1], radix: 16)
+      guard local.count == 2, let address = address(local[0]), address != resolver,
+        let port = Int(local[1], radix: 16)
       else { return nil }
       return ListeningSocket(address: address, port: port)
     }

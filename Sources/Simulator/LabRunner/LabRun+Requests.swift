@@ -26,7 +26,7 @@ extension LabRun {
 
   private func requests(for operation: Simulation.Operation) -> [Request] {
     switch operation {
-    case .deploy(let image, let order):
+    case .deploy(let image, let order, _):
       return [clients.deployment { ($0.image, $0.order, $0.isMisconfigured) = (image, order, false) }]
     case .scale(let replicas): return [clients.scaling(to: replicas)]
     case .promote: return [clients.promotion]

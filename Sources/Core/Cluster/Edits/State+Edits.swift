@@ -124,7 +124,9 @@ extension State {
     }
     services.update(name) {
       // A new revision also runs a job again, after the run that is active.
-      if restarts, $0.revision == known.revision { $0.begin($0.specification.template, at: appliedIndex, level: featureLevel) }
+      if restarts, $0.revision == known.revision {
+        $0.begin($0.specification.template, at: appliedIndex, level: featureLevel)
+      }
       // A version that is deployed anew may never have had its `tercet.before-update`, so it is an update then.
       if edit.isRollback, $0.revision == appliedIndex, $0.gate == .open {
         $0.rollout?.phase = .rollingBack(.requested)

@@ -135,7 +135,9 @@ extension Workloads {
 extension ServiceState {
   mutating func openGate() {
     guard wait == nil else { return }
-    if gate == .beforeFirstVersion { (rollout, previousRevision, rollbackRevision, fallback) = (nil, nil, nil, nil) }
+    if gate == .beforeFirstVersion {
+      (rollout, previousRevision, rollbackRevision, fallback) = (nil, nil, nil, nil)
+    }
     gate = .open
   }
 }

@@ -84,7 +84,9 @@ extension State {
       return .refused(reason: "the rollout of \(name) is paused; deploy its stack again first")
     }
     let ready = pending.filter { services[$0]?.rollout?.isMoving != true }
-    for name in ready { services.update(name) { $0.begin($0.specification.template, at: appliedIndex, level: featureLevel) } }
+    for name in ready {
+      services.update(name) { $0.begin($0.specification.template, at: appliedIndex, level: featureLevel) }
+    }
     return ready.isEmpty ? .unchanged : .accepted
   }
 

@@ -14,7 +14,8 @@ extension ContainerObservation {
   public func strayListeners(expecting ports: [Int]) -> [String] {
     guard let listeners else { return [] }
     let right = listeners.filter {
-      ports.contains($0.port) && ($0.address.bytes.allSatisfy { $0 == 0 } || $0.address.description == address)
+      ports.contains($0.port)
+        && ($0.address.bytes.allSatisfy { $0 == 0 } || $0.address.description == address)
     }
     guard !ports.allSatisfy(right.map(\.port).contains) else { return [] }
     return listeners.filter { !right.contains($0) }.prefix(8).map(\.description)
@@ -28,7 +29,8 @@ public struct PortDiagnosis: Sendable {
 
   public init(of tasks: [(revision: UInt64, report: TaskReport)], in service: ServiceState) {
     for (revision, report) in tasks {
-      closed.formUnion(service.balancedPorts(of: revision).filter { report.closedPorts.contains($0.published) })
+      closed.formUnion(
+        service.balancedPorts(of: revision).filter { report.closedPorts.contains($0.published) })
       listeners.formUnion(report.strayListeners)
     }
   }

@@ -20,7 +20,9 @@ extension State {
   /// Why a service cannot run an earlier revision again; nil if it can. It applies to every rollback, and to a `Fallback`.
   ///
   /// - Parameter level: whose rules apply. Only `apply` has to keep to those of the cluster's level.
-  public func obstacle(toReturning name: ServiceName, to revision: UInt64, at level: FeatureLevel = .current) -> String? {
+  public func obstacle(toReturning name: ServiceName, to revision: UInt64, at level: FeatureLevel = .current)
+    -> String?
+  {
     // Two services on one port would block every update of the load balancers.
     if let holder = ports.holder(ofPortsOf: revision, of: name) { return holder }
     return level >= .checksVolumesOnRollback ? separatedVolume(returning: name, to: revision) : nil

@@ -240,7 +240,9 @@ extension State {
       guard let template = service.template(of: rollout.from) else {
         return .refused(reason: "\(name) has no revision to roll back to")
       }
-      if featureLevel >= .checksPortsOnRollback, let obstacle = obstacle(toReturning: name, to: rollout.from, at: featureLevel) {
+      if featureLevel >= .checksPortsOnRollback,
+        let obstacle = obstacle(toReturning: name, to: rollout.from, at: featureLevel)
+      {
         return .refused(reason: obstacle)
       }
       service.fallback?.predatesMigration = false

@@ -18,7 +18,11 @@ public struct Workloads {
       isRetry || state.specification.template != service.template
       || service.routes.changesPorts(of: state.specification.routes)
     (state.specification, state.isLeaving) = (service, false)
-    if changed { state.begin(service.template, at: log.index, level: log.level) } else { state.recordRoutes() }
+    if changed {
+      state.begin(service.template, at: log.index, level: log.level)
+    } else {
+      state.recordRoutes()
+    }
     services[name] = state
   }
 

@@ -84,7 +84,9 @@ extension ServicePlan {
     guard rollout.phase == .updating else { return nil }
     for place in places {
       for entry in place.tasks where entry.standing.isGood && entry.phase == .healthy {
-        guard report(of: entry.task)?.listensElsewhere == true, service.differs(from: rollout.from) else { continue }
+        guard report(of: entry.task)?.listensElsewhere == true, service.differs(from: rollout.from) else {
+          continue
+        }
         return portDiagnosis(of: entry.task).map { "\($0)" }
       }
     }

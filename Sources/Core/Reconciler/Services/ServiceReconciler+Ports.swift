@@ -108,7 +108,9 @@ extension ServiceReconciler {
   /// The next value of `ClosedPorts.served`.
   private mutating func portsOfPredecessors(_ pass: Pass, _ state: State) -> SortedMap<ServiceName, [Int]> {
     var served = SortedMap<ServiceName, [Int]>()
-    let unfinished = state.services.filter { $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true }
+    let unfinished = state.services.filter {
+      $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true
+    }
     guard !unfinished.isEmpty else { return served }
     let serving = (taskReports(state) + pass.others.flatMap(\.tasks)).filter { $0.phase == .serving }
     for (name, service) in unfinished {

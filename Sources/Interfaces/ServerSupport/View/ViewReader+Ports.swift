@@ -26,6 +26,7 @@ extension ViewReader {
   /// - Parameter tasks: of one service.
   private func portDiagnosis(of tasks: [Task]) -> PortDiagnosis? {
     guard let first = tasks.first, let service = state.services[first.service] else { return nil }
-    return PortDiagnosis(of: tasks.compactMap { task in report(of: task.id).map { (task.revision, $0) } }, in: service)
+    return PortDiagnosis(
+      of: tasks.compactMap { task in report(of: task.id).map { (task.revision, $0) } }, in: service)
   }
 }

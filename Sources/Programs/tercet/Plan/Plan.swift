@@ -47,7 +47,10 @@ struct Plan: Encodable, Equatable {
   /// - Parameters:
   ///   - variables: those used to read the file; secret values among them are masked.
   ///   - globalTasks: the present number of tasks of each global service.
-  init(from deployed: Stack?, to desired: Stack, variables: [String: String] = [:], globalTasks: [String: Int] = [:]) {
+  init(
+    from deployed: Stack?, to desired: Stack, variables: [String: String] = [:],
+    globalTasks: [String: Int] = [:]
+  ) {
     let desired = desired.keepingAssignedPorts(of: deployed?.services ?? [])
     stack = desired.name
     let secrets = SecretValues(of: [deployed, desired].compactMap(\.self), variables: variables)
@@ -75,7 +78,8 @@ struct Plan: Encodable, Equatable {
         kind: .service, name: name, action: action(before, after),
         keys: keys(
           from: before?.attributes, to: after?.attributes, defaults: Service.defaults, secrets),
-        effect: effect(before, after), downtime: before.flatMap { after?.downtime(replacing: $0, onNodes: globalTasks[name]) })
+        effect: effect(before, after),
+        downtime: before.flatMap { after?.downtime(replacing: $0, onNodes: globalTasks[name]) })
     }
   }
 

@@ -28,7 +28,8 @@ struct CrashLoopDetector {
         counted[service.name, default: [:]][task.slot, default: []].insert(task.id)
       }
     }
-    guard !services.isEmpty, awaited.allSatisfy({ lastFailure[$0.name] != nil && !$0.awaitsFailureAction }) else {
+    guard !services.isEmpty, awaited.allSatisfy({ lastFailure[$0.name] != nil && !$0.awaitsFailureAction })
+    else {
       (counted, countsSince) = ([:], nil)
       return nil
     }

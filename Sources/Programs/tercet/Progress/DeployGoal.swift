@@ -59,7 +59,8 @@ struct DeployGoal: Goal {
 
   func startingServices(in report: ProgressReport) -> [ServiceStatus] {
     let own = report.databases.filter { databases.contains($0.name) }
-    return own.allSatisfy { $0.writable && $0.awaitsSetup != true } ? services.startingServices(in: report) : []
+    return own.allSatisfy { $0.writable && $0.awaitsSetup != true }
+      ? services.startingServices(in: report) : []
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {

@@ -93,7 +93,8 @@ extension ServiceStatus {
 
   fileprivate var why: String {
     let failure = tasks.first { $0.phase == .failed }?.message
-    return (rollout?.reason ?? "no reason was given") + (failure.map { " (\($0))" } ?? "") + (rollout?.fallbackNote ?? "")
+    return (rollout?.reason ?? "no reason was given") + (failure.map { " (\($0))" } ?? "")
+      + (rollout?.fallbackNote ?? "")
   }
 }
 

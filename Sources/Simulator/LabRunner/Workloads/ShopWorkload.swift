@@ -18,7 +18,7 @@ struct ShopWorkload: Workload {
   /// Gives both engines one image under every name that the scenario can deploy.
   func install(on lab: Lab) throws(Finding) {
     var images = Set((0..<4).map { "shop:\($0)" } + ["tick:1", "files:1", "site:1", "proxy:1"])
-    for case .operate(.deploy(let image, _), _) in scenario.steps.flatMap(\.incidents) {
+    for case .operate(.deploy(let image, _, _), _) in scenario.steps.flatMap(\.incidents) {
       images.insert(image)
     }
     let script = lab.options.source + "/deploy/lab.d/probe/build-image"

@@ -24,10 +24,7 @@ extension ClusterSimulation {
       first([.lostFailover: databaseNames.contains { losses[$0].awaitsRecoveredPrimary }])
     case .noStalePage: first([.earlierLevel: isBelow(.skipsUnknownFields)])
     case .dataStaysWithTask, .oneVolumeWriter:
-      first([
-        .earlierLevel: volumes.isActive && !volumes.isChecked,
-        .separateCopy: volumes.histories.values.contains(where: \.hasSeparateCopies),
-      ])
+      first([.earlierLevel: volumes.isActive && !volumes.isChecked])
     case .oneIngressHolder, .ingressFollowsLog:
       first([.excludedManagers: recovery?.excluded.isEmpty == false])
     case .ingressHasHolder: first([.newLeader: leader.map(couldNameHolder) != true])

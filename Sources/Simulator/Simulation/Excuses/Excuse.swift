@@ -5,6 +5,7 @@
 public enum Excuse: String, CaseIterable, Sendable {
   // Faults
   case noQuorum, noCompleteZone, faultInMajority, newLeader, halfWorkingMachine, unprobedUplink, badImage,
+    noWorkingVersion,
     recentCrash, unheardNode, slowRequests, failedServer, lateStall, cannotSchedule, unobservedNode,
     outdatedManager, delayedMessages, wrongClock, fullDisk, lastingFault
   // Harm
@@ -16,7 +17,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   // Recoveries
   case excludedManagers, lostFailover, lostTask, lostRecords
   // Volumes
-  case releasedData, unconfirmedMark, uncertainMark, separateCopy, earlyReader
+  case releasedData, unconfirmedMark, uncertainMark, earlyReader
   // The ingress
   case addressInUse, dampedIngress, rateLimit, routedByProvider, routedNodeFailed
   // Intended waits
@@ -74,8 +75,13 @@ public enum Excuse: String, CaseIterable, Sendable {
     case .badImage:
       Terms(
         scope: [.siteIsServed],
-        reason: "An update may stop the last task for a version that does not start.",
-        end: "The image works.", manual: "services.md#rollbacks")
+        reason: "A stop-first update tries a bad version in a service's only slot.",
+        end: "The update pauses or rolls back.", manual: "services.md#failed-updates")
+    case .noWorkingVersion:
+      Terms(
+        scope: [.siteIsServed],
+        reason: "The image of the last version that was rolled out has gone bad.",
+        end: "The image works.", manual: "services.md#failed-updates")
     case .recentCrash:
       Terms(
         scope: [.rolloutKeepsMinimum],
@@ -270,11 +276,6 @@ public enum Excuse: String, CaseIterable, Sendable {
         reason:
           "A deletion, an awaited restore or a recovery has left a directory that no manager can vouch for.",
         end: "An operator accepts a copy.", manual: "services.md#identity")
-    case .separateCopy:
-      Terms(
-        scope: [.dataStaysWithTask, .oneVolumeWriter],
-        reason: "After a rollback, no node fits both a service and its volume's writer.",
-        end: "With the run, for that volume.", manual: "services.md#volumes")
     case .earlyReader:
       Terms(
         scope: [.dataStaysWithTask],

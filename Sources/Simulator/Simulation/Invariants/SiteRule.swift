@@ -127,7 +127,9 @@ extension ClusterSimulation {
     let hasCut = machines.indices.contains { one in !machines.indices.allSatisfy { network.connects(one, $0) }
     }
     if state.featureLevel < .gathersSites, hasCut { return .earlierLevel }
-    if images.values.contains(where: { $0 != .healthy }) { return .badImage }
+    for name in siteServices(in: state) {
+      if let excuse = excuse(forImagesOf: name, in: state) { return excuse }
+    }
     if hasUnprobedOutage { return .unprobedUplink }
     if now < ingress.inUseUntil { return .addressInUse }
     if isRateLimited { return .rateLimit }

@@ -113,7 +113,7 @@ extension ClusterSimulation {
       return true
     case .spike(let target, let work): return spike(work, on: machines(target))
     case .image(let image, let nature):
-      images[image] = nature
+      setNature(nature, of: image)
       return true
     case .postgres(let target, let fault):
       return each(eligible(target) { !$0.databases.isEmpty }) { $0.injectServerFault($1, fault) }
@@ -134,7 +134,7 @@ extension ClusterSimulation {
         simulation.machines[index].isUnanswered = fault == .unanswered
       }
     case .restore(let target):
-      if target == .all { for image in images.keys.sorted() { images[image] = .healthy } }
+      if target == .all { for image in images.keys.sorted() { setNature(.healthy, of: image) } }
       if target == .all { backups.isDown = false }
       return each(target) { $0.restore($1) }
     case .operate(let operation, let target): return !operate(operation, via: target).isEmpty
@@ -418,13 +418,14 @@ extension ClusterSimulation {
     let candidates = machines(target ?? .all).filter { machines[$0].process != nil }
     guard let index = candidates.first else { return [] }
     switch operation {
-    case .deploy(let image, let order):
+    case .deploy(let image, let order, let pauses):
       var replicas = 3
       if case .replicated(let count)? = newestState?.services[ExampleStack.web]?.specification.mode {
         replicas = count
       }
       let stack = ExampleStack.stack(
-        image: image, replicas: replicas, order: order, zones: dataZones, hasAgents: hasAgents,
+        image: image, replicas: replicas, order: order, failureAction: pauses ? .pause : .rollBack,
+        zones: dataZones, hasAgents: hasAgents,
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
       return [
         submit(

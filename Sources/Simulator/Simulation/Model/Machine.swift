@@ -151,7 +151,7 @@ extension Manager {
 struct LastObservations: Sendable {
   /// The inner optional is nil for a service that did not answer.
   var containers: [ContainerObservation]??
-  var serving: [String]??
+  var serving: BalancerObservation??
   var cache: CacheObservation?
   var contained = SmallMap<String, CacheObservation>()
   var databases = SmallMap<String, DatabaseObservation>()

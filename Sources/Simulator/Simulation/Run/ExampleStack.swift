@@ -15,6 +15,7 @@ public enum ExampleStack {
 
   public static func stack(
     image: String = "shop:1", replicas: Int = 3, order: UpdatePolicy.Order = .startFirst,
+    failureAction: UpdatePolicy.FailureAction = .rollBack,
     zones: [String] = ["a", "b"],
     relaxAfter: Duration? = .seconds(2), hasAgents: Bool = false, agentsAreCaches: Bool = false,
     jobs: Int = 0, hasStore: Bool = false, namesDatabase: Bool = false
@@ -23,7 +24,7 @@ public enum ExampleStack {
     template.ports = [Port(target: 8080, published: 8080)]
     template.healthcheck = Healthcheck(
       test: ["CMD", "true"], interval: .seconds(1), timeout: .seconds(1), retries: 2)
-    let update = UpdatePolicy(monitor: .seconds(2), failureAction: .rollBack, order: order)
+    let update = UpdatePolicy(monitor: .seconds(2), failureAction: failureAction, order: order)
     let service = Service(
       name: "web", template: template, mode: .replicated(replicas), update: update, rollback: update)
     // Each deployment changes the database too.

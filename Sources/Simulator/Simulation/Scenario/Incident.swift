@@ -193,6 +193,8 @@ public enum ImageNature: String, Hashable, Sendable, CaseIterable {
   case neverHealthy = "never-healthy"
   /// Its health check passes after 8 s only.
   case slow
+  /// It passes its health check, and listens on 127.0.0.1 only.
+  case loopback
   /// No registry has it.
   case missing
 }
@@ -339,7 +341,8 @@ public enum ClientFault: String, Hashable, Sendable, CaseIterable {
 
 public enum Operation: Hashable, Sendable {
   /// `deploy image shop:2 order stop-first`
-  case deploy(image: String, order: UpdatePolicy.Order)
+  /// A failed update rolls back unless it `pauses`.
+  case deploy(image: String, order: UpdatePolicy.Order, pauses: Bool = false)
   case scale(Int)
   /// `tolerance 5s`: `tercet cluster settings tolerance=5s`.
   case tolerance(Duration)

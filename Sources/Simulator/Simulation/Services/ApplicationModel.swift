@@ -4,6 +4,7 @@ import Raft
 /// The program in a container. It has one queue, so its health check waits behind the visitors' requests.
 struct ApplicationModel: Sendable {
   let service: ServiceName
+  let image: String
   /// How long its checks must time out until Docker calls it unhealthy; nil without a health check.
   private let unhealthyAfter: Duration?
   /// When its check last began to pass.
@@ -17,7 +18,7 @@ struct ApplicationModel: Sendable {
   var isOverloaded = false
 
   init(_ launch: TaskLaunch) {
-    service = launch.task.service
+    (service, image) = (launch.task.service, launch.template.image)
     unhealthyAfter = launch.template.healthcheck.map { ($0.interval + $0.timeout) * $0.retries }
   }
 

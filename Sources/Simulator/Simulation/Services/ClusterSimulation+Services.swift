@@ -324,10 +324,10 @@ extension ClusterSimulation {
   }
 
   private mutating func observeBalancer(on index: Int) {
-    let seen = machines[index].balancer.isDown ? nil : serving(at: index, withRoutes: true)
+    let seen = machines[index].balancer.isDown ? nil : checkedServers(at: index)
     guard machines[index].lastObservations.serving.change(to: seen) else { return }
     tell(
-      seen.map { .balancer(.init(serving: $0)) } ?? .unavailable(.balancer, reason: "no answer"), on: index)
+      seen.map { .balancer($0) } ?? .unavailable(.balancer, reason: "no answer"), on: index)
   }
 
   /// The driver asks the node's own cache, and those in containers that its manager has told it of.

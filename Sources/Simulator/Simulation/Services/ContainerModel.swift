@@ -55,13 +55,16 @@ public struct ContainerModel: Sendable {
     if launch.network?.isTransitional == false { joined.insert(launch.task.id) }
     container.startedMilliseconds = now.nanoseconds / 1_000_000
     if nature == .broken { container.condition = .exited(code: 1, outOfMemory: false, message: "broken") }
+    if nature == .loopback, !launch.template.ports.isEmpty {
+      container.listeners = launch.template.ports.map { ListeningSocket(address: .loopback, port: $0.target) }
+    }
     let place = running.firstIndex { $0.task > launch.task.id } ?? running.endIndex
     running.insert(container, at: place)
     applications[launch.task.id] = ApplicationModel(launch)
     guard isChecked else { return nil }
     let usual: Started? =
       switch nature {
-      case .healthy: Started(healthAfter: Self.usualStartTime, health: .healthy)
+      case .healthy, .loopback: Started(healthAfter: Self.usualStartTime, health: .healthy)
       case .slow: Started(healthAfter: .seconds(8), health: .healthy)
       case .neverHealthy: Started(healthAfter: .seconds(3), health: .unhealthy)
       case .broken, .missing: nil
@@ -69,6 +72,19 @@ public struct ContainerModel: Sendable {
     guard let usual, usual.healthAfter < startTime else { return usual }
     applications[launch.task.id]?.firstHealth = usual.health
     return Started(healthAfter: startTime, health: usual.health)
+  }
+
+  /// The running containers of an image that was `loopback` open their ports. Returns whether there were any.
+  mutating func openPorts(of image: String) -> Bool {
+    let places = running.indices.filter {
+      running[$0].isOnLoopback && applications[running[$0].task]?.image == image
+    }
+    for place in places {
+      running[place].listeners = running[place].listeners?.map {
+        ListeningSocket(address: IPAddress(ipv4Bits: 0), port: $0.port)
+      }
+    }
+    return !places.isEmpty
   }
 
   /// Returns the results of the first checks that were delayed.
@@ -82,7 +98,9 @@ public struct ContainerModel: Sendable {
   }
 
   /// Whether it answers requests, however late.
-  func answers(_ container: ContainerObservation) -> Bool { container.isHealthy || isOverloaded(container) }
+  func answers(_ container: ContainerObservation) -> Bool {
+    container.isHealthy || isOverloaded(container) && !container.isOnLoopback
+  }
 
   func backlog(of task: TaskID, at now: Instant) -> Duration {
     runs(task) ? applications[task]?.backlog(at: now) ?? .zero : .zero
@@ -183,5 +201,11 @@ public struct ContainerModel: Sendable {
 
 extension ContainerObservation {
   var isRunning: Bool { if case .running = condition { true } else { false } }
-  var isHealthy: Bool { isRunning && (health == .healthy || health == .unchecked) }
+  /// Whether it works, which takes more than Docker's health check.
+  var isHealthy: Bool { isRunning && (health == .healthy || health == .unchecked) && !isOnLoopback }
+  var isOnLoopback: Bool { listeners?.first?.address == .loopback }
+}
+
+extension IPAddress {
+  fileprivate static let loopback = IPAddress(ipv4Bits: 0x7F00_0001)
 }

@@ -24,7 +24,6 @@ extension ClusterSimulation {
     for mount in user.mounts {
       let volume = mount.source
       volumes.hosts[index].create(volume)
-      noteSeparateCopy(of: volume, for: task.service)
       guard volumes[volume].follows(user) else { continue }
       takeWrites(to: volume)
       checkData(of: volume, for: user, "starts")

@@ -108,21 +108,6 @@ extension ClusterSimulation {
     }
   }
 
-  /// A service gets its own copy if no node fits both it and a writer. No layout is drawn so, but a rollback joins the
-  /// old mounts with the new constraints.
-  mutating func noteSeparateCopy(of volume: String, for user: ServiceName) {
-    guard let state = newestState, let rollout = state.services[user]?.rollout, rollout.to < rollout.from
-    else { return }
-    func fitting(_ name: ServiceName) -> Set<String> {
-      Set(state.nodes.keys.filter { state.services.fits(name, on: state.nodes[$0]) })
-    }
-    let own = fitting(user)
-    let writers = state.services.users(of: [volume], writing: true).map(fitting)
-    if !own.isEmpty, writers.contains(where: { !$0.isEmpty && $0.isDisjoint(with: own) }) {
-      volumes[volume].hasSeparateCopies = true
-    }
-  }
-
   /// Data on another node is not given up, unless a recovery has lost the move that took it there.
   private mutating func giveUp(_ candidates: [String], on node: String) {
     for volume in candidates {

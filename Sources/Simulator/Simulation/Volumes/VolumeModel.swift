@@ -86,12 +86,10 @@ struct VolumeHistory: Sendable {
   var wasDeleted = false
   /// It has awaited a restore.
   var wasAwaited = false
-  /// A service has rightly got a copy of its own, so no data is the newest.
-  var hasSeparateCopies = false
   /// Its newest backup, and the cluster that made it.
   var backup: (cluster: String, point: RestorePoint)?
 
-  func allows(_ content: Int) -> Bool { hasSeparateCopies || newest?.contains(content) ?? true }
+  func allows(_ content: Int) -> Bool { newest?.contains(content) ?? true }
 
   /// A node that is cut off cannot stop a container that was given up, so it is not checked and its writes do not count.
   func follows(_ user: VolumeUser) -> Bool {

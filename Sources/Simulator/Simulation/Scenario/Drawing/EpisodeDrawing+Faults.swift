@@ -62,8 +62,7 @@ extension EpisodeDrawing {
       return once(4).at(0, ask: deployment).at(5_000 + length, .docker(.all, .healthy))
     case .docker(_, .prune), .container: return once(3)
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): return nil
-    case .image(let image, _):
-      return once(3).at(0, ask: deployment).at(5_000 + length, .image(image, .healthy))
+    case .image(let image, let nature): return badDeployment(of: image, nature, after: once(6))
     case .postgres(let server, let fault): return episode(around: fault, on: server)
 
     case .varnish(_, .restart): return once(3)

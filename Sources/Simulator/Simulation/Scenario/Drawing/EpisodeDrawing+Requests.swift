@@ -57,12 +57,18 @@ extension EpisodeDrawing {
     case .volume(let operation, _, _): return episode(around: operation)
     case .stack where site.layout == nil: return nil
     case .stack(.deploy): return ask(12)
+    // An earlier level lets a rollback separate a service from its volume.
+    case .stack(.rollBack) where !site.supports(.checksVolumesOnRollback): return nil
     case .stack(.rollBack(let service)):
       var layout = site.layout ?? VolumeLayout()
       for place in layout.members.indices where layout.members[place].name == service {
         layout.members[place].uses[0].isReadOnly.toggle()
       }
-      return ask(12).at(-50 - dice.below(5_000, "rollout"), ask: .stack(.deploy(layout)))
+      let episode = ask(12).at(-50 - dice.below(5_000, "rollout"), ask: .stack(.deploy(layout)))
+      guard hasTwoZones, dice.isOne(in: 3, "separating") else { return episode }
+      // The old mounts meet constraints that exclude a volume's writer.
+      return episode.at(3_000, ask: deployment(adding: apart)).at(6_000, ask: deployment(adding: [joined]))
+        .at(8_000, ask: deployment(adding: apart)).at(9_000, ask: .stack(.rollBack(service: joined.name)))
     case .stack(.remove): return ask(8).at(dice.below(4_000, "absence"), ask: request(.deploy))
     case .cluster(.recover, _): return ask(2)
     case .cluster(.hold, let stack): return ask(2).at(length, ask: .cluster(.resume, of: stack))
@@ -106,16 +112,40 @@ extension EpisodeDrawing {
 
   /// A service takes over the volume of another in the other zone, and a move brings its volumes together.
   private func gathering(weight: UInt64) -> Episode {
-    func deployment(adding members: [VolumeLayout.Member]) -> Operation {
-      var layout = site.layout ?? VolumeLayout()
-      layout.members += members
-      return .stack(.deploy(layout))
+    asking(.volume(.move, of: joined.name, on: machine), weight).at(-6_000, ask: deployment(adding: apart))
+      .at(-1_000, ask: deployment(adding: [joined]))
+  }
+
+  /// A service with a volume in each data zone.
+  private var apart: [VolumeLayout.Member] {
+    zip(["east", "west"], site.dataZones).map { .init(name: $0, uses: [.init(volume: $0)], zone: $1) }
+  }
+
+  private var joined: VolumeLayout.Member { .init(name: "east", uses: apart.flatMap(\.uses)) }
+
+  private func deployment(adding members: [VolumeLayout.Member]) -> Operation {
+    var layout = site.layout ?? VolumeLayout()
+    layout.members += members
+    return .stack(.deploy(layout))
+  }
+
+  /// Deploys the image that `fault` has spoiled. In half of the cases it stays bad for longer than the update and the
+  /// site's bound take, and then a second bad version follows.
+  func badDeployment(of image: String, _ nature: ImageNature, after fault: Episode) -> Episode {
+    func deploying(_ image: String) -> Operation {
+      let order: UpdatePolicy.Order = dice.isOne(in: 3, "start-first") ? .startFirst : .stopFirst
+      return .deploy(image: image, order: order, pauses: !dice.isOne(in: 3, "rolls back"))
     }
-    let apart = zip(["east", "west"], site.dataZones).map {
-      VolumeLayout.Member(name: $0, uses: [.init(volume: $0)], zone: $1)
+    var episode = fault.at(0, ask: deploying(image))
+    if dice.isOne(in: 2, "only replica") { episode = episode.at(-1_000, ask: .scale(1)) }
+    guard nature != .slow, dice.isOne(in: 2, "stays bad") else {
+      return episode.at(5_000 + length, .image(image, .healthy))
     }
-    return asking(.volume(.move, of: "east", on: machine), weight).at(-6_000, ask: deployment(adding: apart))
-      .at(-1_000, ask: deployment(adding: [.init(name: "east", uses: apart.flatMap(\.uses))]))
+    let end = (nature == .loopback ? 90_000 : 30_000) + site.extraMilliseconds
+    let second = Incident.image("shop:5", dice.pick([.broken, .neverHealthy, .missing], "second nature"))
+    let time = dice.pick([end, end, dice.below(5_000, "haste")], "second deploy")
+    // The run's faults end soon after the last has begun.
+    return episode.at(time, second).at(time, ask: deploying("shop:5")).at(end, .image(image, nature))
   }
 
   private func episode(around operation: VolumeOperation) -> Episode? {

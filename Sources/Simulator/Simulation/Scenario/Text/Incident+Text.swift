@@ -81,8 +81,9 @@ extension Operation {
   /// As scenario files write it.
   public var text: String {
     switch self {
-    case .deploy(let image, let order):
+    case .deploy(let image, let order, let pauses):
       "deploy image \(image) order \(order == .startFirst ? "start-first" : "stop-first")"
+        + (pauses ? " on-failure pause" : "")
     case .scale(let count): "scale \(count)"
     case .tolerance(let time): "tolerance \(Quantity.text(time))"
     case .rollBack: "rollback"

@@ -226,7 +226,9 @@ extension ScenarioLine {
       let image = try image()
       try keyword("order")
       let order: OrderWord = try choice("the order of a rollout")
-      return .deploy(image: image, order: order == .startFirst ? .startFirst : .stopFirst)
+      let pauses = skip("on-failure")
+      if pauses { try keyword("pause") }
+      return .deploy(image: image, order: order == .startFirst ? .startFirst : .stopFirst, pauses: pauses)
     case .scale: return .scale(try count("a number of tasks", in: 0...1_000))
     case .purge:
       let path = try word("a path such as /about")
