@@ -90,6 +90,8 @@ extension Scenario.Measure.Counter {
     case .tolerance: 60
     case .fenceEvents: 61
     case .originalStops: 62
+    case .imageCopies: 63
+    case .imageFailures: 64
     }
   }
 }

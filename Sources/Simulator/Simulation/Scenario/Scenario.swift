@@ -339,6 +339,9 @@ extension Scenario {
       case stops
       /// Those of them that ran when the scenario began.
       case originalStops = "original-stops"
+      /// Images that a node copied from another, and tasks that failed for their image.
+      case imageCopies = "image-copies"
+      case imageFailures = "image-failures"
       /// Tasks that became unhealthy because of a spike, and tasks that were removed with requests in their queue.
       case overloadedTasks = "overloaded-tasks"
       case droppedQueues = "dropped-queues"

@@ -58,6 +58,7 @@ extension ClusterSimulation {
       }
     }
     if engine.isFull { return .refused("the disk is full") }
+    if image.source != .registry { counters[.imageCopies] += 1 }
     machines[index].containers.images.held[image.key] = now
     machines[index].containers.images.requested.remove(image.key)
     return .done
@@ -71,6 +72,7 @@ extension ClusterSimulation {
   /// The result of a launch without its image. Checks `Invariant.imagesReachNodes`.
   mutating func launchWithoutImage(_ launch: TaskLaunch, on index: Int) -> ActionResult {
     guard let failure = launch.imageFailure else { return .lacksImage }
+    counters[.imageFailures] += 1
     let image = launch.imageRequest
     guard !machines[index].containers.images.requested.contains(image.key),
       let view = machines[index].manager?.view(at: machines[index].clock.local(at: now))
