@@ -107,6 +107,7 @@ extension ClusterSimulation {
       tolerances.note(state.settings.toleranceInForce, at: now)
       checkCron(in: state)
       checkCertificates(in: state)
+      checkHandovers(in: state)
       checkAddresses(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasIngress { noteIngress(in: state) }

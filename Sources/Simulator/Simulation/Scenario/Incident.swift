@@ -374,6 +374,8 @@ public enum Operation: Hashable, Sendable {
   case stack(StackOperation)
   /// `network enable`, `network join`
   case network(NetworkRequest)
+  /// `route split`
+  case route(RouteRequest)
   /// `replace m1`: sets up a manager with a new disk and identity on the machine, and asks another machine to
   /// admit it in place of the old one.
   case replace(Target)

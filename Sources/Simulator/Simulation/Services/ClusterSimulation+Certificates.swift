@@ -37,13 +37,17 @@ struct IssuerModel: Sendable {
   var mounted: [TaskID: Int] = [:]
   /// The example stack has routes, and no other certificate.
   var servesRoutes = false
-  /// With routes, the port on which each container of `web` listens, as its server is named.
+  /// With routes, each container's service, and the name of its server at the port on which it listens.
   var listeners: Set<String> = []
+  var handovers = HandoverHistory()
 
   init(lifetime: Duration) { self.lifetime = lifetime }
 
-  /// A recovery may have lost the account's key, orders and certificates.
-  mutating func forgetOrders() { (accounts, placed, committed, committedAtPlacement) = ([], [:], 0, [:]) }
+  /// A recovery may have lost the account's key, orders, certificates and handovers.
+  mutating func forgetOrders() {
+    (accounts, placed, committed, committedAtPlacement) = ([], [:], 0, [:])
+    handovers.targets = [:]
+  }
 }
 
 extension ExampleStack {

@@ -32,17 +32,22 @@ extension ClusterSimulation {
   }
 
   mutating func noteListener(of launch: TaskLaunch) {
-    guard hasRoutes, launch.task.service == ExampleStack.web else { return }
-    issuer?.listeners.insert("\(launch.task.id)_\(Self.port(ofImage: launch.template.image))")
+    guard hasRoutes else { return }
+    let service = launch.task.service
+    let port = service == ExampleStack.web ? Self.port(ofImage: launch.template.image) : RouteRequest.port
+    issuer?.listeners.insert("\(service.stack)_\(service.service) \(launch.task.id)_\(port)")
   }
 
   /// Called before a load balancer takes a configuration.
   mutating func checkRoutes(of desired: Balancing, on index: Int) {
     guard hasRoutes else { return }
     let machine = machines[index].name
-    for server in desired.frontends.filter({ !$0.routes.isEmpty }).flatMap(\.servers) {
-      guard issuer?.listeners.contains(server.name) != true else { continue }
-      violate(.routesServe, "\(machine) routes to \(server.name), where no task of web listens")
+    checkHandovers(of: desired, on: index)
+    for frontend in desired.frontends where frontend.isRouted {
+      let service = frontend.name.split(separator: "_").dropLast().joined(separator: "_")
+      for server in frontend.servers where issuer?.listeners.contains("\(service) \(server.name)") != true {
+        violate(.routesServe, "\(machine) routes to \(server.name), where no task of \(service) listens")
+      }
     }
     for old in machines[index].balancer.balancing.certificates {
       let new = desired.certificates.first { $0.name == old.name }?.serial ?? -1
@@ -59,6 +64,7 @@ extension ClusterSimulation {
     for machine in machines where state.nodes[machine.name]?.description.runsBalancer == true {
       guard machine.process != nil, !state.isRemovedNode(machine.name) else { continue }
       let balancing = machine.balancer.balancing
+      if let shortfall = handoverShortfall(of: balancing, in: state) { return "\(machine.name): \(shortfall)" }
       for host in Self.routedHosts {
         guard let issued = state.certificates["example/\(host)"]?.issued else {
           return "\(host) has no issued certificate"

@@ -47,6 +47,12 @@ extension EpisodeDrawing {
     case .remove(let node): return removal(of: node)
     case .takeOver(let node): return takeover(by: node)
     case .release: return site.hasStore && hasTwoZones ? ask(6) : nil
+    case .route(let request):
+      guard site.has(.routes), site.supports(.handsOverRoutes) else { return nil }
+      let others = RouteRequest.allCases.filter { $0 != request }
+      // The last request often meets the handover.
+      return ask(10).at(-2_000 - dice.below(6_000, "first routes"), ask: .route(dice.pick(others, "before")))
+        .at(50 + dice.below(anyOf: [1_500, 8_000], "next routes"), ask: .route(dice.pick(others, "after")))
     case .network(.enable):
       guard !site.has(.network) else { return nil }
       // The tasks join it in two rounds, and the next deployment gives the database its name.
