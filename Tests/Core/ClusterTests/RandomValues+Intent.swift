@@ -34,7 +34,7 @@ extension RandomValues {
         Recovery(survivor: NodeID(uint()), excluded: list { NodeID($0.uint()) }, reason: text()))
     case 15: bool() ? .forget(node: text()) : .endDeployment(uint(), stack: text())
     case 16: bool() ? .raise(FeatureLevel(rawValue: uint())) : .elapsed(deadline: text(), duration())
-    case 17: .done(list { $0.taskID() })
+    case 17: bool() ? .done(list { $0.taskID() }) : .handOver(serviceName(), list { $0.keptRoute() })
     case 18: .failed(list { $0.taskID() })
     case 19: .takeOver(database: text(), on: text())
     case 20: .release(serviceName(), from: text())

@@ -13,6 +13,7 @@ extension RandomValues {
 
   mutating func serviceState() -> ServiceState {
     var state = ServiceState(specification: service(), revision: uint())
+    (state.keptRoutes, state.isLeaving) = (list { $0.keptRoute() }, bool())
     state.previousRevision = optional { $0.uint() }
     state.rollbackRevision = optional { $0.uint() }
     state.fallback = optional {
@@ -31,6 +32,12 @@ extension RandomValues {
     state.rollout = optional { $0.rollout() }
     state.stoppedAt = uint()
     return state
+  }
+
+  mutating func keptRoute() -> KeptRoute {
+    var kept = KeptRoute(HostRoute(host: text(), path: text(), port: int()), ownPath: text(), since: uint())
+    kept.isDraining = bool()
+    return kept
   }
 
   mutating func revision() -> ServiceState.Revision {

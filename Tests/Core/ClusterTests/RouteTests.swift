@@ -113,7 +113,20 @@ struct RouteTests {
     replica.accept(.deploy(site()))
     #expect(served == ["chain 1"] && state.certificates.values[0].nextOrderMilliseconds(at: 1_000) == 6_000)
     replica.accept(.deploy(shop()), .deploy(site("blog")))
-    #expect(served == [nil] && state.certificates.keys == ["blog/www.a.test"])
+    #expect(state.certificates.keys == ["blog/www.a.test"] && state.certificates.values[0].leaf == nil)
+  }
+
+  @Test("a host keeps its certificate in another stack, for an hour after its removal", arguments: [59, 61])
+  mutating func spare(minutes: Int64) {
+    replica.accept(.deploy(site()))
+    issue(1)
+    replica.accept(.remove(stack: "shop"))
+    let intent = Intent.deploy(site("blog", hosts: ["a.test", "www.a.test"]))
+    _ = replica.apply(
+      Proposal(request: nil, origin: "test", wallClockMilliseconds: minutes * 60_000, intent: intent))
+    #expect(served == [nil, minutes < 60 ? "chain 1" : nil])
+    issue(2, as: "blog/www.a.test")
+    #expect(served[1] == "chain 2" && !state.encoded().contains(content("key 1").bytes))
   }
 
   @Test("visitors never get a self-signed certificate while its origin changes")

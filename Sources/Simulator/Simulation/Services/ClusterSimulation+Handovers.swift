@@ -18,7 +18,8 @@ public enum RouteRequest: String, Hashable, Sendable, CaseIterable {
   static let port = 8_000
 
   var stack: Stack {
-    let paths = self == .split ? [("api", "/api"), ("front", "")] : [(self == .rename ? "next" : "front", "")]
+    let paths =
+      self == .split ? [("api", "/api"), ("front", "")] : [(self == .rename ? "next" : "front", "")]
     let names = self == .move ? Self.stacks.reversed() : Self.stacks
     var (template, settings) = (TaskTemplate(image: "site:1"), RouteTLS())
     template.healthcheck = Healthcheck(test: ["CMD", "true"], interval: .seconds(1), retries: 2)
@@ -71,7 +72,9 @@ extension ClusterSimulation {
   /// Called before a load balancer takes a configuration.
   mutating func checkHandovers(of desired: Balancing, on index: Int) {
     for name in newestState?.services.keys ?? [] where RouteRequest.stacks.contains(name.stack) {
-      let frontend = desired.frontends.first { $0.name == HostRoute.frontendName(of: name, port: RouteRequest.port) }
+      let frontend = desired.frontends.first {
+        $0.name == HostRoute.frontendName(of: name, port: RouteRequest.port)
+      }
       if frontend?.servers.isEmpty == false { issuer?.handovers.proven.insert(name) }
     }
     let locations = desired.frontends.flatMap(\.routes).map(\.location)
@@ -83,8 +86,12 @@ extension ClusterSimulation {
   /// A handover that has not ended on this load balancer.
   func handoverShortfall(of balancing: Balancing, in state: State) -> String? {
     for (name, service) in state.services where RouteRequest.stacks.contains(name.stack) {
-      let frontend = balancing.frontends.first { $0.name == HostRoute.frontendName(of: name, port: RouteRequest.port) }
-      if service.isLeaving || !service.keptRoutes.isEmpty || frontend?.routes ?? [] != service.specification.routes {
+      let frontend = balancing.frontends.first {
+        $0.name == HostRoute.frontendName(of: name, port: RouteRequest.port)
+      }
+      if service.isLeaving || !service.keptRoutes.isEmpty
+        || frontend?.routes ?? [] != service.specification.routes
+      {
         return "the routes of \(name) are not as declared"
       }
     }

@@ -64,7 +64,9 @@ extension ClusterSimulation {
     for machine in machines where state.nodes[machine.name]?.description.runsBalancer == true {
       guard machine.process != nil, !state.isRemovedNode(machine.name) else { continue }
       let balancing = machine.balancer.balancing
-      if let shortfall = handoverShortfall(of: balancing, in: state) { return "\(machine.name): \(shortfall)" }
+      if let shortfall = handoverShortfall(of: balancing, in: state) {
+        return "\(machine.name): \(shortfall)"
+      }
       for host in Self.routedHosts {
         guard let issued = state.certificates["example/\(host)"]?.issued else {
           return "\(host) has no issued certificate"

@@ -1,0 +1,141 @@
+import Cluster
+import Raft
+import Testing
+
+@Suite("Handovers of routes")
+struct RouteHandoverTests {
+  private var scene = Self.scene(at: .current)
+
+  private static func scene(at level: FeatureLevel) -> Scene {
+    var scene = Scene(nodes: ["a1"]) { ($0.isManager, $0.runsBalancer) = (true, true) }
+    scene.accept(.raise(level), .network(.enable(NetworkSettings())), .network(.activate(NetworkSettings())))
+    return scene
+  }
+
+  private func service(_ name: String, _ paths: String..., port: Int = 80, from: String? = nil) -> Service {
+    var service = Service(name: name, template: TaskTemplate(image: "web"), mode: .replicated(1))
+    if let from { service.labels = [Setting("tercet.route.from", from)] }
+    service.setRoutes(paths.map { HostRoute(host: "a.test", path: $0, port: port) })
+    return service
+  }
+
+  private mutating func deploy(_ services: Service..., in stack: String = "shop") {
+    scene.accept(.deploy(Stack(name: stack, services: services)))
+    for _ in 0..<3 { scene.act() }
+  }
+
+  /// Those of `/` and `/api`.
+  private var targets: [String?] {
+    let table = RouteTable(WorkerProjection(scene.state).state(for: "a1").services)
+    return ["a.test", "a.test/api"].map {
+      table.activeTarget(of: $0).map { "\($0.service.service):\($0.route.port)" }
+    }
+  }
+
+  private var names: [String] { scene.state.services.keys.map(\.service) }
+
+  @Test("a split path follows its former service until the new one serves, and never returns")
+  mutating func split() {
+    deploy(service("web", ""))
+    deploy(service("api", "/api"), service("web", "", port: 90))
+    #expect(targets == ["web:90", "web:90"])
+    scene.settle()
+    #expect(targets == ["web:90", "api:80"])
+    for task in scene.state.tasks.keys { scene.phases[task] = .starting }
+    deploy(service("api", "/api"), service("web", "", port: 90), service("worker"))
+    #expect(targets == ["web:90", "api:80"])
+  }
+
+  @Test("a report from before the route does not prove its port")
+  mutating func staleReport() {
+    deploy(service("app"), service("web", ""))
+    scene.settle()
+    scene.appliedIndexes["a1"] = scene.state.appliedIndex
+    deploy(service("app", ""), service("web"))
+    #expect(targets == ["web:80", "web:80"])
+    scene.appliedIndexes["a1"] = nil
+    scene.act()
+    #expect(targets == ["app:80", "app:80"])
+  }
+
+  @Test("a former service gets no path that it did not have, and none that was removed")
+  mutating func noNewRequests() {
+    deploy(service("api", "/api"))
+    deploy(service("api"), service("web", ""))
+    #expect(targets == ["web:80", "api:80"])
+    deploy(service("api", "/api"), service("web", ""))
+    deploy(service("api"), service("web", ""))
+    #expect(targets == ["web:80", "web:80"])
+    deploy(service("api", ""), service("web"))
+    deploy(service("api"), service("web"))
+    #expect(targets == [nil, nil])
+  }
+
+  @Test("a removed service outlasts a broken successor, and waits for the load balancers")
+  mutating func rename() {
+    deploy(service("web", ""))
+    deploy(service("broken", ""))
+    deploy(service("app", ""))
+    #expect(targets[0] == "web:80" && names == ["app", "web"])
+    scene.settle()
+    #expect(targets[0] == "app:80" && names == ["app", "web"])
+    scene.act(after: .seconds(30))
+    #expect(names == ["app"])
+  }
+
+  @Test("a removed service stays for good if the file names it again")
+  mutating func revert() {
+    deploy(service("web", ""))
+    let tasks = scene.state.tasks
+    deploy(service("broken", ""))
+    deploy(service("web", ""))
+    #expect(names == ["web"] && scene.state.tasks == tasks && !scene.state.services.values[0].isLeaving)
+  }
+
+  @Test("a removed service does not write to a volume beside its successor")
+  mutating func volume() {
+    var web = service("web", "")
+    web.template.mounts = [
+      Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data", isReadOnly: false)
+    ]
+    deploy(web)
+    deploy(service("app", ""))
+    #expect(targets[0] == "app:80" && names == ["app"])
+  }
+
+  @Test("a service without replicas ends the handover", arguments: ["app", "web"])
+  mutating func noReplicas(name: String) {
+    deploy(service("web", ""))
+    deploy(service("app", ""), service("web"))
+    scene.accept(.scale(ServiceName(stack: "shop", service: name), replicas: 0))
+    scene.act()
+    #expect(targets[0] == "app:80")
+  }
+
+  @Test("a stack takes a host only from the stack that it names, with the right to both")
+  mutating func otherStack() {
+    deploy(service("api", "/api"), service("web", ""))
+    let intents = ["wiki", "shop"].map {
+      Intent.deploy(Stack(name: "blog", services: [service("app", "", from: $0)]))
+    }
+    let mistaken = scene.apply(intents[0])
+    #expect(mistaken.isRefused)
+    for (stacks, isPrivileged) in [(["blog"], true), (["blog", "shop"], false), (["blog", "shop"], true)] {
+      let grant = Grant(.deployer, stacks: stacks, isPrivileged: isPrivileged)
+      let verdict = Policy(forOperator: "ci", grant, in: scene.state).verdict(on: intents[1])
+      #expect((verdict == .allowed) == (stacks.count == 2 && isPrivileged), "\(verdict)")
+    }
+    scene.accept(intents[1])
+    #expect(targets == ["web:80", "api:80"])
+    scene.accept(.remove(stack: "shop"))
+    #expect(targets == ["app:80", "app:80"])
+  }
+
+  @Test("an earlier release's entries move a route at once")
+  mutating func earlierRelease() {
+    scene = Self.scene(at: .routesHosts)
+    deploy(service("web", ""))
+    deploy(service("app", ""))
+    #expect(targets[0] == "app:80" && names == ["app"])
+  }
+}
