@@ -13,6 +13,8 @@ struct Tercet: AsyncParsableCommand {
       Commands contact any reachable manager, using the operator's directory from `machine add`, `login`, \
       `init`, `join` or `bootstrap`: --home, otherwise TERCET_HOME, otherwise ~/.tercet.
 
+      \(TimeArgument.help)
+
       Exit codes: 0 done; 1 error or refused; 2 `plan` found changes; 3 rolled back; 4 timed out or paused; \
       5 no quorum; 64 wrong usage; 130 interrupted; 141 output closed. After 130 and 141 the cluster \
       continues.
@@ -75,6 +77,8 @@ struct Tercet: AsyncParsableCommand {
   private static func end(with error: any Error) -> Never {
     let (text, code) = (fullMessage(for: error), exitCode(for: error))
     if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }
+    // ArgumentParser lets a value's type give no reason for a refusal.
+    if code == .validationFailure, text.contains("<time>'") { output.diagnostic(TimeArgument.help) }
     Foundation.exit(code.rawValue)
   }
 }

@@ -30,7 +30,7 @@ struct Logs: ClusterCommand {
   var tail: Int?
 
   @Option(help: ArgumentHelp("Only lines newer than this, such as 90s, 10m or 2h.", valueName: "time"))
-  var since: TimeLimit?
+  var since: PastTime?
 
   @OptionGroup var cluster: ClusterOptions
 

@@ -9,7 +9,7 @@ struct LogPrinter {
   let client: OperatorClient
   let service: ServiceName
   var tail: Int?
-  var since: TimeLimit?
+  var since: PastTime?
   var follow: Bool
   var json: Bool
   /// Whether a line says how each failed task ended.
@@ -49,9 +49,7 @@ struct LogPrinter {
       sinceMilliseconds: startMilliseconds, follows: follow, isMasked: isMasked)
   }
 
-  private var startMilliseconds: Int64? {
-    since.map { Int64((Date().timeIntervalSince1970 - Double($0.duration.components.seconds)) * 1_000) }
-  }
+  private var startMilliseconds: Int64? { since?.milliseconds }
 
   /// A line for the end of each task that failed. A node that does not answer is named for its missing lines.
   private func endings() async -> [LogLine] {

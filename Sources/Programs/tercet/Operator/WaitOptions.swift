@@ -17,26 +17,3 @@ struct WaitOptions: ParsableArguments {
     return options
   }
 }
-
-/// A duration on the command line, such as `90s`.
-struct TimeLimit: ExpressibleByArgument, Equatable, CustomStringConvertible {
-  let duration: Duration
-  let description: String
-
-  static let tenMinutes = TimeLimit(duration: .seconds(600), description: "10m")
-
-  init(duration: Duration, description: String) {
-    self.duration = duration
-    self.description = description
-  }
-
-  init?(argument: String) {
-    let units = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
-    let unit = argument.last.flatMap { units[String($0)] }
-    let digits = unit == nil ? Substring(argument) : argument.dropLast()
-    guard let count = Int(digits), (1...100_000).contains(count) else { return nil }
-    self.init(duration: .seconds(count * (unit ?? 1)), description: argument)
-  }
-
-  var defaultValueDescription: String { description }
-}

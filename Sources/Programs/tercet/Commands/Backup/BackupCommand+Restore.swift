@@ -28,11 +28,11 @@ extension BackupCommand {
 
     @Option(
       help: ArgumentHelp(
-        "Replay the commits up to this time, in this machine's time zone unless it ends in Z or an offset. "
+        "Replay the commits up to this time, such as 10m (ago) or '2026-01-05 14:30' (local time). "
           + "`backup` stops at the end of the backup. By default all archived commits are replayed. "
           + "A volume gets its last backup before this time.",
         valueName: "time"))
-    var to: String?
+    var to: RestoreTime?
 
     @Option(
       help: ArgumentHelp("The backup to begin with; the newest that fits if left out.", valueName: "label"))
@@ -85,14 +85,14 @@ extension BackupCommand {
       }
       if salvage, !database.namesVolume { throw ValidationError("--salvage is only for a volume") }
       if !inPlace, confirm != nil { throw ValidationError("--confirm is only for --in-place") }
-      try RestoreTime.check(to)
+      try to?.time?.check()
     }
 
     func run(with client: OperatorClient) async throws {
       var order = BackupOrder(database: database, action: inPlace ? .restoreInPlace : .restore)
       (order.label, order.node, order.into, order.port) = (backup, node, into, port)
       order.history = history
-      (order.toBackup, order.toMilliseconds) = (to == "backup", to.flatMap(RestoreTime.milliseconds))
+      (order.toBackup, order.toMilliseconds) = (to == .endOfBackup, to?.time?.milliseconds)
       let subject = try await BackupCommand.status(of: database, client)
       if let volume = subject.volume { return try await restore(volume, order, client) }
       let stack = subject.stack

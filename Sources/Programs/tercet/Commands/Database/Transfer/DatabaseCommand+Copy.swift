@@ -31,9 +31,9 @@ extension DatabaseCommand {
 
     @Option(
       help: ArgumentHelp(
-        "Copy the state at this time, in this machine's time zone unless it ends in Z or an offset. `backup` is the "
+        "Copy the state at this time, such as 10m (ago) or '2026-01-05 14:30' (local time). `backup` is the "
           + "end of the newest backup.", valueName: "time"))
-    var to: String?
+    var to: RestoreTime?
 
     @Option(
       help: ArgumentHelp(
@@ -56,13 +56,13 @@ extension DatabaseCommand {
       if source == target, foreign.repository == nil {
         throw ValidationError("the source is the target; for an earlier state, use `tercet backup restore`")
       }
-      try RestoreTime.check(to)
+      try to?.time?.check()
     }
 
     func run(with client: OperatorClient) async throws {
       var order = BackupOrder(database: target, action: .copy)
       (order.source, order.history, order.sql) = (source, history, try sql.map(Self.script))
-      (order.toBackup, order.toMilliseconds) = (to == "backup", to.flatMap(RestoreTime.milliseconds))
+      (order.toBackup, order.toMilliseconds) = (to == .endOfBackup, to?.time?.milliseconds)
       order.repository = try foreign.settings(environment: ProcessInfo.processInfo.environment)
       let status = try await client.status(isCurrent: true)
       guard status.redundancy != nil else {
