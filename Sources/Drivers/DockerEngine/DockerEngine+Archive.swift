@@ -1,14 +1,13 @@
 package import Cluster
 internal import Foundation
 internal import Raft
-internal import Synchronization
 
-// MARK: Keeping the result and the output of ended tasks
+// MARK: Keeping the result of ended tasks
 
 extension DockerEngine {
-  /// The last ended tasks of each slot, the oldest first.
-  package func endedTasks() async -> [TaskRecord] {
-    await archive?.records.values.sorted { $0.task < $1.task } ?? []
+  /// The last five ended tasks of each slot, and all that have ended since a time. The oldest is first.
+  package func endedTasks(sinceMilliseconds: Int64? = nil) async -> [TaskRecord] {
+    await archive?.records(since: sinceMilliseconds) ?? []
   }
 
   /// As in Swarm, a service's history is removed with it.
@@ -77,37 +76,5 @@ extension DockerEngine {
       record.healthCheck = output.isEmpty ? "exit code \(result)" : output
     }
     return record
-  }
-
-  private func archiveLog(of details: ContainerDetails, task: TaskID) async {
-    guard let archive else { return }
-    try? await flights.run("log \(details.id)") { [self] in
-      guard await archive.lacksLog(of: task) else { return }
-      let tail = LogTail()
-      // Some log drivers cannot be read; the record stays without lines.
-      try? await withDeadline(.seconds(10), what: "read the container's log") {
-        try await self.read(details, LogSpan(tail: TaskArchive.maximumLines)) { tail.append($0) }
-      }
-      await archive.store(tail.lines, of: task)
-    }
-  }
-}
-
-/// The last lines that fit into `TaskArchive.maximumLogBytes`. The lock guards them.
-private final class LogTail: Sendable {
-  private let kept = Mutex((lines: ArraySlice<LogLines.Line>(), bytes: 0))
-
-  var lines: [LogLines.Line] { kept.withLock { Array($0.lines) } }
-
-  func append(_ line: LogLines.Line) {
-    // The time and the stream take 28 bytes.
-    func size(_ line: LogLines.Line) -> Int { line.text.utf8.count + 28 }
-    kept.withLock { kept in
-      kept.lines.append(line)
-      kept.bytes += size(line)
-      while kept.bytes > TaskArchive.maximumLogBytes, let first = kept.lines.popFirst() {
-        kept.bytes -= size(first)
-      }
-    }
   }
 }

@@ -75,7 +75,7 @@ extension DockerEngine {
             }
           }
         }
-        for record in await endedTasks()
+        for record in await endedTasks(sinceMilliseconds: query.sinceNanoseconds.map { $0 / 1_000_000 })
         where query.scope.contains(record) && !record.container.isEmpty
           && knownTasks.insert(record.task).inserted
         {
@@ -94,9 +94,8 @@ extension DockerEngine {
   private func replay(_ task: TaskID, _ query: LogQuery, _ deliver: (LogLine) async throws -> Void)
     async throws
   {
-    guard let archive, let record = await archive.records[task] else { return }
-    for line in await archive.lines(of: task).suffix(query.tail ?? .max)
-    where line.nanoseconds >= query.sinceNanoseconds ?? .min {
+    guard let archive, let record = await archive.index.entries[task]?.record else { return }
+    try await archive.read(task, query.span) { line in
       try await deliver(
         LogLine(
           task: task, service: record.name, slot: record.slot, stream: line.stream,

@@ -41,11 +41,12 @@ public final class DockerEngine: Sendable {
   ///   - imagesFile: where the images that this driver fetches are listed, so that they can be pruned after a restart.
   ///   - tasks: where ended tasks and single starts are recorded, and a lasting secret of the node that
   ///     encrypts them; nil records none.
+  ///   - endedTaskBytes: the most that the ended tasks and their logs take in that directory.
   ///   - retriesPulls: whether `ensureImage` waits up to 15 s for a registry that fails.
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
     credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,
-    tasks: (directory: String, secret: String)? = nil, retriesPulls: Bool = false
+    tasks: (directory: String, secret: String)? = nil, endedTaskBytes: Int = 1 << 30, retriesPulls: Bool = false
   ) {
     client = EngineClient(socket: socket)
     self.cluster = cluster
@@ -54,7 +55,7 @@ public final class DockerEngine: Sendable {
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)
-    archive = tasks.map { TaskArchive(directory: $0.directory, secret: $0.secret, logger: logger) }
+    archive = tasks.map { TaskArchive(directory: $0.directory, secret: $0.secret, budgetBytes: endedTaskBytes, logger: logger) }
     let pulls = RetryPolicy<Duration>(first: .seconds(1), limit: .seconds(8))
     pullPauses = retriesPulls ? (1...4).map(pulls.delay(afterFailures:)) : []
   }

@@ -32,7 +32,8 @@ public struct LogLine: Hashable, Sendable {
 public struct LogQuery: Hashable, Sendable {
   public enum Scope: Hashable, Sendable {
     case task(TaskID)
-    /// All tasks of the service on this node, with the ended ones that the node remembers.
+    /// All tasks of the service on this node, with each slot's last five ended ones and those that have ended
+    /// since `sinceNanoseconds`.
     case service(ServiceName)
     case stack(String)
   }

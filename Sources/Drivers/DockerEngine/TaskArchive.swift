@@ -1,5 +1,4 @@
 internal import Cluster
-internal import Crypto
 internal import Foundation
 internal import Logging
 internal import Support
@@ -7,61 +6,63 @@ internal import Support
 /// The node's memory of tasks whose containers may be gone. Exited containers would not do: they hold on to
 /// volumes and networks, and `docker container prune` removes them. The actor guards the directory:
 ///
-/// - `TASK.json` is a `TaskRecord`, and `TASK.log` the end of the task's output. Both are encrypted,
-///   because output may hold secrets.
+/// - `TASK.json` is a `TaskRecord`, `TASK.log` the tail of the task's output, and each `LogSegment` a part of the lines
+///   before it. All are encrypted, because output may hold secrets.
 /// - `TASK.started` marks a task that must not start again, until the task is removed.
 /// - `TASK.healthy` marks a running task that has passed its health check. Docker keeps only the last five results.
 actor TaskArchive {
-  /// For each slot, as in Swarm.
-  static let tasksKept = 5
-  static let maximumLines = 5_000
-  static let maximumLogBytes = 1 << 20
-  /// The directory shares its disk with the Raft log.
-  private static let maximumBytes = 64 << 20
-  private static let recordBytes = 4 << 10
+  /// Each copy keeps a removed container's log on Docker's disk.
+  private static let maximumCopiesOfSlot = 3
 
-  private let directory: String
-  private let key: SymmetricKey
+  nonisolated let directory: SealedDirectory
+  private let budgetBytes: Int
   private let logger: Logger
-  private(set) var records: [TaskID: TaskRecord] = [:]
-  private var logBytes: [TaskID: Int] = [:]
+  private(set) var index: ArchiveIndex
+  /// The tasks whose earlier lines are not saved yet. Only the first is being copied.
+  private(set) var copies: [TaskID] = []
   /// The container's name and ID, separated by a space.
   private var started: [TaskID: String] = [:]
   private var onceHealthy: Set<TaskID> = []
   /// The containers that this process is stopping: their exit is not a failure.
   private(set) var stopping: Set<String> = []
 
-  init(directory: String, secret: String, logger: Logger) {
-    let key = HKDF<SHA256>.deriveKey(
-      inputKeyMaterial: SymmetricKey(data: Array(secret.utf8)), info: Array("tercet ended tasks".utf8),
-      outputByteCount: 32)
-    self.directory = directory
-    self.key = key
-    self.logger = logger
-    let files = FileManager.default
-    var (records, logBytes, started) = ([TaskID: TaskRecord](), [TaskID: Int](), [TaskID: String]())
-    var onceHealthy: Set<TaskID> = []
-    // Sorted, so that a record is read before its log.
-    for name in ((try? files.contentsOfDirectory(atPath: directory)) ?? []).sorted() {
-      let (path, parts) = ("\(directory)/\(name)", name.split(separator: ".").map(String.init))
+  init(directory path: String, secret: String, budgetBytes: Int, logger: Logger) {
+    let directory = SealedDirectory(path, secret: secret, purpose: "tercet ended tasks")
+    var (index, started, onceHealthy) = (ArchiveIndex(), [TaskID: String](), Set<TaskID>())
+    var segments: [LogSegment] = []
+    // Sorted, so that a record is read before its tail.
+    for name in directory.names.sorted() {
+      let parts = name.split(separator: ".").map(String.init)
       guard let task = Labels.taskID(parts.first) else { continue }
       if parts.last == "started" {
-        started[task] = String(decoding: files.contents(atPath: path) ?? Data(), as: UTF8.self)
+        started[task] = contents(of: "\(path)/\(name)")
       } else if parts.last == "healthy" {
         onceHealthy.insert(task)
-      } else if parts.last == "log", records[task] != nil {
-        logBytes[task] = (try? files.attributesOfItem(atPath: path))?[.size] as? Int ?? 0
-      } else if parts.last == "json", let data = Self.decrypt(path, with: key),
-        let record = try? JSONDecoder().decode(TaskRecord.self, from: data)
+      } else if let segment = LogSegment(name: name) {
+        segments.append(segment)
+      } else if parts.last == "log", index.entries[task] != nil {
+        index.entries[task]?.tailBytes = directory.size(of: name)
+      } else if parts.last == "json", let bytes = directory.readBlocking(name),
+        let record = try? JSONDecoder().decode(TaskRecord.self, from: Data(bytes))
       {
-        records[task] = record
+        index.entries[task] = ArchiveIndex.Entry(record: record)
       } else {
         // A crash has left it incomplete, or the node had another key.
-        unlink(path)
+        directory.remove(name)
       }
     }
-    self.records = records
-    self.logBytes = logBytes
+    for var segment in segments.sorted(by: { $0.number < $1.number }) {
+      segment.bytes = directory.size(of: segment.name)
+      if index.entries[segment.task]?.tailBytes == nil {
+        directory.remove(segment.name)
+      } else {
+        index.entries[segment.task]?.segments.append(segment)
+      }
+    }
+    self.directory = directory
+    self.budgetBytes = budgetBytes
+    self.logger = logger
+    self.index = index
     self.started = started
     self.onceHealthy = onceHealthy
   }
@@ -79,7 +80,7 @@ actor TaskArchive {
       onceHealthy.insert(container.task)
       // It is not synchronized, because a crash of the machine ends the container too.
       attempt("cannot save that a task is healthy") {
-        try createDirectory()
+        try directory.create()
         try Data().write(to: URL(fileURLWithPath: path(container.task, "healthy")))
       }
     }
@@ -97,8 +98,11 @@ actor TaskArchive {
   /// Returns when the mark is on disk.
   func markStarted(_ task: Task, container: String) throws {
     let text = "\(task.containerName) \(container)"
-    do { try write(Array(text.utf8), to: path(task.id, "started")) } catch {
-      throw DockerError.startNotRecorded(directory: directory, reason: "\(error)")
+    do {
+      try directory.create()
+      try AtomicFile(path(task.id, "started")).write(Array(text.utf8), mode: 0o600)
+    } catch {
+      throw DockerError.startNotRecorded(directory: directory.path, reason: "\(error)")
     }
     started[task.id] = text
   }
@@ -119,7 +123,7 @@ actor TaskArchive {
   /// How each marked task is reported if its container is gone.
   var lastObservations: [ContainerObservation] {
     started.map { task, text in
-      let (words, record) = (text.split(separator: " ").map(String.init), records[task])
+      let (words, record) = (text.split(separator: " ").map(String.init), index.entries[task]?.record)
       let condition = ContainerObservation.Condition.exited(
         code: record?.exitCode ?? -1, outOfMemory: record?.isOutOfMemory ?? false,
         message: record.map { FailureText($0.message ?? "exit code \($0.exitCode ?? -1)") }
@@ -135,93 +139,134 @@ actor TaskArchive {
   func beginStop(of container: String) { stopping.insert(container) }
   func endStop(of container: String) { stopping.remove(container) }
 
+  /// The last five of each slot, and all that have ended since a time. The oldest is first.
+  func records(since milliseconds: Int64?) -> [TaskRecord] {
+    let recent = index.recent
+    return index.entries.values.map(\.record)
+      .filter { recent.contains($0.task) || $0.endedMilliseconds >= milliseconds ?? .max }
+      .sorted { $0.task < $1.task }
+  }
+
   /// The first record of a container stands.
   func add(_ record: TaskRecord) {
-    guard records[record.task]?.container != record.container else { return }
+    guard index.entries[record.task]?.record.container != record.container else { return }
     remove(record.task)
-    records[record.task] = record
-    let slot = records.values.filter { $0.name == record.name && $0.slot == record.slot }
-    for task in slot.map(\.task).sorted().dropLast(Self.tasksKept) { remove(task) }
+    index.entries[record.task] = ArchiveIndex.Entry(record: record)
     trim()
-    guard records[record.task] != nil else { return }
-    attempt {
-      try write(try encrypted(Array(try JSONEncoder().encode(record))), to: path(record.task, "json"))
-    }
+    saveRecord(of: record.task)
   }
 
-  func lacksLog(of task: TaskID) -> Bool { records[task] != nil && logBytes[task] == nil }
+  func lacksLog(of task: TaskID) -> Bool { index.entries[task].map { $0.tailBytes == nil } ?? false }
 
-  func store(_ lines: [LogLines.Line], of task: TaskID) {
+  func store(tail lines: [LogLines.Line], of task: TaskID) {
     guard lacksLog(of: task) else { return }
-    let text = lines.map { "\($0.nanoseconds) \($0.stream.rawValue) \($0.text)\n" }.joined()
-    logBytes[task] = text.utf8.count
-    attempt { try write(try encrypted(Array(text.utf8)), to: path(task, "log")) }
+    attempt { try directory.writeBlocking(Array(lines.map(\.stored).joined().utf8), to: "\(task).log") }
+    index.entries[task]?.tailBytes = directory.size(of: "\(task).log")
     trim()
   }
 
-  func lines(of task: TaskID) -> [LogLines.Line] {
-    let bytes = Array(Self.decrypt(path(task, "log"), with: key) ?? Data())
-    return bytes.split(separator: UInt8(ascii: "\n")).compactMap { line -> LogLines.Line? in
-      let parts = line.split(separator: UInt8(ascii: " "), maxSplits: 2, omittingEmptySubsequences: false)
-        .map { String(decoding: $0, as: UTF8.self) }
-      guard parts.count == 3, let time = Int64(parts[0]), let stream = LogLine.Stream(rawValue: parts[1])
-      else { return nil }
-      return LogLines.Line(stream: stream, nanoseconds: time, text: parts[2])
-    }
-  }
-
+  /// Also gives up space if the disk has filled meanwhile.
   func removeRecords(besides services: Set<ServiceName>) {
-    for record in records.values where !services.contains(record.name) { remove(record.task) }
+    for (task, entry) in index.entries where !services.contains(entry.record.name) { remove(task) }
+    trim()
   }
 
-  /// Removes the tasks that ended first until the rest fits.
   private func trim() {
-    var total = records.count * Self.recordBytes + logBytes.values.reduce(0, +)
-    guard total > Self.maximumBytes else { return }
-    for record in records.values.sorted(by: { $0.endedMilliseconds < $1.endedMilliseconds })
-    where total > Self.maximumBytes {
-      total -= Self.recordBytes + (logBytes[record.task] ?? 0)
-      remove(record.task)
+    let limit = index.limit(budget: budgetBytes, freeBytes: directory.freeBytes)
+    while let eviction = index.nextEviction(limit: limit) {
+      switch eviction {
+      case .task(let task): remove(task)
+      case .oldestSegment(let task):
+        if let segment = index.entries[task]?.segments.removeFirst() { directory.remove(segment.name) }
+        markIncomplete(task)
+      }
     }
   }
 
   private func remove(_ task: TaskID) {
-    guard records.removeValue(forKey: task) != nil else { return }
-    logBytes[task] = nil
-    for kind in ["log", "json"] { unlink(path(task, kind)) }
+    guard let entry = index.entries.removeValue(forKey: task) else { return }
+    for name in entry.segments.map(\.name) + ["\(task).log", "\(task).json"] { directory.remove(name) }
+  }
+
+  // MARK: Copies of earlier lines
+
+  /// - Returns: false if the slot's tasks end faster than their logs can be copied.
+  func enqueueCopy(of task: TaskID) -> Bool {
+    guard let own = index.entries[task]?.record else { return false }
+    // The mark stays if this process ends during the copy.
+    markIncomplete(task)
+    let waiting = copies.compactMap { index.entries[$0]?.record }
+    guard waiting.count(where: { $0.name == own.name && $0.slot == own.slot }) < Self.maximumCopiesOfSlot
+    else { return false }
+    copies.append(task)
+    return true
+  }
+
+  /// - Throws: `CancellationError` if the segment cannot be written, or the task has been removed from the archive.
+  func store(_ bytes: [UInt8], as segment: LogSegment) async throws {
+    do { try await directory.write(bytes, to: segment.name) } catch {
+      logger.warning("cannot save an ended task's earlier lines", metadata: ["error": "\(error)"])
+      throw CancellationError()
+    }
+    guard index.entries[segment.task] != nil else {
+      directory.remove(segment.name)
+      throw CancellationError()
+    }
+    var segment = segment
+    segment.bytes = directory.size(of: segment.name)
+    index.entries[segment.task]?.segments.append(segment)
+    trim()
+  }
+
+  func endCopy(of task: TaskID, isComplete: Bool) {
+    copies.removeAll { $0 == task }
+    guard isComplete else { return markIncomplete(task) }
+    guard index.entries[task]?.segments.first?.number == 0 else { return }
+    index.entries[task]?.record.lacksLines = nil
+    saveRecord(of: task)
+  }
+
+  private func markIncomplete(_ task: TaskID) {
+    guard index.entries[task]?.record.lacksLines != true else { return }
+    index.entries[task]?.record.lacksLines = true
+    saveRecord(of: task)
+  }
+
+  // MARK: Reading
+
+  /// Delivers a task's lines with one segment in memory. A query that reaches beyond the tail waits for the copy.
+  nonisolated func read(_ task: TaskID, _ span: LogSpan, _ deliver: (LogLines.Line) async throws -> Void)
+    async throws
+  {
+    let (count, since) = (span.tail ?? .max, span.sinceNanoseconds ?? .min)
+    let tail = LogLines.Line.all(storedIn: try await directory.read("\(task).log") ?? [])
+    if count > tail.count, since <= tail.first?.nanoseconds ?? .max {
+      try await waitUntil(every: .milliseconds(100)) { await !copies.contains(task) }
+      let segments = await index.entries[task]?.segments ?? []
+      var laterLines = segments.reduce(tail.count) { $0 + $1.lineCount }
+      for segment in segments {
+        laterLines -= segment.lineCount
+        guard count > laterLines, segment.newestNanoseconds >= since else { continue }
+        let lines = LogLines.Line.all(storedIn: try await directory.read(segment.name) ?? [])
+        for line in lines.suffix(count - laterLines) where line.nanoseconds >= since { try await deliver(line) }
+      }
+    }
+    for line in tail.suffix(count) where line.nanoseconds >= since { try await deliver(line) }
   }
 
   // MARK: Files
 
-  private func path(_ task: TaskID, _ kind: String) -> String { "\(directory)/\(task).\(kind)" }
+  private func path(_ task: TaskID, _ kind: String) -> String { "\(directory.path)/\(task).\(kind)" }
 
-  private func encrypted(_ bytes: [UInt8]) throws -> [UInt8] {
-    // The combined form exists for every nonce of the default size.
-    Array(try AES.GCM.seal(bytes, using: key).combined ?? Data())
-  }
-
-  /// Nil if the file is missing or damaged.
-  private static func decrypt(_ path: String, with key: SymmetricKey) -> Data? {
-    guard let data = FileManager.default.contents(atPath: path) else { return nil }
-    return try? AES.GCM.open(AES.GCM.SealedBox(combined: data), using: key)
-  }
-
-  private func createDirectory() throws {
-    guard !FileManager.default.fileExists(atPath: directory) else { return }
-    try FileManager.default.createDirectory(
-      atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    try AtomicFile.synchronizeDirectory(of: directory)
-  }
-
-  private func write(_ bytes: [UInt8], to path: String) throws {
-    try createDirectory()
-    try AtomicFile(path).write(bytes, mode: 0o600)
+  private func saveRecord(of task: TaskID) {
+    guard let record = index.entries[task]?.record else { return }
+    attempt { try directory.writeBlocking(Array(try JSONEncoder().encode(record)), to: "\(task).json") }
   }
 
   /// Tasks run and are replaced even if nothing can be saved.
   private func attempt(_ failure: Logger.Message = "cannot save an ended task", _ body: () throws -> Void) {
     do { try body() } catch {
-      logger.warning(failure, metadata: ["directory": "\(directory)", "error": "\(error)"])
+      logger.warning(failure, metadata: ["directory": "\(directory.path)", "error": "\(error)"])
     }
   }
 }

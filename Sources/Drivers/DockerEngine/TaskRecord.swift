@@ -25,6 +25,8 @@ package struct TaskRecord: Codable, Hashable, Sendable {
   /// The output of its last health check, if that failed; secrets are masked.
   package internal(set) var healthCheck: String?
   package internal(set) var endedMilliseconds: Int64 = 0
+  /// True if the archive lacks some of the lines that Docker had.
+  package internal(set) var lacksLines: Bool?
 
   package var name: ServiceName { ServiceName(stack: stack, service: service) }
 

@@ -1,6 +1,7 @@
 public import Cluster
 
-/// `GET /v1/ended-tasks?stack=`: the ended tasks that the asked node remembers.
+/// `GET /v1/ended-tasks?stack=&since=`: the asked node's last five ended tasks of each slot, and all that have ended
+/// since a time.
 public struct EndedTaskList: Hashable, Codable, Sendable {
   public var tasks: [EndedTask]
 
@@ -43,6 +44,8 @@ public struct EndedTask: Hashable, Codable, Sendable {
   public var healthCheck: String?
   /// By the node's clock.
   public var endedMilliseconds: Int64
+  /// True if the node has not kept all lines of the container's log, or is still copying them.
+  public var lacksLines: Bool?
 
   public init(
     id: String, service: String, slot: Int, node: String, revision: UInt64, image: String, state: State,

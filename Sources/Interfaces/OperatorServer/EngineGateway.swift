@@ -28,8 +28,9 @@ public protocol EngineGateway: Sendable {
   func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList
   func delete(_ order: CopyDeletion, in state: State) async throws
 
-  /// The ended tasks of the state's services, with their containers' output.
-  func endedTasks(in state: State) async -> [EndedTask]
+  /// The ended tasks of the state's services, with their containers' output: the last five of each slot, and all
+  /// that have ended since a time.
+  func endedTasks(in state: State, sinceMilliseconds: Int64?) async -> [EndedTask]
 
   /// Runs a command to its end. The next frame is read when `send` has returned.
   func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async

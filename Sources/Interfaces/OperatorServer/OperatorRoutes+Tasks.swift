@@ -12,7 +12,8 @@ extension OperatorRoutes {
   @Sendable func getEndedTasks(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let (engine, chosen) = (try requireEngine(), request.parameter("stack"))
     let state = await gateway.view().state
-    let tasks = await engine.endedTasks(in: state).compactMap { task -> EndedTask? in
+    let since = try request.number("since", as: Int64.self)
+    let tasks = await engine.endedTasks(in: state, sinceMilliseconds: since).compactMap { task -> EndedTask? in
       guard let stack = ServiceName(task.service)?.stack, chosen ?? stack == stack else { return nil }
       guard let grant = context.caller?.grant, grant.covers(stack: stack) else { return task.withoutOutput }
       var task = task

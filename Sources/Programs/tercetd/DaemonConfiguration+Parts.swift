@@ -105,6 +105,7 @@ extension DaemonConfiguration {
           socket: $0.socket, cluster: cluster, node: name, logger: logger,
           imagesFile: "\(dataDirectory)/images.json",
           tasks: (directory: "\(dataDirectory)/tasks-\(cluster)", secret: credentials.keyPEM),
+          endedTaskBytes: $0.endedTaskLogBytes,
           retriesPulls: true)
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },

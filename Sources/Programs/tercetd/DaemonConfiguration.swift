@@ -68,6 +68,8 @@ struct DaemonConfiguration: Sendable {
     var socket: String
     /// How long an unused image that Tercet fetched is kept; 0 is for ever.
     var imageRetentionSeconds: Int
+    /// The budget for the logs of ended tasks.
+    var endedTaskLogBytes: Int
   }
 
   struct Postgres: Sendable {
@@ -310,7 +312,7 @@ extension DaemonConfiguration {
 
   private static func docker(_ root: Section) -> Docker? {
     guard let section = root.section("docker") else { return nil }
-    section.expect(["socket", "imageRetentionSeconds"])
+    section.expect(["socket", "imageRetentionSeconds", "endedTaskLogBytes"])
     let socket = section.text("socket", default: "/var/run/docker.sock")
     if !socket.isEmpty, !socket.hasPrefix("/") {
       let path = socket.firstIndex(of: "/").map { socket[$0...].drop { $0 == "/" } } ?? "var/run/docker.sock"
@@ -319,7 +321,8 @@ extension DaemonConfiguration {
         "docker.socket must be an absolute path, not \(socket): write the path alone, such as /\(path)")
     }
     let retention = section.integer("imageRetentionSeconds", in: 0...31_536_000, default: 86_400)
-    return Docker(socket: socket, imageRetentionSeconds: retention)
+    let logBytes = section.integer("endedTaskLogBytes", in: (4 << 20)...(64 << 30), default: 1 << 30)
+    return Docker(socket: socket, imageRetentionSeconds: retention, endedTaskLogBytes: logBytes)
   }
 
   private static func postgres(_ root: Section, beside files: CertificateFiles, directory: String)

@@ -137,8 +137,8 @@ final class NodeEngine: EngineGateway {
 
   // MARK: Ended tasks
 
-  func endedTasks(in state: State) async -> [EndedTask] {
-    await engine.endedTasks().compactMap { record -> EndedTask? in
+  func endedTasks(in state: State, sinceMilliseconds: Int64? = nil) async -> [EndedTask] {
+    await engine.endedTasks(sinceMilliseconds: sinceMilliseconds).compactMap { record -> EndedTask? in
       guard let service = state.services[record.name] else { return nil }
       var task = EndedTask(
         id: record.task.description, service: record.name.description, slot: record.slot, node: node,
@@ -148,6 +148,7 @@ final class NodeEngine: EngineGateway {
       task.isGlobal = service.specification.mode == .global
       (task.exitCode, task.outOfMemory) = (record.exitCode, record.isOutOfMemory)
       (task.message, task.healthCheck) = (record.message, record.healthCheck)
+      task.lacksLines = record.lacksLines
       return task
     }
   }
