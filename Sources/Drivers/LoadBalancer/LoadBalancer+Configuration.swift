@@ -22,6 +22,8 @@ extension LoadBalancer {
     public var program = "haproxy"
     /// The socket at which tercetd accepts the requests for purgers' addresses.
     public var purgerSocket = "/run/tercet/purger.sock"
+    /// The datagram socket at which a `FailureListener` gets the failed requests.
+    public var failureSocket = "/run/tercet/failures.sock"
     /// For the routes' certificates and keys, on a tmpfs. Other files in it are deleted.
     public var certificateDirectory = "/run/tercet-tls"
     /// Networks in CIDR form whose `X-Forwarded-For` is passed on at published ports and routes.

@@ -40,7 +40,7 @@ extension OperatorClient {
   ///   - since: milliseconds since 1970.
   public func logs(
     of service: ServiceName, at manager: Manager, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
-    isMasked: Bool = false
+    isMasked: Bool = false, untilMilliseconds: Int64? = nil
   ) -> AsyncThrowingStream<LogLine, any Error> {
     .producing(buffering: Self.waitingElements) { yield in
       var place = LogPosition()
@@ -51,6 +51,7 @@ extension OperatorClient {
         let query = Self.query([
           ("tail", start == nil ? tail.map(String.init) : nil),
           ("since", (start ?? sinceMilliseconds).map(String.init)), ("follow", follows ? "1" : nil),
+          ("until", untilMilliseconds.map(String.init)),
         ])
         do {
           let body = try await self.open(
@@ -60,7 +61,8 @@ extension OperatorClient {
             failures = 0
             guard !text.isEmpty else { return }
             let line = try JSON.decode(LogLine.self, from: text.utf8)
-            if place.take(line) { try await yield(line) }
+            // An earlier release ignores `until`.
+            if line.wallClockMilliseconds <= untilMilliseconds ?? .max, !follows || place.take(line) { try await yield(line) }
           }
           guard follows else { return }
         } catch let error as DecodingError {
@@ -72,6 +74,21 @@ extension OperatorClient {
         place.reopen()
         try await _Concurrency.Task.sleep(for: Self.pause)
       }
+    }
+  }
+
+  /// A page of the requests to a service that have failed at one node. A release that records none has an empty one.
+  public func failedRequests(of service: ServiceName, _ query: FailedRequestPage.Query, at manager: Manager)
+    async throws -> FailedRequestPage
+  {
+    let parameters = Self.query([
+      ("tail", query.tail.map { "\($0)" }), ("since", query.sinceMilliseconds.map { "\($0)" }),
+      ("from", query.from.map { "\($0)" }),
+    ])
+    do {
+      return try await document("/v1/logs/\(service)/failed-requests" + parameters, nil, at: manager, within: .seconds(10))
+    } catch let failure as NodeFailure where failure.code == .notFound {
+      return FailedRequestPage()
     }
   }
 

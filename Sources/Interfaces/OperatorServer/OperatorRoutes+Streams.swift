@@ -39,12 +39,26 @@ extension OperatorRoutes {
   }
 
   /// Container output may contain passwords, so an operator needs rights to the stack.
-  func getLogs(_ request: Request, _ context: OperatorContext, isMasked: Bool) async throws -> Response {
+  private func loggedService(_ context: OperatorContext) throws -> ServiceName {
     let parts = (try context.parameters.require("stack"), try context.parameters.require("service"))
     if try context.requireCaller().grant != nil { try context.require(stack: parts.0) }
     guard let service = ServiceName("\(parts.0)/\(parts.1)") else {
       throw APIFailure(.badRequest, .badRequest, "\(parts.0)/\(parts.1) is not a valid service name")
     }
+    return service
+  }
+
+  @Sendable func getFailedRequests(_ request: Request, _ context: OperatorContext) async throws -> Response {
+    let service = try loggedService(context)
+    let query = FailedRequestPage.Query(
+      tail: try request.number("tail", as: Int.self), sinceMilliseconds: try request.number("since", as: Int64.self),
+      from: try request.number("from", as: Int.self))
+    return .json(try await configuration.failedRequests?(service, query) ?? FailedRequestPage())
+  }
+
+  func getLogs(_ request: Request, _ context: OperatorContext, isMasked: Bool) async throws -> Response {
+    let service = try loggedService(context)
+    let until = try request.number("until", as: Int64.self) ?? .max
     let follows = request.flag("follow")
     let lines = try await gateway.logs(
       of: service, tail: try request.number("tail", as: Int.self),
@@ -52,6 +66,7 @@ extension OperatorRoutes {
     return try stream(contentType: "application/x-ndjson") { writer in
       for try await part in lines.withBeats(every: configuration.keepAlive).cancelOnGracefulShutdown() {
         switch part {
+        case .element(let line) where line.wallClockMilliseconds > until: continue
         case .element(var line) where isMasked:
           guard let text = await gateway.view().state.maskedOutput(line.text, of: line.task) else { continue }
           line.text = text

@@ -26,6 +26,7 @@ struct OperatorRoutes {
     route(router, .get, "/v1/logs/{stack}/{service}/masked", for: .deployer) {
       try await getLogs($0, $1, isMasked: true)
     }
+    route(router, .get, "/v1/logs/{stack}/{service}/failed-requests", for: .logReader, getFailedRequests)
     addEngineRoutes(to: router)
     addVolumeRoutes(to: router)
     addMonitoringRoutes(to: router)

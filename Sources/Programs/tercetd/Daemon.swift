@@ -158,10 +158,11 @@ struct Daemon: AsyncParsableCommand {
     let inspector = Inspector(
       configuration: configuration, store: store, gateway: runtime, monitor: monitor, drivers: drivers,
       restarts: restarts)
+    let failedRequests = configuration.failedRequestLog(runtime: runtime, logger: logger)
     var services: [any Service] = [
       RuntimeService(runtime: runtime, monitor: monitor), monitor, restarts,
       OperatorServer(
-        configuration: configuration.operatorServer(inspector), gateway: runtime, registry: registry,
+        configuration: configuration.operatorServer(inspector, failedRequests), gateway: runtime, registry: registry,
         logger: logger,
         engine: drivers.containers.map {
           NodeEngine($0, node: configuration.name, network: drivers.network, volumes: drivers.volumes)
@@ -172,6 +173,7 @@ struct Daemon: AsyncParsableCommand {
         logger: logger,
         group: group),
     ]
+    if let failedRequests { services.append(failedRequests) }
     if let swarm = configuration.swarmServer(runtime: runtime, drivers: drivers, store: store, logger: logger)
     {
       services.append(swarm)
@@ -225,6 +227,7 @@ private func makeDirectory(_ path: String, permissions: mode_t) throws {
 }
 
 extension Monitor: Service {}
+extension FailedRequestLog: Service {}
 
 /// The manager as a service of the daemon. It starts first and stops last.
 struct RuntimeService: Service {

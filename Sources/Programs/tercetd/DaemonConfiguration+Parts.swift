@@ -7,6 +7,7 @@ import LoadBalancer
 import Logging
 import Manager
 import ManagerRuntime
+import Monitoring
 import NIOCore
 import NodeNetwork
 import OperatorServer
@@ -49,7 +50,7 @@ extension DaemonConfiguration {
       })
   }
 
-  func operatorServer(_ inspector: Inspector) -> OperatorServer.Configuration {
+  func operatorServer(_ inspector: Inspector, _ failures: FailedRequestLog?) -> OperatorServer.Configuration {
     var configuration = OperatorServer.Configuration(
       host: operators.host, port: operators.port, cluster: cluster, authorityPEM: credentials.authorityPEM,
       certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM)
@@ -58,6 +59,7 @@ extension DaemonConfiguration {
     configuration.inspect = { await inspector.inspect(probes: $0, programs: $1) }
     configuration.missingPaths = { await Inspector.missingPaths(among: $0) }
     configuration.restartDue = { try await inspector.restarts.restartDue() }
+    if let failures { configuration.failedRequests = { try await failures.page(of: $0, $1) } }
     return configuration
   }
 
@@ -96,6 +98,15 @@ extension DaemonConfiguration {
       return nil
     }
     return ImagePruner(engine: engine, runtime: runtime, retentionSeconds: seconds, logger: logger)
+  }
+
+  /// Nil on a node without HAProxy.
+  func failedRequestLog(runtime: ManagerRuntime, logger: Logger) -> FailedRequestLog? {
+    haproxy.map {
+      FailedRequestLog(
+        listener: FailureListener($0.driverConfiguration), directory: "\(dataDirectory)/requests-\(cluster)",
+        secret: credentials.keyPEM, gateway: runtime, logger: logger)
+    }
   }
 
   func drivers(group: any EventLoopGroup, logger: Logger) -> Drivers {

@@ -58,6 +58,7 @@ struct HAProxy {
       adminSocket: directory.appending(path: "admin.sock").path, bind: "127.0.0.1",
       user: getuid() == 0 ? "haproxy" : nil)
     configuration.purgerSocket = directory.appending(path: "purger.sock").path
+    configuration.failureSocket = directory.appending(path: "failures.sock").path
     configuration.certificateDirectory = directory.appending(path: "tls").path
     configuration.trustedProxies = [Self.trustedProxy]
     // The daemon repeats an action that timed out; a test does not, and shares the cores with many others.

@@ -35,7 +35,8 @@ struct TimeArgumentTests {
     #expect(TimeLimit(argument: limit.description) == limit)
     #expect(TimeLimit(argument: Self.date(inSeconds: -5)) == nil)
     #expect(throws: ValidationError.self) { try PastTime(argument: Self.date(inSeconds: 900))?.check() }
-    #expect(try #require(TimeArgument("2026-01-05")) == TimeArgument("2026-01-05 00:00"))
+    let day = try #require(TimeArgument("2026-01-05"))
+    #expect(day == TimeArgument("2026-01-05 00:00"))
     #expect(RestoreTime(argument: "1430") == nil)
   }
 

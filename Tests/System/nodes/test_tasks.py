@@ -124,6 +124,8 @@ def test_ended_tasks():
         log = lab.tercet("logs", "ended/crash")
         check([f"run {n}\n" in log for n in range(1, 8)] == [False] * 2 + [True] * 5, f"their output:\n{log}")
         check(log.count("failed: exit code 3") == 5, "the log has their exit codes")
+        log = lab.tercet("logs", "ended/crash", "--since", "1h")
+        check("run 1\n" in log and log.count("failed: exit code 3") == 7, f"--since has all seven:\n{log}")
         check("exit code 137, out of memory" in lab.tercet("logs", "ended/hungry"), "the log names the OOM kill")
         log, table = lab.tercet("logs", "ended/web"), lab.tercet("ps", "ended", "--all")
         check("new version" in log and "no route to db" in log, f"the rolled back task's output and check:\n{log}")

@@ -47,12 +47,14 @@ def lines(zone, script):
 
 
 def of_manager(zone, running):
-    manager = usage.manager(running)
+    manager, directory = usage.manager(running), lab.DIRECTORY / zone / "tercet"
     return {
         Quantity("manager's anonymous memory", MIB, True): manager.anonymous_bytes,
         Quantity("manager's open files", 3): len(os.listdir(f"/proc/{manager.pid}/fd")),
         Quantity("manager's threads", 3): manager.threads,
-        Quantity("manager's directory", 2 * MIB, True): disk_bytes(lab.DIRECTORY / zone / "tercet"),
+        Quantity("manager's directory", 2 * MIB, True): disk_bytes(directory, "tasks-*", "requests-*"),
+        # They grow up to their own budgets.
+        Quantity("the same with ended tasks and failed requests", None, True): disk_bytes(directory),
         Quantity("processes", 4): len(running),
     }
 

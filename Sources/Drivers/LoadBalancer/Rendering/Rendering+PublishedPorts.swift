@@ -79,19 +79,6 @@ extension Rendering {
     }
   }
 
-  /// The query string is left out because it may hold secrets.
-  @Lines func accessLog(name: String, unless condition: String) -> [String] {
-    if let target = configuration.accessLog {
-      "log \(target) len 4096 \(target == "stdout" ? "format raw " : "")local0 info info"
-      "log-format '%ci:%cp [%t] \(name) %[var(txn.method)] %{+Q,+E}[var(txn.path)] "
-        + "%[var(txn.status)] %B %Tt %ts'"
-      "http-request set-log-level silent if \(condition)"
-      "http-request set-var(txn.method) method"
-      "http-request set-var(txn.path) path"
-      "http-after-response set-var(txn.status) status"
-    }
-  }
-
   @Lines private func monitor(_ frontend: Balancing.Frontend) -> [String] {
     for node in frontend.elsewhere {
       "http-request set-var(\(tokenVariable(of: node))) req.hdr(\(Self.hopHeader)),field(2,/),add(0) "

@@ -36,6 +36,7 @@ extension Rendering {
     "option idle-close-on-response"
     "option http-ignore-probes"
     acceptInvalid("request")
+    failureLog
   }
 
   /// The end of each frontend that accepts clients.
@@ -75,6 +76,7 @@ extension Rendering {
       "tcp-request content accept if database"
       waitForChecks
       switchMode
+      logErrorResponses
       denyAmbiguousHeaders
       chooseTierByLoad
       Self.unansweredError

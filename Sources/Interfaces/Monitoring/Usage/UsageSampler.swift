@@ -202,7 +202,7 @@ actor UsageSampler {
 
 extension State {
   /// The service behind each name that the reconciler gives a published port, routed port or service address.
-  fileprivate var routeOwners: [String: String] {
+  var routeOwners: [String: String] {
     var owners: [String: String] = [:]
     for (name, service) in services {
       let ports = service.revisions.flatMap(\.template.ports).map { String($0.published) }
@@ -211,6 +211,12 @@ extension State {
       }
       for route in service.specification.routes {
         owners[HostRoute.frontendName(of: name, port: route.port)] = name.description
+      }
+    }
+    // `a_b/c` and `a/b_c` spell a port alike, and one may have had it in an earlier revision.
+    for (name, service) in services {
+      for port in service.specification.template.ports where port.isProxied {
+        owners["\(name.stack)_\(name.service)_\(port.published)"] = name.description
       }
     }
     return owners

@@ -5,15 +5,18 @@ import Cluster
 
 struct Logs: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows the output of a service's containers on all nodes.",
+    abstract: "Shows the output of a service's containers, and its failed requests.",
     discussion: """
-      Lines are in the order of their time. They include those of each slot's last five ended tasks, with the \
-      reason for each failure. Nodes that cannot be reached are named, and the exit code is 1; the others' lines \
-      are shown. For the history of changes, see `tercet log`.
+      Lines are in the order of their time. They include those of each slot's last five ended tasks, or with --since \
+      of all that the nodes have kept, and the reason for each failure. Failed HTTP requests appear between them, on \
+      standard error and not with --json. Nodes that cannot be reached are named, and the exit code is 1; the \
+      others' lines are shown. For the history of changes, see `tercet log`.
 
       Examples:
         tercet logs shop/web --tail 100
         tercet logs shop/web --follow --since 10m
+        tercet logs shop/web --since "2026-01-05 14:00" --until "2026-01-05 14:30"
+        tercet logs shop/web --failed-requests --since 1d --json
       """)
 
   @Argument(
@@ -29,13 +32,25 @@ struct Logs: ClusterCommand {
       "Only the last n lines of each container; 1000 by default, unless --since is given.", valueName: "n"))
   var tail: Int?
 
-  @Option(help: ArgumentHelp("Only lines newer than this, such as 90s, 10m or 2h.", valueName: "time"))
+  @Option(help: ArgumentHelp("Only lines newer than this, such as 10m or '2026-01-05 14:00'.", valueName: "time"))
   var since: PastTime?
+
+  @Option(help: ArgumentHelp("With --since, only lines up to this time.", valueName: "time"))
+  var until: PastTime?
+
+  @Flag(help: "Show only the failed requests, on standard output. --tail counts those of each node.")
+  var failedRequests = false
 
   @OptionGroup var cluster: ClusterOptions
 
   func validate() throws {
     if let tail, tail < 0 { throw ValidationError("--tail must be a whole number of 0 or more, not \(tail)") }
+    try since?.check()
+    guard let until else { return }
+    guard !follow, tail == nil else { throw ValidationError("--until cannot be combined with --follow or --tail") }
+    guard let since, since.milliseconds < until.milliseconds else {
+      throw ValidationError("--until needs an earlier --since, as in --since 2h --until 1h")
+    }
   }
 
   func run(with client: OperatorClient) async throws {
@@ -44,9 +59,24 @@ struct Logs: ClusterCommand {
     guard known.contains(where: { $0.name == name.description }) else {
       throw CommandFailure(.error, "there is no service \(name)")
     }
+    let query = FailedRequestPage.Query(
+      tail: tail ?? (since == nil ? LogPrinter.usualTail : nil), sinceMilliseconds: since?.milliseconds)
+    let requests = FailedRequests(client: client, service: name, query: query, until: until)
+    if failedRequests { return try await show(requests) }
     try await LogPrinter(
-      client: client, service: name, tail: tail, since: since, follow: follow, json: cluster.json,
-      showsEndings: !cluster.json
+      client: client, service: name, tail: tail, since: since, until: until, follow: follow, json: cluster.json,
+      showsEndings: !cluster.json, failedRequests: cluster.json ? nil : requests
     ).run()
+  }
+
+  private func show(_ reader: FailedRequests) async throws {
+    if follow {
+      await reader.follow { [cluster] in cluster.show($0, or: $0.text) }
+      throw CommandFailure(.error, nil)
+    }
+    let (requests, errors) = await reader.all()
+    for request in requests { cluster.show(request, or: request.text) }
+    for (node, error) in errors.sorted(by: <) { FailedRequests.report(error, at: node) }
+    if !errors.isEmpty { throw CommandFailure(.error, nil) }
   }
 }

@@ -10,10 +10,13 @@ struct LogPrinter {
   let service: ServiceName
   var tail: Int?
   var since: PastTime?
+  var until: PastTime?
   var follow: Bool
   var json: Bool
   /// Whether a line says how each failed task ended.
   var showsEndings = false
+  /// They go to standard error, because scripts read standard output as the containers' lines.
+  var failedRequests: FailedRequests?
   /// For output that the operator has not asked for: without secrets and control characters.
   var isMasked = false
   /// The nodes to ask; nil for all.
@@ -46,19 +49,24 @@ struct LogPrinter {
   > {
     client.logs(
       of: service, at: manager, tail: tail ?? (since == nil ? Self.usualTail : nil),
-      sinceMilliseconds: startMilliseconds, follows: follow, isMasked: isMasked)
+      sinceMilliseconds: startMilliseconds, follows: follow, isMasked: isMasked, untilMilliseconds: until?.milliseconds)
   }
 
   private var startMilliseconds: Int64? { since?.milliseconds }
 
-  /// A line for the end of each task that failed. A node that does not answer is named for its missing lines.
-  private func endings() async -> [LogLine] {
+  /// A node that does not answer is named for its missing lines.
+  private func endedTasks(at nodes: [OperatorClient.Manager]) async -> [EndedTask] {
     guard showsEndings else { return [] }
-    let start = startMilliseconds ?? 0
-    return await EndedTasks(ofStack: service.stack, at: managers, client).tasks.compactMap {
-      task -> LogLine? in
-      guard task.service == service.description, task.state == .failed || task.healthCheck != nil,
-        task.endedMilliseconds >= start, let id = UInt64(task.id, radix: 36)
+    return await EndedTasks(ofStack: service.stack, since: since, at: nodes, client).tasks.filter {
+      $0.service == service.description && $0.endedMilliseconds >= startMilliseconds ?? 0
+    }
+  }
+
+  /// A line for the end of each task that failed.
+  private func endings(of tasks: [EndedTask]) -> [LogLine] {
+    tasks.compactMap { task -> LogLine? in
+      guard task.state == .failed || task.healthCheck != nil,
+        task.endedMilliseconds <= until?.milliseconds ?? .max, let id = UInt64(task.id, radix: 36)
       else { return nil }
       // The container's last lines are above.
       var brief = task
@@ -73,22 +81,22 @@ struct LogPrinter {
   /// Runs until it is cancelled.
   private func followEndings() async {
     var shown: Set<TaskID> = []
-    if tail == 0 { shown = Set(await endings().map(\.task)) }
+    if tail == 0 { shown = Set(endings(of: await endedTasks(at: managers)).map(\.task)) }
     while await pause(for: .seconds(2)) {
-      for line in await endings().sorted(by: LogText.precedes) where shown.insert(line.task).inserted {
+      for line in endings(of: await endedTasks(at: managers)).sorted(by: LogText.precedes) where shown.insert(line.task).inserted {
         show(line)
       }
     }
   }
 
   /// Lines are held until all nodes have sent theirs, to be shown in the order of their time.
-  private static let usualTail = 1_000
+  static let usualTail = 1_000
 
   /// - Returns: whether no manager's lines are missing.
   private func showMerged() async -> Bool {
     var all: [LogLine] = []
     var failures: [(manager: String, error: String)] = []
-    async let ends = endings()
+    async let failed = failedRequests?.all()
     await withTaskGroup(of: (String, [LogLine], String?).self) { group in
       for manager in managers {
         group.addTask { await collected(manager) }
@@ -98,14 +106,23 @@ struct LogPrinter {
         if let error { failures.append((manager, error)) }
       }
     }
+    // Only now, because the lines have waited for the copies of the ended tasks' logs.
+    let answering = managers.filter { node in !failures.contains { $0.manager == node.name } }
+    let ended = await endedTasks(at: answering)
     var last: [TaskID: Int64] = [:]
     for line in all { last[line.task] = max(last[line.task] ?? 0, line.wallClockMilliseconds) }
-    for var line in await ends where tail != 0 {
+    for var line in endings(of: ended) where tail != 0 {
       // The engine may stamp a task's last lines after its exit.
       line.wallClockMilliseconds = max(line.wallClockMilliseconds, last[line.task] ?? 0)
       all.append(line)
     }
-    for line in all.sorted(by: LogText.precedes) { show(line) }
+    all.sort(by: LogText.precedes)
+    let (requests, errors) = await failed ?? ([], [:])
+    show(all, among: requests[...])
+    for task in ended where task.lacksLines == true && since != nil {
+      StandardError.line("tercet: node \(task.node) has not kept all earlier lines of task \(task.id)")
+    }
+    for node in answering { if let error = errors[node.name] { FailedRequests.report(error, at: node.name) } }
     for failure in failures.sorted(by: { $0.manager < $1.manager }) {
       report(of: failure.manager, failure.error)
     }
@@ -128,6 +145,8 @@ struct LogPrinter {
   private func showAsTheyCome() async {
     let follower = _Concurrency.Task { await followEndings() }
     defer { follower.cancel() }
+    let requests = _Concurrency.Task { await failedRequests?.follow { StandardError.line($0.text) } }
+    defer { requests.cancel() }
     await withTaskGroup(of: Void.self) { group in
       for manager in managers {
         group.addTask {
@@ -139,6 +158,18 @@ struct LogPrinter {
         }
       }
     }
+  }
+
+  /// Both are in the order of their time.
+  private func show(_ lines: [LogLine], among requests: ArraySlice<FailedRequest>) {
+    var requests = requests
+    for line in lines {
+      while let next = requests.first, next.wallClockMilliseconds < line.wallClockMilliseconds {
+        StandardError.line(requests.removeFirst().text)
+      }
+      show(line)
+    }
+    for request in requests { StandardError.line(request.text) }
   }
 
   private func show(_ line: LogLine) {

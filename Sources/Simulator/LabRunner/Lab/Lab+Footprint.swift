@@ -29,9 +29,9 @@ extension Lab {
     return age?.split(whereSeparator: \.isWhitespace).compactMap { Int($0) }.max()
   }
 
-  /// Without the Raft log and the output of ended tasks, which grow up to limits of their own.
+  /// Without the Raft log, ended tasks and failed requests, which grow up to limits of their own.
   static func managerBytes(in directory: String) -> Int? {
-    bytes(in: directory) { $0[0].hasPrefix("raft.sqlite") || $0[0].hasPrefix("tasks-") }
+    bytes(in: directory) { path in ["raft.sqlite", "tasks-", "requests-"].contains { path[0].hasPrefix($0) } }
   }
 
   /// Postgres sizes these itself, by the clients' work and by the last copy.

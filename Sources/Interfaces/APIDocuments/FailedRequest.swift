@@ -1,0 +1,63 @@
+public import Cluster
+
+/// `GET /v1/logs/{stack}/{service}/failed-requests`: a page of the asked node's records, the oldest first.
+public struct FailedRequestPage: Hashable, Codable, Sendable {
+  /// The route's parameters.
+  public struct Query: Hashable, Sendable {
+    /// Only so many of the last records.
+    public var tail: Int?
+    public var sinceMilliseconds: Int64?
+    /// An earlier page's `next`. It replaces `tail`.
+    public var from: Int?
+
+    public init(tail: Int? = nil, sinceMilliseconds: Int64? = nil, from: Int? = nil) {
+      (self.tail, self.sinceMilliseconds, self.from) = (tail, sinceMilliseconds, from)
+    }
+  }
+
+  public var requests: [FailedRequest] = []
+  /// The position after this page, from which later records are read.
+  public var next = 0
+  public var hasMore = false
+
+  public init() {}
+}
+
+/// An HTTP request to a service that has failed. Property names are the JSON keys.
+public struct FailedRequest: Hashable, Codable, Sendable {
+  public enum Cause: OpenEnum {
+    case errorResponse, noTask, connectionFailed, connectionClosed, timedOut, invalidResponse, incompleteResponse
+    case abandoned, other
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .errorResponse: "errorResponse", .noTask: "noTask", .connectionFailed: "connectionFailed",
+      .connectionClosed: "connectionClosed", .timedOut: "timedOut", .invalidResponse: "invalidResponse",
+      .incompleteResponse: "incompleteResponse", .abandoned: "abandoned", .other: "other",
+    ]
+  }
+
+  /// The request's end, by the node's clock.
+  public var wallClockMilliseconds: Int64
+  /// The node whose HAProxy has seen the failure.
+  public var node: String
+  public var cause: Cause
+  /// The cause in words.
+  public var message: String
+  public var method = ""
+  public var host = ""
+  /// Without the query string. As in the method and the host, all but printable ASCII is percent-encoded.
+  public var path = ""
+  /// Missing if no response has begun.
+  public var status: Int?
+  /// As `TaskStatus.id`; missing if the request has reached no task, or HAProxy does not say which.
+  public var task: String?
+  public var durationMilliseconds = 0
+  /// The number of requests with this cause that were only counted since the previous record.
+  public var omitted = 0
+
+  public init(wallClockMilliseconds: Int64, node: String, cause: Cause, message: String) {
+    (self.wallClockMilliseconds, self.node) = (wallClockMilliseconds, node)
+    (self.cause, self.message) = (cause, message)
+  }
+}
