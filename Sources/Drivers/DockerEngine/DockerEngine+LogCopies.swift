@@ -61,7 +61,8 @@ extension DockerEngine {
     } catch is CancellationError {
       // The archive has declined the lines.
     } catch {
-      logger.warning("cannot read an ended task's earlier lines", metadata: ["task": "\(task)", "error": "\(error)"])
+      logger.warning(
+        "cannot read an ended task's earlier lines", metadata: ["task": "\(task)", "error": "\(error)"])
     }
     await archive.endCopy(of: task, isComplete: isComplete)
   }

@@ -46,7 +46,8 @@ public final class DockerEngine: Sendable {
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
     credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,
-    tasks: (directory: String, secret: String)? = nil, endedTaskBytes: Int = 1 << 30, retriesPulls: Bool = false
+    tasks: (directory: String, secret: String)? = nil, endedTaskBytes: Int = 1 << 30,
+    retriesPulls: Bool = false
   ) {
     client = EngineClient(socket: socket)
     self.cluster = cluster
@@ -55,7 +56,9 @@ public final class DockerEngine: Sendable {
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)
-    archive = tasks.map { TaskArchive(directory: $0.directory, secret: $0.secret, budgetBytes: endedTaskBytes, logger: logger) }
+    archive = tasks.map {
+      TaskArchive(directory: $0.directory, secret: $0.secret, budgetBytes: endedTaskBytes, logger: logger)
+    }
     let pulls = RetryPolicy<Duration>(first: .seconds(1), limit: .seconds(8))
     pullPauses = retriesPulls ? (1...4).map(pulls.delay(afterFailures:)) : []
   }

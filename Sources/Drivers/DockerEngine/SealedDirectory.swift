@@ -12,7 +12,8 @@ package struct SealedDirectory: Sendable {
   package init(_ path: String, secret: String, purpose: String) {
     self.path = path
     key = HKDF<SHA256>.deriveKey(
-      inputKeyMaterial: SymmetricKey(data: Array(secret.utf8)), info: Array(purpose.utf8), outputByteCount: 32)
+      inputKeyMaterial: SymmetricKey(data: Array(secret.utf8)), info: Array(purpose.utf8), outputByteCount: 32
+    )
   }
 
   package var names: [String] { (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] }

@@ -248,7 +248,9 @@ actor TaskArchive {
         laterLines -= segment.lineCount
         guard count > laterLines, segment.newestNanoseconds >= since else { continue }
         let lines = LogLines.Line.all(storedIn: try await directory.read(segment.name) ?? [])
-        for line in lines.suffix(count - laterLines) where line.nanoseconds >= since { try await deliver(line) }
+        for line in lines.suffix(count - laterLines) where line.nanoseconds >= since {
+          try await deliver(line)
+        }
       }
     }
     for line in tail.suffix(count) where line.nanoseconds >= since { try await deliver(line) }

@@ -134,12 +134,16 @@ extension OperatorClient {
   }
 
   /// None on a node without Docker, or of a release that keeps none.
-  public func endedTasks(ofStack stack: String?, sinceMilliseconds: Int64? = nil, at manager: Manager, withinSeconds limit: Int64 = 10)
+  public func endedTasks(
+    ofStack stack: String?, sinceMilliseconds: Int64? = nil, at manager: Manager,
+    withinSeconds limit: Int64 = 10
+  )
     async throws -> [EndedTask]
   {
     do {
       let list: EndedTaskList = try await document(
-        "/v1/ended-tasks" + Self.query([("stack", stack), ("since", sinceMilliseconds.map(String.init))]), nil, at: manager, within: .seconds(limit))
+        "/v1/ended-tasks" + Self.query([("stack", stack), ("since", sinceMilliseconds.map(String.init))]),
+        nil, at: manager, within: .seconds(limit))
       return list.tasks
     } catch let failure as NodeFailure where failure.code == .notFound {
       return []

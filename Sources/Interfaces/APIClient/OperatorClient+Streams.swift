@@ -62,7 +62,9 @@ extension OperatorClient {
             guard !text.isEmpty else { return }
             let line = try JSON.decode(LogLine.self, from: text.utf8)
             // An earlier release ignores `until`.
-            if line.wallClockMilliseconds <= untilMilliseconds ?? .max, !follows || place.take(line) { try await yield(line) }
+            if line.wallClockMilliseconds <= untilMilliseconds ?? .max, !follows || place.take(line) {
+              try await yield(line)
+            }
           }
           guard follows else { return }
         } catch let error as DecodingError {
@@ -86,7 +88,8 @@ extension OperatorClient {
       ("from", query.from.map { "\($0)" }),
     ])
     do {
-      return try await document("/v1/logs/\(service)/failed-requests" + parameters, nil, at: manager, within: .seconds(10))
+      return try await document(
+        "/v1/logs/\(service)/failed-requests" + parameters, nil, at: manager, within: .seconds(10))
     } catch let failure as NodeFailure where failure.code == .notFound {
       return FailedRequestPage()
     }

@@ -26,7 +26,8 @@ public struct FailedRequestPage: Hashable, Codable, Sendable {
 /// An HTTP request to a service that has failed. Property names are the JSON keys.
 public struct FailedRequest: Hashable, Codable, Sendable {
   public enum Cause: OpenEnum {
-    case errorResponse, noTask, connectionFailed, connectionClosed, timedOut, invalidResponse, incompleteResponse
+    case errorResponse, noTask, connectionFailed, connectionClosed, timedOut, invalidResponse,
+      incompleteResponse
     case abandoned, other
     case unrecognized(String)
 

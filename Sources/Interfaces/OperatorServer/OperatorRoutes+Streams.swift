@@ -51,7 +51,8 @@ extension OperatorRoutes {
   @Sendable func getFailedRequests(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let service = try loggedService(context)
     let query = FailedRequestPage.Query(
-      tail: try request.number("tail", as: Int.self), sinceMilliseconds: try request.number("since", as: Int64.self),
+      tail: try request.number("tail", as: Int.self),
+      sinceMilliseconds: try request.number("since", as: Int64.self),
       from: try request.number("from", as: Int.self))
     return .json(try await configuration.failedRequests?(service, query) ?? FailedRequestPage())
   }

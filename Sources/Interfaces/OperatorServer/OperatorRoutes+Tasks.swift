@@ -13,7 +13,8 @@ extension OperatorRoutes {
     let (engine, chosen) = (try requireEngine(), request.parameter("stack"))
     let state = await gateway.view().state
     let since = try request.number("since", as: Int64.self)
-    let tasks = await engine.endedTasks(in: state, sinceMilliseconds: since).compactMap { task -> EndedTask? in
+    let tasks = await engine.endedTasks(in: state, sinceMilliseconds: since).compactMap {
+      task -> EndedTask? in
       guard let stack = ServiceName(task.service)?.stack, chosen ?? stack == stack else { return nil }
       guard let grant = context.caller?.grant, grant.covers(stack: stack) else { return task.withoutOutput }
       var task = task

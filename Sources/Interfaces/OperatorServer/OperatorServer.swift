@@ -35,7 +35,8 @@ public struct OperatorServer: ServiceLifecycle.Service {
     /// Restarts the programs that run replaced files, for `tercet maintain`. It throws `GatewayError`.
     public var restartDue: (@Sendable () async throws -> RestartReply)?
     /// Reads the node's records of failed requests; nil on a node without HAProxy.
-    public var failedRequests: (@Sendable (ServiceName, FailedRequestPage.Query) async throws -> FailedRequestPage)?
+    public var failedRequests:
+      (@Sendable (ServiceName, FailedRequestPage.Query) async throws -> FailedRequestPage)?
     /// A larger body gets 413; stack files are far smaller.
     public var maximumBodyBytes = 4 << 20
     /// A body that takes longer gets 408.

@@ -162,7 +162,8 @@ struct Daemon: AsyncParsableCommand {
     var services: [any Service] = [
       RuntimeService(runtime: runtime, monitor: monitor), monitor, restarts,
       OperatorServer(
-        configuration: configuration.operatorServer(inspector, failedRequests), gateway: runtime, registry: registry,
+        configuration: configuration.operatorServer(inspector, failedRequests), gateway: runtime,
+        registry: registry,
         logger: logger,
         engine: drivers.containers.map {
           NodeEngine($0, node: configuration.name, network: drivers.network, volumes: drivers.volumes)

@@ -18,7 +18,8 @@ final class ArchiveTests {
 
   private func record(_ id: Int, _ service: String = "web") -> TaskRecord {
     let task = Cluster.Task(
-      id: TaskID(UInt64(id)), service: ServiceName(stack: "shop", service: service), slot: 1, node: "a", revision: 1,
+      id: TaskID(UInt64(id)), service: ServiceName(stack: "shop", service: service), slot: 1, node: "a",
+      revision: 1,
       attempt: 0)
     var record = TaskRecord(task, image: "web")
     (record.container, record.endedMilliseconds) = ("c\(id)", Int64(id))
@@ -26,7 +27,9 @@ final class ArchiveTests {
   }
 
   /// Each segment and the tail have ten lines, whose times count from 0. Each file takes 4 KiB.
-  private func end(_ record: TaskRecord, segments: Int, in archive: TaskArchive, finishes: Bool = true) async throws {
+  private func end(_ record: TaskRecord, segments: Int, in archive: TaskArchive, finishes: Bool = true)
+    async throws
+  {
     func lines(_ number: Int) -> [LogLines.Line] {
       (0..<10).map { LogLines.Line(stream: .output, nanoseconds: Int64(number * 10 + $0), text: "a line") }
     }
@@ -41,7 +44,8 @@ final class ArchiveTests {
     if finishes { await archive.endCopy(of: record.task, isComplete: true) }
   }
 
-  private func times(_ id: UInt64, _ span: LogSpan = LogSpan(), in archive: TaskArchive) async throws -> [Int] {
+  private func times(_ id: UInt64, _ span: LogSpan = LogSpan(), in archive: TaskArchive) async throws -> [Int]
+  {
     var times: [Int] = []
     try await archive.read(TaskID(id), span) { times.append(Int($0.nanoseconds)) }
     return times
@@ -117,7 +121,8 @@ final class ArchiveTests {
       """
     try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     for (name, text) in ["1.json": json, "1.log": "7 stdout first\n8 stderr last words\n"] {
-      try AES.GCM.seal(Array(text.utf8), using: key).combined?.write(to: URL(filePath: "\(directory)/\(name)"))
+      try AES.GCM.seal(Array(text.utf8), using: key).combined?.write(
+        to: URL(filePath: "\(directory)/\(name)"))
     }
     #expect(await open().records(since: nil) == [record(1)])
     #expect(try await times(1, in: open()) == [7, 8])

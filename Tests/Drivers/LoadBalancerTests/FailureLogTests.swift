@@ -16,17 +16,21 @@ struct FailureLogTests {
     }
   }
 
-  @Test("each failure is logged once with its cause, with and without an access log", arguments: [nil, "stdout"])
+  @Test(
+    "each failure is logged once with its cause, with and without an access log", arguments: [nil, "stdout"])
   func causes(accessLog: String?) async throws {
     try await ProxyNode.run(1) { nodes in
       let (node, task, failures) = (nodes[0], try await Origin("1_80"), Failures())
       try await node.publish([task])
       let balancer = node.secondBalancer { ($0.accessLog, $0.timeouts.serverSeconds) = (accessLog, 2) }
       try await balancer.carryOut(node.balancing)
-      func fail(_ request: String, with status: Int, _ cause: RequestFailure.Cause) async throws -> RequestFailure {
+      func fail(_ request: String, with status: Int, _ cause: RequestFailure.Cause) async throws
+        -> RequestFailure
+      {
         #expect(try await node.visit().request(request).status == status)
         let failure = try await failures.next()
-        #expect(failure.route == "shop_web" && failure.status == status && failure.cause == cause, "\(failure)")
+        #expect(
+          failure.route == "shop_web" && failure.status == status && failure.cause == cause, "\(failure)")
         return failure
       }
       try await FailureListener(node.haproxy.configuration).listen { failure in

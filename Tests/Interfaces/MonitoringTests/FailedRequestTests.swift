@@ -38,8 +38,11 @@ final class FailedRequestTests {
   func flood() throws {
     var sampler = FailureSampler()
     let now = ContinuousClock.now
-    let all = try Array(repeating: failure("--"), count: 1_000) + [failure("SH"), failure("--", route: "blog")]
-    for (time, failure) in all.enumerated() { sampler.add(failure, wallClockMilliseconds: Int64(time), at: now) }
+    let all =
+      try Array(repeating: failure("--"), count: 1_000) + [failure("SH"), failure("--", route: "blog")]
+    for (time, failure) in all.enumerated() {
+      sampler.add(failure, wallClockMilliseconds: Int64(time), at: now)
+    }
     let samples = sampler.take()
     #expect(samples.count == 103)
     #expect(samples.suffix(3).map(\.omitted) == [899, 0, 0])
@@ -66,7 +69,9 @@ final class FailedRequestTests {
   func budget() async throws {
     let store = FailedRequestStore(directory: directory, secret: "secret", maximumBytes: 80 << 10)
     try await store.append(requests(0..<1), to: web)
-    for _ in 1...5 { try await store.append(requests(1..<201), to: ServiceName(stack: "shop", service: "api")) }
+    for _ in 1...5 {
+      try await store.append(requests(1..<201), to: ServiceName(stack: "shop", service: "api"))
+    }
     #expect(try await times(.init(), in: store) == [0])
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory).count == 3)
     await store.removeServices { _ in false }

@@ -20,7 +20,8 @@ struct TimeArgumentTests {
   @Test(
     "an invalid time is refused",
     arguments: [
-      "", "yesterday", "2026-01", "2026-01-01-05", "1m1h", "1h30", "1h-5m", "0m", "m", "9999999999999999d", "2026-02-30 10:00Z", "2026-01-01 24:00Z", "2026-01-01 10:00+25",
+      "", "yesterday", "2026-01", "2026-01-01-05", "1m1h", "1h30", "1h-5m", "0m", "m", "9999999999999999d",
+      "2026-02-30 10:00Z", "2026-01-01 24:00Z", "2026-01-01 10:00+25",
       "1969-01-01 10:00Z",
     ])
   func mistakes(_ text: String) { #expect(TimeArgument(text) == nil) }
@@ -52,7 +53,8 @@ struct TimeArgumentTests {
       let valueName, abstract, defaultValue: String?
 
       var seemsToTakeTime: Bool {
-        let words = #/\b(time|timeout|since|until|before|after|ttl|age|duration|date|interval|seconds|minutes|hours|days)\b/#
+        let words =
+          #/\b(time|timeout|since|until|before|after|ttl|age|duration|date|interval|seconds|minutes|hours|days)\b/#
         return kind != "flag"
           && ("\(preferredName?.name ?? "") \(valueName ?? "")".contains(words)
             || "\(abstract ?? "") \(defaultValue ?? "")".contains(#/How long|this time|\s\d+[smhd]\b/#))
@@ -72,7 +74,9 @@ struct TimeArgumentTests {
   @Test("every option that takes a time takes both a duration and a date")
   func everyOption() throws {
     var count = 0
-    for command in try JSONDecoder().decode(Command.Dump.self, from: Data(Tercet._dumpHelp().utf8)).command.tree {
+    for command in try JSONDecoder().decode(Command.Dump.self, from: Data(Tercet._dumpHelp().utf8)).command
+      .tree
+    {
       for option in command.arguments ?? [] where option.seemsToTakeTime {
         let words = command.path + (option.preferredName.map { ["--\($0.name)"] } ?? [])
         // Values are parsed before a missing argument is noticed.

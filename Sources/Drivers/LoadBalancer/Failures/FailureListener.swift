@@ -13,11 +13,13 @@ package struct FailureListener: Sendable {
 
   /// Passes each failure to `take`, on another thread, for as long as `body` runs.
   package nonisolated(nonsending) func listen(
-    _ take: @escaping @Sendable (RequestFailure) -> Void, during body: nonisolated(nonsending) () async throws -> Void
+    _ take: @escaping @Sendable (RequestFailure) -> Void,
+    during body: nonisolated(nonsending) () async throws -> Void
   ) async throws {
     let socket = try open()
     // NIO's datagram channel needs the sender's address, and HAProxy's socket has none.
-    let source = DispatchSource.makeReadSource(fileDescriptor: socket, queue: DispatchQueue(label: "failures"))
+    let source = DispatchSource.makeReadSource(
+      fileDescriptor: socket, queue: DispatchQueue(label: "failures"))
     source.setEventHandler { @Sendable in
       var line = [UInt8](repeating: 0, count: RequestFailure.maximumBytes)
       while case let count = recv(socket, &line, RequestFailure.maximumBytes, 0), count >= 0 {

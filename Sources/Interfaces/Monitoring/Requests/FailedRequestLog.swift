@@ -18,13 +18,17 @@ package final class FailedRequestLog: Sendable {
   private let sampler = Mutex(FailureSampler())
 
   /// - Parameter secret: a lasting secret of the node, which encrypts the files in `directory`.
-  package init(listener: FailureListener, directory: String, secret: String, gateway: any ManagerGateway, logger: Logger) {
+  package init(
+    listener: FailureListener, directory: String, secret: String, gateway: any ManagerGateway, logger: Logger
+  ) {
     (self.listener, self.gateway) = (listener, gateway)
     store = FailedRequestStore(directory: directory, secret: secret)
     warnings = RareNotice(logger)
   }
 
-  package func page(of service: ServiceName, _ query: FailedRequestPage.Query) async throws -> FailedRequestPage {
+  package func page(of service: ServiceName, _ query: FailedRequestPage.Query) async throws
+    -> FailedRequestPage
+  {
     try await store.page(of: service, query)
   }
 
@@ -61,7 +65,9 @@ package final class FailedRequestLog: Sendable {
     for (owner, samples) in Dictionary(grouping: samples, by: { owners[$0.failure.route] }) {
       guard let service = owner.flatMap({ ServiceName($0) }) else { continue }
       let tasks = states.map { $0.tasks(of: service).filter { $0.node == node }.map(\.id.description) }
-      let requests = samples.map { FailedRequest($0, node: node, localTasks: tasks.first { !$0.isEmpty } ?? []) }
+      let requests = samples.map {
+        FailedRequest($0, node: node, localTasks: tasks.first { !$0.isEmpty } ?? [])
+      }
       do { try await store.append(requests, to: service) } catch is CancellationError { return } catch {
         warnings.tell("failed requests are not recorded", ["error": "\(error)"])
       }
@@ -90,7 +96,8 @@ extension FailedRequest {
       case .invalidResponse: (.invalidResponse, "\(server) sent invalid HTTP, or headers that are too large")
       case .incompleteResponse: (.incompleteResponse, "\(server) did not finish its response")
       case .abandoned: (.abandoned, "the client stopped waiting for \(server)")
-      case .other(let state): (.other, "HAProxy ended the request to \(server), in its termination state \(state)")
+      case .other(let state):
+        (.other, "HAProxy ended the request to \(server), in its termination state \(state)")
       }
     self.init(wallClockMilliseconds: sample.wallClockMilliseconds, node: node, cause: cause, message: message)
     (method, host, path, status) = (failure.method, failure.host, failure.path, failure.status)

@@ -39,7 +39,9 @@ actor FailedRequestStore {
         continue
       }
       found.append(
-        File(service: service, first: first, count: count, newestMilliseconds: newest, bytes: directory.size(of: name)))
+        File(
+          service: service, first: first, count: count, newestMilliseconds: newest,
+          bytes: directory.size(of: name)))
     }
     self.directory = directory
     self.maximumBytes = maximumBytes
@@ -79,7 +81,9 @@ actor FailedRequestStore {
       let records = try await read(file)
       // The file may have been replaced meanwhile.
       guard files[service]?.contains(where: { $0.end == file.end }) == true else { continue }
-      page.requests += records.dropFirst(max(0, page.next - file.first)).filter { $0.wallClockMilliseconds >= since }
+      page.requests += records.dropFirst(max(0, page.next - file.first)).filter {
+        $0.wallClockMilliseconds >= since
+      }
       page.next = file.end
     }
     return page

@@ -18,7 +18,9 @@ struct FailureSampler {
   /// The latest failure of each kind that is over its limit.
   private var overflow: [String: Sample] = [:]
 
-  mutating func add(_ failure: RequestFailure, wallClockMilliseconds time: Int64, at now: ContinuousClock.Instant) {
+  mutating func add(
+    _ failure: RequestFailure, wallClockMilliseconds time: Int64, at now: ContinuousClock.Instant
+  ) {
     let kind = "\(failure.route) \(failure.cause)"
     if admitted.count < Self.maximumWaiting, limiter.admit(kind, at: now) != nil {
       admitted.append(Sample(failure: failure, wallClockMilliseconds: time, omitted: 0))

@@ -32,7 +32,8 @@ struct Logs: ClusterCommand {
       "Only the last n lines of each container; 1000 by default, unless --since is given.", valueName: "n"))
   var tail: Int?
 
-  @Option(help: ArgumentHelp("Only lines newer than this, such as 10m or '2026-01-05 14:00'.", valueName: "time"))
+  @Option(
+    help: ArgumentHelp("Only lines newer than this, such as 10m or '2026-01-05 14:00'.", valueName: "time"))
   var since: PastTime?
 
   @Option(help: ArgumentHelp("With --since, only lines up to this time.", valueName: "time"))
@@ -47,7 +48,9 @@ struct Logs: ClusterCommand {
     if let tail, tail < 0 { throw ValidationError("--tail must be a whole number of 0 or more, not \(tail)") }
     try since?.check()
     guard let until else { return }
-    guard !follow, tail == nil else { throw ValidationError("--until cannot be combined with --follow or --tail") }
+    guard !follow, tail == nil else {
+      throw ValidationError("--until cannot be combined with --follow or --tail")
+    }
     guard let since, since.milliseconds < until.milliseconds else {
       throw ValidationError("--until needs an earlier --since, as in --since 2h --until 1h")
     }
@@ -64,7 +67,8 @@ struct Logs: ClusterCommand {
     let requests = FailedRequests(client: client, service: name, query: query, until: until)
     if failedRequests { return try await show(requests) }
     try await LogPrinter(
-      client: client, service: name, tail: tail, since: since, until: until, follow: follow, json: cluster.json,
+      client: client, service: name, tail: tail, since: since, until: until, follow: follow,
+      json: cluster.json,
       showsEndings: !cluster.json, failedRequests: cluster.json ? nil : requests
     ).run()
   }

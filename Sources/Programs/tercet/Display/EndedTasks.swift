@@ -7,13 +7,17 @@ struct EndedTasks {
   /// Why nodes did not answer, by node.
   private(set) var failures: [String: String] = [:]
 
-  init(ofStack stack: String?, since: PastTime? = nil, at nodes: [OperatorClient.Manager], _ client: OperatorClient) async {
+  init(
+    ofStack stack: String?, since: PastTime? = nil, at nodes: [OperatorClient.Manager],
+    _ client: OperatorClient
+  ) async {
     typealias Answer = (node: String, tasks: [EndedTask], failure: String?)
     let answers = await withTaskGroup(of: Answer.self, returning: [Answer].self) { group in
       for node in nodes {
         group.addTask {
           do {
-            let tasks = try await client.endedTasks(ofStack: stack, sinceMilliseconds: since?.milliseconds, at: node)
+            let tasks = try await client.endedTasks(
+              ofStack: stack, sinceMilliseconds: since?.milliseconds, at: node)
             return (node.name, tasks, nil)
           } catch {
             return (node.name, [], "\(error)")

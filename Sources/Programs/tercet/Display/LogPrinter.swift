@@ -49,7 +49,8 @@ struct LogPrinter {
   > {
     client.logs(
       of: service, at: manager, tail: tail ?? (since == nil ? Self.usualTail : nil),
-      sinceMilliseconds: startMilliseconds, follows: follow, isMasked: isMasked, untilMilliseconds: until?.milliseconds)
+      sinceMilliseconds: startMilliseconds, follows: follow, isMasked: isMasked,
+      untilMilliseconds: until?.milliseconds)
   }
 
   private var startMilliseconds: Int64? { since?.milliseconds }
@@ -83,7 +84,8 @@ struct LogPrinter {
     var shown: Set<TaskID> = []
     if tail == 0 { shown = Set(endings(of: await endedTasks(at: managers)).map(\.task)) }
     while await pause(for: .seconds(2)) {
-      for line in endings(of: await endedTasks(at: managers)).sorted(by: LogText.precedes) where shown.insert(line.task).inserted {
+      for line in endings(of: await endedTasks(at: managers)).sorted(by: LogText.precedes)
+      where shown.insert(line.task).inserted {
         show(line)
       }
     }

@@ -120,6 +120,7 @@ struct PastTime: ExpressibleByArgument, Equatable {
   /// - Throws: `ValidationError` if it is in the future.
   func check() throws {
     guard milliseconds > TimeArgument.nowMilliseconds else { return }
-    throw ValidationError("'\(text)' is in the future; without an offset it is read in this machine's time zone")
+    throw ValidationError(
+      "'\(text)' is in the future; without an offset it is read in this machine's time zone")
   }
 }
