@@ -15,6 +15,8 @@ public actor LoadBalancer {
   let worker: Worker
   let master: Master
   public nonisolated let holder: RequestHolder
+  /// An address at which this node reaches its own published ports and routes.
+  public nonisolated let localAddress: String
   /// Used unless the running HAProxy has a token.
   private let newToken = Int.random(in: 1 << 60 ... .max)
   /// The configuration that this process last applied.
@@ -30,6 +32,7 @@ public actor LoadBalancer {
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {
     self.configuration = configuration
     self.logger = logger
+    localAddress = configuration.bind.map { ["0.0.0.0": "127.0.0.1", "::": "::1"][$0] ?? $0 } ?? "127.0.0.1"
     certificates = CertificateStore(
       directory: configuration.certificateDirectory, program: configuration.program)
     let worker = Worker(

@@ -26,6 +26,28 @@ extension OperatorClient {
     await ask(managers, "/v1/alerts/test", posting: .bytes(ByteBuffer()), within: .seconds(60))
   }
 
+  /// Makes every node but the named ones measure the stack's responses now.
+  package func monitoring(ofStack stack: String, without skipped: [String]) async -> NodeAnswers<
+    NodeMonitoring
+  > {
+    await ask(
+      nodes.filter { !skipped.contains($0.name) }, "/v1/monitoring" + Self.query([("refresh", stack)]),
+      within: .seconds(4))
+  }
+
+  /// Tells every manager that can be reached.
+  package func announce(_ store: NodeMonitoring.RefusedStore) async {
+    let body = Array(JSON.text(store).utf8)
+    await withDiscardingTaskGroup { group in
+      for manager in managers {
+        group.addTask {
+          _ = try? await self.send(
+            "/v1/monitoring/refused-store", .bytes(body), at: manager, within: .seconds(2))
+        }
+      }
+    }
+  }
+
   /// - Parameter since: the history begins at this time, in milliseconds since 1970; nil for none.
   package func usage(historySince since: Int64? = nil) async -> NodeAnswers<NodeUsage> {
     let (path, known) = ("/v1/usage" + Self.query([("since", since.map(String.init))]), nodes)

@@ -14,8 +14,12 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var disks: [Disk] = []
   /// The earlier end of the manager's certificate and its authority's.
   public var certificateExpiresMilliseconds: Int64?
-  /// Open alerts, and those resolved within the last hour; oldest first.
+  /// Open alerts, and those resolved within the last day; oldest first.
   public var alerts: [Alert] = []
+  /// Of the services whose tasks on this node have answered within the last minute. Missing from older nodes.
+  public var responses: [Responses]?
+  /// The managers that have told this one that they cannot start.
+  public var refusedStores: [RefusedStore]?
 
   package init(node: String, zone: String) { (self.node, self.zone) = (node, zone) }
 
@@ -29,7 +33,10 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     /// Why the last two attempts failed; missing while the URL is up.
     public var failure: String?
     /// The check is under five minutes old and has never succeeded, as while its service starts for the first time.
+    /// For a route: its service has no ready task, so no request was sent.
     public var isNew = false
+    /// True if no label asks for it: the node has requested a route from its own HAProxy.
+    public var isRoute: Bool?
     /// Until the response's header, on a new connection; missing while the URL is down.
     public var latencyMilliseconds: Int?
     public var certificateExpiresMilliseconds: Int64?
@@ -37,6 +44,32 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     package init(service: String, name: String, url: String) {
       (self.service, self.name, self.url) = (service, name, url)
     }
+  }
+
+  /// The latest HTTP responses of a service's present version.
+  public struct Responses: Hashable, Codable, Sendable {
+    public var service: String
+    public var count: UInt64
+    /// Those with a status of 500 or more.
+    public var errors: UInt64
+    /// Of the newest.
+    public var ageMilliseconds: Int64
+
+    package init(service: String, count: UInt64, errors: UInt64, ageMilliseconds: Int64) {
+      (self.service, self.count, self.errors, self.ageMilliseconds) = (
+        service, count, errors, ageMilliseconds
+      )
+    }
+  }
+
+  /// A log store that its manager cannot open. It is also the body of `POST /v1/monitoring/refused-store`.
+  public struct RefusedStore: Hashable, Codable, Sendable {
+    /// The manager's ID, which the receiver takes from the sender's certificate.
+    public var manager: UInt64 = 0
+    public var reason: String
+    public var isDamaged = false
+
+    package init(reason: String) { self.reason = reason }
   }
 
   public struct TaskFailure: Hashable, Codable, Sendable {
@@ -78,6 +111,14 @@ public struct Alert: Hashable, Codable, Sendable {
   /// The notices that are done with, such as `webhook:firing` and `sentry:resolved`; sorted. See also `skippedMark`
   /// and `droppedMark`.
   public var sent: [String] = []
+  /// The worst of its problems when it opened. This key and the following ones are missing from older managers.
+  public var severity: ProblemSeverity?
+  /// For people.
+  public var nextStep: String?
+  /// The keys of the incident's other problems, which open no alerts of their own; sorted.
+  public var related: [String]?
+  /// Counts the changes of `related`.
+  public var revision: UInt64?
 
   package init(id: String, key: String, kind: String, summary: String, startedMilliseconds: Int64) {
     (self.id, self.key, self.kind, self.summary) = (id, key, kind, summary)

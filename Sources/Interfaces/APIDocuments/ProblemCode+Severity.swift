@@ -22,11 +22,11 @@ extension ProblemCode {
   package var alertDelaySeconds: Int64? { rating.delaySeconds }
 
   /// A delay outlasts the ordinary work that shows the same problem, such as a restart. A critical problem's delay is
-  /// at most a minute. `Tests/Manual/run` copies this table into the manual.
+  /// short enough for an alert within a minute. `Tests/Manual/run` copies this table into the manual.
   private var rating: (severity: ProblemSeverity, delaySeconds: Int64?) {
     switch self {
     // Managers
-    case .noQuorum, .logStoreDamaged: (.warning, 2)
+    case .noQuorum, .logStoreDamaged, .logStoreRefused: (.warning, 2)
     case .noLeader, .statusStale, .managerUnreachable: (.warning, 60)
     case .linkCut, .managerQuarantined: (.warning, 30)
     case .managerReverted: (.warning, 300)
@@ -50,8 +50,8 @@ extension ProblemCode {
     case .diskFilling, .nodeCertificateExpiring: (.advice, 0)
 
     // Services
-    case .serviceDown, .serviceErrors, .hostDown, .siteSplit: (.critical, 30)
-    case .visitorsImpaired: (.critical, 45)
+    case .serviceDown, .serviceErrors, .siteSplit: (.critical, 30)
+    case .hostDown, .visitorsImpaired: (.critical, 40)
     case .rolloutPaused, .rolloutRolledBack: (.warning, 0)
     case .servicePinned, .taskRestartLimit: (.warning, 60)
     case .portClosed, .taskUnplaceable, .containerFailed, .imagePullFailed: (.warning, 300)
@@ -65,12 +65,13 @@ extension ProblemCode {
     case .jobWaiting, .jobClockAhead: (.warning, 600)
 
     // Databases
-    case .databaseNotWritable, .databaseWritesBlocked: (.critical, 45)
+    case .databaseNotWritable, .databaseWritesBlocked: (.critical, 40)
     case .databaseCollationMismatch, .databaseWraparound, .databaseForeignSlot: (.warning, 0)
-    case .databasePreparedTransaction, .databaseMachineDiffers, .databaseUnsafe: (.warning, 0)
+    case .databasePreparedTransaction, .databaseMachineDiffers, .databaseUnsafe, .databaseDamaged:
+      (.warning, 0)
     case .databaseReplicationStalled: (.warning, 45)
     case .databasePrimaryLost, .databaseCopyBehind, .databaseHistoriesConflict: (.warning, 60)
-    case .databaseHung, .databaseDiskFull, .databaseDamaged, .databaseFenced: (.warning, 60)
+    case .databaseHung, .databaseDiskFull, .databaseFenced: (.warning, 60)
     case .databaseReplayLag, .databaseSettingsDiffer, .databaseOverloaded: (.warning, 60)
     case .databaseManagerAway, .databaseMovePending, .postgresUnavailable: (.warning, 300)
     case .databaseCopyFailed, .databaseStepFailed: (.warning, 300)

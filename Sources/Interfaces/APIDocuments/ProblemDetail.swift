@@ -13,9 +13,11 @@ public struct ProblemDetail: Hashable, Codable, Sendable {
   public var cause: Int?
   /// For people.
   public var nextStep: String
+  /// Missing from older managers.
+  public var severity: ProblemSeverity?
 
   package init(_ problem: Problem, cause: Int?, nextStep: String) {
     (code, message, subject, node) = (problem.code, problem.message.encoded, problem.subject, problem.node)
-    (self.cause, self.nextStep) = (cause, nextStep)
+    (self.cause, self.nextStep, severity) = (cause, nextStep, problem.code.severity)
   }
 }

@@ -125,7 +125,7 @@ struct HTTPSender: Sendable {
     return (host.filter { $0 != "[" && $0 != "]" }, url.port ?? (url.scheme == "https" ? 443 : 80))
   }
 
-  private static func reason(_ error: any Error) -> String {
+  static func reason(_ error: any Error) -> String {
     switch error {
     case is DeadlineExceeded, ChannelError.connectTimeout: "no answer in time"
     case is LocalTargetRule.Refusal: LocalTargetRule.reason

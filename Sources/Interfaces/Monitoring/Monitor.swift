@@ -25,6 +25,8 @@ package final class Monitor: MonitoringGateway {
   private let sampler: UsageSampler
   private let disks = DiskWatch()
   private let prober: Prober
+  /// Nil on a node without HAProxy.
+  private let routes: RouteWatch?
   private let peers: PeerPoller
   private let alerter: Alerter
   private let dispatcher: AlertDispatcher
@@ -33,6 +35,10 @@ package final class Monitor: MonitoringGateway {
   private let forwarder: LogForwarder?
   /// Guards the last certificate that was read, and when it or the authority expires.
   private let lastExpiry = Mutex<(certificate: String, milliseconds: Int64?)>(("", nil))
+  /// Guards the notices of the managers that cannot start, by ID, and the time of their arrival.
+  private let refusedStores = Mutex<
+    [UInt64: (at: ContinuousClock.Instant, notice: NodeMonitoring.RefusedStore)]
+  >([:])
   private let observations = AsyncStream.makeStream(
     of: (containers: [ContainerObservation], state: State).self, bufferingPolicy: .bufferingNewest(64))
 
@@ -45,6 +51,7 @@ package final class Monitor: MonitoringGateway {
     sender = HTTPSender(authorityFile: telemetry.receivers.authorityFile)
     sampler = UsageSampler(node: node, gateway: gateway, engine: engine, balancer: balancer)
     prober = Prober(sender: sender, instruments: telemetry.instruments, logger: logger)
+    routes = balancer.map { RouteWatch(gateway: gateway, address: $0.localAddress) }
     peers = PeerPoller(node: node)
     alerter = Alerter(telemetry: telemetry, logger: logger)
     dispatcher = AlertDispatcher(
@@ -71,6 +78,31 @@ package final class Monitor: MonitoringGateway {
     return await dispatcher.test()
   }
 
+  package func measurements() async -> [NodeMonitoring] { await [monitoring()] + peers.documents }
+
+  package func refresh(stack: String) async {
+    // The first reading ends the count of an earlier version.
+    await sampler.readTraffic(await gateway.view().state)
+    let end = ContinuousClock.now + .seconds(2)
+    // A slow first response is no failure, so it is not awaited.
+    try? await withDeadline(.seconds(2.5)) { [routes] in await routes?.refresh(stack: stack) }
+    if await sampler.hasRecentErrors(inStack: stack) { await pause(for: end - .now) }
+    await sampler.readTraffic(await gateway.view().state)
+  }
+
+  package func note(_ store: NodeMonitoring.RefusedStore) {
+    refusedStores.withLock { $0[store.manager] = (.now, store) }
+  }
+
+  /// A manager that has just stopped still counts as reachable for a while.
+  private func forgetRefusedStores(in view: ClusterView) {
+    refusedStores.withLock { stores in
+      stores = stores.filter { id, store in
+        .now - store.at < .seconds(15) || view.managers.contains { $0.id.rawValue == id && !$0.isReachable }
+      }
+    }
+  }
+
   package func usage(historySince since: Int64?) async -> NodeUsage {
     await sampler.usage(historySince: since)
   }
@@ -95,6 +127,9 @@ package final class Monitor: MonitoringGateway {
     own.isLeader = reader.view.leadership.isLeader
     own.fileReceivers = reader.view.isWorker ? nil : fileReceivers
     (own.probes, own.failures, own.alerts) = await (prober.results, sampler.recentFailures, alerter.alerts)
+    own.probes += await routes?.results ?? []
+    own.responses = await sampler.responses
+    own.refusedStores = refusedStores.withLock { $0.values.map(\.notice) }
     return own
   }
 
@@ -113,6 +148,7 @@ package final class Monitor: MonitoringGateway {
     }
     await dispatcher.stop()
     await prober.stop()
+    await routes?.stop()
     await forwarder?.stop()
     await telemetry.flush(by: sender)
     await sender.shutdown()
@@ -137,6 +173,8 @@ package final class Monitor: MonitoringGateway {
       let isLeader = reader.isCurrent && reader.view.leadership.isLeader
       telemetry.learnSecrets(of: reader.state)
       await prober.update(from: reader.state)
+      await routes?.update(from: reader.state)
+      forgetRefusedStores(in: reader.view)
       if receivers.collector != nil, reader.isCurrent {
         for trace in recorder.observe(reader, at: wallClock()) where isLeader { telemetry.add(trace) }
       }

@@ -82,7 +82,3 @@ package struct MonitoredNode: Sendable {
 
 /// Milliseconds since 1970.
 func wallClock() -> Int64 { Int64(Date.now.timeIntervalSince1970 * 1_000) }
-
-func randomHex(bytes: Int) -> String {
-  String((0..<bytes * 2).map { _ in Character(String(Int.random(in: 0..<16), radix: 16)) })
-}

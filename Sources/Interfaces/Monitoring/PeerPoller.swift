@@ -6,8 +6,10 @@ import Support
 
 /// Asks the other nodes what they have measured, over their operator API.
 actor PeerPoller {
-  /// An older answer says nothing about uptime or the quorum.
+  /// An older answer says nothing about the quorum.
   private static let freshFor = Duration.seconds(3)
+  /// The same for probes and responses. A manager without a receiver asks only every 5 s.
+  private static let measuredFor = Duration.seconds(8)
 
   private let node: MonitoredNode
   /// One for each manager, so that a silent one delays no other.
@@ -31,9 +33,13 @@ actor PeerPoller {
       for index in aged.failures.indices {
         aged.failures[index].ageMilliseconds += Int64((.now - at) / .milliseconds(1))
       }
-      if .now - at > Self.freshFor { (aged.probes, aged.hasQuorum) = ([], false) }
-      // Workers do not count for uptime, the quorum or alerts.
-      if workers.contains(document.node) { (aged.probes, aged.hasQuorum, aged.alerts) = ([], false, []) }
+      if .now - at > Self.freshFor { aged.hasQuorum = false }
+      if .now - at > Self.measuredFor { (aged.probes, aged.responses, aged.refusedStores) = ([], nil, nil) }
+      // Workers do not count for the labels' uptime checks, the managers or alerts.
+      if workers.contains(document.node) {
+        aged.probes.removeAll { $0.isRoute != true }
+        (aged.refusedStores, aged.hasQuorum, aged.alerts) = (nil, false, [])
+      }
       return aged
     }.sorted { $0.node < $1.node }
   }

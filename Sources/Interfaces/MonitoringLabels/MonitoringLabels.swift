@@ -25,6 +25,8 @@ package struct MonitoringLabels: Sendable {
   package static let maximumChecks = 16
 
   package private(set) var checks: [UptimeCheck] = []
+  /// The path that the nodes request below each of the service's routes; nil if they must not.
+  package private(set) var routePath: String? = "/"
   package private(set) var metricsPort: Int?
   package private(set) var metricsPath = "/metrics"
   /// Each error names the label and never quotes its value.
@@ -57,6 +59,12 @@ package struct MonitoringLabels: Sendable {
     case ["metrics", "path"]:
       guard label.value.hasPrefix("/") else { return "must begin with /" }
       metricsPath = label.value
+    case ["uptime", "routes"]:
+      let isPath = label.value.hasPrefix("/") && isHTTPURL("https://host" + label.value)
+      guard label.value == "none" || isPath && !label.value.contains(where: "?#".contains) else {
+        return "must be `none`, or a path without a query such as /health"
+      }
+      routePath = isPath ? label.value : nil
     case _ where parts[0] == "metrics":
       return "is not known; there are tercet.metrics.port and tercet.metrics.path"
     default:

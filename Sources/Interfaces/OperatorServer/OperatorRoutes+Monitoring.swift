@@ -1,5 +1,6 @@
 import APIDocuments
 import Cluster
+import ClusterAuthority
 import HTTPTypes
 import Hummingbird
 import ServerSupport
@@ -31,7 +32,22 @@ extension OperatorRoutes {
       route(router, .post, "/v1/restarts", for: .admin) { _, _ in .json(try await restartDue()) }
     }
     guard let monitoring else { return }
-    route(router, .get, "/v1/monitoring", for: .observer) { _, _ in .json(await monitoring.monitoring()) }
+    route(router, .get, "/v1/monitoring", for: .observer) { request, context in
+      if let stack = request.parameter("refresh") {
+        try context.require(stack: stack)
+        await monitoring.refresh(stack: stack)
+      }
+      return .json(await monitoring.monitoring())
+    }
+    route(router, .post, "/v1/monitoring/refused-store", for: .node) { request, context in
+      guard case .manager(_, let id, _) = try context.requireCaller().identity else {
+        throw APIFailure.forbidden("this is for managers only")
+      }
+      var notice = try await body(NodeMonitoring.RefusedStore.self, of: request, atMost: 4_096)
+      notice.manager = id
+      monitoring.note(notice)
+      return .json(notice)
+    }
     route(router, .get, "/v1/usage", for: .observer) { request, _ in
       .json(await monitoring.usage(historySince: try request.number("since", as: Int64.self)))
     }

@@ -134,13 +134,13 @@ struct OperatorRoutes {
   // MARK: Reading
 
   @Sendable private func getStatus(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let probes = await monitoring?.monitoring().probes ?? []
+    let nodes = await monitoring?.measurements() ?? []
     guard request.flag("current") else {
-      return .json(await confirmedReader(for: context).status(probes: probes))
+      return .json(await confirmedReader(for: context).status(measuredBy: nodes))
     }
     // The caller bases a decision on the status, and needs an error rather than a stale answer.
     try await gateway.barrier()
-    return .json(await reader(for: context).status(probes: probes))
+    return .json(await reader(for: context).status(measuredBy: nodes))
   }
 
   @Sendable private func getSettings(_ request: Request, _ context: OperatorContext) async throws -> Response

@@ -74,7 +74,8 @@ struct Explore: AsyncParsableCommand {
     console.line(
       "tolerated faults: \(covered.tolerated.faults) in \(covered.tolerated.runs) of \(covered.runs) runs")
     console.line(
-      "unhealed minorities: \(covered.unhealed.runs) runs, \(covered.unhealed.served) served at their end")
+      "unhealed minorities: \(covered.unhealed.runs) runs, \(covered.unhealed.served) served at their end; "
+        + "outages of a minute: \(covered.longOutages)")
     report(covered.excused)
     guard !covered.gaps.isEmpty else { return }
     console.line(

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAuthority
 import Foundation
+import LogStore
 import Logging
 import Manager
 import ManagerRuntime
@@ -36,7 +37,10 @@ struct Daemon: AsyncParsableCommand {
   @Option(name: [.customLong("configuration"), .customShort("c")], help: "The configuration file.")
   var configurationFile = "/etc/tercet/tercetd.yaml"
 
-  @Flag(help: "Only check the configuration, and the files, programs and users that it names.")
+  @Flag(
+    help:
+      "Only check the configuration, the files, programs and users that it names, and a stopped manager's log store."
+  )
   var check = false
 
   @concurrent
@@ -69,7 +73,8 @@ struct Daemon: AsyncParsableCommand {
   mutating func run() async throws {
     let configuration = try DaemonConfiguration.read(file: configurationFile, isChecked: check)
     if check {
-      for case let warning? in [configuration.sharedKeyWarning, configuration.moveWarning] {
+      let unchecked = try LogStoreCheck(configuration: configuration).verify()
+      for case let warning? in [unchecked, configuration.sharedKeyWarning, configuration.moveWarning] {
         Self.output.diagnostic("\(configurationFile): warning: \(warning)")
       }
       Self.output.line(
@@ -99,6 +104,9 @@ struct Daemon: AsyncParsableCommand {
       try await serve(configuration, registry, telemetry, store, systemd, logger: logger)
     } catch {
       logger.critical("stopped", metadata: ["reason": "\(error)"])
+      if let error = error as? LogStoreError {
+        await LogStoreCheck(configuration: configuration).announce(error, store)
+      }
       // Delay the exit until this node counts as lost. Restarted at once, as on a full disk, it would report
       // often enough to be assigned work that it cannot do.
       if let halt = error as? RuntimeService.Halt { await pause(for: halt.lostAfter + .seconds(1)) }

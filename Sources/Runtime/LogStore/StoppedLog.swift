@@ -23,6 +23,33 @@ public final class StoppedLog {
     }
   }
 
+  /// Checks that a manager could start with the log in `directory`, or would create one. It changes nothing there.
+  ///
+  /// - Parameter scratch: an empty directory, which the errors name in place of the original.
+  public static func verify(
+    directory: String, copyingTo scratch: String, identity: StoreIdentity, key: (any StoreKey)? = nil
+  ) throws(LogStoreError) {
+    let (files, copy) = (LogDirectory(directory), LogDirectory(scratch))
+    func copyFiles() throws {
+      for part in [\LogDirectory.acknowledged, \.database, \.writeAheadLog]
+      where files.exists(files[keyPath: part]) {
+        try copy.open(copy[keyPath: part], .readWrite).write(
+          files.open(files[keyPath: part], .read).contents())
+      }
+    }
+    guard let first = [files.acknowledged, files.database].first(where: files.exists) else { return }
+    do {
+      let lock = try files.open(first, .read)
+      guard try lock.lock() else { throw LogStoreError.inUse(path: directory) }
+      try copyFiles()
+      _ = consume lock
+      _ = try LogFile.open(
+        directory: scratch, identity: identity, founding: Membership(voters: [identity.node]), key: key)
+    } catch {
+      throw LogStoreError(error, file: copy.database)
+    }
+  }
+
   /// Makes durable what a recovery added: entries at the end, the term, and who belongs to the cluster.
   public func extend(to recovered: Restored) throws(LogStoreError) {
     precondition(recovered.entries.starts(with: restored.entries), "a recovery only adds to the log")

@@ -21,14 +21,16 @@ struct ProblemCauseTests {
   }
 
   private func status(probes: [NodeMonitoring.Probe] = []) async -> ClusterStatus {
-    ViewReader(await manager.view()).status(probes: probes)
+    var own = NodeMonitoring(node: "c", zone: "zone-c")
+    own.probes = probes
+    return ViewReader(await manager.view()).status(measuredBy: [own])
   }
 
   /// Such as `["node_lost: manager_unreachable cache_unreachable"]`.
   private func groups() async throws -> [String] {
     let status = await status()
     let details = try #require(status.problemDetails)
-    let listed = details.filter { $0.code != .noQuorum && $0.code != .zoneLost }.map(\.message)
+    let listed = details.filter { ![.noQuorum, .zoneLost, .serviceDown].contains($0.code) }.map(\.message)
     #expect(listed.sorted() == status.problems.sorted())
     return details.indices.filter { details[$0].cause == nil }.map { index in
       "\(details[index].code):" + details.filter { $0.cause == index }.map { " \($0.code)" }.joined()

@@ -1,6 +1,6 @@
 import APIDocuments
 import Cluster
-import Monitoring
+import ServerSupport
 import Testing
 
 @Suite("Alert rules")
@@ -26,10 +26,31 @@ struct AlertRulesTests {
   private var causes: [String: DatabaseTransition] = [:]
   private var open: Set<String> = []
 
+  /// Of the problems that the test has set, and those of the databases and the measurements.
+  private var all: [Finding] {
+    var status = status
+    let found =
+      status.databases.flatMap { DatabaseDiagnosis($0, isCurrent: true).problems }
+      + Measurements(nodes, status: status, now: 1_000 * Self.day).problems
+    status.problemDetails =
+      found.map { ProblemDetail($0, cause: nil, nextStep: "") } + (status.problemDetails ?? [])
+    return AlertRules(status: status, losses: causes, starting: [], open: open).findings
+  }
+
   /// Without those that wait for minutes.
-  private var findings: [Finding] {
-    AlertRules(status: status, causes: causes, nodes: nodes, open: open, now: 1_000 * Self.day).findings
-      .filter { $0.holdMilliseconds < 60_000 }
+  private var findings: [Finding] { all.filter { $0.holdMilliseconds < 60_000 } }
+
+  private mutating func show(_ problems: Problem...) {
+    status.problemDetails = problems.map { ProblemDetail($0, cause: nil, nextStep: "") }
+  }
+
+  @Test("every problem but a fallback that has worked can alert, and a critical one within a minute")
+  mutating func everyCode() {
+    for (code, name) in ProblemCode.names where !code.isAdvisory && code != .fallbackUsed {
+      show(Problem(code, "text", subject: "subject", node: "a"))
+      #expect(all.count == 1, "\(name)")
+      #expect(code.severity != .critical || findings.count == 1, "\(name)")
+    }
   }
 
   private mutating func degrade(_ mode: Database.Mode, _ reason: DatabaseTransition.Reason, primary: String) {
@@ -54,8 +75,6 @@ struct AlertRulesTests {
       id: 1, node: "a", startedMilliseconds: 0, endedMilliseconds: 0, outcome: .succeeded, message: "")
     backup.lastGoodBackup?.warnings = ["flaw"]
     status.databases[0].backup = backup
-    status.problemDetails = backup.problems.map { ProblemDetail($0, cause: nil, nextStep: "") }
-    let all = AlertRules(status: status, causes: causes, nodes: nodes, open: open, now: 0).findings
     #expect(all.map(\.kind) == ["backup_overdue", "backup_warning"])
   }
 
@@ -103,25 +122,26 @@ struct AlertRulesTests {
     status.databases[0].servers = ["a", "b"].map { node in
       var server = DatabaseStatus.Server(node: node, role: .primary)
       server.findings = ServerFinding.Kind.allCases.map {
-        .init(kind: .init(rawValue: $0.rawValue), message: "text")
+        .init(kind: .init(rawValue: $0.rawValue), message: $0.rawValue)
       }
       return server
     }
     // Lag and drift count only after a minute.
     let atOnce = ServerFinding.Kind.allCases.filter { $0 != .lag && $0 != .drift }
     #expect(findings.map(\.key) == atOnce.map { "\($0.rawValue):db" })
-    #expect(findings.allSatisfy { $0.kind == "database_unsafe" && $0.summary == "database db on a: text" })
+    #expect(
+      findings.allSatisfy {
+        $0.kind == "database_unsafe" && $0.summary == "database db on a: \($0.key.dropLast(3))"
+      })
   }
 
   @Test("a broken data path is one alert for its node, unless that is drained")
   mutating func dataPath() {
-    var node = NetworkStatus.Node(name: "a", subnet: "", tasks: 1, reaches: [])
-    node.dataPath = .init(
-      passed: [],
-      faults: [DataPathStatus.Fault.Step.name, .peer].map { .init(step: $0, message: "\($0)", remedy: "") })
-    status.network = .init(
-      range: "", port: 1, mtu: 1, active: true, nodes: [node], services: [], notJoined: [])
-    #expect(findings == [Finding("path:a", "data_path_broken", "node a: name")])
+    show(
+      Problem(.dataPathBroken, "node a: name", node: "a"), Problem(.dataPathBroken, "node a: peer", node: "a")
+    )
+    #expect(
+      findings.map { [$0.key, $0.kind, $0.summary] } == [["path:a", "data_path_broken", "node a: name"]])
     status.nodes[0].availability = .drained
     #expect(findings.isEmpty)
   }
@@ -171,6 +191,7 @@ struct AlertRulesTests {
   mutating func drained() {
     degrade(.solo(primary: "a"), .secondaryLost, primary: "a")
     (status.nodes[1].availability, status.nodes[1].health) = (.drained, .lost)
+    show(Problem(.nodeLost, "", subject: "b", node: "b"), Problem(.nodeDrained, "", subject: "b", node: "b"))
     #expect(findings.isEmpty)
   }
 
@@ -187,6 +208,7 @@ struct AlertRulesTests {
 
   @Test("an automatic rollback is an alert, and an operator's is none")
   mutating func rollback() {
+    show(Problem(.rolloutRolledBack, "", subject: "shop/web"))
     status.services[0].rollout = RolloutStatus(
       phase: .rolledBack, from: 2, to: 1, failures: 1, reason: "exit code 1")
     #expect(findings.map(\.kind) == ["rollback"])
@@ -216,6 +238,7 @@ struct AlertRulesTests {
 
   @Test("failed jobs and backups, full disks and expiring certificates")
   mutating func others() {
+    show(Problem(.jobFailed, "", subject: "shop/pack"))
     status.jobs = [JobStatus(name: "shop/pack", kind: .cron, skipRunning: true)]
     status.jobs?[0].last = .init(
       run: 1, trigger: .schedule, state: .failed, dueMilliseconds: 0, lastDueMilliseconds: 0, count: 1)
@@ -230,6 +253,6 @@ struct AlertRulesTests {
     (nodes[1].certificateExpiresMilliseconds, nodes[2].certificateExpiresMilliseconds) = (
       1_029 * Self.day, 1_031 * Self.day
     )
-    #expect(findings.map(\.key) == ["backup:db", "job:shop/pack", "disk:a:manager", "certificate:b"])
+    #expect(findings.map(\.key) == ["backup:db", "disk:a:manager", "certificate:b", "job:shop/pack"])
   }
 }

@@ -3,6 +3,7 @@ import Cluster
 import Foundation
 import Monitoring
 import NIOHTTP1
+import ServerSupport
 import Testing
 
 @Suite("Mail messages, and the health of receivers")

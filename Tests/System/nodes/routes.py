@@ -14,6 +14,7 @@ ROUTES = {
     "GET /v1/history": f"{READERS} manager",
     "GET /v1/watch": f"{READERS} manager",
     "GET /v1/monitoring": f"{READERS} manager",
+    "POST /v1/monitoring/refused-store": "manager",
     "GET /v1/usage": f"{READERS} manager",
     "GET /v1/databases/shop/history": f"{READERS} manager",
     "GET /v1/jobs/shop/none/history": f"{READERS} manager",

@@ -13,6 +13,7 @@ public enum ProblemCode: OpenEnum {
   case managerQuarantined
   case managerReverted
   case logStoreDamaged
+  case logStoreRefused
   case managerChangeWaiting
   case featureLevelHeld
 
@@ -165,6 +166,7 @@ public enum ProblemCode: OpenEnum {
     .managerQuarantined: "manager_quarantined",
     .managerReverted: "manager_reverted",
     .logStoreDamaged: "log_store_damaged",
+    .logStoreRefused: "log_store_refused",
     .managerChangeWaiting: "manager_change_waiting",
     .featureLevelHeld: "feature_level_held",
     .zoneLost: "zone_lost",

@@ -2,6 +2,7 @@ import APIDocuments
 import Cluster
 import CoreMetrics
 import Logging
+import ServerSupport
 import Support
 
 /// Sends alerts and heartbeats to the receivers, and knows which of them fail.

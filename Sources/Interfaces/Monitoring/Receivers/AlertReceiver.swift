@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import Foundation
+import ServerSupport
 
 /// A destination of alerts or heartbeats.
 enum AlertReceiver: Equatable, Sendable {

@@ -1,6 +1,7 @@
 import APIDocuments
 package import Cluster
 import Foundation
+package import ServerSupport
 
 /// An alert as a mail (RFC 5322). Only the subject and the body hold text that has not been validated.
 package enum MailMessage {

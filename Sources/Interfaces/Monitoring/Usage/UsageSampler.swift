@@ -18,6 +18,7 @@ actor UsageSampler {
   private let balancer: LoadBalancer?
   private var services: [String: NodeUsage.Service] = [:]
   private var history: [NodeUsage.Interval] = []
+  private var windows: [ServiceName: ResponseWindow] = [:]
   private var traffic: Traffic?
   private var isReadingTraffic = false
   /// Nil before the first observation: failures from before the manager's start are not counted again.
@@ -104,7 +105,20 @@ actor UsageSampler {
     }
   }
 
-  private func readTraffic(_ state: State) async {
+  var responses: [NodeMonitoring.Responses] {
+    let now = wallClock()
+    return windows.compactMap { $1.responses(of: $0.description, at: now) }.sorted { $0.service < $1.service }
+  }
+
+  /// Whether a service of the stack has answered with an error in the last seconds, in any version.
+  func hasRecentErrors(inStack stack: String) -> Bool {
+    let since = wallClock() - 3 * NodeUsage.Interval.milliseconds
+    return history.contains {
+      $0.errors > 0 && $0.startMilliseconds >= since && $0.service.hasPrefix(stack + "/")
+    }
+  }
+
+  func readTraffic(_ state: State) async {
     guard !isReadingTraffic else { return }
     isReadingTraffic = true
     defer { isReadingTraffic = false }
@@ -134,6 +148,12 @@ actor UsageSampler {
       latencies[service]?.requests &+= requests
       added[service, default: (0, 0)].requests &+= requests
       added[service]?.errors &+= responses[4]
+    }
+    windows = windows.filter { state.services.has($0.key) }
+    for name in state.services.keys {
+      let (count, errors) = added[name.description] ?? (0, 0)
+      windows[name, default: ResponseWindow()].add(
+        count: count, errors: errors, revisions: Set(state.tasks(of: name).map(\.revision)), at: now)
     }
     let start = now - now % NodeUsage.Interval.milliseconds
     for (service, latency) in latencies {

@@ -8,7 +8,12 @@ struct Diagnosis {
   private let status: ClusterStatus
   private let reader: ViewReader
 
-  init(_ status: ClusterStatus, _ reader: ViewReader) { (self.status, self.reader) = (status, reader) }
+  private let measured: [Problem]
+
+  init(_ status: ClusterStatus, _ reader: ViewReader, nodes: [NodeMonitoring]) {
+    (self.status, self.reader) = (status, reader)
+    measured = Measurements(nodes, status: status, now: reader.view.wallClockMilliseconds).problems
+  }
 
   /// The worst first.
   var problems: [Problem] {
@@ -23,14 +28,15 @@ struct Diagnosis {
       nodes += condition(of: node) + reported(by: node.name, beyond: known + nodes.filter(\.isAboutRejection))
     }
     let certificates = reader.certificateProblems + reader.problems(ofRoutes: status.routes ?? [])
-    let all = [derived, reader.ingressProblems, certificates, nodes, dataPaths, network]
+    let all = [derived, measured, reader.ingressProblems, certificates, nodes, dataPaths, network]
       .flatMap(\.self)
     let faults = all.filter { !$0.code.isAdvisory }
-    return (faults.isEmpty ? visitors : faults) + missingBackups + all.filter(\.code.isAdvisory)
+    return (faults.allSatisfy(\.code.sparesVisitors) ? visitors : []) + faults + missingBackups
+      + all.filter(\.code.isAdvisory)
       + reader.slowness + reader.imageAdvice
   }
 
-  /// A doubt about visitors is a problem, also if no part has one. Uptime checks are left out: a failure may lie
+  /// A doubt about visitors is a problem, also if no part has one that explains it. Uptime checks are left out: a failure may lie
   /// outside the cluster.
   private var visitors: [Problem] {
     guard let verdict = VisitorOutlook(status: status, problems: [], probes: [], reader: reader).verdict,
@@ -229,6 +235,19 @@ extension Problem {
 }
 
 extension ProblemCode {
+  /// Whether it can last for days, and never explains a doubt about visitors.
+  fileprivate var sparesVisitors: Bool {
+    switch self {
+    case .featureLevelHeld, .restartDue, .fallbackUsed, .rolloutRolledBack, .databaseRestartPending,
+      .databaseWarning,
+      .databaseUnsafe, .databaseSettingsDiffer, .backupArchiveFailed, .backupGap, .backupFailed,
+      .backupOverdue,
+      .backupWarning, .backupDrillFailed, .backupRepositoryNotShared, .networkNotEncrypted, .receiverFailing:
+      true
+    default: false
+    }
+  }
+
   /// Whether the leader reports it about the cluster, and not about its own node.
   fileprivate var isClusterWide: Bool {
     switch self {

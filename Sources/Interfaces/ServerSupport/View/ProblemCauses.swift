@@ -10,7 +10,7 @@ struct ProblemCauses {
   private let reader: ViewReader
 
   init(_ problems: [Problem], _ status: ClusterStatus, _ reader: ViewReader) {
-    self.problems = Self.summaries(of: status) + problems
+    self.problems = Self.summaries(of: status) + problems + Self.outages(of: status, reader)
     (self.status, self.reader) = (status, reader)
   }
 
@@ -54,6 +54,14 @@ struct ProblemCauses {
     return summaries
   }
 
+  /// The degraded services that have no task left. These are not among `ClusterStatus.problems` either.
+  private static func outages(of status: ClusterStatus, _ reader: ViewReader) -> [Problem] {
+    status.services.filter { $0.desired > 0 && $0.serving + ($0.unknown ?? 0) == 0 }
+      .filter { ServiceName($0.name).map(reader.hasServingOrphan) != true }.map {
+        Problem(.serviceDown, "service \($0.name) is down", subject: $0.name)
+      }
+  }
+
   // MARK: Direct causes
 
   private func cause(of index: Int) -> Int? {
@@ -72,6 +80,7 @@ struct ProblemCauses {
     // It needs its own remedy, whatever else is wrong.
     case .managerQuarantined, .managerReverted, .databaseCopyBehind, .databaseHistoriesConflict:
       candidates = []
+    case .logStoreDamaged, .logStoreRefused, .diskFilling, .nodeCertificateExpiring: candidates = []
     case .zoneLost: candidates = [quorum]
     case .noLeader, .statusStale: candidates = [quorum, self.cut(at: status.answeredBy)]
     case .linkCut:
@@ -81,6 +90,7 @@ struct ProblemCauses {
     case .nodeLost where problem.subject == problem.node:
       let zone = problem.node.flatMap(reader.zone(of:)).flatMap { first([.zoneLost], about: $0) }
       candidates = [
+        local(.logStoreDamaged, .logStoreRefused),
         local(
           .managerQuarantined, .managerReverted, .nodeCertificateInvalid, .nodeRejected, .nodeAddressMissing),
         zone,
@@ -88,7 +98,8 @@ struct ProblemCauses {
       ]
     case .managerUnreachable:
       candidates = [
-        server(.nodeLost, .nodeCertificateInvalid, .nodeRejected), quorum, linkFault(of: problem.node),
+        server(.nodeLost, .logStoreDamaged, .logStoreRefused, .nodeCertificateInvalid, .nodeRejected), quorum,
+        linkFault(of: problem.node),
       ]
     case .nodeAddressMissing: candidates = []
     case .packetsDropped:
@@ -136,6 +147,12 @@ struct ProblemCauses {
         problem.subject.flatMap(awaitedRestore(of:)),
         lossOfTasks(of: problem),
       ]
+    case .serviceDown: candidates = [sibling(.serviceDegraded)]
+    case .serviceErrors, .hostDown:
+      candidates = [
+        problem.subject.flatMap(failedBackend(of:)),
+        problem.code == .hostDown ? sibling(.serviceErrors) ?? first([.balancerFailed]) : nil,
+      ]
     case .volumesSplit, .taskRestartLimit, .rolloutPaused, .jobFailed, .jobKeepsFailing:
       candidates = [outage, mismatch(of: problem.subject)]
     case .jobWaiting: candidates = [outage, sibling(.volumesSplit)]
@@ -160,6 +177,15 @@ struct ProblemCauses {
     default: candidates = [outage]
     }
     return candidates.lazy.compactMap(\.self).first
+  }
+
+  /// The outage of a database or of another service in the service's stack.
+  private func failedBackend(of service: String) -> Int? {
+    let stack = service.prefix { $0 != "/" }
+    let databases = status.databases.filter { $0.stack == stack }.map(\.name)
+    return databases.lazy.compactMap { first([.databaseNotWritable, .databaseWritesBlocked], about: $0) }
+      .first
+      ?? problems.firstIndex { $0.code == .serviceDown && $0.subject?.hasPrefix(stack + "/") == true }
   }
 
   /// The problem of a volume that the service cannot mount.

@@ -17,12 +17,15 @@ extension Problem {
       "It returns by itself once it has heard all other managers and caught up. If that cannot happen, do what the message says."
     case .logStoreDamaged:
       "It does not rejoin by itself. Check the disk of \(node), run `tercet machine remove \(subject)`, and add the machine again."
+    case .logStoreRefused:
+      "Apply the remedy in the message on \(node), and confirm it with `tercetd --check`."
     case .managerChangeWaiting: "Start the managers that it waits for, and watch `tercet manager ls`."
     case .featureLevelHeld: "Upgrade or start the remaining managers."
     case .zoneLost:
-      "Send visitors to the other zones, and check this zone's power and links. Its nodes rejoin by themselves. For one that is gone for good, see `tercet machine add --replace` and `tercet machine remove`."
+      "Send visitors to the other zones, and check this zone's power and links. Its nodes rejoin once tercetd runs. For one that is gone for good, see `tercet machine add --replace` and `tercet machine remove`."
     case .nodeLost:
-      "Check the machine, its links and its tercetd; it rejoins by itself. If it is gone for good, run "
+      "Check the machine, its links and its tercetd. It rejoins once tercetd runs; if that does not start, "
+        + "`tercetd --check` tells why. If it is gone for good, run "
         + "`tercet machine add root@HOST --zone ZONE --replace \(subject)` or `tercet machine remove \(subject)`."
     case .nodeDrained: "When the work on it is done, run `tercet node activate \(subject)`."
     case .nodeAddressMissing:
@@ -60,7 +63,7 @@ extension Problem {
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
     case .serviceDown: "Read `tercet ps` and `tercet logs \(subject)`."
     case .serviceErrors:
-      "Read `tercet logs \(subject)`. If an update caused this, run `tercet rollback \(subject)`."
+      "Read `tercet logs \(subject)`, also with `--failed-requests`. If an update caused this, run `tercet rollback \(subject)`."
     case .crashLoop: "Read `tercet logs \(subject)`, and deploy a fix."
     case .outOfMemory: "Compare its memory limit with its use in `tercet top`."
     case .hostDown: "Read `tercet uptime` and `tercet logs \(subject)`."

@@ -8,12 +8,12 @@ extension ViewReader {
     view.managers.first { $0.id == view.leadership.leader }.map { .init(name: $0.name, zone: $0.zone) }
   }
 
-  package var status: ClusterStatus { status(probes: []) }
+  package var status: ClusterStatus { status(measuredBy: []) }
 
   /// `GET /v1/status`.
   ///
-  /// - Parameter probes: the results of this manager's uptime checks.
-  package func status(probes: [NodeMonitoring.Probe]) -> ClusterStatus {
+  /// - Parameter nodes: the measurements of this manager and its peers.
+  package func status(measuredBy nodes: [NodeMonitoring]) -> ClusterStatus {
     var status = ClusterStatus(
       cluster: state.cluster, answeredBy: view.node, isCurrent: isCurrent, takesPart: view.isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds, leader: leader, term: view.leadership.term,
@@ -33,9 +33,10 @@ extension ViewReader {
     if case let running = moves.filter({ $0.succeeded == nil }), !running.isEmpty { status.moves = running }
     if !state.heldStacks.isEmpty { status.heldStacks = state.heldStacks }
     status.redundancy = redundancy
-    let problems = Diagnosis(status, self).problems
+    let problems = Diagnosis(status, self, nodes: nodes).problems
     status.problems = problems.filter { !$0.code.isAdvisory }.map(\.message.encoded)
     status.problemDetails = ProblemCauses(problems, status, self).details
+    let probes = nodes.filter { $0.node == view.node }.flatMap(\.probes).filter { $0.isRoute != true }
     status.visitors = VisitorOutlook(status: status, problems: problems, probes: probes, reader: self).verdict
     return status
   }

@@ -45,6 +45,11 @@ package struct ViewReader {
     return leavingTasks.contains { $0.name.hasPrefix(prefix) }
   }
 
+  /// Whether such a container still gets traffic.
+  func hasServingOrphan(_ name: ServiceName) -> Bool {
+    leavingTasks.contains { $0.getsTraffic && $0.name.hasPrefix("\(name.stack)_\(name.service).") }
+  }
+
   /// A task's message, with the container's output only if the operator may read the stack's logs.
   func message(_ text: FailureText, of service: ServiceName) -> String? {
     guard !text.isEmpty else { return nil }

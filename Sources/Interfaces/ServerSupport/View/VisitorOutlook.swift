@@ -29,6 +29,8 @@ struct VisitorOutlook {
     let others = entries.filter { !usable.contains($0) }
     let advice = others.isEmpty || usable.isEmpty ? "" : " Send none to \(others.joined(separator: ", "))."
     var doubts = services.filter { $0.serving == 0 }.map { "\($0.name) has no ready task" }
+    let failing = problems.filter { $0.code == .serviceErrors || $0.code == .hostDown }.compactMap(\.subject)
+    doubts += Set(failing).sorted().map { "requests to \($0) fail" }
     doubts += status.databases.compactMap(doubt(about:)) + failedProbes
     doubts += (status.routes ?? []).hosts.compactMap(\.fault).prefix(3)
     doubts += (status.ingresses ?? []).filter { !$0.held }.map { "no node holds the ingress of \($0.stack)" }

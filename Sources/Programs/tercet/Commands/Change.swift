@@ -13,6 +13,8 @@ struct Change {
   var followUp = "tercet ps"
   /// How long its goal may stay halted.
   var patience = Duration.seconds(10)
+  /// Runs once the goal is reached.
+  var review: ResponseReview?
 
   /// - Parameters:
   ///   - interrupted: the message for Ctrl-C after the cluster has accepted the intent.
@@ -41,10 +43,13 @@ struct Change {
       if let sequel = awaited.sequel, sequel.progress(in: report) != .done {
         report = await linger(for: sequel) ?? report
       }
-      let warnings = awaited.warnings(in: report) + (awaited.sequel?.warnings(in: report) ?? [])
+      let errors = await review?.warnings(after: report) ?? []
+      let warnings = errors + awaited.warnings(in: report) + (awaited.sequel?.warnings(in: report) ?? [])
       for warning in warnings { StandardError.line("tercet: warning: \(warning)") }
+      let success = reply.outcome == .unchanged ? "done; nothing had to change" : "done"
       printResult(
-        reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done",
+        reply, result: "done",
+        errors.isEmpty ? success : "deployed, but visitors get errors (5xx or no response)",
         warnings: warnings, urls: awaited.urls(in: report))
       return report
     } catch {

@@ -13,7 +13,7 @@ struct Deploy: ClusterCommand {
       a service was rolled back, 4 if the wait timed out, a rollout is paused or a service lacks its volumes.
 
       Ends with the URLs of the stack's routes. It waits up to 30 s for their first certificates, and warns of any \
-      that is missing.
+      that is missing. It also warns of a service that answers with server errors (5xx).
 
       Examples:
         tercet deploy shop/stack.yml
@@ -84,7 +84,8 @@ struct Deploy: ClusterCommand {
     let commands = UpdateCommandGoal.all(in: stack)
     do {
       try await Change(
-        client: client, cluster: cluster, waiting: waiting, stack: stack.name, pushes: built.reports
+        client: client, cluster: cluster, waiting: waiting, stack: stack.name,
+        pushes: built.reports, review: ResponseReview(stack: stack, client: client)
       ).make(
         .deploy(submitted),
         interrupted: "the deployment of \(stack.name) continues; see `tercet ps \(stack.name)`"

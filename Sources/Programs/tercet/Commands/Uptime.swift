@@ -8,7 +8,8 @@ struct Uptime: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows whether the stacks' URLs are up, as each zone sees them.",
     discussion: """
-      A service names its URLs in labels such as tercet.uptime.home.url. Exit code 0, even if a URL is down.
+      Routed hosts are checked through each node's own HAProxy. A service names other URLs in labels such as \
+      tercet.uptime.home.url. Exit code 0, even if a URL is down.
 
       Examples:
         tercet uptime
@@ -42,7 +43,7 @@ struct Uptime: ClusterCommand {
     for check in checks {
       let results = zones.map { zone in
         check.zones.first { $0.zone == zone }.map { $0.latencyMilliseconds.map { "\($0) ms" } ?? "down" }
-          ?? "?"
+          ?? (answers.documents.contains { $0.zone == zone } ? "-" : "?")
       }
       table.add([check.service, check.name, check.url, check.summary] + results + [certificate(of: check)])
     }

@@ -11,7 +11,8 @@ public enum Excuse: String, CaseIterable, Sendable {
   // Harm
   case unsettledCluster, longFault, destructiveFault, requestedChange, overloadedTasks, deadGuard
   // Operators' choices
-  case stoppedOnPurpose, noAutomaticFailover, awaitsOperator, forgottenNode, undoneAtOnce, earlierLevel
+  case stoppedOnPurpose, plannedOutage, noAutomaticFailover, awaitsOperator, forgottenNode, undoneAtOnce,
+    earlierLevel
   // Databases
   case acceptedLoss, undetectableRevert, replacedData, abandonedPrimary, onlyCopy
   // Recoveries
@@ -178,6 +179,11 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.siteIsServed, .rolloutKeepsMinimum, .stoppedServicesReturn],
         reason: "A hold, a backup, a restore, a move or an upgrade stops a part of the site.",
         end: "The operation ends.", manual: "operations.md")
+    case .plannedOutage:
+      Terms(
+        scope: [.statusIsTruthful],
+        reason: "An outage by a drain, an operation or a first deploy has its problem, but its alert waits.",
+        end: "After 10 minutes.", manual: "monitoring.md#ordinary-work")
     case .noAutomaticFailover:
       Terms(
         scope: [.siteIsServed],

@@ -10,6 +10,9 @@ struct StatusRule: Sendable {
   var nextCheck = Instant.origin
   /// The checks, one a second, since the site was last well or the status last had a problem.
   var silentSeconds = 0
+  var outage = OutageRule()
+  /// The outages that have lasted for a minute.
+  var longOutages = 0
 }
 
 extension ClusterSimulation {
@@ -20,7 +23,9 @@ extension ClusterSimulation {
 
   mutating func checkStatus() {
     statusRule.nextCheck = now + .seconds(1)
-    guard let fault = (isInForce(.statusIsTruthful) ? siteShortfall : nil) ?? whyNotBackedUp else {
+    let shortfall = isInForce(.statusIsTruthful) ? siteShortfall : nil
+    checkOutage(isServed: shortfall == nil)
+    guard let fault = shortfall ?? whyNotBackedUp else {
       statusRule.silentSeconds = 0
       return
     }

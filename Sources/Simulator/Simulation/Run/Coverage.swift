@@ -16,12 +16,15 @@ public struct Coverage: Sendable {
 
   /// The runs that never healed a minority, and those of them that served the site at their end.
   public fileprivate(set) var unhealed = (runs: 0, served: 0)
+  /// The outages of a minute, which need a problem and an alert.
+  public fileprivate(set) var longOutages = 0
   public fileprivate(set) var excused = ExcuseTally()
 
   public init() {}
 
   public mutating func add(_ other: Coverage) {
     runs += other.runs
+    longOutages += other.longOutages
     excused.add(other.excused)
     unhealed = (unhealed.runs + other.unhealed.runs, unhealed.served + other.unhealed.served)
     tolerated = (tolerated.faults + other.tolerated.faults, tolerated.runs + other.tolerated.runs)
@@ -46,6 +49,7 @@ public struct Coverage: Sendable {
     if unhealed.served * 4 <= unhealed.runs {
       gaps.append("no more than a quarter of the runs that never healed served the site")
     }
+    if longOutages == 0 { gaps.append("no outage lasted for a minute") }
     return gaps
       + Invariant.allCases.filter { excused.shareInForce($0) < 0.05 }.map {
         "\($0.rawValue) was in force for less than 5% of the time"
@@ -88,6 +92,7 @@ struct CoverageRecorder: Sendable {
   func coverage(of simulation: ClusterSimulation) -> Coverage {
     var coverage = hits
     coverage.excused = simulation.excused
+    coverage.longOutages = simulation.statusRule.longOutages
     if simulation.excused.cases[.lastingFault] != nil {
       coverage.unhealed = (1, simulation.siteShortfall == nil ? 1 : 0)
     }

@@ -4,6 +4,23 @@ import Raft
 
 // MARK: Whether the site is served, by the models alone
 
+/// Why a visitor who arrives at a machine is not served.
+enum Shortfall: Hashable, CustomStringConvertible {
+  case unreachable, noBalancer, noAddress
+  case noWrites(database: String)
+  case noTask(ServiceName)
+
+  var description: String {
+    switch self {
+    case .unreachable: "is out of the visitors' reach"
+    case .noBalancer: "has no load balancer"
+    case .noAddress: "does not hold the address"
+    case .noWrites(let database): "cannot write to \(database)"
+    case .noTask(let service): "reaches no task of \(service)"
+    }
+  }
+}
+
 extension ClusterSimulation {
   /// Why no machine serves a visitor now; nil if one does.
   var siteShortfall: String? {
@@ -19,7 +36,17 @@ extension ClusterSimulation {
   /// Why a visitor who arrives at the machine is not served. A visit needs every service, and writes to every database.
   func siteShortfall(at index: Int) -> String? {
     guard let state = newestState else { return "no manager runs" }
-    return siteShortfall(at: index, state)
+    return siteShortfall(at: index, state)?.description
+  }
+
+  /// Of the machines at which visitors arrive: the holder of the address if there is one, and otherwise all.
+  var shortfalls: [(machine: Int, reason: Shortfall)] {
+    guard let state = newestState else { return [] }
+    let all = machines.indices.filter { machines[$0].configuration.node.runsBalancer }
+    let holders = all.filter { ingress.exists && machines[$0].isOn && machines[$0].ingress.isHeld }
+    return (holders.isEmpty ? all : holders).compactMap { index in
+      siteShortfall(at: index, state).map { (index, $0) }
+    }
   }
 
   /// The deployed services that answer visitors.
@@ -31,17 +58,17 @@ extension ClusterSimulation {
     }
   }
 
-  private func siteShortfall(at index: Int, _ state: State) -> String? {
+  private func siteShortfall(at index: Int, _ state: State) -> Shortfall? {
     guard machines[index].isOn, !machines[index].isFrozen, machines[index].uplink.isUp else {
-      return "is out of the visitors' reach"
+      return .unreachable
     }
     guard machines[index].configuration.node.runsBalancer, !machines[index].balancer.isDown else {
-      return "has no load balancer"
+      return .noBalancer
     }
-    if ingress.exists, !machines[index].ingress.isHeld { return "does not hold the address" }
+    if ingress.exists, !machines[index].ingress.isHeld { return .noAddress }
     let reached = machines.indices.filter { machines[$0].isOn && network.connects(index, $0) }
     for name in databaseNames where state.databases.has(name) {
-      if !reached.contains(where: { commitsNow(name, on: $0) }) { return "cannot write to \(name)" }
+      if !reached.contains(where: { commitsNow(name, on: $0) }) { return .noWrites(database: name) }
     }
     for service in siteServices(in: state) {
       let prefix = "\(service.stack)_\(service.service)."
@@ -51,7 +78,7 @@ extension ClusterSimulation {
             && (host != index && container.isHealthy || machines[host].balancer.has(container.task))
         }
       }
-      if !answers { return "reaches no task of \(service)" }
+      if !answers { return .noTask(service) }
     }
     return nil
   }

@@ -217,6 +217,20 @@ struct ScheduleDrawing: Sendable {
     return steps + (0..<9).map { .init(.then(.seconds(10)), [dice.pick(further, "further fault", $0)]) }
   }
 
+  /// A fault in every zone, for so long that `Invariant.statusIsTruthful` demands an alert. Empty for most runs.
+  var longOutage: [Scenario.Step] {
+    guard limits.allowsLastingFaults, !hasLoss, dice.isOne(in: 3, "long outage") else { return [] }
+    let crashes = Array(repeating: Incident.container(.all, .crash), count: 6)
+    let outages: [[Incident]] = [
+      [.haproxy(.all, .down)], [.postgres(.all, .freeze)], [.postgres(.all, .fill)],
+      [.docker(.all, .failing)] + crashes, [.docker(.all, .slowStart(.seconds(70)))] + crashes,
+      site.dataNodes.map { .freeze(.named($0.name)) },
+    ]
+    let outage = dice.pick(outages, "outage")
+    guard outage.allSatisfy(limits.allowsIncident) else { return [] }
+    return [.init(.then(.seconds(10)), outage), .init(.then(.seconds(65)), [.restore(.all)])]
+  }
+
   /// Sorts the steps, and ends all faults soon after the last has begun. Only requests come later.
   private func ended(_ timed: [Episode.Step]) -> [Scenario.Step] {
     let last = timed.filter { $0.incidents.contains(where: \.isFault) }.map(\.time).max() ?? 0

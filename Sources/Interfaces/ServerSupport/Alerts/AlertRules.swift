@@ -1,0 +1,135 @@
+package import APIDocuments
+package import Cluster
+
+/// Turns the problems of a cluster that has a quorum into findings, by the table in `ProblemCode+Severity.swift`.
+package struct AlertRules {
+  /// The delays of problems that ordinary work explains.
+  private static let plannedOutageMilliseconds: Int64 = 600_000
+  private static let plannedMilliseconds: Int64 = 3_600_000
+  /// An effect waits this long at most for its cause's alert. It outlasts the longest tolerance.
+  private static let causeWaitMilliseconds: Int64 = 30_000
+
+  let status: ClusterStatus
+  let losses: [String: DatabaseTransition]
+  let open: Set<String>
+  private let starting: Set<String>
+  private let problems: [ProblemDetail]
+
+  /// - Parameters:
+  ///   - losses: `Database.lossOfRedundancy`, by database.
+  ///   - starting: the services whose tasks have neither served nor failed yet.
+  ///   - open: the keys of the open alerts.
+  package init(
+    status: ClusterStatus, losses: [String: DatabaseTransition], starting: Set<String>, open: Set<String>
+  ) {
+    (self.status, self.losses, self.starting, self.open) = (status, losses, starting, open)
+    problems = status.problemDetails ?? []
+  }
+
+  /// One for each key: the most urgent. A cause precedes its effects.
+  package var findings: [Finding] {
+    var findings: [Finding] = []
+    var places: [String: Int] = [:]
+    for finding in failovers + problems.indices.compactMap(finding(at:)) + unprovenJobs {
+      guard let place = places[finding.key] else {
+        places[finding.key] = findings.count
+        findings.append(finding)
+        continue
+      }
+      if finding.holdMilliseconds < findings[place].holdMilliseconds { findings[place] = finding }
+    }
+    return findings
+  }
+
+  private func finding(at index: Int) -> Finding? {
+    let (problem, rootIndex) = (problems[index], problems[index].cause ?? index)
+    guard let delay = delay(of: problem) else { return nil }
+    let root = problems[rootIndex]
+    let outages = problems.filter { $0.cause == rootIndex && $0.code.severity == .critical && $0 != problem }
+    let story = (root == problem ? [] : [root]) + [problem] + outages.prefix(3)
+    let (kind, key) = name(of: problem)
+    var finding = Finding(key, kind, story.map(text(of:)).joined(separator: "; "), holdMilliseconds: delay)
+    (finding.severity, finding.nextStep, finding.topic) = (
+      problem.code.severity, root.nextStep, problem.topic
+    )
+    if name(of: root).key != key {
+      finding.cause = name(of: root).key
+      finding.holdMilliseconds = max(delay, min(self.delay(of: root) ?? 0, Self.causeWaitMilliseconds))
+    }
+    // The errors of a database's clients are part of its alert.
+    if finding.severity == .critical, let down = story.first(where: { $0.alertName.kind == "database_down" })
+    {
+      finding.holdMilliseconds = max(finding.holdMilliseconds, self.delay(of: down) ?? 0)
+    }
+    if isPlanned(problem, root: root) {
+      finding.isPlanned = true
+      finding.holdMilliseconds = max(
+        delay, finding.severity == .critical ? Self.plannedOutageMilliseconds : Self.plannedMilliseconds)
+    }
+    return finding
+  }
+
+  /// The table's delay, except where one code covers both a fault and a passing or requested state.
+  private func delay(of problem: ProblemDetail) -> Int64? {
+    switch problem.code {
+    case .rolloutPaused, .rolloutRolledBack:
+      if status.services.first(where: { $0.name == problem.subject })?.rollout?.requested == true {
+        return nil
+      }
+    case .jobFailed:
+      // Only an attempt has failed, and the next may succeed.
+      let last = status.jobs?.first { $0.name == problem.subject }?.last
+      if ![.failed, .missed, .replaced].contains(last?.state) { return 600_000 }
+    case .backupFailed:
+      // An update may have tasks on two nodes for a moment.
+      if status.volumes?.first(where: { $0.name == problem.subject })?.obstacle != nil { return 60_000 }
+    case .databaseUnsafe:
+      // A standby's restart with higher limits ends the pause.
+      if serverFinding(behind: problem) == .replay { return 30_000 }
+    default: break
+    }
+    return problem.code.alertDelaySeconds.map { $0 * 1_000 }
+  }
+
+  private func isPlanned(_ problem: ProblemDetail, root: ProblemDetail) -> Bool {
+    let isDrained = status.nodes.contains { $0.name == root.node && $0.availability == .drained }
+    if isDrained, root.code != .logStoreDamaged, root.code != .logStoreRefused { return true }
+    if problem != root, root.code == .serviceDegraded { return root.subject.map(starting.contains) == true }
+    if root.code == .ingressUnheld { return starting.contains { ServiceName($0)?.stack == root.subject } }
+    guard root.code == .databaseNotWritable else { return root.code == .restoreAwaited }
+    let stops: [ClusterOperation.Kind?] = [.databaseUpgrade, .upgradeRollback, .databaseRestore]
+    return status.databases.contains { $0.name == root.subject && $0.mode == .waiting }
+      || (status.operations ?? []).contains { $0.subject == root.subject && stops.contains($0.knownKind) }
+  }
+
+  private func name(of problem: ProblemDetail) -> (kind: String, key: String) {
+    if let kind = serverFinding(behind: problem) {
+      return ("database_unsafe", "\(kind):\(problem.subject ?? "")")
+    }
+    return problem.alertName
+  }
+
+  private func serverFinding(behind problem: ProblemDetail) -> DatabaseStatus.Finding.Kind? {
+    let server = status.databases.first { $0.name == problem.subject }?.servers.first {
+      $0.node == problem.node
+    }
+    return server?.findings?.first { problem.message.hasSuffix($0.message) }?.kind
+  }
+
+  private func text(of problem: ProblemDetail) -> String {
+    guard problem.code == .nodeLost,
+      let node = status.nodes.first(where: { $0.name == problem.subject && $0.removed != true })
+    else { return problem.message }
+    return Self.unreachable(node)
+  }
+
+  /// A job's alert lasts until a run succeeds. A run that an operator has stopped proves nothing.
+  private var unprovenJobs: [Finding] {
+    (status.jobs ?? []).compactMap { job in
+      guard open.contains("job:\(job.name)"), let last = job.last, last.state != .succeeded else {
+        return nil
+      }
+      return Finding("job:\(job.name)", "job_failed", "job \(job.name): \(last.summary)")
+    }
+  }
+}

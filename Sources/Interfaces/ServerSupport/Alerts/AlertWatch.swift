@@ -1,0 +1,87 @@
+package import APIDocuments
+import Cluster
+import Manager
+import Raft
+
+/// One manager's path from its view to its alerts. The daemon and the simulator both run it.
+///
+/// The leader opens and resolves alerts. Followers only keep time, so that an election delays no alert. Without a
+/// quorum, one manager reports only that.
+package struct AlertWatch: Sendable {
+  private static let followerIntervalMilliseconds: Int64 = 5_000
+
+  package var ledger = AlertLedger()
+  private var evaluatedAt: Int64 = 0
+  /// The tasks that were seen ready. A report does not tell a port that has closed from one that is not open yet.
+  private var served: Set<TaskID> = []
+
+  package init() {}
+
+  /// Returns the alerts that it has opened.
+  ///
+  /// - Parameters:
+  ///   - nodes: this node's measurements and its peers'.
+  ///   - answering: the other managers that answer at present.
+  ///   - mask: hides the secrets in a summary.
+  package mutating func evaluate(
+    _ reader: ViewReader, nodes: [NodeMonitoring], answering: [String], at now: Int64,
+    mask: (String) -> String = { $0 }
+  ) -> [Alert] {
+    let (node, isLeader) = (reader.view.node, reader.view.leadership.isLeader)
+    for peer in nodes where peer.node != node { ledger.merge(peer.alerts, at: now) }
+    let speaksForMinority =
+      !reader.isCurrent && !nodes.contains(where: \.hasQuorum) && answering.allSatisfy { $0 > node }
+    let zone = nodes.first { $0.node == node }?.zone ?? ""
+    let lostQuorum = ledger.update(
+      quorum: speaksForMinority ? Self.lostQuorum(reader, zone: zone, answering: answering) : nil, at: now)
+    guard reader.isCurrent else { return lostQuorum }
+    served = Set(
+      reader.state.tasks.keys.filter { served.contains($0) || reader.report(of: $0)?.phase == .serving })
+    guard isLeader || abs(now - evaluatedAt) >= Self.followerIntervalMilliseconds else { return [] }
+    evaluatedAt = now
+    let status = reader.status(measuredBy: nodes)
+    let losses = reader.state.databases.compactMap { name, database in
+      database.lossOfRedundancy.map { (name, $0) }
+    }
+    let starting = status.services.filter { $0.serving == 0 && isStarting($0.name, status, reader) }
+    var findings = AlertRules(
+      status: status, losses: Dictionary(uniqueKeysWithValues: losses), starting: Set(starting.map(\.name)),
+      open: ledger.openKeys
+    ).findings
+    guard isLeader else {
+      ledger.note(findings, at: now)
+      return []
+    }
+    for index in findings.indices {
+      findings[index].summary = mask(FailureText(findings[index].summary).summary)
+    }
+    return ledger.update(findings, at: now)
+  }
+
+  /// Whether the service only waits for its tasks' first start, as in a first deploy or a `stop-first` update.
+  private func isStarting(_ service: String, _ status: ClusterStatus, _ reader: ViewReader) -> Bool {
+    guard let name = ServiceName(service) else { return false }
+    let problems = status.problemDetails ?? []
+    let cause = problems.first { $0.code == .serviceDegraded && $0.subject == service }?.cause
+    return cause == nil
+      && reader.state.tasks(of: name).allSatisfy { task in
+        task.attempt == 0 && !task.isDone && !served.contains(task.id)
+          && [nil, .preparing, .starting, .healthy].contains(reader.report(of: task.id)?.phase)
+          && !problems.contains { $0.subject == task.containerName }
+      }
+  }
+
+  private static func lostQuorum(_ reader: ViewReader, zone: String, answering: [String]) -> Finding {
+    let node = reader.view.node
+    let silent = reader.view.managers.map(\.name).filter { $0 != node && !answering.contains($0) }
+    let cause =
+      silent.isEmpty ? "no leader is elected" : "it cannot reach " + silent.joined(separator: " and ")
+    // TCP's backoff can double a tolerated silence.
+    let tolerance = Int64(reader.state.settings.toleranceInForce.duration.milliseconds)
+    var finding = Finding(
+      "quorum:\(node)", AlertLedger.quorumKind, "manager \(node) in zone \(zone) has no quorum: \(cause)",
+      holdMilliseconds: (ProblemCode.noQuorum.alertDelaySeconds ?? 0) * 1_000 + tolerance)
+    (finding.severity, finding.nextStep) = (ProblemCode.noQuorum.severity, Problem(.noQuorum, "").nextStep)
+    return finding
+  }
+}

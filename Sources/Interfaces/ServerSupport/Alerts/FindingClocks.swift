@@ -1,0 +1,36 @@
+/// Measures how long each finding has lasted.
+struct FindingClocks: Sendable {
+  private struct Clock {
+    var since: Int64
+    var seen: Int64
+    var finding: Finding
+  }
+
+  /// After a longer time without an evaluation, nothing is known to have lasted.
+  private static let blindMilliseconds: Int64 = 30_000
+
+  private var clocks: [String: Clock] = [:]
+  /// Since when there has been an outage without an alert, whatever its causes were.
+  private var outageSince: Int64?
+  private var notedAt: Int64 = 0
+
+  /// - Parameter alerted: the keys that open alerts stand for.
+  mutating func note(_ findings: [Finding], alerted: Set<String>, at now: Int64) {
+    if abs(now - notedAt) > Self.blindMilliseconds { self = Self() }
+    notedAt = now
+    for finding in findings {
+      // The end of ordinary work is followed by a recovery, which gets the whole delay.
+      let known = clocks[finding.key].flatMap { $0.finding.isPlanned == finding.isPlanned ? $0.since : nil }
+      clocks[finding.key] = Clock(since: min(known ?? now, now), seen: now, finding: finding)
+    }
+    // A problem that disappears for a moment, as during a retry, has not ended.
+    clocks = clocks.filter { now - $1.seen <= min($1.finding.holdMilliseconds / 10, Self.blindMilliseconds) }
+    let hasOutage = findings.contains { $0.isOutage && !alerted.contains($0.key) }
+    outageSince = hasOutage ? min(outageSince ?? now, now) : nil
+  }
+
+  func isDue(_ finding: Finding, at now: Int64) -> Bool {
+    let since = min(clocks[finding.key]?.since ?? now, (finding.isOutage ? outageSince : nil) ?? now)
+    return now - since >= finding.holdMilliseconds
+  }
+}

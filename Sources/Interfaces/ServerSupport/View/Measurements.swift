@@ -1,0 +1,133 @@
+package import APIDocuments
+package import Cluster
+
+/// The problems in the nodes' own measurements, which are not part of their reports.
+package struct Measurements {
+  private static let certificateDays: Int64 = 30
+  private static let siteCertificateDays: Int64 = 14
+  /// A service has recovered when no task of it has failed for this long.
+  private static let calmMilliseconds: Int64 = 30_000
+
+  private let nodes: [NodeMonitoring]
+  private let status: ClusterStatus
+  private let now: Int64
+  /// The keys that open alerts stand for. Such a problem ends later than it would begin, so that it does not flap.
+  private let alerted: Set<String>
+
+  package init(_ nodes: [NodeMonitoring], status: ClusterStatus, now: Int64) {
+    (self.nodes, self.status, self.now) = (nodes, status, now)
+    alerted = nodes.first { $0.node == status.answeredBy }?.alerts.alertedKeys ?? []
+  }
+
+  package var problems: [Problem] {
+    guard !nodes.isEmpty else { return [] }
+    // A job's failure is a problem of its own.
+    let jobs = Set((status.jobs ?? []).map(\.name))
+    let services = status.services.filter { !jobs.contains($0.name) }
+    let serving = services.filter { $0.serving > 0 }.map(\.name)
+    return [
+      logStores, serving.compactMap(errors(of:)), serving.compactMap(hosts(of:)),
+      services.compactMap(failures(of:)), sites, nodes.flatMap(resources(of:)),
+    ].flatMap(\.self)
+  }
+
+  private var logStores: [Problem] {
+    let notices = nodes.flatMap { $0.refusedStores ?? [] }
+    return status.managers.filter { !$0.reachable }.compactMap { manager in
+      notices.first { $0.manager == manager.id }.map {
+        Problem(
+          $0.isDamaged ? .logStoreDamaged : .logStoreRefused,
+          "manager \(manager.name) cannot start: \($0.reason)",
+          subject: manager.name, node: manager.name)
+      }
+    }
+  }
+
+  // MARK: Services
+
+  private func errors(of service: String) -> Problem? {
+    nodes.errors(of: service).map { Problem(.serviceErrors, "service \(service): \($0)", subject: service) }
+  }
+
+  private func hosts(of service: String) -> Problem? {
+    nodes.failingRoute(of: service).map { Problem(.hostDown, "service \(service): \($0)", subject: service) }
+  }
+
+  /// OOM kills and the crash loop that they may cause are one problem.
+  private func failures(of service: ClusterStatus.Service) -> Problem? {
+    func problem(_ code: ProblemCode, _ text: String) -> Problem {
+      Problem(code, FailureText(text), subject: service.name)
+    }
+    let own = nodes.flatMap { node in
+      node.failures.filter { $0.service == service.name }.map { (node: node.node, failure: $0) }
+    }.sorted { $0.failure.ageMilliseconds < $1.failure.ageMilliseconds }
+    let recent = own.filter { $0.failure.ageMilliseconds < Self.calmMilliseconds }
+    if let (node, failure) = recent.first(where: \.failure.isOutOfMemory) {
+      return problem(
+        .outOfMemory, "task \(failure.slot) of \(service.name) on node \(node) was killed: out of memory")
+    }
+    // A failing update is a problem of its own.
+    if ![.updating, .paused].contains(service.rollout?.phase), let (node, last) = recent.first,
+      last.revision == service.rollout?.to ?? last.revision,
+      case let count = own.count(where: {
+        $0.failure.slot == last.slot && $0.failure.revision == last.revision
+      }),
+      count >= 3
+    {
+      return problem(
+        .crashLoop,
+        "task \(last.slot) of \(service.name) failed \(count) times in 5 minutes, last on node \(node): \(last.message)"
+      )
+    }
+    guard alerted.contains("tasks:\(service.name)"), !recent.isEmpty || service.serving < service.desired
+    else { return nil }
+    return problem(.crashLoop, "tasks of \(service.name) are failing")
+  }
+
+  /// The uptime checks that labels ask for.
+  private var sites: [Problem] {
+    let failing = nodes.flatMap(\.probes).filter { $0.isRoute != true && $0.failure != nil && !$0.isNew }
+    return UptimeStatus.all(from: nodes).flatMap { site -> [Problem] in
+      var problems: [Problem] = []
+      let subject = "\(site.service)/\(site.name)"
+      if site.state == .down, failing.contains(where: { $0.service == site.service && $0.name == site.name })
+      {
+        problems.append(
+          Problem(.siteDown, "\(site.url) is \(site.summary): \(site.failure ?? "")", subject: subject))
+      }
+      if let end = expiry(site.certificateExpiresMilliseconds, withinDays: Self.siteCertificateDays) {
+        problems.append(
+          Problem(.siteCertificateExpiring, "the certificate of \(site.url) \(end)", subject: subject))
+      }
+      return problems
+    }
+  }
+
+  // MARK: Disks and certificates
+
+  private func resources(of node: NodeMonitoring) -> [Problem] {
+    let name = node.node
+    var problems = node.disks.compactMap { disk -> Problem? in
+      let use = String(disk.use.prefix { $0 != "," })
+      let share = alerted.contains("disk:\(name):\(use)") ? 0.12 : 0.1
+      guard Double(disk.freeBytes) < Double(disk.sizeBytes) * share else { return nil }
+      return Problem(
+        .diskFilling,
+        "the disk of \(disk.use) on node \(name) has \(disk.freeBytes >> 20) of \(disk.sizeBytes >> 20) MiB free",
+        subject: use, node: name)
+    }
+    if let end = expiry(node.certificateExpiresMilliseconds, withinDays: Self.certificateDays) {
+      problems.append(
+        Problem(.nodeCertificateExpiring, "the certificate of node \(name) \(end)", subject: name, node: name)
+      )
+    }
+    return problems
+  }
+
+  private func expiry(_ end: Int64?, withinDays limit: Int64) -> String? {
+    guard let end else { return nil }
+    guard end >= now else { return "has expired" }
+    let days = (end - now) / 86_400_000
+    return days >= limit ? nil : days < 2 ? "expires within two days" : "expires in \(days) days"
+  }
+}

@@ -1,0 +1,122 @@
+import APIDocuments
+import Cluster
+import Manager
+import Raft
+import ServerSupport
+
+/// The part of `Invariant.statusIsTruthful` about long outages: a problem names the outage, and an alert tells of it.
+struct OutageRule: Sendable {
+  /// The checks, one a second, since the site was last served.
+  var seconds = 0
+  /// Those of them at which the outage last had its problem, and its alert.
+  var explainedAt = 0
+  var alertedAt = 0
+  /// By machine. They run only during an outage, because a status is costly, and end with their process.
+  var watches: [Int: (life: Int, watch: AlertWatch)] = [:]
+}
+
+extension ClusterSimulation {
+  private static let toldWithinSeconds = 60
+  private static let secondsBetweenEvaluations = 5
+
+  mutating func checkOutage(isServed: Bool) {
+    guard !isServed, machines.indices.contains(where: isAwake) else {
+      if statusRule.outage.seconds > 0 { statusRule.outage = OutageRule() }
+      return
+    }
+    statusRule.outage.seconds += 1
+    let seconds = statusRule.outage.seconds
+    guard seconds.isMultiple(of: Self.secondsBetweenEvaluations) else { return }
+    if seconds == Self.toldWithinSeconds { statusRule.longOutages += 1 }
+    let readers = machines.indices.filter(isAwake).compactMap { index -> (index: Int, reader: ViewReader)? in
+      let local = machines[index].clock.local(at: now)
+      return machines[index].process.map { (index, ViewReader($0.read { $0.view(at: local) })) }
+    }
+    evaluateAlerts(readers)
+    // The limit is far off, so the verdict's own status can be saved.
+    guard
+      seconds - min(statusRule.outage.explainedAt, statusRule.outage.alertedAt) >= Self.toldWithinSeconds - 15
+    else { return }
+    let problems = operatorStatus(from: readers.map(\.index))?.problemDetails ?? []
+    let explanations = explanations(among: problems)
+    let watches = readers.compactMap { statusRule.outage.watches[$0.index]?.watch }
+    let keys = Set(explanations.map(\.alertName.key))
+    let alerted = watches.flatMap(\.ledger.alerts.alertedKeys)
+    if !explanations.isEmpty { statusRule.outage.explainedAt = seconds }
+    if alerted.contains(where: { keys.contains($0) || $0.hasPrefix("quorum:") }) {
+      statusRule.outage.alertedAt = seconds
+    }
+    let outage = "the site has not been served for \(seconds) s (\(siteShortfall ?? ""))"
+    let listed = problems.map(\.code.rawValue).joined(separator: ", ")
+    if seconds - statusRule.outage.explainedAt >= Self.toldWithinSeconds {
+      violate(.statusIsTruthful, "\(outage), and no problem is about that: \(listed)")
+    } else if seconds - statusRule.outage.alertedAt >= Self.toldWithinSeconds {
+      statusRule.outage.alertedAt = seconds
+      violate(
+        .statusIsTruthful, "\(outage), and no alert tells of that; problems: \(listed)",
+        unless: [.plannedOutage: isOutagePlanned])
+    }
+  }
+
+  private mutating func evaluateAlerts(_ readers: [(index: Int, reader: ViewReader)]) {
+    for (index, _) in readers where statusRule.outage.watches[index]?.life != machines[index].life {
+      statusRule.outage.watches[index] = (machines[index].life, AlertWatch())
+    }
+    let time = Int64((now - .origin).milliseconds)
+    for (index, reader) in readers {
+      let nodes = readers.filter { network.connects(index, $0.index) }.map { other, its in
+        var node = NodeMonitoring(node: machines[other].name, zone: machines[other].node.zone)
+        (node.hasQuorum, node.alerts) = (
+          its.isCurrent, statusRule.outage.watches[other]?.watch.ledger.alerts ?? []
+        )
+        return node
+      }
+      let answering = nodes.map(\.node).filter { $0 != machines[index].name }
+      let opened = statusRule.outage.watches[index]?.watch.evaluate(
+        reader, nodes: nodes, answering: answering, at: time)
+      for alert in opened ?? [] { trace?.note(now, nil, .said("alert \(alert.kind): \(alert.summary)")) }
+    }
+  }
+
+  /// The problems that say why the machines serve no visitor; none unless each machine has one.
+  private func explanations(among problems: [ProblemDetail]) -> [ProblemDetail] {
+    let groups = shortfalls.map { index, shortfall in
+      problems.filter { $0.explains(shortfall, at: machines[index].name) }
+    }
+    return groups.contains(where: \.isEmpty) ? [] : groups.flatMap(\.self)
+  }
+
+  /// By the state and the models, and not by the alert rules that are under test.
+  private var isOutagePlanned: Bool {
+    guard let state = newestState else { return false }
+    return state.nodes.values.contains { $0.availability == .drained && $0.description.runsContainers }
+      || shortfalls.contains { _, shortfall in
+        switch shortfall {
+        case .noTask(let service):
+          isStoppedOnPurpose(service, in: state) || state.services[service]?.admitted == nil
+        case .noWrites(let name):
+          state.databases[name].map { $0.upgrade?.isUnderWay == true || $0.members.isEmpty } == true
+        case .unreachable, .noBalancer, .noAddress: false
+        }
+      }
+  }
+}
+
+extension ProblemDetail {
+  fileprivate func explains(_ shortfall: Shortfall, at machine: String) -> Bool {
+    // A status without a quorum says that it cannot know.
+    if [.noQuorum, .noLeader, .statusStale, .visitorsImpaired].contains(code) { return true }
+    if [.nodeLost, .managerUnreachable, .linkCut].contains(code), node == machine || subject == machine {
+      return true
+    }
+    return switch shortfall {
+    case .unreachable: code == .outsideUnreachable && node ?? machine == machine
+    case .noBalancer: code == .balancerFailed && node == machine
+    case .noAddress: [.ingressUnheld, .ingressFailed, .ingressAddressInUse].contains(code)
+    case .noWrites(let name):
+      [.databaseNotWritable, .databaseWritesBlocked].contains(code) && subject == name
+    case .noTask(let name):
+      code == .serviceDown && subject == name.description || code == .balancerFailed && node == machine
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import APIDocuments
+import Cluster
+import FakeManager
+import Manager
+import Raft
+import ServerSupport
+import TestTraits
+import Testing
+
+@Suite("From a manager's view to its alerts", .timed(.clients))
+struct IncidentTests {
+  private static let web = ServiceName(stack: "shop", service: "web")
+  private let manager = FakeManager.withDatabase(node: "c")
+  private var nodes = ["a", "b", "c"].map { NodeMonitoring(node: $0, zone: $0) }
+  private var watch = AlertWatch()
+  private var now: Int64 = 0
+
+  init() async {
+    manager.decide(.deploy(FakeManager.webStack()))
+    await manager.place(Self.web)
+    await manager.reportTasks(.serving)
+    for node in ["a", "b"] { manager.updateReport(of: node) { $0.caches[0].isReachable = true } }
+  }
+
+  private var status: ClusterStatus {
+    get async { ViewReader(await manager.view()).status(measuredBy: nodes) }
+  }
+
+  /// The kinds of the alerts that open meanwhile.
+  private mutating func wait(seconds: Int) async -> [String] {
+    let reader = ViewReader(await manager.view())
+    var kinds: [String] = []
+    for _ in 0..<seconds / 5 {
+      now += 5_000
+      kinds += watch.evaluate(reader, nodes: nodes, answering: [], at: now).map(\.kind)
+    }
+    return kinds
+  }
+
+  private mutating func expect(
+    _ kinds: [String], within seconds: Int, at place: SourceLocation = #_sourceLocation
+  ) async {
+    let opened = await wait(seconds: seconds)
+    #expect(opened == kinds, sourceLocation: place)
+  }
+
+  private func lose(_ node: String) {
+    manager.ageReport(of: node, to: .seconds(20))
+    manager.decide(.health(node: node, .lost))
+  }
+
+  private mutating func answer(errors: UInt64, of count: UInt64, on node: Int = 0, age: Int64 = 0) {
+    nodes[node].responses = [.init(service: "shop/web", count: count, errors: errors, ageMilliseconds: age)]
+  }
+
+  @Test("a service that stops listening is one alert, however long that lasts")
+  mutating func stopsListening() async {
+    await expect([], within: 10)
+    await manager.reportTasks(.healthy)
+    await expect(["service_down"], within: 40)
+    await expect([], within: 900)
+    await manager.reportTasks(.serving)
+    await expect([], within: 10)
+    #expect(watch.ledger.openKeys.isEmpty)
+  }
+
+  @Test("a first start may take ten minutes", arguments: [TaskReport.Phase.preparing, .starting, .healthy])
+  mutating func slowStart(phase: TaskReport.Phase) async {
+    await manager.reportTasks(phase)
+    await expect([], within: 590)
+    await expect(["service_degraded"], within: 60)
+  }
+
+  @Test("a lost node's effects open no alert, but a later outage does")
+  mutating func laterOutage() async {
+    lose("b")
+    await expect(["node_lost"], within: 900)
+    await manager.reportTasks(.unhealthy)
+    lose("b")
+    await expect(["service_down"], within: 40)
+  }
+
+  @Test("mostly 5xx is a problem and one alert, together with the host that fails")
+  mutating func errors() async {
+    answer(errors: 9, of: 10)
+    var probe = NodeMonitoring.Probe(service: "shop/web", name: "shop.test", url: "https://shop.test/")
+    (probe.isRoute, probe.failure) = (true, "status 500")
+    nodes[0].probes = [probe]
+    let status = await status
+    #expect(status.problemDetails?.map(\.code) == [.serviceErrors, .hostDown])
+    #expect(status.problems.count == 2 && status.visitors?.state == .impaired)
+    await expect(["service_errors"], within: 300)
+  }
+
+  @Test("a few errors, a minority and a node's outdated errors are no problem")
+  mutating func fewErrors() {
+    answer(errors: 4, of: 4)
+    #expect(nodes.errors(of: "shop/web") == nil)
+    answer(errors: 50, of: 100)
+    #expect(nodes.errors(of: "shop/web") == nil)
+    answer(errors: 900, of: 900, on: 1, age: 20_000)
+    #expect(nodes.errors(of: "shop/web") == nil)
+  }
+
+  @Test("advice is shown and alerts, but is not among the problems that fail a check")
+  mutating func advice() async {
+    nodes[0].disks = [.init(use: "manager", freeBytes: 1, sizeBytes: 100)]
+    let status = await status
+    #expect(status.problems.isEmpty && status.problemDetails?.map(\.severity) == [.advice])
+    await expect(["disk_filling"], within: 5)
+    lose("b")
+    await expect(["node_lost"], within: 10)
+  }
+
+  @Test("a refused log store is the cause of its node's loss", arguments: [true, false])
+  mutating func refusedStore(isDamaged: Bool) async throws {
+    let managers = await manager.view().managers
+    let place = try #require(managers.firstIndex { $0.name == "b" })
+    var notice = NodeMonitoring.RefusedStore(reason: "the reason")
+    (notice.manager, notice.isDamaged) = (managers[place].id.rawValue, isDamaged)
+    nodes[0].refusedStores = [notice]
+    let whileHeard = await status
+    #expect(whileHeard.problems.isEmpty)
+    lose("b")
+    manager.see { $0.managers[place].isReachable = false }
+    let code: ProblemCode = isDamaged ? .logStoreDamaged : .logStoreRefused
+    let causes = await status.problemDetails?.filter { $0.cause == nil }
+    #expect(causes?.map(\.code) == [code])
+    await expect([code.rawValue], within: 900)
+  }
+}

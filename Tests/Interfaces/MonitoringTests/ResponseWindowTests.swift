@@ -1,0 +1,44 @@
+import APIDocuments
+import Cluster
+import Monitoring
+import MonitoringLabels
+import Testing
+
+@Suite("Watching a service's responses")
+struct ResponseWindowTests {
+  private var window = ResponseWindow()
+
+  private func errors(at now: Int64) -> UInt64? { window.responses(of: "shop/web", at: now)?.errors }
+
+  @Test("rare errors add up over a minute, and expire")
+  mutating func rare() {
+    for step: Int64 in 0..<5 { window.add(count: 1, errors: 1, revisions: [1], at: step * 10_000) }
+    #expect(errors(at: 40_000) == 5 && errors(at: 101_000) == nil)
+  }
+
+  @Test("a burst of errors ends with the next good response")
+  mutating func burst() {
+    window.add(count: 900, errors: 900, revisions: [1], at: 0)
+    window.add(count: 1, errors: 0, revisions: [1], at: 10_000)
+    #expect(errors(at: 10_000) == 0)
+  }
+
+  @Test("a new version starts without errors")
+  mutating func newVersion() {
+    window.add(count: 9, errors: 9, revisions: [1], at: 0)
+    window.add(count: 9, errors: 8, revisions: [2], at: 5_000)
+    #expect(errors(at: 5_000) == nil)
+  }
+
+  @Test("a label chooses the path that is requested, or none")
+  func label() {
+    func read(_ value: String) -> MonitoringLabels {
+      MonitoringLabels([Setting("tercet.uptime.routes", value)])
+    }
+    #expect(MonitoringLabels([]).routePath == "/")
+    #expect(read("/health").routePath == "/health" && read("none").routePath == nil)
+    for value in ["", "health", "@other.test/", "/a b", "/a\r\nb", "/?token=1"] {
+      #expect(read(value).errors.count == 1 && read(value).routePath == "/", "\(value)")
+    }
+  }
+}
