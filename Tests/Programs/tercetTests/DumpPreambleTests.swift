@@ -24,11 +24,44 @@ struct DumpPreambleTests {
 
       """
     let target = ImportTarget(
-      provided: ["postgis": "Gis"], closed: [], trusted: ["uuid-ossp"], schemas: ["Gis"], locale: [])
+      provided: ["postgis": "Gis"], closed: [], readOnly: [], trusted: ["uuid-ossp"], schemas: ["Gis"], locale: [])
     let preamble = DumpPreamble(Data((dump + rest).utf8))
     let (text, end) = preamble.omitting(target.omits)
-    #expect(text == Data("CREATE SCHEMA own;\n".utf8) && end == dump.utf8.count)
+    #expect(text == Data("\n\nCREATE SCHEMA own;\n\n\n\n".utf8) && end == dump.utf8.count)
     #expect(preamble.extensions.map(\.name) == ["postgis", "uuid-ossp"])
+  }
+
+  @Test("the rows of a read-only table are left out in every form, and the same text stays elsewhere")
+  func readOnlyRows() {
+    // A minus marks the lines that become empty.
+    let dump = #"""
+      + -- Name: f(); Type: FUNCTION; Schema: public; Owner: -
+      + SET transaction_timeout = 0;
+      + INSERT INTO cron.job VALUES (1);
+      + COPY cron.job (id) FROM stdin;
+      + -- Data for Name: job; Type: TABLE DATA; Schema: cron; Owner: -
+      - INSERT INTO cron.job VALUES
+      -   (1, 'it''s;
+      - long');
+      + -- Data for Name: job; Type: TABLE DATA; Schema: public; Owner: -
+      + COPY public.job (line) FROM stdin;
+      + -- Data for Name: job; Type: TABLE DATA; Schema: cron; Owner: -
+      + \\.
+      + INSERT INTO cron.job VALUES (1);
+      + \.
+      + -- Data for Name: empty; Type: TABLE DATA; Schema: cron; Owner: -
+      - COPY cron.empty (id) FROM stdin;
+      - \.
+      + -- Name: ids; Type: SEQUENCE SET; Schema: cron; Owner: -
+      - SELECT pg_catalog.setval('cron.ids', 1, true);
+      + COMMIT;
+      """#
+    var filter = DumpFilter(readOnly: ["job", "empty", "ids"].map { .init(schema: "cron", name: $0, identity: $0) })
+    for line in dump.split(separator: "\n") {
+      let result = Array("\(line.dropFirst(2))\n".utf8).withUnsafeBytes { filter.replacement(for: $0) }
+      #expect(result == (line.hasPrefix("-") ? "\n" : nil), "\(line)")
+    }
+    #expect(filter.incompleteTables == ["job"])
   }
 
   @Test(

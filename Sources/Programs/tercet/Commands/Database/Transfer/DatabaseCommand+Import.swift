@@ -51,14 +51,15 @@ extension DatabaseCommand {
       let warnings: [String]?
     }
 
-    /// The owner's tables that are not part of an extension, all large objects, and the owner's other sessions.
+    /// The owner's tables that are not part of an extension, all large objects, and the other sessions of its logins.
     private static let counts = """
       SELECT (SELECT count(*) FROM pg_class c WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
           AND pg_get_userbyid(relowner) = current_user AND NOT EXISTS (
             SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')),
         (SELECT count(*) FROM pg_largeobject_metadata),
-        (SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND usename = current_user
-          AND application_name <> 'tercet')
+        (SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name <> 'tercet'
+          AND (usename = current_user
+            OR usesysid IN (SELECT member FROM pg_auth_members WHERE pg_get_userbyid(roleid) = current_user)))
       """
 
     func validate() throws {
@@ -79,7 +80,7 @@ extension DatabaseCommand {
     private func load(into postgres: PostgresClient) async throws {
       let progress = TransferProgress(isSilent: cluster.json)
       var isPlain = false
-      let warnings: [String]
+      var warnings: [String]
       do {
         try await checkTarget(postgres, asks: true)
         let scratch = try await fetch(postgres, progress)
@@ -90,8 +91,13 @@ extension DatabaseCommand {
         // The dump may have taken long.
         if scratch != nil { try await checkTarget(postgres, asks: false) }
         isPlain = file.isPlain
-        try await file.load(after: replace ? ImportTarget.clearing : "SELECT", into: target, postgres) {
+        let incomplete = try await file.load(after: replace ? ImportTarget.clearing : "SELECT", into: target, postgres) {
           progress.show("importing \($0)")
+        }
+        for table in incomplete.sorted() {
+          let warning = "the rows of \(table) are left out, because the owner may not write to this table of an extension"
+          StandardError.line("tercet: warning: \(warning)")
+          warnings.append(warning)
         }
         withExtendedLifetime(scratch) {}
       } catch let failure as CommandFailure {

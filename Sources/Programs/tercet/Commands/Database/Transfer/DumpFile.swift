@@ -36,29 +36,27 @@ struct DumpFile: Sendable {
   }
 
   /// Runs `first` and then the dump in one transaction. If anything fails, no COMMIT reaches the server.
+  ///
+  /// - Returns: the extensions' tables whose rows were left out.
   func load(
     after first: String, into target: ImportTarget, _ postgres: PostgresClient,
     progress: @escaping @Sendable (String) -> Void
-  )
-    async throws
-  {
-    // The dump's own BEGIN would get a warning.
-    let begin = ["SET client_min_messages = error", "BEGIN", first].flatMap { ["--command", $0] }
-    let psql = PostgresClient.psql + begin
+  ) async throws -> Set<String> {
+    func run(_ inputs: [FileDescriptor]) async throws -> Set<String> {
+      // The dump's own BEGIN would get a warning.
+      let begin = ["SET client_min_messages = error", "BEGIN", first].flatMap { ["--command", $0] }
+      let (readEnd, writeEnd) = try FileDescriptor.pipe()
+      async let incomplete = DumpFilter(readOnly: target.readOnly).copy(inputs, to: writeEnd)
+      try await postgres.run("psql", PostgresClient.psql + begin + ["--file", "-"], input: readEnd)
+      return try await incomplete
+    }
     guard let entries else {
       let (text, end) = preamble.omitting(target.omits)
-      let head = try ScratchFile(holding: text)
-      defer { withExtendedLifetime(head) {} }
+      let (head, tail) = (try ScratchFile(holding: text), try ScratchFile(holding: Data("\nCOMMIT;\n".utf8)))
+      defer { withExtendedLifetime((head, tail)) {} }
       let input = try FileDescriptor.open(FilePath(path), .readOnly, options: .closeOnExec)
       try input.seek(offset: Int64(end), from: .start)
-      do {
-        return try await postgres.run(
-          "psql", psql + ["--file", head.path, "--file", "-", "--command", "COMMIT"], input: input)
-      } catch let failure as CommandFailure where end > 0 {
-        let lines = preamble.text[..<end].count { $0 == 10 }
-        throw CommandFailure(
-          failure.code, "\(failure.message ?? "") (add \(lines) to a line number of <stdin>)")
-      }
+      return try await run([head.open(.readOnly), input, tail.open(.readOnly)])
     }
     let list = try Self.list(entries.filter { Self.subject(of: $0).map(target.omits) != true })
     defer { withExtendedLifetime(list) {} }
@@ -69,8 +67,9 @@ struct DumpFile: Sendable {
     ]
     async let restoring: Void = postgres.run(
       "pg_restore", options, logsIn: false, output: writeEnd, progress: progress)
-    try await postgres.run("psql", psql + ["--file", "-"], input: readEnd)
+    let incomplete = try await run([readEnd])
     try await restoring
+    return incomplete
   }
 
   private static func list(_ entries: [Substring]) throws -> ScratchFile {

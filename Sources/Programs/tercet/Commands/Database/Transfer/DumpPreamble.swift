@@ -45,11 +45,11 @@ struct DumpPreamble: Sendable {
     }
   }
 
-  /// The text up to the last omitted statement, without those, and the offset at which the dump goes on.
+  /// The text up to the last omitted statement, with empty lines for those, and the offset at which the dump goes on.
   func omitting(_ isOmitted: (Subject) -> Bool) -> (text: Data, end: Int) {
     var (kept, end) = (Data(), 0)
     for (subject, bytes) in statements where isOmitted(subject) {
-      kept += text[end..<bytes.lowerBound]
+      kept += text[end..<bytes.lowerBound] + text[bytes].filter { $0 == 10 }
       end = bytes.upperBound
     }
     return (kept, end)

@@ -7,6 +7,7 @@ struct ImportTarget: Decodable, Sendable {
   var provided: [String: String]
   /// Those among them with tables that the owner cannot fill.
   var closed: [String]
+  var readOnly: [DumpFilter.Relation]
   /// The extensions that the owner may create.
   var trusted: [String]
   /// The schemas that are not the owner's own.
@@ -26,6 +27,10 @@ struct ImportTarget: Decodable, Sendable {
         WHERE n.oid = extnamespace AND pg_get_userbyid(extowner) <> current_user),
       'closed', ARRAY(SELECT extname FROM pg_extension, unnest(extconfig) AS data
         WHERE NOT has_table_privilege(data, 'UPDATE')),
+      'readOnly', ARRAY(SELECT json_build_object('schema', nspname, 'name', relname, 'identity', format('%I.%I', nspname, relname))
+        FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+          JOIN pg_depend ON (classid, objid, deptype) = (c.tableoid, c.oid, 'e')
+        WHERE NOT has_table_privilege(c.oid, CASE relkind WHEN 'S' THEN 'UPDATE' ELSE 'INSERT' END)),
       'trusted', ARRAY(SELECT name FROM pg_available_extension_versions JOIN pg_available_extensions USING (name)
         WHERE version = default_version AND (trusted OR NOT superuser OR current_setting('is_superuser')::boolean)),
       'schemas', ARRAY(SELECT nspname FROM pg_namespace WHERE pg_get_userbyid(nspowner) <> current_user),
