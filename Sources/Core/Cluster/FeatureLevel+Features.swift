@@ -225,6 +225,8 @@ extension FeatureLevel {
 
   /// A route's former target and certificate serve until the new ones do: `KeptRoute`, `SpareCertificate`.
   public static let handsOverRoutes = FeatureLevel(rawValue: 11)
+  /// A role may have the owner's access, and a failed update takes a new password back: `FormerLogin`.
+  public static let rotatesPasswords = FeatureLevel(rawValue: 11)
   /// The state has `ClusterSettings`.
   public static let storesSettings = FeatureLevel(rawValue: 11)
   /// Nodes copy images from the managers: `Report.pullingImages`.

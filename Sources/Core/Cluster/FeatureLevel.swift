@@ -47,6 +47,7 @@ extension Stack {
       (.pinsImages, images != nil || services.contains { $0.template.imagePin != nil }),
       (.maintainsDatabases, databases.contains { $0.profile != nil || $0.vacuumSchedule != nil }),
       (.setsUpDatabases, databases.contains(where: \.hasSetup)),
+      (.rotatesPasswords, databases.contains(where: \.hasSecondLogin)),
       (.storesSecrets, hasSecrets),
       (.rendersSecrets, secrets?.contains(where: \.isTemplate) == true),
       (.fullStackFormat, needsFullFormat),

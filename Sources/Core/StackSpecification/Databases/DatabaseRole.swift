@@ -3,9 +3,11 @@ public struct DatabaseRole: Hashable, Codable, Sendable {
   /// Its rights on the owner's tables, present and future.
   public enum Access: String, Hashable, Codable, Sendable, CaseIterable {
     case read, write
+    /// A second login of the owner: its sessions act as the owner.
+    case owner
 
-    /// The role that holds these rights for its members.
-    public var group: String { "tercet_" + rawValue }
+    /// The role that holds these rights for its members; nil if that is the owner.
+    public var group: String? { self == .owner ? nil : "tercet_" + rawValue }
   }
 
   public var name: String

@@ -1,11 +1,12 @@
 internal import Cluster
 
-/// A specification's `roles` on a primary. Each is a member of the group for its access, which holds the privileges.
+/// A specification's `roles` on a primary. Each is a member of the owner, or of the group for its access.
 /// Postgres' own `pg_read_all_data` would also open the catalogs with the passwords' verifiers.
 struct DeclaredRoles {
   /// This comment tells them from an operator's roles. It is part of the data, so it holds after a failover or a restore.
-  private static let mark = "'tercet:declared'"
-  private static let isMarked = "shobj_description(oid, 'pg_authid') = \(mark)"
+  private static let mark = "tercet:declared"
+  private static let secondLoginMark = "tercet:declared:owner"
+  private static let isMarked = "shobj_description(oid, 'pg_authid') IN ('\(mark)', '\(secondLoginMark)')"
 
   /// The statements that give the groups the owner's present and future objects.
   private static let grants = """
@@ -35,17 +36,23 @@ struct DeclaredRoles {
     """
 
   /// The statements that make an existing role a declared one. It loses all that it was before.
+  ///
+  /// The parameters are the role, its group and its mark. The setting `role` gives a second login's new objects to the owner.
   private static let corrections = """
     SELECT format('ALTER ROLE %I LOGIN INHERIT NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION NOBYPASSRLS', rolname)
       FROM pg_roles WHERE rolname = $1
         AND (NOT rolcanlogin OR NOT rolinherit OR rolsuper OR rolcreatedb OR rolcreaterole OR rolreplication OR rolbypassrls)
     UNION ALL SELECT format('REVOKE %s FROM %I GRANTED BY %s', roleid::regrole, $1, grantor::regrole)
       FROM pg_auth_members, pg_get_userbyid(roleid) AS held WHERE pg_get_userbyid(member) = $1 AND held <> $2
-        AND (held IN ('tercet_read', 'tercet_write') OR shobj_description(member, 'pg_authid') IS DISTINCT FROM \(mark))
+        AND (held IN ('tercet_read', 'tercet_write') OR shobj_description(member, 'pg_authid') IS DISTINCT FROM $3::text)
     UNION ALL SELECT format('GRANT %I TO %I', $2, $1) WHERE NOT EXISTS (
       SELECT FROM pg_auth_members WHERE pg_get_userbyid(member) = $1 AND pg_get_userbyid(roleid) = $2)
-    UNION ALL SELECT format('COMMENT ON ROLE %I IS %L', rolname, \(mark))
-      FROM pg_roles WHERE rolname = $1 AND (\(isMarked)) IS NOT TRUE
+    UNION ALL SELECT format('ALTER ROLE %I SET role = %L', rolname, $2) FROM pg_roles
+      WHERE rolname = $1 AND $3 = '\(secondLoginMark)' AND ('role=' || $2 = ANY (rolconfig)) IS NOT TRUE
+    UNION ALL SELECT format('ALTER ROLE %I RESET role', rolname) FROM pg_roles
+      WHERE rolname = $1 AND $3 = '\(mark)' AND shobj_description(oid, 'pg_authid') IS DISTINCT FROM $3
+    UNION ALL SELECT format('COMMENT ON ROLE %I IS %L', rolname, $3)
+      FROM pg_roles WHERE rolname = $1 AND shobj_description(oid, 'pg_authid') IS DISTINCT FROM $3
     """
 
   private let owner: String
@@ -65,11 +72,16 @@ struct DeclaredRoles {
     }
     guard !roles.isEmpty else { return }
     let present = try connection.values("SELECT rolname FROM pg_roles")
-    let missing = (DatabaseRole.Access.allCases.map(\.group) + names).filter { !present.contains($0) }
+    let missing = (DatabaseRole.Access.allCases.compactMap(\.group) + names).filter { !present.contains($0) }
     try connection.run(missing.map { "CREATE ROLE \(try connection.quoted(identifier: $0))" })
+    let secondLogins = try connection.values(
+      "SELECT rolname FROM pg_roles WHERE shobj_description(oid, 'pg_authid') = $1", [Self.secondLoginMark])
     for role in roles {
       try changing(role.name, connection) {
-        try connection.run(connection.values(Self.corrections, [role.name, role.access.group]))
+        let mark = role.access == .owner ? Self.secondLoginMark : Self.mark
+        try connection.run(connection.values(Self.corrections, [role.name, role.access.group ?? owner, mark]))
+        // An open session would go on acting as the owner.
+        if role.access != .owner, secondLogins.contains(role.name) { try endSessions(of: role.name, connection) }
         let password = RolePassword(role: role.name, text: role.password)
         if try !password.matches(password.storedVerifier(connection)) { try password.set(connection) }
       }
@@ -81,7 +93,8 @@ struct DeclaredRoles {
     guard !roles.isEmpty else { return [] }
     return try connection.query(
       """
-      SELECT rolname, xmin, ARRAY(SELECT roleid FROM pg_auth_members WHERE member = pg_authid.oid ORDER BY 1)
+      SELECT rolname, xmin, ARRAY(SELECT roleid FROM pg_auth_members WHERE member = pg_authid.oid ORDER BY 1),
+        (SELECT setconfig FROM pg_db_role_setting WHERE (setdatabase, setrole) = (0, pg_authid.oid))
       FROM pg_authid WHERE \(Self.isMarked) ORDER BY 1
       """)
   }
@@ -102,7 +115,8 @@ struct DeclaredRoles {
       try connection.run(["DROP ROLE \(role)"])
     } catch PostgresError.queryFailed(code: "2BP01", _) {
       // It owns something, or a grant or a policy names it. It stays, without a login.
-      try connection.run(["REVOKE tercet_read, tercet_write FROM \(role)", "COMMENT ON ROLE \(role) IS NULL"])
+      let groups = "tercet_read, tercet_write, \(try connection.quoted(identifier: owner))"
+      try connection.run(["REVOKE \(groups) FROM \(role)", "COMMENT ON ROLE \(role) IS NULL"])
     }
   }
 

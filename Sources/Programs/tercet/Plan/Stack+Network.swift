@@ -35,6 +35,9 @@ extension Stack {
       throw CommandFailure(
         .error, "extensions, roles and locale in x-databases need newer managers; upgrade all of them")
     }
+    if level < FeatureLevel.rotatesPasswords.rawValue, databases.contains(where: \.hasSecondLogin) {
+      throw CommandFailure(.error, "`access: owner` in x-databases needs newer managers; upgrade all of them")
+    }
     guard level < FeatureLevel.assignsDatabasePorts.rawValue else { return self }
     var stack = self
     for place in databases.indices where databases[place].port == 0 {
