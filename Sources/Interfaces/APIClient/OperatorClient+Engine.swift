@@ -83,6 +83,12 @@ extension OperatorClient {
     return try await image
   }
 
+  public func extensionUpdates(of database: String, applying: Bool, at manager: Manager) async throws -> ExtensionUpdates {
+    try await document(
+      "/v1/databases/\(Self.escaped(database))/extension-updates", applying ? .bytes(ByteBuffer()) : nil, at: manager,
+      within: .minutes(applying ? 30 : 1))
+  }
+
   /// Asks one node, which may be a worker.
   public func backups(ofVolume name: String, at manager: Manager) async throws -> BackupList {
     try await document(Self.backupsPath(ofVolume: name), nil, at: manager, within: .seconds(10))

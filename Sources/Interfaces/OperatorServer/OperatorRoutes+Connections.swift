@@ -42,7 +42,7 @@ extension OperatorRoutes {
     return response
   }
 
-  private func authorizedDatabase(_ context: OperatorContext) async throws -> Database {
+  func authorizedDatabase(_ context: OperatorContext) async throws -> Database {
     let name = try context.parameters.require("name")
     try await gateway.barrier()
     guard let database = await gateway.view().state.databases[name] else {

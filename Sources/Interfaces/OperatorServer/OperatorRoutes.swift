@@ -48,6 +48,8 @@ struct OperatorRoutes {
     route(router, .get, "/v1/operations", for: .observer, needsQuorum: true, getOperations)
     route(router, .get, "/v1/settings", for: .observer, needsQuorum: true, getSettings)
     route(router, .get, "/v1/watch", for: .observer, watch)
+    route(router, .get, "/v1/databases/{name}/extension-updates", for: .admin, extensionUpdates)
+    route(router, .post, "/v1/databases/{name}/extension-updates", for: .admin, extensionUpdates)
     addConnectionRoutes(to: router)
     addAccessRoutes(to: router)
   }

@@ -41,6 +41,9 @@ public protocol ManagerGateway: Sendable {
   /// A TCP socket of this node's running server of a database.
   func listener(ofDatabase name: String) async -> (address: String, port: Int)?
 
+  /// Lists the outdated extensions in this node's server of a database, or updates them.
+  func extensionUpdates(of database: String, applying: Bool) async throws(GatewayError) -> ExtensionUpdates
+
   /// Takes one session of a move from another node. `read` returns nil at the end of the request.
   func receiveVolume(
     _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
@@ -58,6 +61,10 @@ extension ManagerGateway {
     -> BackupList
   {
     throw .unavailable(reason: "this node has no volumes")
+  }
+
+  public func extensionUpdates(of database: String, applying: Bool) async throws(GatewayError) -> ExtensionUpdates {
+    throw .unavailable(reason: "this node does not manage databases")
   }
 
   public func listener(ofDatabase name: String) async -> (address: String, port: Int)? { nil }

@@ -87,16 +87,16 @@ def as_superuser(name, statement, database=None):
         return session.query(statement, seconds=90)
 
 
-def foreign_dump(name, kind="custom"):
+def foreign_dump(name, kind="custom", version=VERSION):
     """Of the database `old`, as an administrator makes it."""
     file = lab.DIRECTORY / f"old.{kind}"
     options = ["-h", socket(name), "-p", "5432", "-U", "postgres", "-F", kind, "-f", file, "--no-owner", "--no-acl"]
-    subprocess.run([f"{cluster.BINARIES[VERSION]}/pg_dump", *options, "old"], check=True, timeout=60)
+    subprocess.run([f"{cluster.BINARIES[version]}/pg_dump", *options, "old"], check=True, timeout=60)
     return file
 
 
-def load(name, file, exit_code=0):
-    return tercet("db", "import", name, file, "--replace", "--confirm", name, exit_code=exit_code)
+def load(name, file, exit_code=0, options=()):
+    return tercet("db", "import", name, file, "--replace", "--confirm", name, *options, exit_code=exit_code)
 
 
 @contextmanager
@@ -233,6 +233,84 @@ def test_imports_with_extensions():
     own.write_text("RESET ROLE; RESET SESSION AUTHORIZATION; ALTER ROLE geo SUPERUSER;\n" + own.read_text())
     load("geo", own, 1)
     expect(ask("geo", IS_SUPERUSER), False, "a dump gains no rights")
+
+
+def test_newer_dumps():
+    """Postgres 18's programs set `transaction_timeout`, which this server lacks. A row with that text stays."""
+    deploy("older", zones=["a"])
+    line = "SET transaction_timeout = 0;"
+    as_superuser("older", "CREATE DATABASE old")
+    as_superuser("older", f"CREATE TABLE notes AS SELECT '{line}' FROM generate_series(1, 50000)", "old")
+    newer = ["--binaries", cluster.BINARIES[18]]
+    for kind, options in ("plain", []), ("plain", newer), ("custom", newer):
+        load("older", foreign_dump("older", kind, 18), options=options)
+        expect(ask("older", "SELECT count(*) FROM notes"), 50000, f"a {kind} dump imports with {options}")
+
+
+def test_dumped_tables_of_extensions():
+    """Rows that the owner may not write are left out with a warning, and an empty table needs none."""
+    files = """echo default_version = 1 >planner.control; cat >planner--1.sql <<'END'
+        CREATE TABLE "Planned jobs" (id serial, command text);
+        SELECT pg_extension_config_dump('"Planned jobs"', ''), pg_extension_config_dump('"Planned jobs_id_seq"', '');
+END"""
+    with changed("a", f"{SHARE}/extension", files):
+        deploy("plans", zones=["a"], extensions=["planner"])
+        ask("plans", "CREATE TABLE own (id serial); INSERT INTO own DEFAULT VALUES")
+        for rows in 0, 1:
+            for kind in "custom", "plain":
+                own = lab.DIRECTORY / f"plans.{kind}"
+                tercet("db", "dump", "plans", own, "--format", kind, "--force")
+                expect('public."Planned jobs"' in load("plans", own), rows > 0, f"a warning for {rows} rows ({kind})")
+                expect(ask("plans", "SELECT id + last_value FROM own, own_id_seq"), 2, "the owner's data is there")
+                expect(ask("plans", 'SELECT count(*) FROM "Planned jobs"'), rows, "the extension's table is untouched")
+            as_superuser("plans", 'INSERT INTO "Planned jobs" DEFAULT VALUES')
+
+
+def test_update_of_extensions():
+    """An upgrade names the command, which updates the superuser's and the owner's extensions."""
+    deploy("aged", zones=["a"], extensions=["pg_buffercache"])
+    ask("aged", "CREATE EXTENSION citext; CREATE TABLE names AS SELECT 'A'::citext AS name")
+    expect(tercet("db", "upgrade", "aged", "--to", "18"), "tercet db update-extensions aged", "the upgrade names it")
+    outdated = "SELECT count(*) FROM pg_available_extensions WHERE installed_version <> default_version"
+    expect(tercet("db", "update-extensions", "aged", "--check"), "pg_buffercache", "--check lists them")
+    expect(ask("aged", outdated), 2, "and changes nothing")
+    updates = json.loads(tercet("db", "update-extensions", "aged", "--json"))["extensions"]
+    expect([each["name"] for each in updates], ["pg_buffercache", "citext"], "both are updated")
+    expect((ask("aged", outdated), ask("aged", "SELECT name = 'a' FROM names")), (0, True), "and they work")
+    expect(tercet("db", "update-extensions", "aged"), "up to date", "a second run has nothing to do")
+
+
+def test_update_scripts_of_extensions():
+    """A script sees none of the owner's functions, and one that fails does not stop the others."""
+    first = "for e in broken careless; do echo default_version = 1 >$e.control; echo >$e--1.sql; done"
+    second = f"""cd {SHARE}/extension; sed -i s/1/2/ broken.control careless.control
+        echo 'SELECT 1 / 0;' >broken--1--2.sql
+        echo "CREATE VIEW public.chosen AS SELECT lower('A'::varchar);" >careless--1--2.sql"""
+    with changed("a", f"{SHARE}/extension", first):
+        deploy("tools", zones=["a"], extensions=["broken", "careless"])
+        ask("tools", "CREATE FUNCTION lower(varchar) RETURNS text RETURN 'own'")
+        lab.run("exec", "a", "sh", "-ec", second)
+        expect(tercet("db", "update-extensions", "tools", exit_code=1), "division by zero", "the failure is named")
+        expect(as_superuser("tools", "TABLE chosen"), [("a",)], "the other script has used Postgres' function")
+        expect(ask("tools", "SELECT lower('A'::varchar)"), "own", "the owner's is back")
+
+
+def test_second_login_of_the_owner():
+    """A role with `access: owner` makes objects for the owner, until it loses that access."""
+    deploy("twin", zones=["a"], roles=REPORTS | {"second": {"password": PASSWORD, "access": "owner"}})
+    ask("twin", "CREATE TABLE early ()")
+    with login("twin", "second") as session:
+        session.query("DISCARD ALL")
+        session.query("ALTER TABLE early ADD id int; CREATE TABLE late AS SELECT 1")
+        expect(ask("twin", "SELECT tableowner FROM pg_tables, late WHERE tablename = 'late'", "reports"), "twin", "owner")
+        expect(load("twin", "-", 1), "has clients", "an import counts its session")
+        ask("twin", "SET ROLE NONE; ALTER ROLE second RESET role", "second")
+        within(30, "SQL is undone", lambda: ask("twin", "SELECT current_user", "second") == "twin", interval=1)
+        deploy("twin", zones=["a"], roles={"second": {"password": PASSWORD}})
+        check(not servers.answers_as_primary("a", session), "the session with the owner's rights has ended")
+    expect(ask("twin", "SET ROLE twin", "second"), "permission denied", "a new one only reads")
+    deploy("twin", zones=["a"])
+    expect(ask("twin", "SELECT to_regrole('second') IS NULL FROM late"), True, "its table outlasts the role")
 
 
 def test_locale():

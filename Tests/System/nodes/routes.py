@@ -27,6 +27,8 @@ ROUTES = {
     "GET /v1/inspection": READERS,
     "GET /v1/secrets": "deployer admin",
     "GET /v1/databases/shop/connection": "admin",
+    "GET /v1/databases/none/extension-updates": "admin",
+    "POST /v1/databases/none/extension-updates": "admin",
     "POST /v1/databases/none/connection": "deployer admin",
     "GET /v1/stacks/blog": "deployer admin",
     "GET /v1/logs/blog/web": "deployer admin manager",

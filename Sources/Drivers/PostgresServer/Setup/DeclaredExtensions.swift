@@ -2,13 +2,13 @@ internal import Cluster
 
 /// A specification's `extensions` on a primary. None is ever dropped, because tables may depend on it.
 struct DeclaredExtensions {
-  /// Creates the extension `tercet.extension` in the schema `tercet.schema`, or else `tercet.prescribed`.
+  /// Creates or updates the extension `tercet.extension` in the schema `tercet.schema`, or else `tercet.prescribed`.
   ///
   /// Its script runs as the superuser, in schemas where the owner may have put functions, operators or domains that fit
   /// a call better than Postgres' own, or views that hide another extension's tables. PostGIS also executes the
   /// text of the database's `search_path`. So all of these are moved away meanwhile, which no other session sees. The
   /// locks keep new ones out, once the transactions that could still commit one have ended.
-  private static let creation = """
+  private static let guardedScript = """
     DO $$
     DECLARE
       wanted text := current_setting('tercet.extension');
@@ -63,12 +63,13 @@ struct DeclaredExtensions {
       WITH taken AS (DELETE FROM pg_db_role_setting WHERE setdatabase = site RETURNING pg_db_role_setting AS entry)
         SELECT array_agg(entry) INTO settings FROM taken;
 
-      EXECUTE format('CREATE EXTENSION IF NOT EXISTS %I SCHEMA %I CASCADE', wanted, target);
+      EXECUTE format(CASE WHEN current_setting('tercet.updates')::boolean THEN 'ALTER EXTENSION %I UPDATE'
+        ELSE 'CREATE EXTENSION IF NOT EXISTS %I SCHEMA %I CASCADE' END, wanted, target);
 
       SET search_path = pg_catalog;
       -- A script that extends the database's search path has extended this session's instead.
       DELETE FROM pg_db_role_setting WHERE setdatabase = site;
-      IF FOUND THEN
+      IF FOUND AND NOT current_setting('tercet.updates')::boolean THEN
         SELECT concat_ws(', ',
             coalesce((SELECT substr(entry, 13) FROM unnest(settings), unnest(setconfig) AS entry
               WHERE setrole = 0 AND entry ^@ 'search_path='), '"$user", public'),
@@ -138,20 +139,27 @@ struct DeclaredExtensions {
       let required = extensions.first { $0.name == name } ?? DatabaseExtension(name: name, schema: schema)
       try create(required, on: node, for: dependents + [entry.name], connect: connect)
     }
+    try Self.runScript(of: entry.name, in: schema, prescribed: row[1] ?? "", isUpdate: false, connect: connect)
+  }
+
+  /// - Parameter prescribed: the schema that a new extension's control file names.
+  static func runScript(
+    of name: String, in schema: String, prescribed: String = "", isUpdate: Bool, connect: (String) throws -> Connection
+  ) throws {
     // postgis_topology returns to the session's first search path, and has to find PostGIS there.
-    let path = try catalog.values(
+    let path = try connect("pg_catalog").values(
       "SELECT nspname FROM pg_namespace WHERE oid IN (SELECT extnamespace FROM pg_extension) ORDER BY oid"
     ).filter(isValidName)
     let connection = try connect(path.map { "\"\($0)\"" }.joined(separator: ","))
-    let arguments = try [("extension", entry.name), ("schema", schema), ("prescribed", row[1] ?? "")].map {
+    let arguments = try [("extension", name), ("schema", schema), ("prescribed", prescribed), ("updates", "\(isUpdate)")].map {
       "SET tercet.\($0) = \(try connection.quoted(literal: $1))"
     }
     do {
-      try connection.run(["SET search_path = pg_catalog"] + arguments + [Self.creation])
+      try connection.run(["SET search_path = pg_catalog"] + arguments + [guardedScript])
     } catch PostgresError.queryFailed(let code, let message) {
       let brief = String(message.split(separator: " CONTEXT:  ").first ?? "")
       if code == "55P03" { throw PostgresError.queryFailed(code: code, message: brief) }
-      throw PostgresError.invalid(field: field, reason: "cannot be created: \(quoting: printable(brief))")
+      throw PostgresError.invalid(field: "the extension \(name)", reason: "cannot be \(isUpdate ? "updated" : "created"): \(quoting: printable(brief))")
     }
   }
 

@@ -61,7 +61,7 @@ extension Steps {
     }
   }
 
-  private nonisolated func connectToSite(of server: ServerProcess, searchPath: String) throws -> Connection {
+  nonisolated func connectToSite(of server: ServerProcess, searchPath: String) throws -> Connection {
     // The server ends a statement whose step was cancelled. The replica role keeps event triggers from firing.
     let options = [
       "search_path=" + searchPath, "lock_timeout=2s", "client_connection_check_interval=500",

@@ -27,6 +27,10 @@ extension ManagerRuntime: ManagerGateway {
     try await drivers.backups(of: volume, inStack: stack)
   }
 
+  public func extensionUpdates(of database: String, applying: Bool) async throws(GatewayError) -> ExtensionUpdates {
+    try await drivers.extensionUpdates(of: database, applying: applying)
+  }
+
   public func listener(ofDatabase name: String) async -> (address: String, port: Int)? {
     await drivers.databases?.listener(of: name)
   }

@@ -73,6 +73,10 @@ extension DatabaseCommand {
         action != .cancel
       else { return }
       Terminal.standardOutput.line(note)
+      if action == .start {
+        Terminal.standardOutput.line(
+          "Extensions keep their versions: `tercet db update-extensions \(database)` updates them.")
+      }
     }
 
     private func checkPrograms(of version: Int, in status: DatabaseStatus) throws {
