@@ -50,6 +50,7 @@ extension State: WireRecord {
     coder.field(177, entries: &completions)
     coder.field(178, entries: &vacatedNodes)
     coder.field(150, &localVolumes, by: \.name)
+    coder.field(192, &formerLogins)
     coder.field(200, &settings, unless: .blank)
   }
 }

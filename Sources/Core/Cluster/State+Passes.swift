@@ -22,6 +22,11 @@ extension State {
     // Jobs follow their services, and the gates of updates follow the jobs' runs.
     workloads.recordJobs(after: proposal)
     workloads.recordUpdateCommands(after: proposal)
+    // A rollout that has failed, also at its gate, takes a new password back. The jobs then follow once more.
+    if settlePasswords(after: proposal) {
+      workloads.recordJobs(after: proposal)
+      workloads.recordUpdateCommands(after: proposal)
+    }
     // The services and tasks are final now, and give the volumes their homes.
     storage.recordVolumes(after: intent)
     if case .accepted = outcome { endOperations(after: proposal) }

@@ -70,6 +70,8 @@ public struct State: Hashable, Sendable {
   public internal(set) var databases = DatabaseMap()
   /// Invariant: a database that goes leaves an epoch above its last, which never falls.
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
+  /// Oldest first.
+  public internal(set) var formerLogins: [FormerLogin] = []
   /// Invariant: every version that a kept revision mounts is kept.
   public internal(set) var secrets = SecretMap()
   /// By kind and name, such as `network public`.

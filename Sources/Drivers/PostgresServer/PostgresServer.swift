@@ -163,7 +163,8 @@ public final class PostgresServer: Sendable {
   /// Lists a database's outdated extensions, or updates them. No step waits for this.
   package func extensionUpdates(of database: String, applying: Bool) async throws -> [ExtensionUpdate] {
     let steps = steps(of: database)
-    return try await Housekeeper(database: database, directory: steps.directory).extensionUpdates(applying: applying, steps)
+    return try await Housekeeper(database: database, directory: steps.directory).extensionUpdates(
+      applying: applying, steps)
   }
 
   /// Tells the primary's guard that the cluster has just confirmed this node's role.

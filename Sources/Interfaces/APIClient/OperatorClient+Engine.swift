@@ -83,9 +83,12 @@ extension OperatorClient {
     return try await image
   }
 
-  public func extensionUpdates(of database: String, applying: Bool, at manager: Manager) async throws -> ExtensionUpdates {
+  public func extensionUpdates(of database: String, applying: Bool, at manager: Manager) async throws
+    -> ExtensionUpdates
+  {
     try await document(
-      "/v1/databases/\(Self.escaped(database))/extension-updates", applying ? .bytes(ByteBuffer()) : nil, at: manager,
+      "/v1/databases/\(Self.escaped(database))/extension-updates", applying ? .bytes(ByteBuffer()) : nil,
+      at: manager,
       within: .minutes(applying ? 30 : 1))
   }
 

@@ -10,6 +10,8 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var zoneLoss: [ZoneLoss]
   /// Volumes of which tasks would see different copies, or that keep a service from starting; missing if there are none.
   public var volumeWarnings: [String]?
+  /// Database passwords that would stop working; missing if there are none.
+  public var passwordWarnings: [String]?
   /// Certificates that clients may refuse, and routes that pause; missing if there are none.
   public var routeWarnings: [String]?
 

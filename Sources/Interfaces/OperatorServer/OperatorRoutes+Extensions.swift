@@ -12,7 +12,8 @@ extension OperatorRoutes {
     let database = try await authorizedDatabase(context)
     let (name, applies) = (database.specification.name, request.method == .post)
     guard await gateway.view().node == database.primary else {
-      throw GatewayError.unavailable(reason: "it is not the primary of database \(name); see `tercet db status`")
+      throw GatewayError.unavailable(
+        reason: "it is not the primary of database \(name); see `tercet db status`")
     }
     if applies {
       context.logger.notice(

@@ -63,7 +63,9 @@ extension ManagerGateway {
     throw .unavailable(reason: "this node has no volumes")
   }
 
-  public func extensionUpdates(of database: String, applying: Bool) async throws(GatewayError) -> ExtensionUpdates {
+  public func extensionUpdates(of database: String, applying: Bool) async throws(GatewayError)
+    -> ExtensionUpdates
+  {
     throw .unavailable(reason: "this node does not manage databases")
   }
 

@@ -46,7 +46,9 @@ enum DatabaseSetupReader {
     guard let record = Record(field.value, Keys(known: ["access", "password", "password_secret"])) else {
       return nil
     }
-    let access = record["access"]?.choice(["read": DatabaseRole.Access.read, "write": .write, "owner": .owner])
+    let access = record["access"]?.choice([
+      "read": DatabaseRole.Access.read, "write": .write, "owner": .owner,
+    ])
     var role = DatabaseRole(
       name: field.key, access: access ?? .read, password: record["password"]?.nonEmptyText() ?? "")
     role.passwordSecret = record["password_secret"].flatMap { secrets.resolve($0, kind: .secret)?.id.name }

@@ -24,7 +24,8 @@ struct DumpPreambleTests {
 
       """
     let target = ImportTarget(
-      provided: ["postgis": "Gis"], closed: [], readOnly: [], trusted: ["uuid-ossp"], schemas: ["Gis"], locale: [])
+      provided: ["postgis": "Gis"], closed: [], readOnly: [], trusted: ["uuid-ossp"], schemas: ["Gis"],
+      locale: [])
     let preamble = DumpPreamble(Data((dump + rest).utf8))
     let (text, end) = preamble.omitting(target.omits)
     #expect(text == Data("\n\nCREATE SCHEMA own;\n\n\n\n".utf8) && end == dump.utf8.count)
@@ -56,7 +57,8 @@ struct DumpPreambleTests {
       - SELECT pg_catalog.setval('cron.ids', 1, true);
       + COMMIT;
       """#
-    var filter = DumpFilter(readOnly: ["job", "empty", "ids"].map { .init(schema: "cron", name: $0, identity: $0) })
+    var filter = DumpFilter(
+      readOnly: ["job", "empty", "ids"].map { .init(schema: "cron", name: $0, identity: $0) })
     for line in dump.split(separator: "\n") {
       let result = Array("\(line.dropFirst(2))\n".utf8).withUnsafeBytes { filter.replacement(for: $0) }
       #expect(result == (line.hasPrefix("-") ? "\n" : nil), "\(line)")

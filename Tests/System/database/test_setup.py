@@ -251,7 +251,8 @@ def test_dumped_tables_of_extensions():
     """Rows that the owner may not write are left out with a warning, and an empty table needs none."""
     files = """echo default_version = 1 >planner.control; cat >planner--1.sql <<'END'
         CREATE TABLE "Planned jobs" (id serial, command text);
-        SELECT pg_extension_config_dump('"Planned jobs"', ''), pg_extension_config_dump('"Planned jobs_id_seq"', '');
+        SELECT pg_extension_config_dump('"Planned jobs"', '');
+        SELECT pg_extension_config_dump('"Planned jobs_id_seq"', '');
 END"""
     with changed("a", f"{SHARE}/extension", files):
         deploy("plans", zones=["a"], extensions=["planner"])

@@ -5,8 +5,9 @@ extension State {
 
   /// Stores the stack's secrets and deploys it with them, all or nothing.
   mutating func deployWithSecrets(_ stack: Stack, time: Int64) -> Outcome {
+    let (before, earlierDatabases) = (secrets, databases)
+    defer { recordFormerLogins(since: earlierDatabases, before) }
     guard stack.hasSecrets || !secrets.isEmpty else { return deploy(stack) }
-    let before = secrets
     let changed = (stack.secrets ?? []).filter { before[$0.id]?.current != $0.version }
     var outcome: Outcome
     do throws(SecretRefusal) {
@@ -102,9 +103,11 @@ extension State {
         throw SecretRefusal("\(secret.id) exists with other content; add --replace to change it")
       }
     }
+    let earlier = (databases: databases, secrets: secrets)
     try secrets.makeCurrent(secret, stack: nil, time: time)
     try checkTemplates(using: secret, besides: nil)
     try updateUsers(of: secret, besides: nil)
+    recordFormerLogins(since: earlier.databases, earlier.secrets)
   }
 
   /// Gives the current version to the services and databases that use it. A refusal comes before the first change.

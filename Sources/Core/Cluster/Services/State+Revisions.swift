@@ -25,6 +25,7 @@ extension State {
   {
     // Two services on one port would block every update of the load balancers.
     if let holder = ports.holder(ofPortsOf: revision, of: name) { return holder }
+    if let reason = passwordObstacle(toReturning: name, to: revision) { return reason }
     return level >= .checksVolumesOnRollback ? separatedVolume(returning: name, to: revision) : nil
   }
 

@@ -216,7 +216,7 @@ extension State {
       attach(task, to: networks(of: task))
     }
     recordVacancies(removed: removed, added: add)
-    workloads.forgetUnusedRevisions(oneOffs: oneOffs)
+    workloads.forgetUnusedRevisions(oneOffs: oneOffs, keeping: formerLogins.flatMap(\.returns))
     return .accepted
   }
 

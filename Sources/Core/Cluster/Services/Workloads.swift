@@ -71,9 +71,11 @@ public struct Workloads {
     return .accepted
   }
 
-  mutating func forgetUnusedRevisions(oneOffs: TaskMap) {
+  mutating func forgetUnusedRevisions(oneOffs: TaskMap, keeping returns: [FormerLogin.Revision]) {
     for (name, service) in services where service.revisions.count > 2 {
-      let used = (tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision)
+      let used =
+        (tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision)
+        + returns.filter { $0.service == name }.map(\.number)
       let named = [service.revision, service.previousRevision, service.rollbackRevision]
       let unused = service.revisions.map(\.number).filter { !named.contains($0) && !used.contains($0) }
       guard !unused.isEmpty else { continue }

@@ -139,19 +139,23 @@ struct DeclaredExtensions {
       let required = extensions.first { $0.name == name } ?? DatabaseExtension(name: name, schema: schema)
       try create(required, on: node, for: dependents + [entry.name], connect: connect)
     }
-    try Self.runScript(of: entry.name, in: schema, prescribed: row[1] ?? "", isUpdate: false, connect: connect)
+    try Self.runScript(
+      of: entry.name, in: schema, prescribed: row[1] ?? "", isUpdate: false, connect: connect)
   }
 
   /// - Parameter prescribed: the schema that a new extension's control file names.
   static func runScript(
-    of name: String, in schema: String, prescribed: String = "", isUpdate: Bool, connect: (String) throws -> Connection
+    of name: String, in schema: String, prescribed: String = "", isUpdate: Bool,
+    connect: (String) throws -> Connection
   ) throws {
     // postgis_topology returns to the session's first search path, and has to find PostGIS there.
     let path = try connect("pg_catalog").values(
       "SELECT nspname FROM pg_namespace WHERE oid IN (SELECT extnamespace FROM pg_extension) ORDER BY oid"
     ).filter(isValidName)
     let connection = try connect(path.map { "\"\($0)\"" }.joined(separator: ","))
-    let arguments = try [("extension", name), ("schema", schema), ("prescribed", prescribed), ("updates", "\(isUpdate)")].map {
+    let arguments = try [
+      ("extension", name), ("schema", schema), ("prescribed", prescribed), ("updates", "\(isUpdate)"),
+    ].map {
       "SET tercet.\($0) = \(try connection.quoted(literal: $1))"
     }
     do {
@@ -159,7 +163,9 @@ struct DeclaredExtensions {
     } catch PostgresError.queryFailed(let code, let message) {
       let brief = String(message.split(separator: " CONTEXT:  ").first ?? "")
       if code == "55P03" { throw PostgresError.queryFailed(code: code, message: brief) }
-      throw PostgresError.invalid(field: "the extension \(name)", reason: "cannot be \(isUpdate ? "updated" : "created"): \(quoting: printable(brief))")
+      throw PostgresError.invalid(
+        field: "the extension \(name)",
+        reason: "cannot be \(isUpdate ? "updated" : "created"): \(quoting: printable(brief))")
     }
   }
 

@@ -79,9 +79,12 @@ struct DeclaredRoles {
     for role in roles {
       try changing(role.name, connection) {
         let mark = role.access == .owner ? Self.secondLoginMark : Self.mark
-        try connection.run(connection.values(Self.corrections, [role.name, role.access.group ?? owner, mark]))
+        try connection.run(
+          connection.values(Self.corrections, [role.name, role.access.group ?? owner, mark]))
         // An open session would go on acting as the owner.
-        if role.access != .owner, secondLogins.contains(role.name) { try endSessions(of: role.name, connection) }
+        if role.access != .owner, secondLogins.contains(role.name) {
+          try endSessions(of: role.name, connection)
+        }
         let password = RolePassword(role: role.name, text: role.password)
         if try !password.matches(password.storedVerifier(connection)) { try password.set(connection) }
       }

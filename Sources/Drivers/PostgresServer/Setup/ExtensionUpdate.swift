@@ -26,7 +26,8 @@ extension Housekeeper {
       var update = ExtensionUpdate(name: row[0] ?? "", from: row[1] ?? "", to: row[2] ?? "")
       guard applying else { return update }
       guard row[4] == "f" else {
-        update.failure = "its objects are not the superuser's; run `ALTER EXTENSION … UPDATE` in `tercet db psql`"
+        update.failure =
+          "its objects are not the superuser's; run `ALTER EXTENSION … UPDATE` in `tercet db psql`"
         return update
       }
       do {

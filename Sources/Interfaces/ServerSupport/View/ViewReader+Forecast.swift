@@ -29,6 +29,8 @@ extension ViewReader {
     var result = PlacementForecast(
       unplaceable: services + databases,
       zoneLoss: Set(state.nodes.values.map(\.zone)).sorted().map { loss(of: $0, forecast, stack.databases) })
+    let passwords = passwordWarnings(for: stack, in: trial)
+    if !passwords.isEmpty { result.passwordWarnings = passwords }
     let warnings = volumeWarnings(for: stack, in: trial)
     if !warnings.isEmpty { result.volumeWarnings = warnings }
     return result

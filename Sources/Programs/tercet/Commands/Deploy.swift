@@ -79,7 +79,7 @@ struct Deploy: ClusterCommand {
     let pinned = try await images.resolve(built.stack, client).deployment
     for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
     let secrets = try await StackSecrets(of: pinned, client)
-    await warnOfVolumes(in: secrets.planned, client)
+    if secrets.obstacles.isEmpty { await printForecastWarnings(for: secrets.planned, client) }
     let submitted = try await secrets.upload(client)
     let commands = UpdateCommandGoal.all(in: stack)
     do {
@@ -104,11 +104,14 @@ struct Deploy: ClusterCommand {
   }
 
   /// A request that fails here fails the deployment too, with the better message.
-  private func warnOfVolumes(in stack: Stack, _ client: OperatorClient) async {
-    guard stack.services.contains(where: { $0.template.mounts.contains(where: \.isLocalStorage) }) else {
+  private func printForecastWarnings(for stack: Stack, _ client: OperatorClient) async {
+    guard
+      !stack.databases.isEmpty || stack.secrets != nil
+        || stack.services.contains(where: { $0.template.mounts.contains(where: \.isLocalStorage) })
+    else {
       return
     }
-    for warning in (try? await client.forecast(for: stack))?.volumeWarnings ?? [] {
+    for warning in (try? await client.forecast(for: stack))?.warnings ?? [] {
       StandardError.line("tercet: warning: \(warning)")
     }
   }

@@ -43,6 +43,8 @@ struct PlanCommand: ClusterCommand {
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables, globalTasks: globalTasks)
     plan.changes += secrets.changes
     plan.placement = try await client.forecast(for: secrets.planned)
+    // The forecast has then seen placeholders for the passwords.
+    if !secrets.obstacles.isEmpty { plan.placement?.passwordWarnings = nil }
     if plan.placement == nil { StandardError.line("warning: upgrade the managers to have placement checked") }
     let terminal = Terminal.standardOutput
     terminal.write(cluster.json ? JSON.text(plan) + "\n" : plan.text(terminal, showsDefaults: verbose))

@@ -96,10 +96,27 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let secret = SecretDefinition(id, content: try content(), isTemplate: templateDriver != nil)
-    let users = try await client.secrets().required()[id]?.services ?? []
+    let known = try await client.secrets().required()[id]
+    let users = known?.services ?? []
+    if replace, let known, known.version != secret.version {
+      await warnOfPasswords(in: known.databases, client)
+    }
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .createSecret(secret, replaces: replace), interrupted: "the update continues; see `tercet ps`"
     ) { ServicesGoal(index: $0.index, names: $0.outcome == .unchanged ? [] : users) }
+  }
+
+  /// A deployer may not be allowed to read a database's stack, and then gets no warning.
+  private func warnOfPasswords(in databases: [String], _ client: OperatorClient) async {
+    for name in databases {
+      let stack = try? await client.stack(named: client.status(isCurrent: true).database(named: name).stack)
+      for login in stack?.databases.first(where: { $0.name == name })?.logins ?? []
+      where login.passwordSecret == id.name {
+        StandardError.line(
+          "tercet: warning: \(login.name) in database \(name) gets a new password, and the former one stops working at "
+            + "once. For a change without a failed request, see guide/databases.md in the manual.")
+      }
+    }
   }
 
   private func content() throws -> SecretContent {

@@ -2,9 +2,12 @@ import APIDocuments
 import Cluster
 
 extension PlacementForecast {
+  /// Those of volumes and passwords.
+  var warnings: [String] { (volumeWarnings ?? []) + (passwordWarnings ?? []) }
+
   /// Whether every task finds a node and its data, and no zone's loss interrupts anything.
   var isUneventful: Bool {
-    refusal == nil && unplaceable.isEmpty && volumeWarnings == nil && routeWarnings == nil
+    refusal == nil && unplaceable.isEmpty && warnings.isEmpty && routeWarnings == nil
       && zoneLoss.allSatisfy { $0.stops.isEmpty && $0.restarts.isEmpty }
   }
 
@@ -16,10 +19,10 @@ extension PlacementForecast {
     let unplaced = unplaceable.map {
       terminal.paint("! No node can take \($0.kind) \($0.name): \($0.reason)", .red)
     }
-    let warnings = ((volumeWarnings ?? []) + (routeWarnings ?? [])).map {
+    let warned = (warnings + (routeWarnings ?? [])).map {
       terminal.paint("! Warning: \($0)".escapingControls, .yellow)
     }
-    return [unplaced + warnings, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
+    return [unplaced + warned, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
       .map { "\n" + $0.joined(separator: "\n") + "\n" }.joined()
   }
 }

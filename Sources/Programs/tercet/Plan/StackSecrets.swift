@@ -45,16 +45,21 @@ struct StackSecrets {
   var resolved: Stack { stack.resolvingSecretVersions { known[$0]?.version } }
 
   /// For the forecast, which judges the stack as a deploy would. It needs to know which secrets change, and the content
-  /// of the routes' certificates. With obstacles it gets no secrets, and checks the rest.
+  /// of the routes' certificates and the databases' passwords. With obstacles it gets no secrets, and checks the rest.
   var planned: Stack {
     var result = stack
     guard !obstacles.isEmpty else {
       var room = Self.inlineBytes
+      let passwords = stack.databases.flatMap(\.logins).compactMap(\.passwordSecret).map {
+        SecretID(.secret, $0)
+      }
       result.secrets = stack.secrets?.map { secret in
         guard known[secret.id]?.version != secret.version else {
           return SecretDefinition(secret.id, version: secret.version, content: nil)
         }
-        if let size = secret.content?.bytes.count, size <= room, mayServeRoute(secret) {
+        if let size = secret.content?.bytes.count, size <= room,
+          mayServeRoute(secret) || passwords.contains(secret.id)
+        {
           room -= size
           return secret
         }

@@ -10,7 +10,9 @@ extension Drivers {
     do {
       let updates = try await databases.extensionUpdates(of: database, applying: applying)
       return ExtensionUpdates(
-        extensions: updates.map { .init(name: $0.name, from: $0.from, to: $0.to, failure: $0.failure?.encoded) })
+        extensions: updates.map {
+          .init(name: $0.name, from: $0.from, to: $0.to, failure: $0.failure?.encoded)
+        })
     } catch {
       throw .unavailable(reason: "\(error)")
     }

@@ -27,7 +27,9 @@ extension ManagerRuntime: ManagerGateway {
     try await drivers.backups(of: volume, inStack: stack)
   }
 
-  public func extensionUpdates(of database: String, applying: Bool) async throws(GatewayError) -> ExtensionUpdates {
+  public func extensionUpdates(of database: String, applying: Bool) async throws(GatewayError)
+    -> ExtensionUpdates
+  {
     try await drivers.extensionUpdates(of: database, applying: applying)
   }
 

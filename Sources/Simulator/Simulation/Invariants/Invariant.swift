@@ -121,6 +121,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case rightDataIsAccepted = "right-data-is-accepted"
   /// A container starts with the secrets of its own revision, also after a rollback.
   case secretsMatchRevision = "secrets-match-revision"
+  /// The database accepts the password of the version that a service runs, returns to, or keeps during a pause.
+  case passwordsMatch = "passwords-match"
   /// An order reaches the issuer once, not before the time that the issuer gave, and with the one account of its
   /// contact. No hour has more than five that fail in a row.
   case certificateOrderedOnce = "certificate-ordered-once"

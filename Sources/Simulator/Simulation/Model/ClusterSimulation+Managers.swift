@@ -109,6 +109,7 @@ extension ClusterSimulation {
       checkCertificates(in: state)
       checkHandovers(in: state)
       checkAddresses(in: state)
+      checkPasswords(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasIngress { noteIngress(in: state) }
       noteOperations(in: state)

@@ -29,6 +29,7 @@ extension ClusterSimulation {
     case .protect: return deploy { $0.backup = BackupSettings.yearly }
     case .vacuum: return deploy { $0.vacuumSchedule = try? Schedule("*/20 * * * * *") }
     case .misconfigure: return deploy { $0.parameters.append(Self.invalidParameter) }
+    case .newPassword: return changePassword(of: database.stack, via: index)
     case .firstZone: return deploy { $0.zones = Array(zones.prefix(1)) }
     case .secondZone: return deploy { $0.zones = Array(zones.suffix(1)) }
     case .bothZones: return deploy { $0.zones = zones }

@@ -17,6 +17,7 @@ struct OperatorDesk: Sendable {
   var commands: [Command] = []
   /// Whether it has asked to hold the example stack.
   var hasHeld = false
+  var passwordChanges = 0
 }
 
 // MARK: Stack files

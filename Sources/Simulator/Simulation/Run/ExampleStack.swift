@@ -59,7 +59,8 @@ public enum ExampleStack {
 extension ClusterSimulation {
   /// The example stack with the parts that the scenario's settings add.
   func addingExtras(to stack: Stack) -> Stack {
-    addingUpdateCommands(
+    let whole = addingUpdateCommands(
       to: addingEventJob(to: addingIngress(to: addingRoutes(to: addingPloneCheck(to: stack)))))
+    return addingPassword(to: whole)
   }
 }

@@ -58,7 +58,7 @@ extension DatabaseOperation {
       .restore, .restoreToTime, .restoreBeside, .removeRestored, .copy:
       .both
     case .cancelReinit, .upgrade, .checkUpgrade, .cancelUpgrade, .rollBackUpgrade, .finishUpgrade, .vacuum,
-      .backupFirst, .firstZone, .secondZone, .bothZones:
+      .backupFirst, .newPassword, .firstZone, .secondZone, .bothZones:
       .simulated
     }
   }

@@ -313,6 +313,8 @@ public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
   case backupFirst = "backup-first"
   /// Deploys the stack with a parameter that Postgres does not know.
   case misconfigure
+  /// Deploys the example stack with a new password. Each later release has its own too.
+  case newPassword = "new-password"
   /// Deploys the stack with only the first data zone in `zones`, only the second, or both.
   case firstZone = "first-zone"
   case secondZone = "second-zone"

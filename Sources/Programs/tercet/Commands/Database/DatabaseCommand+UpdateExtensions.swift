@@ -32,7 +32,8 @@ extension DatabaseCommand {
       let result: ExtensionUpdates
       do {
         if !check, !cluster.json { StandardError.line("updating the extensions of \(database) on \(node)") }
-        result = try await client.extensionUpdates(of: database, applying: !check, at: client.manager(on: node))
+        result = try await client.extensionUpdates(
+          of: database, applying: !check, at: client.manager(on: node))
       } catch let failure as NodeFailure {
         let reason = failure.code == .notFound ? "it is too old for this; upgrade it" : failure.description
         throw CommandFailure(.error, "node \(node): \(reason)")
@@ -42,7 +43,8 @@ extension DatabaseCommand {
         return "\($0.name) \($0.from) -> \($0.to): \(outcome)"
       }
       cluster.show(
-        result, or: lines.isEmpty ? "the extensions of \(database) are up to date" : lines.joined(separator: "\n"))
+        result,
+        or: lines.isEmpty ? "the extensions of \(database) are up to date" : lines.joined(separator: "\n"))
       if result.extensions.contains(where: { $0.failure != nil }) { throw CommandFailure(.error, nil) }
     }
   }

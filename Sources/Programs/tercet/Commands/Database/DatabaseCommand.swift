@@ -9,7 +9,8 @@ struct DatabaseCommand: ParsableCommand {
     discussion: "Databases are created and configured by `tercet deploy`.",
     subcommands: [
       Status.self, History.self, Psql.self, Promote.self, Restart.self, Reinit.self, Pause.self, Resume.self,
-      Remove.self, Copy.self, Dump.self, Import.self, Upgrade.self, UpdateExtensions.self, CertificateCommand.self,
+      Remove.self, Copy.self, Dump.self, Import.self, Upgrade.self, UpdateExtensions.self,
+      CertificateCommand.self,
     ])
 }
 

@@ -93,6 +93,12 @@ extension EpisodeDrawing {
     case .resume, .protect, .bothZones: return nil
     case .restart, .checkUpgrade, .upgrade: return ask(2)
     case .copy: return ask(3).passing(running(.databaseCopy), within: 8_000)
+    case .newPassword:
+      // The release after it changes a password that the services have.
+      let release = ask(8).at(length, ask: deployment)
+      let end = length + 50 + dice.below(15_000, "trial")
+      guard dice.isOne(in: 2, "broken release") else { return release.at(end, ask: .rollBack) }
+      return release.at(length, .image(image, .broken)).at(end, .image(image, .healthy))
     case .misconfigure: return ask(2).passing(running(.parameterCheck))
     case .vacuum: return ask(2).passing(running(.vacuum), within: 20_000)
     case .pause: return ask(2).at(length, ask: other(.resume))

@@ -153,7 +153,7 @@ struct EpisodeDrawing: Sendable {
   }
 
   var deployment: Operation { .deploy(image: image, order: dice.pick([.startFirst, .stopFirst], "order")) }
-  private var image: String { dice.pick(["shop:2", "shop:3", "shop:4"], "image") }
+  var image: String { dice.pick(["shop:2", "shop:3", "shop:4"], "image") }
   private var direction: Direction { dice.pick([.oneWay, .bothWays], "direction") }
 
   private var quality: LinkQuality {

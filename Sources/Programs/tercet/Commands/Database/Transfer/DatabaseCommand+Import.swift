@@ -91,11 +91,14 @@ extension DatabaseCommand {
         // The dump may have taken long.
         if scratch != nil { try await checkTarget(postgres, asks: false) }
         isPlain = file.isPlain
-        let incomplete = try await file.load(after: replace ? ImportTarget.clearing : "SELECT", into: target, postgres) {
+        let incomplete = try await file.load(
+          after: replace ? ImportTarget.clearing : "SELECT", into: target, postgres
+        ) {
           progress.show("importing \($0)")
         }
         for table in incomplete.sorted() {
-          let warning = "the rows of \(table) are left out, because the owner may not write to this table of an extension"
+          let warning =
+            "the rows of \(table) are left out, because the owner may not write to this table of an extension"
           StandardError.line("tercet: warning: \(warning)")
           warnings.append(warning)
         }

@@ -63,7 +63,9 @@ struct DumpFilter: Sendable {
         }
       }
     }
-    guard let heading else { return line.starts(with: Self.timeout.original.utf8) ? Self.timeout.portable : nil }
+    guard let heading else {
+      return line.starts(with: Self.timeout.original.utf8) ? Self.timeout.portable : nil
+    }
     if line.starts(with: "COPY ".utf8), heading.contains("; Type: TABLE DATA;") {
       position = .rows
       return omitted == nil ? nil : "\n"
@@ -94,7 +96,9 @@ extension DumpFilter {
   }
 
   private mutating func copyLines(_ inputs: [FileDescriptor], to pipe: FileDescriptor) throws -> Set<String> {
-    var failure: CommandFailure { CommandFailure(.error, "cannot pass the dump to psql: \(Errno(rawValue: errno))") }
+    var failure: CommandFailure {
+      CommandFailure(.error, "cannot pass the dump to psql: \(Errno(rawValue: errno))")
+    }
     let (readers, writer) = (inputs.map { fdopen($0.rawValue, "r") }, fdopen(pipe.rawValue, "w"))
     var (buffer, capacity) = (UnsafeMutablePointer<CChar>?.none, 0)
     defer {

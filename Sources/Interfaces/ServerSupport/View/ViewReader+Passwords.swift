@@ -1,0 +1,30 @@
+import Cluster
+
+extension ViewReader {
+  /// One warning for each login that a deploy ends. It names no service of another stack, because that would confirm
+  /// a guess at the service's secrets.
+  func passwordWarnings(for stack: Stack, in trial: State) -> [String] {
+    let own = stack.services.map { ServiceName(stack: stack.name, service: $0.name) }
+    func list(_ names: [ServiceName]) -> String { names.map(\.description).joined(separator: ", ") }
+    return trial.endedLogins(since: state.databases, state.secrets).compactMap { login in
+      guard let database = trial.databases[login.database]?.specification else { return nil }
+      let change =
+        database.password(of: login.role.name).isEmpty ? "loses its password" : "gets a new password"
+      var text =
+        "\(login.role.name) in database \(login.database) \(change), and the former one stops working at once."
+      let moving = login.returns.map(\.service).filter(own.contains)
+      let isShared = database.logins.contains { $0.password == login.role.password }
+      let keeping = own.filter { !isShared && trial.keeps(login, $0) }
+      if !moving.isEmpty {
+        text += " Requests to \(list(moving)) can fail until the tasks are replaced."
+        text +=
+          trial.featureLevel >= .rotatesPasswords
+          ? " A failed update is rolled back with the password; a finished one cannot be rolled back."
+          : " A rollback does not restore the password."
+      }
+      if !keeping.isEmpty { text += " The former password is still in the settings of \(list(keeping))." }
+      guard !moving.isEmpty || !keeping.isEmpty else { return text }
+      return text + " For a change without a failed request, see guide/databases.md in the manual."
+    }
+  }
+}

@@ -1,0 +1,144 @@
+import Cluster
+import Raft
+import Testing
+
+@Suite("A database's new password, and the revisions that have the former one")
+struct PasswordChangeTests {
+  private var replica = Replica(withRolesAt: .current)
+  private let worker = ServiceName(stack: "shop", service: "worker")
+  private let key = SecretID(.secret, "key")
+
+  private var database: DatabaseSpecification? { replica.state.databases["db"]?.specification }
+  private var variables: [String?] {
+    [shopWeb, worker].map { replica.state.services[$0]?.specification.template.environment["LOGIN"] }
+  }
+
+  private mutating func deploy(
+    _ password: String, as text: String? = nil, _ change: (inout Stack) -> Void = { _ in }
+  ) {
+    var template = template()
+    template.environment = [Setting("LOGIN", text ?? password)]
+    var stack = Stack(
+      name: "shop", services: ["web", "worker"].map { Service(name: $0, template: template) },
+      databases: [DatabaseSpecification(name: "db", zones: ["a"], owner: "db", password: password)])
+    change(&stack)
+    #expect(replica.apply(.deploy(stack), by: "root") == .accepted)
+  }
+
+  private mutating func report(_ event: RolloutEvent, of names: ServiceName...) {
+    for name in names {
+      let intent = Intent.rollout(name, revision: replica.state.services[name]?.revision ?? 0, event)
+      for intent in [intent, .assign(remove: [], add: [])] {
+        let proposal = Proposal(request: nil, origin: "leader/a", wallClockMilliseconds: 0, intent: intent)
+        #expect(replica.apply(proposal).outcome == .accepted)
+      }
+    }
+  }
+
+  private mutating func setSecret(_ text: String) {
+    let secret = SecretDefinition(key, version: text, content: SecretContent(Array(text.utf8)))
+    #expect(replica.apply(.secret(.create(secret, replaces: true)), by: "root") == .accepted)
+  }
+
+  @Test(
+    "a pause or any rollback restores the password, also for a service that had finished",
+    arguments: [RolloutEvent.paused(reason: "exit code 1"), .rollBack(reason: "exit code 1"), nil])
+  mutating func failure(event: RolloutEvent?) {
+    deploy("one")
+    deploy("two")
+    report(.completed, of: worker)
+    #expect(database?.password == "two")
+    if let event {
+      report(event, of: shopWeb)
+    } else {
+      #expect(replica.apply(.rollBack(shopWeb), by: "root") == .accepted)
+    }
+    #expect(database?.password == "one" && variables == ["one", "one"])
+    #expect(replica.state.services[worker]?.rollbackTarget == nil && replica.state.formerLogins.isEmpty)
+  }
+
+  @Test(
+    "a finished change refuses the rollback, however the password is written",
+    arguments: [
+      ["one", "one", "two", "two"], ["a/b@c", "postgres://db:a%2fb%40c@db", "two", "postgres://db:two@db"],
+      ["a:b", #"db:5432:db:db:a\:b"#, "two", "db:5432:db:db:two"], ["one", "one", "one!", "one%21"],
+      ["db", "user=db password=db", "two", "user=db password=two"], ["one", "one", "", "none"],
+    ])
+  mutating func refusal(texts: [String]) {
+    deploy(texts[0], as: texts[1])
+    deploy(texts[2], as: texts[3])
+    report(.completed, of: shopWeb, worker)
+    #expect("\(replica.apply(.rollBack(shopWeb), by: "root"))".contains("no longer accepts"))
+    deploy(texts[2], as: texts[3] + " later")
+    report(.rollBack(reason: "exit code 1"), of: shopWeb)
+    #expect(database?.password == texts[2] && variables[0] == texts[3])
+  }
+
+  @Test("the failure of a service that does not have the password changes nothing")
+  mutating func unrelated() {
+    deploy("one", as: "someone")
+    deploy("two", as: "other")
+    report(.paused(reason: "exit code 1"), of: shopWeb)
+    #expect(database?.password == "two" && replica.state.formerLogins.isEmpty)
+    #expect(replica.apply(.rollBack(shopWeb), by: "root") == .accepted)
+  }
+
+  @Test("several changes during one trial return to the last proven password", arguments: ["one", "three"])
+  mutating func nested(last: String) {
+    deploy("one")
+    deploy("two")
+    report(.completed, of: worker)
+    deploy(last)
+    report(.completed, of: shopWeb)
+    report(.paused(reason: "exit code 1"), of: worker)
+    #expect(database?.password == "one" && variables == ["one", "one"])
+  }
+
+  @Test("a role that was removed with the update returns, and so does a job's version, without a run")
+  mutating func removedRole() {
+    for (name, password) in [("blue", "one"), ("green", "two")] {
+      deploy("", as: password) {
+        $0.databases[0].roles = [DatabaseRole(name: name, access: .owner, password: password)]
+        $0.services[1].job = Job()
+      }
+    }
+    let runs = replica.state.jobs[worker]?.runs.count
+    report(.paused(reason: "exit code 1"), of: shopWeb)
+    #expect(database?.roles?.map(\.name) == ["blue", "green"] && variables == ["one", "one"])
+    #expect(replica.state.jobs[worker]?.runs.count == runs)
+  }
+
+  @Test("a replaced secret returns with the password, and can be replaced again")
+  mutating func replacedSecret() {
+    setSecret("one")
+    deploy("") { [key] in
+      $0.databases[0].passwordSecret = key.name
+      $0.services[0].template.secrets = [SecretMount(key, target: "/run/secrets/key")]
+    }
+    setSecret("two")
+    report(.paused(reason: "exit code 1"), of: shopWeb)
+    #expect(database?.password == "one" && replica.state.secrets.content(of: key)?.text == "one")
+    setSecret("two")
+    report(.completed, of: shopWeb)
+    #expect(database?.password == "two" && replica.apply(.rollBack(shopWeb), by: "root").isRefused)
+  }
+
+  @Test("a former password is forgotten with the last revision that has it")
+  mutating func forgetting() {
+    deploy("one")
+    for (text, count) in [("two", 1), ("two later", 0)] {
+      deploy("two", as: text)
+      report(.completed, of: shopWeb, worker)
+      #expect(replica.state.formerLogins.count == count)
+    }
+  }
+
+  @Test("the entries of an earlier release keep their meaning")
+  mutating func released() {
+    replica = Replica(withRolesAt: FeatureLevel(rawValue: 10))
+    deploy("one")
+    deploy("two")
+    report(.rollBack(reason: "exit code 1"), of: shopWeb)
+    #expect(database?.password == "two" && variables == ["one", "two"])
+  }
+}
