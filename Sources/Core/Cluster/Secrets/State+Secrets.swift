@@ -117,9 +117,9 @@ extension State {
     for specification in try resolvedDatabases(using: secret.id, besides: stack) {
       databases.update(specification.name) { $0.specification = specification }
     }
-    let mergesRevisions = featureLevel >= .mergesRevisions
+    let level = featureLevel
     for name in services.using(secret.id) where name.stack != stack {
-      services.update(name) { $0.mount(secret, at: appliedIndex, mergesRevisions: mergesRevisions) }
+      services.update(name) { $0.mount(secret, at: appliedIndex, level: level) }
     }
   }
 
@@ -163,12 +163,14 @@ extension State {
 
 extension ServiceState {
   /// Rolls a secret's new version out.
-  fileprivate mutating func mount(_ secret: SecretDefinition, at index: Index, mergesRevisions: Bool) {
+  fileprivate mutating func mount(_ secret: SecretDefinition, at index: Index, level: FeatureLevel) {
     var template = specification.template
     template.setVersion(secret.version, of: secret.id)
     guard template != specification.template else { return }
     specification.template = template
-    guard mergesRevisions, revision == index else { return begin(template, at: index) }
+    guard level >= .mergesRevisions, revision == index else {
+      return begin(template, at: index, level: level)
+    }
     // The same entry has changed another of its secrets.
     revisions[revisions.count - 1].template = template
   }
