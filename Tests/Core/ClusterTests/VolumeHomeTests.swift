@@ -163,6 +163,26 @@ struct VolumeHomeTests {
     #expect(start(proxy, on: "b") == isSeparate && state.pins.pinnedNode(of: app) == "a")
   }
 
+  @Test(
+    "no rollback gives a service a separate, empty volume", arguments: ["data", "data:ro", "/srv/data"],
+    [FeatureLevel.locatesVolumes, .checksVolumesOnRollback])
+  mutating func separatingRollback(mount: String, level: FeatureLevel) throws {
+    reset(to: level)
+    let writer = "app \(mount.prefix { $0 != ":" }) @a"
+    try deploy(writer, "proxy \(mount)")
+    start(app, on: "a")
+    try deploy(writer, "proxy @b")
+    let revision = state.appliedIndex
+    for intent in [Intent.rollBack(proxy), .rollout(proxy, revision: revision, .rollBack(reason: "it failed"))] {
+      var trial = replica
+      let isRefused = "\(trial.apply(intent))".contains("shop/proxy would get a separate, empty")
+      #expect(isRefused == (level >= .checksVolumesOnRollback))
+    }
+    #expect((state.fallbackObstacle(of: proxy) != nil) == (level >= .restartsFormerVersions))
+    try deploy(writer, "proxy")
+    replica.accept(.rollBack(proxy))
+  }
+
   @Test("a name with the service's placeholder connects no services")
   mutating func placeholder() throws {
     try deploy("app {{.Service.Name}}", "proxy {{.Service.Name}}")

@@ -12,6 +12,8 @@ struct Scene {
   var phases = SortedMap<TaskID, TaskReport.Phase>()
   /// The tasks that have passed their health check. Looked up only.
   var onceHealthy: Set<TaskID> = []
+  /// The tasks that have listened on 127.0.0.1:80 for a minute. Looked up only.
+  var onLoopback: Set<TaskID> = []
   /// The peers that each node reaches through the tunnel.
   var reached = SortedMap<String, [String]>()
   /// Of the nodes that lag behind the log.
@@ -157,6 +159,7 @@ struct Scene {
       guard let phase = phases[task.id] else { continue }
       var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
       seen.wasHealthy = phase == .unhealthy && onceHealthy.contains(task.id)
+      if onLoopback.contains(task.id) { (seen.strayListeners, seen.listensElsewhere) = (["127.0.0.1:80"], true) }
       report.tasks.append(seen)
     }
     if let peers = reached[node.name] {

@@ -99,6 +99,19 @@ struct UpdateWaitTests {
     #expect(running == "cache=2 far=2 mail=2 web=2 worker=2")
   }
 
+  @Test("a stop-first service that has waited for a migration does not start its former version again")
+  mutating func fallback() {
+    for version in 1...2 {
+      var waiting = worker(version)
+      waiting.update.order = .stopFirst
+      deploy(web(version), waiting)
+      #expect(scene.state.fallbackObstacle(of: name("worker")) == nil)
+      end()
+    }
+    #expect(scene.state.fallbackObstacle(of: name("worker")) != nil)
+    #expect(scene.state.fallbackObstacle(of: name("web")) == nil)
+  }
+
   @Test(
     "after a failure the old version is kept up, until the command is repeated", arguments: [true, false])
   mutating func failure(deploysAgain: Bool) {

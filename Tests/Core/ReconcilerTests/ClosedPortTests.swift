@@ -67,6 +67,50 @@ struct ClosedPortTests {
     return report.tasks[0]
   }
 
+  private mutating func listen(on sockets: [(address: String, port: Int)]) throws {
+    let name = try #require(state.tasks[task]?.containerName)
+    var container = ContainerObservation(task: task, name: name, container: "c", condition: .running, health: .healthy)
+    container.listeners = try sockets.map { ListeningSocket(address: try #require(IPAddress($0.address)), port: $0.port) }
+    _ = reconciler.observe(.containers([container]), at: now)
+    _ = report(after: 0)
+  }
+
+  @Test(
+    "a task that listens elsewhere for a minute says so, also after its predecessor has stopped",
+    arguments: [("127.0.0.1", 80, "127.0.0.1:80"), ("::1", 80, "[::1]:80"), ("0.0.0.0", 3_000, "0.0.0.0:3000")], [[], [90]])
+  mutating func elsewhere(socket: (address: String, port: Int, text: String), open: [Int]) throws {
+    try start(health: .healthy, predecessor: [])
+    see()
+    others = []
+    see(open: open, closed: [80, 90].filter { !open.contains($0) })
+    try listen(on: [(socket.address, socket.port)] + open.map { ("0.0.0.0", $0) })
+    #expect(!report(after: 59).listensElsewhere)
+    let last = report(after: 1)
+    #expect(last.phase == .healthy && last.listensElsewhere && last.strayListeners == [socket.text])
+  }
+
+  @Test("a slow starter is not suspected before it listens, nor when it has bound its port and accepts nothing yet")
+  mutating func slowStarter() throws {
+    try start(health: .healthy, predecessor: [])
+    see()
+    see(closed: [80, 90])
+    #expect(!report(after: 300).listensElsewhere)
+    try listen(on: [("0.0.0.0", 9_100)])
+    #expect(!report(after: 59).listensElsewhere)
+    try listen(on: [("::", 80), ("::", 90), ("0.0.0.0", 9_100)])
+    #expect(!report(after: 200).listensElsewhere)
+  }
+
+  @Test("ports that the predecessor did not use either do not hold an update up")
+  mutating func unused() throws {
+    try start(health: .healthy, predecessor: [8080, 8090])
+    see()
+    others = []
+    see(closed: [80, 90])
+    try listen(on: [("0.0.0.0", 3_000)])
+    #expect(report(after: 60).phase == .serving)
+  }
+
   private struct Case: Sendable {
     var open: [Int]
     var health = ContainerObservation.Health.healthy

@@ -115,6 +115,14 @@ def start_first(site):
         site.deploy("second", listen(3000), PAUSED, ["listens on", ":3000"])
 
 
+def behind_a_proxy(site):
+    labels = {"traefik.http.services.web.loadbalancer.server.port": "8080"}
+    site.settings = {"healthcheck": HEALTH_CHECK, "deploy": {"labels": labels}}
+    site.deploy("first", listen(8080))
+    site.deploy("second", listen("127.0.0.1:8080"), PAUSED, ["listens on 127.0.0.1:8080"])
+    wait_until("the first version is ready", lambda: site.status()["serving"] == 1)
+
+
 def two_bad_versions(site):
     site.start()
     for version in "second", "third":
@@ -158,6 +166,7 @@ STORIES = [
     loopback_with_health_check,
     other_port_with_rollback,
     start_first,
+    behind_a_proxy,
     two_bad_versions,
     migration,
     slow_starter,

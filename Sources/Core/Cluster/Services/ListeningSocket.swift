@@ -9,16 +9,25 @@ public struct ListeningSocket: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ContainerObservation {
-  /// The sockets that the program has opened instead of one of these ports; at most eight. Empty if the node can reach
+  private static let reportedListeners = 8
+
+  /// The sockets on these ports, if the node can reach none of them; otherwise empty.
+  public func unreachableListeners(on ports: [Int]) -> [String] {
+    let open = (listeners ?? []).filter { ports.contains($0.port) }
+    return open.contains(where: isReachable) ? [] : open.prefix(Self.reportedListeners).map(\.description)
+  }
+
+  private func isReachable(_ socket: ListeningSocket) -> Bool {
+    socket.address.bytes.allSatisfy { $0 == 0 } || socket.address.description == address
+  }
+
+  /// The sockets that the program has opened instead of one of these ports. Empty if the node can reach
   /// all of the ports.
   public func strayListeners(expecting ports: [Int]) -> [String] {
     guard let listeners else { return [] }
-    let right = listeners.filter {
-      ports.contains($0.port)
-        && ($0.address.bytes.allSatisfy { $0 == 0 } || $0.address.description == address)
-    }
+    let right = listeners.filter { ports.contains($0.port) && isReachable($0) }
     guard !ports.allSatisfy(right.map(\.port).contains) else { return [] }
-    return listeners.filter { !right.contains($0) }.prefix(8).map(\.description)
+    return listeners.filter { !right.contains($0) }.prefix(Self.reportedListeners).map(\.description)
   }
 }
 
@@ -26,9 +35,12 @@ extension ContainerObservation {
 public struct PortDiagnosis: Sendable {
   private var closed: Set<Port> = []
   private var listeners: Set<String> = []
+  private var expected: [Int]
 
   public init(of tasks: [(revision: UInt64, report: TaskReport)], in service: ServiceState) {
+    expected = service.specification.declaredProtocols.keys
     for (revision, report) in tasks {
+      expected += service.balancedPorts(of: revision).map(\.target)
       closed.formUnion(
         service.balancedPorts(of: revision).filter { report.closedPorts.contains($0.published) })
       listeners.formUnion(report.strayListeners)
@@ -44,7 +56,7 @@ public struct PortDiagnosis: Sendable {
     var parts = ports.isEmpty ? [] : ["nothing listens on " + ports.joined(separator: " or ") + place]
     if !listeners.isEmpty {
       var text = "the program listens on " + listeners.sorted().joined(separator: ", ")
-      if closed.contains(where: { port in listeners.contains { $0.hasSuffix(":\(port.target)") } }) {
+      if expected.contains(where: { port in listeners.contains { $0.hasSuffix(":\(port)") } }) {
         text += ", but has to listen on 0.0.0.0"
       }
       parts.append(text)

@@ -100,7 +100,7 @@ public struct TaskReport: Hashable, Sendable {
   public var phase: Phase
   /// The published ports at which the healthy task has accepted no connection for a while.
   public var closedPorts: [Int] = []
-  /// See `ContainerObservation.strayListeners`; only with `closedPorts`, or while it is unhealthy.
+  /// Where the program listens instead of a port that is closed, or that the unhealthy task should have opened.
   public var strayListeners: [String] = []
   /// It is not ready, and has had the same `strayListeners` for so long that it is no slow starter.
   public var listensElsewhere = false

@@ -30,6 +30,8 @@ struct ClosedPorts: Sendable {
   /// For each unfinished rollout, the published ports at which the replaced tasks were last seen serving. A `stop-first`
   /// update stops the only one before its successor starts.
   fileprivate var served = SortedMap<ServiceName, [Int]>()
+  /// The new tasks of updates that have opened their internal ports only on an address such as 127.0.0.1, with those sockets.
+  fileprivate(set) var unreachable = SortedMap<TaskID, [String]>()
   /// See `TaskReport.listensElsewhere`.
   fileprivate(set) var listeningElsewhere: [TaskID] = []
   /// The published ports that have been closed for longer than a start usually takes.
@@ -47,7 +49,9 @@ extension ServiceReconciler {
     guard let balancer else { return }
     var next = ClosedPorts()
     next.hasSeenBalancer = true
-    next.served = portsOfPredecessors(pass, state)
+    let unfinished = state.services.filter { $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true }
+    next.served = portsOfPredecessors(in: unfinished, pass, state)
+    for (name, service) in unfinished { noteInternalPorts(of: name, service, in: &next, state, at: pass.now) }
     defer { closedPorts = next }
     guard !balancer.closed.isEmpty || !closedPorts.closures.isEmpty else { return }
     let fresh = ClosedPorts.Closure(since: closedPorts.hasSeenBalancer ? pass.now : nil)
@@ -63,8 +67,7 @@ extension ServiceReconciler {
       guard !closed.isEmpty else { continue }
       let container = (containers ?? lastContainers)?.first { $0.task == task.id }
       let sockets = container?.strayListeners(expecting: ports.map(\.target)) ?? []
-      let since = closedPorts.strays[task.id].flatMap { $0.sockets == sockets ? $0.since : nil } ?? pass.now
-      next.strays[task.id] = .init(sockets: sockets, since: since)
+      let isSettled = noteStrays(sockets, of: task.id, in: &next, at: pass.now)
       let isCurrent = task.revision == service.revision
       let evidence = PortEvidence(
         hasOpenPort: closed.count < ports.count, passesCheck: container?.health == .healthy,
@@ -76,10 +79,36 @@ extension ServiceReconciler {
         next.overdue[task.id] = (next.overdue[task.id] ?? []) + [port]
         if let patience = Self.patience(for: port, evidence) {
           if closure.hasLasted(patience, at: pass.now) { next.tolerated.append(server) }
-        } else if evidence.hasStrays, pass.now - since >= Self.longPortPatience {
+        } else if evidence.hasStrays, isSettled {
           next.listeningElsewhere.append(task.id)
         }
       }
+    }
+  }
+
+  /// Returns whether the task has had these sockets for longer than a step of its start takes.
+  private func noteStrays(_ sockets: [String], of task: TaskID, in next: inout ClosedPorts, at now: Instant) -> Bool {
+    let since = closedPorts.strays[task].flatMap { $0.sockets == sockets ? $0.since : nil } ?? now
+    next.strays[task] = .init(sockets: sockets, since: since)
+    return now - since >= Self.longPortPatience
+  }
+
+  /// The load balancer does not check the ports of a service behind Traefik or a cache, so its sockets are the only
+  /// evidence. A declared port that is not open at all proves nothing: Traefik's label often names a dummy.
+  private mutating func noteInternalPorts(
+    of name: ServiceName, _ service: ServiceState, in next: inout ClosedPorts, _ state: State, at now: Instant
+  ) {
+    guard let rollout = service.rollout, rollout.to > rollout.from, service.differs(from: rollout.from),
+      service.balancedPorts(of: service.revision).isEmpty
+    else { return }
+    for own in ownTasks(state) where own.task.service == name && own.task.revision == service.revision {
+      guard let container = (containers ?? lastContainers)?.first(where: { $0.task == own.id }), container.isHealthy,
+        state.network?.attachments.has(own.id) == true
+      else { continue }
+      let sockets = container.unreachableListeners(on: service.specification.declaredProtocols.keys)
+      guard !sockets.isEmpty else { continue }
+      next.unreachable[own.id] = sockets
+      if noteStrays(sockets, of: own.id, in: &next, at: now) { next.listeningElsewhere.append(own.id) }
     }
   }
 
@@ -106,11 +135,8 @@ extension ServiceReconciler {
   }
 
   /// The next value of `ClosedPorts.served`.
-  private mutating func portsOfPredecessors(_ pass: Pass, _ state: State) -> SortedMap<ServiceName, [Int]> {
+  private mutating func portsOfPredecessors(in unfinished: [(ServiceName, ServiceState)], _ pass: Pass, _ state: State) -> SortedMap<ServiceName, [Int]> {
     var served = SortedMap<ServiceName, [Int]>()
-    let unfinished = state.services.filter {
-      $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true
-    }
     guard !unfinished.isEmpty else { return served }
     let serving = (taskReports(state) + pass.others.flatMap(\.tasks)).filter { $0.phase == .serving }
     for (name, service) in unfinished {

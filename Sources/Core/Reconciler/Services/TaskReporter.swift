@@ -18,6 +18,8 @@ struct TaskReporter: Equatable, Sendable {
   /// See `ClosedPorts.tolerated`.
   let tolerated: [String]
   let listeningElsewhere: [TaskID]
+  /// See `ClosedPorts.unreachable`.
+  let unreachable: SortedMap<TaskID, [String]>
   /// See `UnhealthyTasks.avoided`. Nil if the feature level does not allow the fields about such tasks and about listeners.
   let avoided: [TaskID]?
 
@@ -31,8 +33,8 @@ struct TaskReporter: Equatable, Sendable {
       if let avoided, container?.mayRecover == true, report.phase == .unhealthy {
         (report.wasHealthy, report.isLastResort) = (true, !avoided.contains(own.id))
       }
-      if avoided != nil, let container, !report.closedPorts.isEmpty || report.phase == .unhealthy {
-        report.strayListeners = container.strayListeners(expecting: own.balancedPorts.map(\.target))
+      if avoided != nil, let container, !report.closedPorts.isEmpty || report.phase == .unhealthy || unreachable.has(own.id) {
+        report.strayListeners = unreachable[own.id] ?? container.strayListeners(expecting: own.balancedPorts.map(\.target))
         report.listensElsewhere = report.phase == .healthy && listeningElsewhere.contains(own.id)
       }
       return report
@@ -59,7 +61,7 @@ struct TaskReporter: Equatable, Sendable {
       switch container.health {
       case .starting: return .starting
       case .unhealthy: return .unhealthy
-      case .healthy, .unchecked: return isServing(own) ? .serving : .healthy
+      case .healthy, .unchecked: return isServing(own) && !unreachable.has(own.id) ? .serving : .healthy
       }
     }
   }

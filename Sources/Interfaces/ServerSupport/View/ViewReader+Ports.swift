@@ -16,7 +16,7 @@ extension ViewReader {
     }
   }
 
-  /// Nil unless the task has a closed port, or is unhealthy and listens elsewhere.
+  /// Nil unless the task has a closed port, or listens elsewhere.
   func closedPortMessage(of task: Task) -> String? {
     guard let report = report(of: task.id), !report.closedPorts.isEmpty || !report.strayListeners.isEmpty
     else { return nil }

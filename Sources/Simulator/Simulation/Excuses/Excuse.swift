@@ -192,7 +192,7 @@ public enum Excuse: String, CaseIterable, Sendable {
     case .awaitsOperator:
       Terms(
         scope: [.siteIsServed, .stoppedServicesReturn, .operationsEnd, .convergence],
-        reason: "A database or a volume waits for a decision, and the status says so.",
+        reason: "A database, a volume or an update after its migration waits for a decision, and the status says so.",
         end: "An operator decides.", manual: "guide/disaster-recovery.md")
     case .forgottenNode:
       Terms(

@@ -1,0 +1,28 @@
+import Cluster
+import Testing
+
+@testable import DockerEngine
+
+@Suite("A container's listening sockets")
+struct SocketTableTests {
+  @Test("connections, Docker's resolver, repetitions and broken lines are left out")
+  func parsing() {
+    let table = """
+        sl  local_address rem_address   st tx_queue rx_queue
+         0: 0100007F:1F90 00000000:0000 0A 00000000:00000000
+         1: 0100007F:1F90 00000000:0000 0A 00000000:00000000
+         2: 0B00007F:A1B2 00000000:0000 0A 00000000:00000000
+         3: 0200000A:0016 0100000A:C001 01 00000000:00000000
+         4: 00007F:0016 00000000:0000 0A 00000000:00000000
+         0: 00000000000000000000000001000000:0050 00000000000000000000000000000000:0000 0A 00000000:00000000
+         1: 0000000000000000FFFF00000100007F:0051 00000000000000000000000000000000:0000 0A 00000000:00000000
+         2: 000000000000
+      """
+    #expect(SocketTable.listeners(in: table).map(\.description) == ["[::1]:80", "127.0.0.1:81", "127.0.0.1:8080"])
+  }
+
+  @Test("a process outside the container is not read")
+  func foreignProcess() {
+    #expect(SocketTable.listeners(ofProcess: 1, container: "no-such-container") == nil)
+  }
+}
