@@ -86,7 +86,10 @@ extension Intent {
         state.workloads.finish(tasks, hasFailed: true)
       }
     case .rollout(let service, let revision, let event):
-      IntentRule("rollout of \(service) to \(revision): \(event.summary)", needs: .first) { state, _ in
+      IntentRule(
+        "rollout of \(service) to \(revision): \(event.summary)",
+        needs: event == .formerVersionFails ? .restartsFormerVersions : .first
+      ) { state, _ in
         state.advance(service, revision: revision, event)
       }
     case .job(let name, let change):

@@ -55,6 +55,7 @@ extension RolloutEvent {
     switch self {
     case .failed(let count): counted(count, "task", "tasks") + " failed"
     case .completed: "completed"
+    case .formerVersionFails: "the former version fails"
     case .paused(let reason): "paused, \(reason.encoded)"
     case .rollBack(let reason): "rolled back, \(reason.encoded)"
     }

@@ -78,10 +78,11 @@ extension RandomValues {
   }
 
   mutating func rolloutEvent() -> RolloutEvent {
-    switch below(4) {
+    switch below(5) {
     case 0: .failed(count: int())
     case 1: .completed
     case 2: .paused(reason: failure())
+    case 3: .formerVersionFails
     default: .rollBack(reason: failure())
     }
   }

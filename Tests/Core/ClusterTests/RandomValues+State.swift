@@ -18,7 +18,7 @@ extension RandomValues {
     state.rollbackRevision = optional { $0.uint() }
     state.fallback = optional {
       var fallback = Fallback(revision: $0.uint())
-      fallback.predatesMigration = $0.bool()
+      (fallback.predatesMigration, fallback.isUnproven) = ($0.bool(), $0.bool())
       return fallback
     }
     state.gate = raw(3)

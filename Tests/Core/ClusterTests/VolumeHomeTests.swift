@@ -173,7 +173,9 @@ struct VolumeHomeTests {
     start(app, on: "a")
     try deploy(writer, "proxy @b")
     let revision = state.appliedIndex
-    for intent in [Intent.rollBack(proxy), .rollout(proxy, revision: revision, .rollBack(reason: "it failed"))] {
+    for intent in [
+      Intent.rollBack(proxy), .rollout(proxy, revision: revision, .rollBack(reason: "it failed")),
+    ] {
       var trial = replica
       let isRefused = "\(trial.apply(intent))".contains("shop/proxy would get a separate, empty")
       #expect(isRefused == (level >= .checksVolumesOnRollback))

@@ -62,6 +62,12 @@ struct FallbackTests {
     #expect(scene.rollout == .completed && scene.tasks == tasks)
   }
 
+  @Test("a first version that never worked does not return")
+  mutating func brokenFirstVersion() {
+    for image in ["loopback", "crash"] { deploy(image) }
+    #expect(isPaused && images == ["crash"])
+  }
+
   @Test("a slow starter has ten minutes")
   mutating func slowStarter() {
     deploy("good")
@@ -108,7 +114,8 @@ struct FallbackTests {
   mutating func servingTask() {
     deploy("good", .replicated(2))
     deploy("new", .replicated(2)) { $0.update.delay = .seconds(100) }
-    scene.accept(.rollout(.web, revision: scene.revision, .paused(reason: "a test")), .drain(node: scene.task(1).node))
+    scene.accept(
+      .rollout(.web, revision: scene.revision, .paused(reason: "a test")), .drain(node: scene.task(1).node))
     pass()
     #expect(images == ["new", "good"] && Set(scene.places).count == 1)
     scene.phases[scene.task(1).id] = .ended(succeeded: false, message: "")
@@ -140,7 +147,8 @@ struct FallbackTests {
     #expect(isPaused && images == ["good"])
   }
 
-  @Test("work that runs to completion is not repeated", arguments: [RestartPolicy.Condition.none, .onFailure])
+  @Test(
+    "work that runs to completion is not repeated", arguments: [RestartPolicy.Condition.none, .onFailure])
   mutating func runsOnce(condition: RestartPolicy.Condition) {
     for image in ["good", "crash"] { deploy(image) { $0.restart.condition = condition } }
     #expect(isPaused && images == ["crash"])

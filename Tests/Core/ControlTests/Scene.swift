@@ -159,7 +159,9 @@ struct Scene {
       guard let phase = phases[task.id] else { continue }
       var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
       seen.wasHealthy = phase == .unhealthy && onceHealthy.contains(task.id)
-      if onLoopback.contains(task.id) { (seen.strayListeners, seen.listensElsewhere) = (["127.0.0.1:80"], true) }
+      if onLoopback.contains(task.id) {
+        (seen.strayListeners, seen.listensElsewhere) = (["127.0.0.1:80"], true)
+      }
       report.tasks.append(seen)
     }
     if let peers = reached[node.name] {

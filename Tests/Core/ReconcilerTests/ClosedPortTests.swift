@@ -69,15 +69,20 @@ struct ClosedPortTests {
 
   private mutating func listen(on sockets: [(address: String, port: Int)]) throws {
     let name = try #require(state.tasks[task]?.containerName)
-    var container = ContainerObservation(task: task, name: name, container: "c", condition: .running, health: .healthy)
-    container.listeners = try sockets.map { ListeningSocket(address: try #require(IPAddress($0.address)), port: $0.port) }
+    var container = ContainerObservation(
+      task: task, name: name, container: "c", condition: .running, health: .healthy)
+    container.listeners = try sockets.map {
+      ListeningSocket(address: try #require(IPAddress($0.address)), port: $0.port)
+    }
     _ = reconciler.observe(.containers([container]), at: now)
     _ = report(after: 0)
   }
 
   @Test(
     "a task that listens elsewhere for a minute says so, also after its predecessor has stopped",
-    arguments: [("127.0.0.1", 80, "127.0.0.1:80"), ("::1", 80, "[::1]:80"), ("0.0.0.0", 3_000, "0.0.0.0:3000")], [[], [90]])
+    arguments: [
+      ("127.0.0.1", 80, "127.0.0.1:80"), ("::1", 80, "[::1]:80"), ("0.0.0.0", 3_000, "0.0.0.0:3000"),
+    ], [[], [90]])
   mutating func elsewhere(socket: (address: String, port: Int, text: String), open: [Int]) throws {
     try start(health: .healthy, predecessor: [])
     see()
@@ -89,7 +94,9 @@ struct ClosedPortTests {
     #expect(last.phase == .healthy && last.listensElsewhere && last.strayListeners == [socket.text])
   }
 
-  @Test("a slow starter is not suspected before it listens, nor when it has bound its port and accepts nothing yet")
+  @Test(
+    "a slow starter is not suspected before it listens, nor when it has bound its port and accepts nothing yet"
+  )
   mutating func slowStarter() throws {
     try start(health: .healthy, predecessor: [])
     see()

@@ -18,7 +18,8 @@ struct SocketTableTests {
          1: 0000000000000000FFFF00000100007F:0051 00000000000000000000000000000000:0000 0A 00000000:00000000
          2: 000000000000
       """
-    #expect(SocketTable.listeners(in: table).map(\.description) == ["[::1]:80", "127.0.0.1:81", "127.0.0.1:8080"])
+    #expect(
+      SocketTable.listeners(in: table).map(\.description) == ["[::1]:80", "127.0.0.1:81", "127.0.0.1:8080"])
   }
 
   @Test("a process outside the container is not read")

@@ -10,7 +10,8 @@ struct CrashLoopTests {
       id: "\(task)", service: name, slot: 1, node: "a", revision: 1, image: name, desired: true, phase: phase,
       message: "exit code 1")
     return ServiceStatus(
-      name: name, image: name, revision: 1, desired: 1, serving: 0, converged: phase == .serving, tasks: [task])
+      name: name, image: name, revision: 1, desired: 1, serving: 0, converged: phase == .serving,
+      tasks: [task])
   }
 
   /// The second at which the command gives up on a service that fails every five; nil if it does not.
@@ -36,8 +37,10 @@ struct CrashLoopTests {
     #expect(end { if $0 > 15 { $1 = [Self.service("web", .starting, task: 99)] } } == nil)
   }
 
-  @Test("a rollout that may still roll back decides by itself", arguments: [(1, nil), (2, 20)] as [(Int, Int?)])
+  @Test(
+    "a rollout that may still roll back decides by itself", arguments: [(1, nil), (2, 20)] as [(Int, Int?)])
   func rollout(failures: Int, second: Int?) {
-    #expect(end { $1[0].rollout = RolloutStatus(phase: .updating, from: 0, to: 1, failures: failures) } == second)
+    #expect(
+      end { $1[0].rollout = RolloutStatus(phase: .updating, from: 0, to: 1, failures: failures) } == second)
   }
 }

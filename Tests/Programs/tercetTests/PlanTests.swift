@@ -181,7 +181,8 @@ struct PlanTests {
     #expect(downtime { $0.update.order = .startFirst } == nil)
     #expect(downtime { $0.mode = .replicated(2) } == nil)
     #expect(downtime { $0.mode = .replicated(0) } == nil)
-    #expect(downtime { ($0.mode, $0.update.parallelism) = (.replicated(2), 2) }?.contains("parallelism") == true)
+    #expect(
+      downtime { ($0.mode, $0.update.parallelism) = (.replicated(2), 2) }?.contains("parallelism") == true)
     #expect(downtime(nodes: 1) { $0.mode = .global } != nil)
     #expect(downtime(nodes: 2) { $0.mode = .global } == nil)
     let onHost = downtime {

@@ -4,6 +4,8 @@ public struct Fallback: Hashable, Sendable {
   public var revision: UInt64
   /// The migration of a `stop-first` update has run since. That order says that the versions cannot share their data.
   public var predatesMigration = false
+  /// No rollout has shown that it works, as for a first version.
+  public var isUnproven = false
 
   public init(revision: UInt64) { self.revision = revision }
 }

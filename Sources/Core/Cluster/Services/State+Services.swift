@@ -159,6 +159,7 @@ extension ServiceState {
     let from = settled ? revision : (activeFallback ?? previousRevision ?? revision)
     if settled, level >= .restartsFormerVersions {
       fallback = Fallback(revision: from)
+      fallback?.isUnproven = previousRevision == nil
     } else {
       fallback?.revision = from
     }
@@ -236,6 +237,8 @@ extension State {
       rollout.phase = .rolledBack(reason: reason)
     case (.paused(let reason), .updating), (.paused(let reason), .rollingBack):
       rollout.phase = .paused(reason: reason)
+    case (.formerVersionFails, .updating):
+      service.fallback = nil
     case (.rollBack(let reason), .updating):
       guard let template = service.template(of: rollout.from) else {
         return .refused(reason: "\(name) has no revision to roll back to")

@@ -54,6 +54,7 @@ extension Fallback: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &revision)
     coder.field(2, &predatesMigration)
+    coder.field(3, &isUnproven)
   }
 }
 
@@ -123,6 +124,7 @@ extension RolloutEvent: WireRecord {
       $0.add(2, .completed)
       $0.add(3, Self.paused) { if case .paused(let reason) = $0 { reason } else { nil } }
       $0.add(4, Self.rollBack) { if case .rollBack(let reason) = $0 { reason } else { nil } }
+      $0.add(5, .formerVersionFails)
     }
   }
 }

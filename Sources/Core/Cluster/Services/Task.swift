@@ -63,7 +63,7 @@ public struct ServiceState: Hashable, Sendable {
   public var revisions: [Revision]
   /// Invariant: it leads to `revision`.
   public var rollout: Rollout?
-  /// That of the last rollout; nil if no version had run before it, or an earlier release began it.
+  /// That of the last rollout; nil if no version had worked before it, or an earlier release began it.
   public var fallback: Fallback?
   /// The last entry that stopped it for the sake of a volume; 0 if none has. Earlier containers must not serve.
   public var stoppedAt: UInt64 = 0
@@ -198,4 +198,6 @@ public enum RolloutEvent: Hashable, Sendable {
   case completed
   case paused(reason: FailureText)
   case rollBack(reason: FailureText)
+  /// The first version was failing when its update began, so it is no `Fallback`.
+  case formerVersionFails
 }

@@ -5,6 +5,7 @@ extension ServicePlan {
   /// Replaces tasks of older revisions, a few at a time, and completes or aborts the rollout.
   mutating func advanceRollout(_ timers: inout Timers, _ pass: inout ControllerPass) {
     guard let rollout = service.rollout, rollout.isMoving || hasStragglers else { return }
+    if rollout.phase == .updating, isFallbackBroken { report(.formerVersionFails) }
     if newFailures > 0 {
       report(.failed(count: newFailures))
       if isBeyondTolerance(rollout.failures + newFailures), abortRollout(rollout, because: lastFailure) {
@@ -97,7 +98,7 @@ extension ServicePlan {
     report(of: task).flatMap { PortDiagnosis(of: [(task.revision, $0)], in: service).text() }
   }
 
-  private func report(of task: Task) -> TaskReport? {
+  func report(of task: Task) -> TaskReport? {
     input.reports[task.node]?.tasks.first { $0.task == task.id }
   }
 

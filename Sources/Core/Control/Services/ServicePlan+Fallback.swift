@@ -9,6 +9,21 @@ extension ServicePlan {
     service.activeFallback.flatMap { input.state.fallbackObstacle(of: name) == nil ? $0 : nil }
   }
 
+  /// Whether the update repairs a first version that does not work. Starting that again would only hide the new error.
+  var isFallbackBroken: Bool {
+    guard let fallback = service.fallback, fallback.isUnproven, !places.isEmpty else { return false }
+    for place in places {
+      for entry in place.tasks {
+        let keepsFailing =
+          entry.task.attempt > 0 && !entry.mayRecover && (entry.standing.isFailed || entry.phase == .starting)
+        guard entry.task.revision == fallback.revision,
+          keepsFailing || report(of: entry.task)?.listensElsewhere == true
+        else { return false }
+      }
+    }
+    return true
+  }
+
   /// Removes a place's tasks of other revisions that are not ready, and returns whether there were any. `adjustCount`
   /// fills an emptied place, and for `stop-first` only after the container has exited.
   mutating func withdrawUnproven(from place: Place, for fallback: UInt64) -> Bool {

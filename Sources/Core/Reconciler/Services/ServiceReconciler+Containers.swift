@@ -135,7 +135,8 @@ extension ServiceReconciler {
       namesContainers: state.featureLevel >= .reportsContainers,
       runsBalancer: state.nodes[node]?.description.runsBalancer == true,
       attached: state.network?.attachments.keys ?? [], serving: balancer?.serving,
-      tolerated: closedPorts.tolerated, listeningElsewhere: closedPorts.listeningElsewhere, unreachable: closedPorts.unreachable,
+      tolerated: closedPorts.tolerated, listeningElsewhere: closedPorts.listeningElsewhere,
+      unreachable: closedPorts.unreachable,
       avoided: state.featureLevel >= .skipsUnknownFields ? unhealthy.avoided : nil)
     var reports = ownReports.stableValue(for: reporter, \.reports)
     guard let containers else { return reports }

@@ -49,7 +49,9 @@ extension ServiceReconciler {
     guard let balancer else { return }
     var next = ClosedPorts()
     next.hasSeenBalancer = true
-    let unfinished = state.services.filter { $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true }
+    let unfinished = state.services.filter {
+      $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true
+    }
     next.served = portsOfPredecessors(in: unfinished, pass, state)
     for (name, service) in unfinished { noteInternalPorts(of: name, service, in: &next, state, at: pass.now) }
     defer { closedPorts = next }
@@ -87,7 +89,9 @@ extension ServiceReconciler {
   }
 
   /// Returns whether the task has had these sockets for longer than a step of its start takes.
-  private func noteStrays(_ sockets: [String], of task: TaskID, in next: inout ClosedPorts, at now: Instant) -> Bool {
+  private func noteStrays(_ sockets: [String], of task: TaskID, in next: inout ClosedPorts, at now: Instant)
+    -> Bool
+  {
     let since = closedPorts.strays[task].flatMap { $0.sockets == sockets ? $0.since : nil } ?? now
     next.strays[task] = .init(sockets: sockets, since: since)
     return now - since >= Self.longPortPatience
@@ -102,7 +106,8 @@ extension ServiceReconciler {
       service.balancedPorts(of: service.revision).isEmpty
     else { return }
     for own in ownTasks(state) where own.task.service == name && own.task.revision == service.revision {
-      guard let container = (containers ?? lastContainers)?.first(where: { $0.task == own.id }), container.isHealthy,
+      guard let container = (containers ?? lastContainers)?.first(where: { $0.task == own.id }),
+        container.isHealthy,
         state.network?.attachments.has(own.id) == true
       else { continue }
       let sockets = container.unreachableListeners(on: service.specification.declaredProtocols.keys)
@@ -135,7 +140,9 @@ extension ServiceReconciler {
   }
 
   /// The next value of `ClosedPorts.served`.
-  private mutating func portsOfPredecessors(in unfinished: [(ServiceName, ServiceState)], _ pass: Pass, _ state: State) -> SortedMap<ServiceName, [Int]> {
+  private mutating func portsOfPredecessors(
+    in unfinished: [(ServiceName, ServiceState)], _ pass: Pass, _ state: State
+  ) -> SortedMap<ServiceName, [Int]> {
     var served = SortedMap<ServiceName, [Int]>()
     guard !unfinished.isEmpty else { return served }
     let serving = (taskReports(state) + pass.others.flatMap(\.tasks)).filter { $0.phase == .serving }

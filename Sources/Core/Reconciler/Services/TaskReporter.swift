@@ -33,8 +33,11 @@ struct TaskReporter: Equatable, Sendable {
       if let avoided, container?.mayRecover == true, report.phase == .unhealthy {
         (report.wasHealthy, report.isLastResort) = (true, !avoided.contains(own.id))
       }
-      if avoided != nil, let container, !report.closedPorts.isEmpty || report.phase == .unhealthy || unreachable.has(own.id) {
-        report.strayListeners = unreachable[own.id] ?? container.strayListeners(expecting: own.balancedPorts.map(\.target))
+      if avoided != nil, let container,
+        !report.closedPorts.isEmpty || report.phase == .unhealthy || unreachable.has(own.id)
+      {
+        report.strayListeners =
+          unreachable[own.id] ?? container.strayListeners(expecting: own.balancedPorts.map(\.target))
         report.listensElsewhere = report.phase == .healthy && listeningElsewhere.contains(own.id)
       }
       return report

@@ -81,7 +81,7 @@ public enum Excuse: String, CaseIterable, Sendable {
     case .noWorkingVersion:
       Terms(
         scope: [.siteIsServed],
-        reason: "The image of the last version that was rolled out has gone bad.",
+        reason: "The image of the former version is bad too, or the log knows of no version that has worked.",
         end: "The image works.", manual: "services.md#failed-updates")
     case .recentCrash:
       Terms(
@@ -192,7 +192,8 @@ public enum Excuse: String, CaseIterable, Sendable {
     case .awaitsOperator:
       Terms(
         scope: [.siteIsServed, .stoppedServicesReturn, .operationsEnd, .convergence],
-        reason: "A database, a volume or an update after its migration waits for a decision, and the status says so.",
+        reason:
+          "A database, a volume or an update after its migration waits for a decision, and the status says so.",
         end: "An operator decides.", manual: "guide/disaster-recovery.md")
     case .forgottenNode:
       Terms(

@@ -34,7 +34,10 @@ extension ClusterSimulation {
       return nil
     }
     if rollout.isPaused {
-      guard let fallback = service.fallback else { return .earlierLevel }
+      // An earlier release began the update, or the first version was failing by then.
+      guard let fallback = service.fallback else {
+        return state.featureLevel < .restartsFormerVersions ? .earlierLevel : .noWorkingVersion
+      }
       return updateCommands != nil && fallback.predatesMigration ? .awaitsOperator : nil
     }
     let triesOnlyReplica =
