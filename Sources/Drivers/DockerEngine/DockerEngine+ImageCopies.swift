@@ -34,7 +34,7 @@ extension DockerEngine {
 
   package func connect(_ copier: @escaping ImageCopier) { imageCopier.withLock { $0 = copier } }
 
-  /// The result is `refused` if this node's engine has failed, and not the sender.
+  /// The result is `refused` if this node's engine has rejected the archive.
   func copy(_ request: ImageRequest, from sender: String) async -> ActionResult {
     guard let copier = imageCopier.withLock({ $0 }) else { return .failed("no other node is connected") }
     let started = ContinuousClock.now
@@ -42,8 +42,10 @@ extension DockerEngine {
       try await flights.run("copy \(request.key)") { try await copier(request, sender) }
     } catch {
       let message: FailureText = "the copy from node \(sender) has failed: \(error)"
-      if case DockerError.timedOut = error { return .failed(message) }
-      return error is DockerError ? .refused(message) : .failed(message)
+      switch error as? DockerError {
+      case .noSpace?, .refused?: return .refused(message)
+      default: return .failed(message)
+      }
     }
     logger.info(
       "copied an image",
@@ -99,7 +101,7 @@ extension DockerEngine {
       }
       try copy.requireRunnable(as: request.name)
       // The containerd store reports success for an archive that it could not unpack.
-      try await hold(copy)
+      guard try await hold(copy) else { throw DockerError.copyDiffers(image: request.name) }
       let takesTag = original.isTagged ? try await mayMoveTag(of: request) : false
       await ledger.record(
         copy.id, name: request.reference, isNew: !before.contains(copy.id),

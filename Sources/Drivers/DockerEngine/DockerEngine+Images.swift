@@ -148,6 +148,8 @@ extension DockerEngine {
       do {
         return try await attempt([(name: "X-Registry-Auth", value: header)])
       } catch let error as DockerError {
+        // Another login would only hang as long.
+        if case .timedOut = error { throw error }
         first = first ?? error
       }
     }

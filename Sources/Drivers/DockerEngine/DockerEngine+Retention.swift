@@ -56,12 +56,14 @@ extension DockerEngine {
     try await client.send(request).accept(404)
   }
 
-  func hold(_ image: ImageDetails) async throws {
+  /// - Returns: false if the image, or a part of it, is missing.
+  @discardableResult
+  func hold(_ image: ImageDetails) async throws -> Bool {
     let request = try EngineRequest(
       .post, "/containers/create", query: ["name": "tercet-retained-\(image.shortID)"],
       what: "make a container that holds the image \(image.shortID)"
     ).body(HolderBody(image: image.id, labels: [Labels.holds: image.id])).timeout(Self.launchLimit)
-    try await client.send(request).accept(404, 409)
+    return try await client.send(request).accept(404, 409).status != 404
   }
 
   /// Docker deletes an image with its last name, and the image may be the operator's. So such a tag is first moved

@@ -4,9 +4,12 @@ import Cluster
 extension ViewReader {
   /// The images of a service that nodes should hold, and do not. A node that cannot tell has another problem.
   func missingImages(of name: ServiceName, _ service: ServiceState) -> [MissingImage] {
-    state.nodes.values.flatMap { node -> [MissingImage] in
+    let current = service.specification.template.imageKey
+    let keys = service.revisions.map(\.template.imageKey)
+    return state.nodes.values.flatMap { node -> [MissingImage] in
       guard node.takesTasks, let report = freshReport(of: node.name), !report.lacksEngine else { return [] }
-      let current = service.specification.template.imageKey
+      // The usual case, which needs no search among the tasks.
+      guard !keys.allSatisfy(report.holds(image:)) else { return [] }
       return state.images(of: name, service, on: node).compactMap { image, urgency in
         let key = image.key
         guard urgency >= .standby || urgency == .former && key != current else { return nil }

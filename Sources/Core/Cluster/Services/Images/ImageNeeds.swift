@@ -68,7 +68,7 @@ extension PlanningState {
   )
     -> Bool
   {
-    guard featureLevel >= .copiesImages, node.takesTasks, image.digest != nil,
+    guard featureLevel >= .copiesImages, node.takesTasks, node.description.isManager, image.digest != nil,
       login(forImage: image.name, ofStack: stack) != nil
     else { return false }
     let served = nodes.values.filter {

@@ -25,6 +25,8 @@ struct ImageSearch: Hashable, Sendable {
   private var roundBegan: Instant
   /// Nil until all options of the round have failed.
   private var nextRound: Instant?
+  /// When the first round had failed. Patience begins then, so that a long pull that breaks is repeated.
+  private var firstFailure: Instant?
   private var tried: [ImageRequest] = []
   private var ownFailure: FailureText?
   private(set) var copyFailure: FailureText?
@@ -58,7 +60,8 @@ struct ImageSearch: Hashable, Sendable {
       nextRound = nil
       return request
     }
-    let elapsed = now - began
+    firstFailure = firstFailure ?? now
+    let elapsed = now - (firstFailure ?? now)
     let pause = Self.pause(after: elapsed)
     nextRound = nextRound ?? now + pause
     let patience = mayBeOutage ? Self.outagePatience : options.hasSenders ? Self.reportPatience : .zero

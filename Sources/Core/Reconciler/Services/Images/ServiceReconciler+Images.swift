@@ -33,13 +33,18 @@ struct TrackedImage: Hashable, Sendable {
 extension ServiceReconciler {
   /// Gets the images of `ImageNeeds`, and those for which a task waits.
   mutating func imageFetches(for tasks: [OwnTask], _ pass: Pass) -> [Action] {
-    guard let containers, let own = pass.excerpt.state.nodes[node] else { return [] }
+    guard let containers, let own = pass.excerpt.state.nodes[node] else {
+      // Failures during a restart of the engine say nothing about a source.
+      images.updateAll { $0.search = nil }
+      return []
+    }
     let needs = imageNeeds.value(for: pass.excerpt) { ImageNeeds(on: own, $0.state) }.byKey
     for key in images.keys where !needs.has(key) {
       images[key] = nil
       attempts.forgetFailures(of: .image(key))
     }
-    awaitingImages.removeAll { task, _ in !tasks.contains { $0.id == task } }
+    // An adopted pin changes a task's key.
+    awaitingImages.removeAll { task, key in !tasks.contains { $0.id == task && $0.imageKey == key } }
     let running = tasks.filter { task in
       containers.contains { $0.task == task.id && $0.condition == .running }
     }
