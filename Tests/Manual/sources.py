@@ -62,6 +62,23 @@ def problems():
     return {code: steps[case] for case, code in re.findall(rf"\.(\w+): {LITERAL}", codes)}
 
 
+def severities() -> dict[str, str]:
+    """The problem codes of each severity and alert delay, the most urgent first."""
+    codes = (ROOT / "Sources/Core/Cluster/Problems/ProblemCode.swift").read_text()
+    table = (ROOT / "Sources/Interfaces/APIDocuments/ProblemCode+Severity.swift").read_text()
+    ratings = {}
+    for cases, severity, delay in re.findall(r"case (\.[\w.,\s]+):\s*\(\.(\w+), (\w+)\)", table):
+        rank = ["critical", "warning", "advice"].index(severity)
+        ratings |= dict.fromkeys(re.findall(r"\w+", cases), (rank, float(delay.replace("nil", "inf")), severity))
+    rows: dict[str, list[str]] = {}
+    named = re.findall(rf"\.(\w+): {LITERAL}", codes)
+    for (_, seconds, severity), code in sorted((ratings[case], code) for case, code in named):
+        size, unit = (3600, "h") if seconds >= 3600 else (60, "min") if seconds >= 60 else (1, "s")
+        delay = {0: "at once", float("inf"): "no alert"}.get(seconds, f"{seconds / size:g} {unit}")
+        rows.setdefault(f"{severity}, {delay}", []).append(f"`{code}`")
+    return {rating: ", ".join(names) for rating, names in rows.items()}
+
+
 def programs():
     """The rows of `HostProgram`: title, duty, feature, packages and tested versions."""
     text = (ROOT / "Sources/Interfaces/APIDocuments/HostProgram.swift").read_text()

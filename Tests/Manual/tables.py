@@ -57,6 +57,7 @@ def generated():
         (MANUAL / "commands.md", "| Command | Purpose |", quoted(sources.commands())),
         (MANUAL / "metrics.md", "| Metric | Labels | Meaning |", quoted(sources.metrics())),
         (MANUAL / "troubleshooting.md", "| Code | Meaning | Next step |", quoted(sources.problems())),
+        (MANUAL / "monitoring.md", "| Severity and delay | Codes |", sources.severities()),
         (MANUAL / "stack-files.md", "| Place | Keys |", stack_keys()),
         (MANUAL / "install.md", "| Packages | Nodes | For | Tested |", programs()),
     ]
