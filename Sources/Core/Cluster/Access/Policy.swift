@@ -297,8 +297,10 @@ public struct Policy {
         unless: before.featureLevel < .restrictsUptimeTargets)
     case .unknownLabel(let label):
       let known = ServiceLabel(rawValue: label.name)
-      let isKnown =
-        known != nil && before.featureLevel >= (known == .routeFrom ? .handsOverRoutes : .routesHosts)
+      let levels: [ServiceLabel: FeatureLevel] = [
+        .routeFrom: .handsOverRoutes, .uptimeRoutes: .watchesRoutes,
+      ]
+      let isKnown = known.map { before.featureLevel >= levels[$0, default: .routesHosts] } == true
       return privilege("the unknown label \(label.name)", unless: isKnown)
     }
   }

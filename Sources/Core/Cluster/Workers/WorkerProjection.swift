@@ -232,7 +232,10 @@ extension Service {
   /// Managers probe the uptime URLs, which may hold tokens. An update command travels in its job's template.
   fileprivate var labelsForWorkers: [Setting] {
     let commands = UpdateCommands.Stage.allCases.map(\.label)
-    return labels.filter { !$0.name.hasPrefix("tercet.uptime.") && !commands.contains($0.name) }
+    return labels.filter {
+      $0.name == ServiceLabel.uptimeRoutes.rawValue
+        || !$0.name.hasPrefix("tercet.uptime.") && !commands.contains($0.name)
+    }
   }
 }
 

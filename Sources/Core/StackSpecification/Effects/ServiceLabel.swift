@@ -25,6 +25,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case uptimeInterval = "tercet.uptime.*.interval"
   case uptimePush = "tercet.uptime.*.push"
   case uptimePushSecret = "tercet.uptime.*.push-secret"
+  case uptimeRoutes = "tercet.uptime.routes"
   case uptimeTimeout = "tercet.uptime.*.timeout"
   case uptimeURL = "tercet.uptime.*.url"
 
@@ -46,6 +47,8 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
       return service.routes.isEmpty ? .unknownLabel(label) : nil
     // `Policy` knows it from its feature level on, and checks the stack that loses a host.
     case .routeFrom: return .unknownLabel(label)
+    // `Policy` knows it from its feature level on.
+    case .uptimeRoutes: return .unknownLabel(label)
     case .swarmAPI: return label.value == "write" ? .writesSwarmAPI : nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
     case .uptimePush, .uptimeURL:

@@ -61,7 +61,8 @@ enum NodeMetrics {
   static func families(_ own: NodeMonitoring) -> [MetricFamily] {
     let node = [MetricLabel("node", own.node), MetricLabel("zone", own.zone)]
     func probes(_ value: (NodeMonitoring.Probe) -> Double?) -> Samples {
-      own.probes.compactMap { probe in
+      // A route of a service without a ready task was not requested.
+      own.probes.filter { $0.isRoute != true || !$0.isNew }.compactMap { probe in
         value(probe).map {
           .init($0, labels: [MetricLabel("service", probe.service), MetricLabel("check", probe.name)] + node)
         }

@@ -36,8 +36,8 @@ struct Diagnosis {
       + reader.slowness + reader.imageAdvice
   }
 
-  /// A doubt about visitors is a problem, also if no part has one that explains it. Uptime checks are left out: a failure may lie
-  /// outside the cluster.
+  /// A doubt about visitors is a problem, also if no part has one that explains it. Uptime checks are left out:
+  /// a failure may lie outside the cluster.
   private var visitors: [Problem] {
     guard let verdict = VisitorOutlook(status: status, problems: [], probes: [], reader: reader).verdict,
       verdict.state != .ready

@@ -22,6 +22,8 @@ extension ViewReader {
   /// Leaves out the routes that this node does not serve yet, and all of a service that should have no task.
   package func watchedRoutes(of name: ServiceName) -> WatchedRoutes {
     guard let service = state.services[name], state.desiredTasks(of: service) > 0,
+      // A worker may lack the labels of other nodes' services.
+      !view.isWorker || !service.specification.labels.isEmpty,
       let path = MonitoringLabels(service.specification.labels).routePath,
       state.nodes[view.node]?.availability == .active, freshReport(of: view.node) != nil
     else { return WatchedRoutes() }
