@@ -20,8 +20,8 @@ package struct SealedDirectory: Sendable {
 
   /// The space that a file takes, in whole blocks of 4 KiB; 0 if it is missing.
   package func size(of name: String) -> Int {
-    var status = stat()
-    return stat("\(path)/\(name)", &status) == 0 ? (Int(status.st_size) + 4_095) / 4_096 * 4_096 : 0
+    let bytes = (try? FileManager.default.attributesOfItem(atPath: "\(path)/\(name)"))?[.size] as? Int ?? 0
+    return (bytes + 4_095) / 4_096 * 4_096
   }
 
   /// Of the directory's disk.
