@@ -105,5 +105,5 @@ def configuration_keys():
 
 
 def alert_kinds():
-    text = swift("Sources/Interfaces/Monitoring/Alerts")
-    return re.findall(r'(?:Finding\(\s*[^,]+,\s*|: \(|Kind = )"([a-z_]+)"', text)
+    text = swift("Sources/Interfaces/ServerSupport/Alerts")
+    return re.findall(r'(?:Finding\(\s*[^,]+,\s*|(?::|return)\s+(?:named)?\(|Kind = )"([a-z_]+)"', text)

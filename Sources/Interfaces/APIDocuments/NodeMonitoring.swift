@@ -16,7 +16,7 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var certificateExpiresMilliseconds: Int64?
   /// Open alerts, and those resolved within the last day; oldest first.
   public var alerts: [Alert] = []
-  /// Of the services whose tasks on this node have answered within the last minute. Missing from older nodes.
+  /// Of the services whose tasks on this node have answered within the last 20 s. Missing from older nodes.
   public var responses: [Responses]?
   /// The managers that have told this one that they cannot start.
   public var refusedStores: [RefusedStore]?

@@ -13,7 +13,7 @@ struct ResponseWindowTests {
   @Test("rare errors add up over a minute, and expire")
   mutating func rare() {
     for step: Int64 in 0..<5 { window.add(count: 1, errors: 1, revisions: [1], at: step * 10_000) }
-    #expect(errors(at: 40_000) == 5 && errors(at: 101_000) == nil)
+    #expect(errors(at: 40_000) == 5 && errors(at: 61_000) == nil)
   }
 
   @Test("a burst of errors ends with the next good response")

@@ -4,6 +4,8 @@ package import APIDocuments
 package struct ResponseWindow: Sendable {
   private static let shortMilliseconds: Int64 = 9_000
   private static let longMilliseconds: Int64 = 60_000
+  /// Shorter than the alert's delay, so that one burst of errors alerts nobody.
+  private static let idleMilliseconds: Int64 = 20_000
   private static let enoughResponses: UInt64 = 10
 
   private var samples: [(at: Int64, count: UInt64, errors: UInt64)] = []
@@ -22,7 +24,7 @@ package struct ResponseWindow: Sendable {
 
   /// The last seconds with traffic; the last minute if those have errors, but too few responses to judge.
   package func responses(of service: String, at now: Int64) -> NodeMonitoring.Responses? {
-    guard let newest = samples.last?.at, abs(now - newest) <= Self.longMilliseconds else { return nil }
+    guard let newest = samples.last?.at, abs(now - newest) <= Self.idleMilliseconds else { return nil }
     func total(within limit: Int64) -> NodeMonitoring.Responses {
       let counted = samples.filter { newest - $0.at <= limit }
       return .init(

@@ -41,7 +41,7 @@ extension ProblemDetail {
 
   /// See `Finding.topic`.
   var topic: String? {
-    guard let subject else { return nil }
+    let subject = subject ?? ""
     return switch code {
     case .serviceDegraded, .serviceDown, .serviceErrors, .hostDown, .siteDown, .portClosed, .crashLoop,
       .outOfMemory, .taskRestartLimit, .rolloutPaused, .rolloutRolledBack:
@@ -53,6 +53,9 @@ extension ProblemDetail {
     case .nodeLost, .managerUnreachable, .managerReverted, .managerQuarantined, .nodeRejected,
       .nodeCertificateInvalid, .logStoreDamaged, .logStoreRefused:
       "node:\(subject)"
+    // One mistake, such as a wrong port or image, fails on every node.
+    case .balancerFailed, .containerFailed, .imagePullFailed, .imageMissing, .networkFailed, .purgeFailed:
+      code.rawValue
     default: nil
     }
   }

@@ -151,7 +151,8 @@ struct ProblemCauses {
     case .serviceErrors, .hostDown:
       candidates = [
         problem.subject.flatMap(failedBackend(of:)),
-        problem.code == .hostDown ? sibling(.serviceErrors) ?? first([.balancerFailed]) : nil,
+        problem.code == .hostDown
+          ? sibling(.serviceErrors) ?? first([.balancerFailed, .dataPathBroken, .linkCut]) : nil,
       ]
     case .volumesSplit, .taskRestartLimit, .rolloutPaused, .jobFailed, .jobKeepsFailing:
       candidates = [outage, mismatch(of: problem.subject)]
