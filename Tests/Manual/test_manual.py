@@ -134,6 +134,7 @@ class Tables(unittest.TestCase):
             "monitoring.md": sources.alert_kinds(),
             "databases.md": keys(("DatabaseReader", "keys"), ("DatabaseTuning", "keys")),
             "backups.md": keys(("BackupReader", "keys", "sharedKeys", "s3Keys"), ("VolumeBackupReader", "keys")),
+            "builds.md": keys(("BuildReader", "keys", "secretKeys")),
             "certificates.md": keys(("CertificateReader", "keys", "dnsKeys")),
             "ingress.md": keys(("IngressReader", "keys")),
             "purging.md": keys(("PurgerReader", "keys")),

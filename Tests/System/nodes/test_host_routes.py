@@ -29,7 +29,8 @@ from shop_cluster import (
 )
 
 SITE, BOOKS = "www.site.test", "xn--bcher-kva.test"
-TUTORIAL = re.search(r"```yaml\n(.*?)```", (lab.ROOT / "deploy/docs/guide/tutorial.md").read_text(), re.DOTALL)[1]
+PAGE = (lab.ROOT / "deploy/docs/guide/tutorial.md").read_text()
+TUTORIAL = re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1].replace("build: web", "image: miniflux:2")
 MINIFLUX = "/opt/tercet-miniflux/usr/bin/miniflux"
 READER = """
 INSERT INTO users (username) VALUES ('reader');
@@ -105,7 +106,7 @@ def import_miniflux():
     libraries = re.findall(r"/\S+", subprocess.run(["ldd", MINIFLUX], capture_output=True, text=True).stdout)
     archive = str(new_path("image"))
     subprocess.run(["tar", "-chf", archive, "-C", "/", *(each[1:] for each in [MINIFLUX, *libraries])], check=True)
-    changes = f"ENV PATH={os.path.dirname(MINIFLUX)}", "USER 65534", 'CMD ["miniflux"]'
+    changes = f"ENV PATH={os.path.dirname(MINIFLUX)}", "USER 65534", 'CMD ["miniflux"]', *re.findall(r"(?m)^ENV .*", PAGE)
     image = re.search(r"image: (\S+)", TUTORIAL)[1]
     for zone in lab.DATA_ZONES:
         lab.docker(zone, "import", *(f"--change={each}" for each in changes), archive, image)

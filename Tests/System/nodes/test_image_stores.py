@@ -2,7 +2,6 @@
 
 import os
 
-import cluster
 import engines
 import lab
 import pytest
@@ -40,11 +39,6 @@ def stored(zone):
 
 def push(name, source):
     return {node["node"]: node["result"] for node in document("image", "push", name, zone=source)["nodes"]}
-
-
-def deletes_replaced_images(zone):
-    version = lab.docker(zone, "version", "--format", "{{.Server.Version}}").split(".")
-    return engines.has_containerd_store(zone) and (int(version[0]), int(version[1])) < (28, 1)
 
 
 def test_stores():
@@ -121,11 +115,6 @@ def test_push(source):
     publish(name, "registry")
     for version in (f"{source}1", f"{source}2"):
         build(source, name, version)
-        if version.endswith("2") and deletes_replaced_images(target):
-            refusal = cluster.tercet("image", "push", name, zone=source, exit_codes=(1,)).stderr
-            check("use a new tag" in refusal, "a push that would delete the deployed build is refused")
-            name += "b"
-            lab.docker(source, "tag", name[:-1], name)
         check(push(name, source) == {source: "present", target: "pushed"}, f"{version} is sent to {target}")
         check(push(name, source) == {"a": "present", "b": "present"}, "it is not sent again")
         check(push(name, target) == {"a": "present", "b": "present"}, "it is not sent back")

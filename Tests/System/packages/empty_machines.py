@@ -23,6 +23,12 @@ class EmptyMachines(Machines):
         self.step("empty-spare")
         return Machine(self, "d", "203.0.113.14")
 
+    def install_docker(self):
+        """On the workstation, from its own mirror."""
+        for path in "etc/apt/sources.list", "etc/apt/apt.conf.d/mirror", "etc/docker/daemon.json":
+            self.workstation.write(f"/{path}", (self.a.root / path).read_text())
+        self.command("apt-get update; apt-get install -y --no-install-recommends docker.io docker-cli; docker info")
+
     @contextmanager
     def blocked(self, condition):
         """The router drops the packets that meet a condition of nftables, in terms of public addresses."""

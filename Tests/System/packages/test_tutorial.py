@@ -50,12 +50,13 @@ def write_files(workstation):
     stack = files["yaml"] + "\nconfigs:\n  issuer: {file: /root/issuer.pem}\n"
     issuer = f"tercet.route.directory: https://{workstation.address}:14000/dir"
     for pattern, new in [
-        (r"image: \S+", f"image: {workstation.address}:5000/miniflux:2"),
         (r"(\s+)tercet.route: \S+", rf"\g<0>\1{issuer}\1tercet.route.authority: issuer"),
         (r"repository: s3:.*\n.*endpoint: .*\n.*access_key: .*\n.*secret_key: .*", "repository: /var/backups/tercet"),
     ]:
         stack, count = re.subn(pattern, new, stack)
         check(count == 1, f"the stack file has {pattern}")
+    dockerfile = re.sub(r"FROM \S+", f"FROM {workstation.address}:5000/miniflux:2", files["dockerfile"])
+    workstation.write("/root/web/Dockerfile", dockerfile)
     workstation.write("/root/stack.yml", stack)
     workstation.write("/root/site.env", files["ini"])
 
@@ -164,6 +165,7 @@ def check_maintenance(machines):
 def test_tutorial(empty):
     """Four commands lead to a site in three zones, no request fails while it grows, and it outlasts a power cut."""
     empty.step("internet")
+    empty.install_docker()
     write_files(empty.workstation)
     empty.add_ipv6(empty.workstation)
     ipv6 = empty.add_ipv6(empty.a)

@@ -36,6 +36,14 @@ struct ImageCommand: ParsableCommand {
     func run(with client: OperatorClient) async throws {
       let engines = try await EngineNodes(named: nodes.names, client)
       let image = try await LocalImage(named: image)
+      for node in engines.nodes {
+        guard let needed = node.imageArchitecture, let own = image.architecture, own != needed else {
+          continue
+        }
+        StandardError.line(
+          "tercet: warning: \(image.name) is for \(own), and node \(node.name) is \(needed); "
+            + "unless it has both platforms, build it with `--platform linux/\(needed)`")
+      }
       Interrupt.announce("the push is interrupted; some nodes may have the image")
       let report = await ImagePush(image, to: engines, isSilent: cluster.json).run()
       if cluster.json { Terminal.standardOutput.line(JSON.text(report)) }

@@ -37,14 +37,17 @@ struct StackBuild {
 
   /// Sends the images to the nodes.
   ///
-  /// - Throws: `CommandFailure` if an image has reached no node.
+  /// - Throws: `CommandFailure` if an image has reached no node from which the others can copy it.
   func push(isSilent: Bool) async throws -> (stack: Stack, reports: [ImagePush.Report]) {
     var reports: [ImagePush.Report] = []
     for (image, engines) in variants {
       Interrupt.announce("nothing was deployed; some nodes may have the new images")
       let report = await ImagePush(image, to: engines, isSilent: isSilent).run()
-      if report.failures.count == report.nodes.count {
-        try EngineNodes.check(report.failures, "nothing was deployed: \(image.name) has reached no node")
+      // A manager copies no image from a worker.
+      let managers = engines.nodes.filter { $0.isWorker != true }
+      let (sources, kind) = managers.isEmpty ? (engines.nodes, "node") : (managers, "manager")
+      if sources.map(\.name).allSatisfy(report.failures.map(\.node).contains) {
+        try EngineNodes.check(report.failures, "nothing was deployed: \(image.name) has reached no \(kind)")
       }
       for (node, failure) in report.failures {
         StandardError.line(
