@@ -94,6 +94,7 @@ extension ClusterSimulation {
         switch shortfall {
         case .noTask(let service):
           isStoppedOnPurpose(service, in: state) || state.services[service]?.admitted == nil
+            || excuse(forImagesOf: service, in: state) == .badImage
         case .noWrites(let name):
           state.databases[name].map { $0.upgrade?.isUnderWay == true || $0.members.isEmpty } == true
         case .unreachable, .noBalancer, .noAddress: false
