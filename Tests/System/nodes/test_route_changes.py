@@ -48,7 +48,10 @@ def service(route=None, labels=None, delay=0):
         "healthcheck": {"disable": True},
         "environment": {"NAME": "{{.Service.Name}}"},
         "stop_grace_period": "1s",
-        "deploy": {"labels": {"tercet.route": route, **(labels or {})} if route else {}},
+        "deploy": {
+            "labels": {"tercet.route": route, **(labels or {})} if route else {},
+            "update_config": {"order": "start-first"},
+        },
     }
 
 
@@ -117,7 +120,13 @@ def test_unfit_certificates(vendor):
 
 
 def test_secrets_and_docker(vendor):
-    """The same check guards `tercet secret create` and the Swarm API."""
+    """The same check guards `tercet secret create` and the Swarm API, and both can renew a pair in one step."""
+
+    def deploy_by_docker(version, bought):
+        secrets = {f"{name}-{version}": file for name, file in files(bought).items()}
+        labels = {"tercet.route.certificate": ",".join(secrets)}
+        swarm("stack", "deploy", *stack("keys", secrets, web=service("keys.test:80", labels)))
+
     host, web = "keys.test", service("keys.test:80", OWN)
     good, expired = vendor.sell(host), vendor.sell(host, days=(-9, -1))
     for name in "chain", "key":
@@ -127,8 +136,14 @@ def test_secrets_and_docker(vendor):
     with load(host):
         refused("does not match its key", "secret", "create", "--replace", "key", stack_file(expired.key))
         with pytest.raises(Failure, match="expired on"):
-            swarm("stack", "deploy", *stack("keys", files(expired), web=web))
-    code, output = tercet("secret", "create", "--replace", "chain", stack_file(good.leaf))
+            deploy_by_docker("expired", expired)
+        deploy_by_docker("renewed", vendor.sell(host))
+        both = service("keys.test:80", {"tercet.route.certificate": "key,key"})
+        lab.tercet("secret", "create", "--replace", "key", stack_file(good.chain + good.key))
+        lab.tercet("deploy", *stack("keys", external, web=both))
+        renewed = vendor.sell(host)
+        lab.tercet("secret", "create", "--replace", "key", stack_file(renewed.chain + renewed.key))
+    code, output = tercet("secret", "create", "--replace", "key", stack_file(good.leaf + good.key))
     check(code == 0 and "intermediate" in output, f"a chain without its intermediate is a warning: {output}")
     lab.tercet("remove", "--yes", "keys")
     for name in external:

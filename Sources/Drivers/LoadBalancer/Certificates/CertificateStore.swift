@@ -96,6 +96,7 @@ struct CertificateStore: Sendable {
     let line = output.components(separatedBy: "\n").first { $0.contains(file.name) } ?? output
     let cause = (line.components(separatedBy: " : ").last ?? line)
       .replacingOccurrences(of: " '\(path(of: file))'", with: "")
+      .replacingOccurrences(of: " in '\(path(of: file)).key'", with: "")
     return "the key is not the certificate's, or one of them is damaged or too weak: \(quoting: cause)"
   }
 
