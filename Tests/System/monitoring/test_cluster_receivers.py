@@ -83,6 +83,7 @@ def test_incident(inbox):
     assert recipients == RECIPIENTS and alert["summary"] in first["Subject"] and first["Date"].datetime
     assert "Resolved: " in second["Subject"] and second["In-Reply-To"].strip() == first["Message-ID"]
     assert alert["id"] in [each["event_id"] for each in inbox.events]
+    assert f"Next: {alert['nextStep']}" in first.get_content() and alert["severity"] == "warning"
     assert "mail,sentry,webhook" in lab.tercet("alert", "ls")
 
 

@@ -83,6 +83,7 @@ enum AlertReceiver: Equatable, Sendable {
 extension AlertLedger.Notice {
   var text: String { (isResolution ? "Resolved: " : "") + alert.summary }
   var status: String { isResolution ? "resolved" : "firing" }
+  var nextStep: String? { isResolution ? nil : alert.nextStep }
 
   /// Both sides of a partition report it if both reach the receiver. Their alerts share this.
   fileprivate var group: String { alert.key.replacing("quorum:", with: "node:") }
@@ -96,6 +97,8 @@ private struct WebhookBody: Encodable {
   var group: String
   var cluster: String
   var summary: String
+  var severity: ProblemSeverity?
+  var nextStep: String?
   /// Slack and Mattermost show this key.
   var text: String
   var startedAt: String
@@ -105,6 +108,7 @@ private struct WebhookBody: Encodable {
     let alert = notice.alert
     (id, status, kind, group) = (alert.id, notice.status, alert.kind, notice.group)
     (cluster, summary) = (node.cluster, alert.summary)
+    (severity, nextStep) = (alert.severity, notice.nextStep)
     // Escaped, so that a container's output cannot become a mention or a link there.
     text = notice.text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
     startedAt = timestamp(alert.startedMilliseconds)
@@ -140,6 +144,7 @@ private struct SentryEvent: Encodable {
     )
     fingerprint = [node.cluster, notice.group, notice.status]
     tags = ["cluster": node.cluster, "kind": alert.kind, "status": notice.status, "alert": alert.id]
+    tags["severity"] = alert.severity?.rawValue
   }
 }
 

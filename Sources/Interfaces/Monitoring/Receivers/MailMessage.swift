@@ -20,6 +20,7 @@ package enum MailMessage {
       notice.text, "", "Cluster:  \(cluster)", "Manager:  \(manager)", "Kind:     \(alert.kind)",
       "Started:  \(timestamp(alert.startedMilliseconds))",
     ]
+    if let severity = alert.severity { lines.insert("Severity: \(severity.rawValue)", at: 2) }
     var headers = [
       "Date: \(date(now))", "From: Tercet <\(mail.sender)>",
       "To: \(mail.recipients.joined(separator: ",\r\n "))",
@@ -30,8 +31,8 @@ package enum MailMessage {
       lines.append("Resolved: \(timestamp(end))")
       headers += ["In-Reply-To: \(id("firing"))", "References: \(id("firing"))"]
     }
-    lines =
-      lines.map(\.escapingControls) + ["", "`tercet status` shows the current problems and the next steps."]
+    if let step = notice.nextStep { lines += ["", "Next: \(step)"] }
+    lines = lines.map(\.escapingControls)
     var body = lines.joined(separator: "\r\n")
     if !lines.allSatisfy({ isPrintableASCII($0) && $0.utf8.count < 998 }) {
       headers.append("Content-Transfer-Encoding: base64")

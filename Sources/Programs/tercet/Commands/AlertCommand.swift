@@ -44,10 +44,11 @@ struct AlertCommand: AsyncParsableCommand {
       if !cluster.json { answers.warnOfFailures() }
       let alerts = Alert.all(from: answers.documents).filter { !open || $0.resolvedMilliseconds == nil }
       func time(_ milliseconds: Int64) -> String { String(ClockTime.text(milliseconds).dropLast(4)) }
-      var table = TextTable(["started", "resolved", "kind", "sent to", "summary"])
+      var table = TextTable(["started", "resolved", "kind", "severity", "sent to", "summary"])
       for alert in alerts {
         table.add([
           time(alert.startedMilliseconds), alert.resolvedMilliseconds.map(time) ?? "open", alert.kind,
+          alert.severity?.rawValue ?? "-",
           alert.receivers.isEmpty ? "nobody" : alert.receivers.joined(separator: ","), alert.summary,
         ])
       }
