@@ -58,6 +58,7 @@ extension Action {
   package var isFrequent: Bool {
     switch self {
     case .cache: true
+    case .fetchImage(let image): image.source == .local
     case .database(let action): action.step == .maintain(.tuneTables)
     default: false
     }

@@ -1,6 +1,5 @@
 """A site on a volume keeps serving through images that cannot run, and outlives its registry login and its node."""
 
-import platform
 import threading
 from contextlib import contextmanager
 
@@ -8,12 +7,11 @@ import lab
 import private_registry as registry
 import pytest
 from checks import check, step
+from private_registry import FOREIGN
 from timing import within
 from volume_lab import own_lab, problems, shared_lab, tercet
 
 pytestmark = pytest.mark.full
-
-FOREIGN = "arm64" if platform.machine() == "x86_64" else "amd64"
 
 
 @pytest.fixture(autouse=True)

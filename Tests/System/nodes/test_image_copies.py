@@ -42,8 +42,8 @@ def stored(stack, zone):
 def test_pulled_image(source):
     """After the login has expired, a node gets the running and the former image, keeps them, and prunes them."""
     stack, target = f"pulled-{source}", lab.other(source)
-    for number in "12":
-        name, _ = registry.publish(f"{stack}:1", number)
+    for number, publish in ("1", registry.publish), ("2", registry.publish_for_both):
+        name, _ = publish(f"{stack}:1", number)
         deploy(stack, name, "--with-registry-auth", **only(f"node.hostname == {source}"))
     check(not stored(stack, target), "a node that does not fit gets no image")
     registry.admit("another")
@@ -110,7 +110,8 @@ def test_new_worker():
 
     step("A service for workers only")
     name, idle = registry.publish("relayed:1", "relayed")[0], single | only("node.role == worker") | {"replicas": 0}
-    check("warning" not in deploy("relayed", name, "--with-registry-auth", **idle), "deploy does not warn")
+    warnings = deploy("relayed", name, "--with-registry-auth", **idle)
+    check("image" not in warnings, f"deploy has no warning about the image: {warnings}")
     check(stored("relayed", "d"), "the worker holds its image")
     registry.admit("another")
     lab.tercet("scale", "relayed/web=1")

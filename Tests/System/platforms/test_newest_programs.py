@@ -36,7 +36,7 @@ def test_rolling_update_under_load():
 
 def test_image_stores():
     """Push, pinning and pruning."""
-    roots.system_tests("newest", "nodes/test_image_stores.py", "--full")
+    roots.system_tests("newest", "nodes/test_image_stores.py", "nodes/test_image_copies.py", "--full")
 
 
 @pytest.mark.needs("traefik")

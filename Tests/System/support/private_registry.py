@@ -2,6 +2,7 @@
 
 import base64
 import json
+import platform
 import secrets
 import tarfile
 
@@ -10,6 +11,7 @@ from timing import within
 
 HOST = f"{lab.address('c')}:5002"
 WORK = lab.DIRECTORY / "private-registry"
+FOREIGN = "arm64" if platform.machine() == "x86_64" else "amd64"
 PASSWORD = "lab-Registry-pw-7"
 BCRYPT = "$2b$04$4KoU1WS19W8Yy73.K5XY/eXd83p4X.EZKMf9Q/3NiS1F3zDEBcnY."
 
@@ -60,3 +62,12 @@ def publish(repository, version, architecture=None):
     pushed = lab.docker("b", "--config", str(WORK), "push", name)
     lab.docker("b", "rmi", name)
     return name, pushed.split("digest: ")[1].split()[0]
+
+
+def publish_for_both(repository, version):
+    """Like `publish`, with a manifest list that also has the foreign architecture."""
+    name = f"{HOST}/{repository}"
+    parts = [publish(f"{repository}-foreign", version, FOREIGN)[0], publish(f"{repository}-own", version)[0]]
+    manifest = "--config", str(WORK), "manifest"
+    lab.docker("b", *manifest, "create", "--insecure", name, *parts)
+    return name, lab.docker("b", *manifest, "push", "--insecure", "--purge", name).split()[-1]
