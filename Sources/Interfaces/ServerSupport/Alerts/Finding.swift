@@ -11,7 +11,7 @@ package struct Finding: Hashable, Sendable {
   package var nextStep: String?
   /// The key of its root cause.
   package var cause: String?
-  /// Findings with the same topic are symptoms of one service, database or node.
+  /// Findings with the same topic are symptoms of one service, database, node or mistake.
   package var topic: String?
   /// Ordinary work explains it, such as a drain or a first start.
   package var isPlanned = false
