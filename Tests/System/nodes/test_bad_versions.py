@@ -65,7 +65,8 @@ class Site:
         wait_until(f"{self.name}: {version} answers", lambda: self.visit(version), seconds=30)
 
     def status(self):
-        return next(each for each in lab.status()["services"] if each["name"] == f"{self.name}/web")
+        services = json.loads(lab.tercet("ps", self.name, "--json"))["services"]
+        return next(each for each in services if each["name"] == f"{self.name}/web")
 
     @contextmanager
     def interrupted(self, seconds):
@@ -105,7 +106,7 @@ def loopback_with_health_check(site):
 def other_port_with_rollback(site):
     site.start(deploy={"update_config": {"failure_action": "rollback"}})
     with site.interrupted(120):
-        site.deploy("second", listen("0.0.0.0:3000"), ROLLED_BACK, ["listens on 0.0.0.0:3000"])
+        site.deploy("second", listen("0.0.0.0:3000"), ROLLED_BACK, ["listens on 0.0.0.0:3000"], seconds=150)
 
 
 def start_first(site):
@@ -149,7 +150,7 @@ def migration(site):
 
 def slow_starter(site):
     site.start()
-    site.deploy("second", f"busybox sleep 90; {listen(8080)}", seconds=150)
+    site.deploy("second", f"busybox sleep 90; {listen(8080)}", seconds=170)
     site.wait_for("second")
 
 

@@ -44,6 +44,9 @@ extension ServiceReconciler {
   private static let portPatience = Duration.seconds(10)
   /// For a task without any open port, a port that the previous revision serves, and a program that listens elsewhere.
   private static let longPortPatience = Duration.seconds(60)
+  /// For a program that passes its health check, and has opened the right port on the wrong address. Without a check it
+  /// may still be starting: the entrypoints of some databases first run a server on 127.0.0.1.
+  private static let wrongAddressPatience = Duration.seconds(20)
 
   mutating func noteClosedPorts(_ pass: Pass, _ state: State) {
     guard let balancer else { return }
@@ -69,7 +72,9 @@ extension ServiceReconciler {
       guard !closed.isEmpty else { continue }
       let container = (containers ?? lastContainers)?.first { $0.task == task.id }
       let sockets = container?.strayListeners(expecting: ports.map(\.target)) ?? []
-      let isSettled = noteStrays(sockets, of: task.id, in: &next, at: pass.now)
+      let isSettled =
+        container.map { noteStrays(sockets, of: $0, expecting: ports.map(\.target), in: &next, at: pass.now) }
+        == true
       let isCurrent = task.revision == service.revision
       let evidence = PortEvidence(
         hasOpenPort: closed.count < ports.count, passesCheck: container?.health == .healthy,
@@ -89,12 +94,14 @@ extension ServiceReconciler {
   }
 
   /// Returns whether the task has had these sockets for longer than a step of its start takes.
-  private func noteStrays(_ sockets: [String], of task: TaskID, in next: inout ClosedPorts, at now: Instant)
-    -> Bool
-  {
-    let since = closedPorts.strays[task].flatMap { $0.sockets == sockets ? $0.since : nil } ?? now
-    next.strays[task] = .init(sockets: sockets, since: since)
-    return now - since >= Self.longPortPatience
+  private func noteStrays(
+    _ sockets: [String], of container: ContainerObservation, expecting ports: [Int],
+    in next: inout ClosedPorts, at now: Instant
+  ) -> Bool {
+    let since = closedPorts.strays[container.task].flatMap { $0.sockets == sockets ? $0.since : nil } ?? now
+    next.strays[container.task] = .init(sockets: sockets, since: since)
+    let isCertain = container.health == .healthy && !container.unreachableListeners(on: ports).isEmpty
+    return now - since >= (isCertain ? Self.wrongAddressPatience : Self.longPortPatience)
   }
 
   /// The load balancer does not check the ports of a service behind Traefik or a cache, so its sockets are the only
@@ -110,10 +117,13 @@ extension ServiceReconciler {
         container.isHealthy,
         state.network?.attachments.has(own.id) == true
       else { continue }
-      let sockets = container.unreachableListeners(on: service.specification.declaredProtocols.keys)
+      let ports = service.specification.declaredProtocols.keys
+      let sockets = container.unreachableListeners(on: ports)
       guard !sockets.isEmpty else { continue }
       next.unreachable[own.id] = sockets
-      if noteStrays(sockets, of: own.id, in: &next, at: now) { next.listeningElsewhere.append(own.id) }
+      if noteStrays(sockets, of: container, expecting: ports, in: &next, at: now) {
+        next.listeningElsewhere.append(own.id)
+      }
     }
   }
 

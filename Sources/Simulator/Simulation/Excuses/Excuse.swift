@@ -182,7 +182,8 @@ public enum Excuse: String, CaseIterable, Sendable {
     case .plannedOutage:
       Terms(
         scope: [.statusIsTruthful],
-        reason: "An outage by a drain, an operation or a first deploy has its problem, but its alert waits.",
+        reason:
+          "An outage by a drain, an operation or a starting version has its problem, but its alert waits.",
         end: "After 10 minutes.", manual: "monitoring.md#ordinary-work")
     case .noAutomaticFailover:
       Terms(
