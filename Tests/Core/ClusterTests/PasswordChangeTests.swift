@@ -6,7 +6,7 @@ import Testing
 struct PasswordChangeTests {
   private var replica = Replica(withRolesAt: .current)
   private let worker = ServiceName(stack: "shop", service: "worker")
-  private let key = SecretID(.secret, "key")
+  private let key = SecretID(.secret, "shop_key")
 
   private var database: DatabaseSpecification? { replica.state.databases["db"]?.specification }
   private var variables: [String?] {
@@ -37,7 +37,7 @@ struct PasswordChangeTests {
 
   private mutating func setSecret(_ text: String) {
     let secret = SecretDefinition(key, version: text, content: SecretContent(Array(text.utf8)))
-    #expect(replica.apply(.secret(.create(secret, replaces: true)), by: "root") == .accepted)
+    #expect(replica.apply(.secret(.create(secret, replaces: true))) == .accepted)
   }
 
   @Test(
@@ -72,6 +72,18 @@ struct PasswordChangeTests {
     deploy(texts[2], as: texts[3] + " later")
     report(.rollBack(reason: "exit code 1"), of: shopWeb)
     #expect(database?.password == texts[2] && variables[0] == texts[3])
+  }
+
+  @Test("Docker's client, which writes the earlier specification, cannot roll back either")
+  mutating func swarmRollback() throws {
+    deploy("one")
+    let earlier = try #require(replica.state.services[shopWeb]?.specification)
+    deploy("two")
+    report(.completed, of: shopWeb, worker)
+    var edit = Edit(
+      .service(earlier, stack: "shop", login: nil, restarts: false), version: replica.state.version(ofService: shopWeb), document: "{}")
+    edit.isRollback = true
+    #expect("\(replica.apply(.edit(edit)))".contains("no longer accepts"))
   }
 
   @Test("the failure of a service that does not have the password changes nothing")

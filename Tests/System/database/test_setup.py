@@ -303,7 +303,9 @@ def test_second_login_of_the_owner():
     with login("twin", "second") as session:
         session.query("DISCARD ALL")
         session.query("ALTER TABLE early ADD id int; CREATE TABLE late AS SELECT 1")
-        expect(ask("twin", "SELECT tableowner FROM pg_tables, late WHERE tablename = 'late'", "reports"), "twin", "owner")
+        expect(
+            ask("twin", "SELECT tableowner FROM pg_tables, late WHERE tablename = 'late'", "reports"), "twin", "owner"
+        )
         expect(load("twin", "-", 1), "has clients", "an import counts its session")
         ask("twin", "SET ROLE NONE; ALTER ROLE second RESET role", "second")
         within(30, "SQL is undone", lambda: ask("twin", "SELECT current_user", "second") == "twin", interval=1)

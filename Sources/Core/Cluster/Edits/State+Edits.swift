@@ -113,6 +113,11 @@ extension State {
     _ service: Service, as name: ServiceName, login: RegistryLogin?, restarts: Bool, _ edit: Edit, time: Int64
   ) -> Outcome {
     let known = services[name]
+    if edit.isRollback, let target = known?.revisions.last(where: { $0.template == service.template }),
+      let reason = passwordObstacle(toReturning: name, to: target.number)
+    {
+      return .refused(reason: "\(name) cannot roll back: \(reason)")
+    }
     // Returning to the revision itself keeps the tasks that still run it. If that is refused, it is deployed anew.
     if edit.isRollback, let known, known.rollbackTarget.flatMap(known.template(of:)) == service.template {
       _ = rollBack(name)
