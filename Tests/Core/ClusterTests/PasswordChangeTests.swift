@@ -81,9 +81,21 @@ struct PasswordChangeTests {
     deploy("two")
     report(.completed, of: shopWeb, worker)
     var edit = Edit(
-      .service(earlier, stack: "shop", login: nil, restarts: false), version: replica.state.version(ofService: shopWeb), document: "{}")
+      .service(earlier, stack: "shop", login: nil, restarts: false),
+      version: replica.state.version(ofService: shopWeb), document: "{}")
     edit.isRollback = true
     #expect("\(replica.apply(.edit(edit)))".contains("no longer accepts"))
+  }
+
+  @Test("a password that has ended for one login, and still opens another, blocks no return")
+  mutating func sharedPassword() {
+    for (owner, role) in [("one", "one"), ("other", "one"), ("other", "two")] {
+      deploy(owner, as: role) {
+        $0.databases[0].roles = [DatabaseRole(name: "app", access: .write, password: role)]
+      }
+    }
+    report(.paused(reason: "exit code 1"), of: shopWeb)
+    #expect(database?.logins.map(\.password) == ["other", "one"] && variables == ["one", "one"])
   }
 
   @Test("the failure of a service that does not have the password changes nothing")

@@ -276,7 +276,7 @@ def test_update_of_extensions():
     expect(tercet("db", "update-extensions", "aged", "--check"), "pg_buffercache", "--check lists them")
     expect(ask("aged", outdated), 2, "and changes nothing")
     updates = json.loads(tercet("db", "update-extensions", "aged", "--json"))["extensions"]
-    expect([each["name"] for each in updates], ["pg_buffercache", "citext"], "both are updated")
+    expect(sorted(each["name"] for each in updates), ["citext", "pg_buffercache"], "both are updated")
     expect((ask("aged", outdated), ask("aged", "SELECT name = 'a' FROM names")), (0, True), "and they work")
     expect(tercet("db", "update-extensions", "aged"), "up to date", "a second run has nothing to do")
 

@@ -13,8 +13,7 @@ extension ViewReader {
       var text =
         "\(login.role.name) in database \(login.database) \(change), and the former one stops working at once."
       let moving = login.returns.map(\.service).filter(own.contains)
-      let isShared = database.logins.contains { $0.password == login.role.password }
-      let keeping = own.filter { !isShared && trial.keeps(login, $0) }
+      let keeping = own.filter { trial.keeps(login, $0) }
       if !moving.isEmpty {
         text += " Requests to \(list(moving)) can fail until the tasks are replaced."
         text +=

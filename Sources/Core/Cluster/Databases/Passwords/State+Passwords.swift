@@ -15,10 +15,7 @@ extension State {
           login.secret = SecretDefinition(stored.id, version: version, content: stored.content(of: version))
           login.secretStack = stored.stack
         }
-        login.holders = services.flatMap { name, service in
-          service.revisions.filter { count(login, in: $0.template) > 0 }
-            .map { FormerLogin.Revision(service: name, number: $0.number) }
-        }
+        login.holders = services.flatMap { holders(of: login, in: $0.1, named: $0.0) }
         login.returns = returns(with: login)
         return login
       }
@@ -27,9 +24,7 @@ extension State {
 
   /// Whether a service has the former password as often as before, so nothing has given it another.
   public func keeps(_ login: FormerLogin, _ name: ServiceName) -> Bool {
-    guard let service = services[name] else { return false }
-    return login.holders.contains(.init(service: name, number: service.revision))
-      && !login.holders.contains { $0.service == name && needs(login, $0) }
+    login.holders.contains { $0.service == name && $0.number == services[name]?.revision }
   }
 
   /// Why an earlier revision could not log in to its database; nil if nothing shows that.
@@ -59,6 +54,20 @@ extension State {
   private func count(_ login: FormerLogin, in template: TaskTemplate?) -> Int {
     PasswordSearch(for: login.role.password, besides: presentPassword(of: login) ?? "").count(
       in: template, secrets)
+  }
+
+  private func holders(of login: FormerLogin, in service: ServiceState, named name: ServiceName)
+    -> [FormerLogin.Revision]
+  {
+    let counts = service.revisions.map { (number: $0.number, count: count(login, in: $0.template)) }
+    let present = counts.first { $0.number == service.revision }?.count ?? 0
+    let isShared = databases.contains { key, database in
+      (key == login.database || database.stack == name.stack)
+        && database.specification.logins.contains { $0.password == login.role.password }
+    }
+    // An occurrence that has outlasted the service's change, or that opens another login, is not this password.
+    let unrelated = isShared || counts.contains { $0.count > present } ? present : 0
+    return counts.filter { $0.count > unrelated }.map { .init(service: name, number: $0.number) }
   }
 
   /// Whether a revision has the password in a place where the service's current one does not.
