@@ -32,6 +32,14 @@ extension Certificates {
       if certificate.pair == nil, certificate.isStandIn || specification.directory != nil {
         certificate.pair = trusted[host.host]
       }
+      // A proxy in front may accept the former stack's self-signed certificate, but needs a handshake.
+      if certificate.pair == nil, log.level >= .handsOverRoutes,
+        let former = certificates.values.first(where: { $0.specification.name == host.host && $0.isForRoute }
+        ),
+        former.leaf != nil, former.issued == nil
+      {
+        (certificate.pair, certificate.leaf) = (former.pair, former.leaf)
+      }
       declare(specification, as: certificate, time: time)
     }
     retireUnusedCertificates()
