@@ -117,7 +117,7 @@ struct AnswerTests {
   func pullByDigest(name: String) throws {
     let image = try Self.decode(ImageDetails.self, Self.containerd.replacing("web:1", with: name))
     #expect(image.tags.isEmpty && image.registryDigests == ["web@sha256:m"])
-    #expect(image.serves(ImageRequest("web:1", pin: ImagePin(digest: "sha256:m")), on: "a"))
+    #expect(image.serves(ImageRequest("web:1", pin: ImagePin(digest: "sha256:m")), on: "a", nil))
   }
 
   @Test("one build has one fingerprint in both stores, and another build has another")
