@@ -34,7 +34,7 @@ enum DatabaseReader {
       if record["password"] != nil {
         element.error("the database has a `password` too", remedy: "remove one")
       }
-    } else if database.service != nil, database.password.isEmpty {
+    } else if database.service != nil, database.password.isEmpty, record["roles"] == nil {
       record.keyElement("service")?.warning(
         "no client can log in to this database", remedy: "give it a `password`")
     }
