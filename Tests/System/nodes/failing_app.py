@@ -31,4 +31,9 @@ class Handler(BaseHTTPRequestHandler):
         pass
 
 
-ThreadingHTTPServer(("", 8000), Handler).serve_forever()
+class Server(ThreadingHTTPServer):
+    def handle_error(self, *_):
+        """HAProxy resets idle connections, which would add tracebacks to the log."""
+
+
+Server(("", 8000), Handler).serve_forever()

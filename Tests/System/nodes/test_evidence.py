@@ -39,7 +39,8 @@ def deploy(stack, port, *files, version=1, **keys):
         "stop_signal": "SIGKILL",
         "deploy": {"placement": {"constraints": ["node.hostname == a"]}, "update_config": {"monitor": "100ms"}},
     }
-    lab.tercet("deploy", "--stack", stack, stack_file(json.dumps({"services": {"web": web | keys}})), *files)
+    files = stack_file(json.dumps({"services": {"web": web | keys}})), *files
+    lab.tercet("deploy", "--stack", stack, *(f"--compose-file={each}" for each in files))
     for zone in lab.DATA_ZONES:
         wait_until(f"{stack} answers at {zone}", lambda zone=zone: fetch(zone, port, "/")[0] == 200)
 
@@ -86,17 +87,18 @@ def check_removal(stack, pattern, secret):
 @pytest.mark.parametrize("driver", ["json-file", "local"])
 def test_old_error_after_deploy(driver):
     """An error that an hour's lines have followed outlasts its task, also from Docker's rotated files."""
-    deploy("old", 8081, logging={"driver": driver, "options": {"max-size": "1m", "max-file": "9"}})
+    deploy("old", 8081, logging={"driver": driver, "options": {"max-size": "500k", "max-file": "9"}})
     fetch("a", 8081, "/log/ERROR/1")
     wait_until("the error is logged", lambda: logged("old"))
     afterwards = now()
     for batch in range(6):
-        fetch("a", 8081, f"/log/visit{batch}/5000")
+        fetch("a", 8081, f"/log/visit{batch}/2500")
     deploy("old", 8081, version=2)
     wait_until_replaced("old")
     lines = logged("old", "--since", "2h")
     check("ERROR 0" in lines, f"the error is among the {len(lines)} lines")
-    check(lines[1:] == [f"visit{batch} {n}" for batch in range(6) for n in range(5000)], "each line is there once")
+    visits = [f"visit{batch} {number}" for batch in range(6) for number in range(2500)]
+    check(lines[1:] == visits, f"each line is there once {sorted(set(lines[1:]) ^ set(visits))[:20] or ''}")
     check(logged("old") == lines[-1000:], "the last 1,000 are the default")
     restart_daemon()
     check(logged("old", "--since", "2h", "--until", afterwards) == ["ERROR 0"], "a date finds it after a restart")
