@@ -65,18 +65,31 @@ extension OperatorRoutes {
       of: service, tail: try request.number("tail", as: Int.self),
       sinceMilliseconds: try request.number("since", as: Int64.self, atMost: Self.lastTime), follows: follows)
     return try stream(contentType: "application/x-ndjson") { writer in
-      for try await part in lines.withBeats(every: configuration.keepAlive).cancelOnGracefulShutdown() {
-        switch part {
-        case .element(let line) where line.wallClockMilliseconds > until: continue
-        case .element(var line) where isMasked:
-          guard let text = await gateway.view().state.maskedOutput(line.text, of: line.task) else { continue }
-          line.text = text
-          try await writer.write(LogText.buffer(line))
-        case .element(let line): try await writer.write(LogText.buffer(line))
-        case .beat: try await writer.write(LogText.keepAlive)
-        // When following, the stream stays open even if there are no containers yet.
-        case .end: if !follows { return }
+      // A day's log has millions of lines, so they are written in batches unless the reader follows them.
+      var batch = ByteBuffer()
+      do {
+        for try await part in lines.withBeats(every: configuration.keepAlive).cancelOnGracefulShutdown() {
+          switch part {
+          case .element(var line):
+            guard line.wallClockMilliseconds <= until,
+              let text = isMasked
+                ? await gateway.view().state.maskedOutput(line.text, of: line.task) : line.text
+            else { continue }
+            line.text = text
+            batch.writeImmutableBuffer(LogText.buffer(line))
+            if !follows, batch.readableBytes < LogText.batchBytes { continue }
+          case .beat: batch.writeImmutableBuffer(LogText.keepAlive)
+          case .end: break
+          }
+          if batch.readableBytes > 0 { try await writer.write(batch) }
+          batch = ByteBuffer()
+          // When following, the stream stays open even if there are no containers yet.
+          if case .end = part, !follows { return }
         }
+      } catch {
+        // The lines before the error still count, if the reader is there.
+        if batch.readableBytes > 0 { try? await writer.write(batch) }
+        throw error
       }
       // Lines are missing, so the response must not appear complete.
       if !follows { throw CancellationError() }
@@ -163,6 +176,7 @@ extension ProgressReport {
 /// Lines of JSON; an empty one keeps the connection alive.
 enum LogText {
   static let keepAlive = ByteBuffer(string: "\n")
+  static let batchBytes = 32 << 10
 
   static func buffer(_ line: LogLine) -> ByteBuffer { ByteBuffer(string: JSON.text(line) + "\n") }
 }
