@@ -9,6 +9,16 @@ import Testing
 struct FailureLogTests {
   private final class Failures: Sendable {
     let all = Mutex<[RequestFailure]>([])
+    let isListening = Mutex(false)
+
+    func collect(_ configuration: LoadBalancer.Configuration) async throws {
+      try await FailureListener(configuration).listen { failure in
+        self.all.withLock { $0.append(failure) }
+      } during: {
+        isListening.withLock { $0 = true }
+        try await _Concurrency.Task.sleep(for: .seconds(3_600))
+      }
+    }
 
     func next() async throws -> RequestFailure {
       try await eventually("a failure is logged") { all.withLock { !$0.isEmpty } }
@@ -33,21 +43,20 @@ struct FailureLogTests {
           failure.route == "shop_web" && failure.status == status && failure.cause == cause, "\(failure)")
         return failure
       }
-      try await FailureListener(node.haproxy.configuration).listen { failure in
-        failures.all.withLock { $0.append(failure) }
-      } during: {
-        let closed = try await fail("POST /crash", with: 502, .connectionClosed)
-        #expect(closed.server == .task("1") && closed.method == "POST" && closed.path == "/crash")
-        _ = try await fail("GET /500", with: 500, .errorResponse)
-        // It leaves a connection for the next request, at whose end the router of HAProxy 3 logs nothing.
-        #expect(try await node.visit().request().status == 200)
-        _ = try await fail("POST /crash", with: 502, .connectionClosed)
-        let slow = try await fail("GET /slow", with: 504, .timedOut)
-        #expect(slow.durationMilliseconds >= 1_900)
-        try await node.publish([])
-        let unserved = try await fail("GET /page?secret", with: 503, .noTask)
-        #expect(unserved.path == "/page")
-      }
+      let configuration = node.haproxy.configuration
+      async let _ = failures.collect(configuration)
+      try await eventually("the socket is open") { failures.isListening.withLock { $0 } }
+      let closed = try await fail("POST /crash", with: 502, .connectionClosed)
+      #expect(closed.server == .task("1") && closed.method == "POST" && closed.path == "/crash")
+      _ = try await fail("GET /500", with: 500, .errorResponse)
+      // It leaves a connection for the next request, at whose end the router of HAProxy 3 logs nothing.
+      #expect(try await node.visit().request().status == 200)
+      _ = try await fail("POST /crash", with: 502, .connectionClosed)
+      let slow = try await fail("GET /slow", with: 504, .timedOut)
+      #expect(slow.durationMilliseconds >= 1_900)
+      try await node.publish([])
+      let unserved = try await fail("GET /page?secret", with: 503, .noTask)
+      #expect(unserved.path == "/page")
     }
   }
 }
