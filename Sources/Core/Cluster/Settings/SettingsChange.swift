@@ -34,14 +34,6 @@ public enum SettingsChange: Hashable, Sendable {
 }
 
 extension SettingsChange: WireRecord {
-  private struct Values: WireRecord {
-    static let blank = Self(changes: [])
-
-    var changes: [Setting]
-
-    mutating func describe(to coder: inout WireCoder) { coder.field(1, &changes) }
-  }
-
   public static let blank = tolerance(.blank)
 
   public mutating func describe(to coder: inout WireCoder) {
@@ -51,9 +43,7 @@ extension SettingsChange: WireRecord {
       $0.add(3, Self.endFormerTolerance) {
         if case .endFormerTolerance(let index) = $0 { index } else { nil }
       }
-      $0.add(4, { (values: Values) in Self.values(values.changes) }) {
-        if case .values(let changes) = $0 { Values(changes: changes) } else { nil }
-      }
+      $0.add(4, at: 1, Self.values) { if case .values(let changes) = $0 { changes } else { nil } }
     }
   }
 }
