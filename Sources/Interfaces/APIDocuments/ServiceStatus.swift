@@ -173,14 +173,13 @@ public struct RolloutStatus: Hashable, Codable, Sendable {
   public var requested: Bool?
   /// While it is paused: the former revision that runs in place of its failed tasks.
   public var fallback: UInt64?
-  /// While it is paused: why the former revision does not start.
+  /// While it is paused: why the former revision does not start, unless `reason` says so.
   public var fallbackObstacle: String?
 
   /// The words that follow the reason for a pause.
   package var fallbackNote: String {
     if fallback != nil { return "; the former version takes the place of failed tasks" }
-    // A refused automatic rollback has named it already.
-    guard let fallbackObstacle, reason?.hasSuffix(fallbackObstacle) != true else { return "" }
+    guard let fallbackObstacle else { return "" }
     return "; the former version does not start again, because \(fallbackObstacle)"
   }
 

@@ -25,7 +25,9 @@ extension ViewReader {
     if service.gate == .open, let fallback = service.activeFallback, fallback != service.revision {
       let obstacle = state.fallbackObstacle(of: name)
       status.rollout?.fallback = obstacle == nil ? fallback : nil
-      status.rollout?.fallbackObstacle = obstacle
+      // Such an update pauses only if its rollback is refused, and its reason names the obstacle.
+      let isNamed = service.specification.update.failureAction == .rollBack && fallback < service.revision
+      status.rollout?.fallbackObstacle = isNamed ? nil : obstacle
     }
     status.volumeObstacle = volumeObstacle(of: name, in: state)
     let missing = missingImages(of: name, service)
