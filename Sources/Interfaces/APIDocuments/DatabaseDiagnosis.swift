@@ -62,19 +62,7 @@ package struct DatabaseDiagnosis {
         (.databaseFenced, "the server is fenced; it rejects clients because it may have been replaced"))
     }
     for finding in server.findings ?? [] {
-      let code: ProblemCode =
-        switch finding.kind {
-        case .damaged: .databaseDamaged
-        case .collation: .databaseCollationMismatch
-        case .wraparound: .databaseWraparound
-        case .lag: .databaseReplayLag
-        case .slot: .databaseForeignSlot
-        case .prepared: .databasePreparedTransaction
-        case .drift: .databaseSettingsDiffer
-        case .machine: .databaseMachineDiffers
-        default: .databaseUnsafe
-        }
-      found.append((code, finding.message))
+      found.append((finding.kind.problem, finding.message))
     }
     for warning in server.warnings ?? [] { found.append((.databaseWarning, warning)) }
     return found.map { problem($0, "\(subject) on \(server.node): \($1)", on: server.node) }
@@ -129,5 +117,21 @@ extension DatabaseStatus {
       ? "the database is not created until valid parameters are deployed"
       : "the last valid parameters stay in force"
     return "database \(name): parameters rejected: \(reason); \(consequence)"
+  }
+}
+
+extension DatabaseStatus.Finding.Kind {
+  package var problem: ProblemCode {
+    switch self {
+    case .damaged: .databaseDamaged
+    case .collation: .databaseCollationMismatch
+    case .wraparound: .databaseWraparound
+    case .lag: .databaseReplayLag
+    case .slot: .databaseForeignSlot
+    case .prepared: .databasePreparedTransaction
+    case .drift: .databaseSettingsDiffer
+    case .machine: .databaseMachineDiffers
+    default: .databaseUnsafe
+    }
   }
 }

@@ -109,11 +109,16 @@ package struct AlertRules {
     return problem.alertName
   }
 
+  /// Several kinds share a code. The status lists a server's problems in the order of its findings.
   private func serverFinding(behind problem: ProblemDetail) -> DatabaseStatus.Finding.Kind? {
     let server = status.databases.first { $0.name == problem.subject }?.servers.first {
       $0.node == problem.node
     }
-    return server?.findings?.first { problem.message.hasSuffix($0.message) }?.kind
+    let kinds = (server?.findings ?? []).map(\.kind).filter { $0.problem == problem.code }
+    let siblings = problems.lazy.filter {
+      ($0.code, $0.subject, $0.node) == (problem.code, problem.subject, problem.node)
+    }
+    return zip(kinds, siblings).first { $1 == problem }?.0
   }
 
   private func text(of problem: ProblemDetail) -> String {
