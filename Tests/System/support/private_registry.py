@@ -1,12 +1,14 @@
 """Debian's docker-registry in zone c, with a login that can expire, and images of busybox for it."""
 
 import base64
+import hashlib
 import json
 import platform
 import secrets
 import tarfile
 
 import lab
+from checks import check
 from timing import within
 
 HOST = f"{lab.address('c')}:5002"
@@ -51,9 +53,28 @@ def build(zone, name, version, architecture=None):
             link = tarfile.TarInfo(f"bin/{each}")
             link.type, link.linkname = tarfile.SYMTYPE, "busybox"
             tar.addfile(link)
-    platform = ["--platform", f"linux/{architecture}"] if architecture else []
-    lab.docker(zone, "import", *platform, "--change", f"ENV PATH=/bin VERSION={version}", str(archive), name)
+    if architecture:
+        load_for(architecture, zone, name, archive)
+    else:
+        lab.docker(zone, "import", "--change", f"ENV PATH=/bin VERSION={version}", str(archive), name)
     return name
+
+
+def load_for(architecture, zone, name, layer):
+    """Docker 20.10 ignores the architecture in `docker import --platform`."""
+    root = {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer.read_bytes()).hexdigest()}"]}
+    files = {
+        "image.json": {"os": "linux", "architecture": architecture, "config": {"Env": ["PATH=/bin"]}, "rootfs": root},
+        "manifest.json": [{"Config": "image.json", "RepoTags": [name], "Layers": [layer.name]}],
+    }
+    with tarfile.open(WORK / "image.tar", "w") as tar:
+        tar.add(layer, layer.name)
+        for file, content in files.items():
+            (WORK / file).write_text(json.dumps(content))
+            tar.add(WORK / file, file)
+    lab.docker(zone, "load", "--input", str(WORK / "image.tar"))
+    found = lab.docker(zone, "image", "inspect", "--format", "{{.Architecture}}", name).strip()
+    check(found == architecture, f"{name} is for {architecture}")
 
 
 def publish(repository, version, architecture=None):
