@@ -98,6 +98,29 @@ struct PasswordChangeTests {
     #expect(database?.logins.map(\.password) == ["other", "one"] && variables == ["one", "one"])
   }
 
+  @Test(
+    "a plain deployer cannot bring back a role or a privilege that an update removes",
+    arguments: [true, false])
+  mutating func policy(isRole: Bool) throws {
+    deploy(isRole ? "" : "one", as: "one") {
+      if isRole {
+        $0.databases[0].roles = [DatabaseRole(name: "app", access: .write, password: "one")]
+      } else {
+        $0.services[1].template.addedCapabilities = ["SYS_ADMIN"]
+      }
+    }
+    deploy("two")
+    report(.completed, of: worker)
+    let next = Stack(
+      name: "shop", services: replica.state.services.values.map(\.specification),
+      databases: [try #require(database)])
+    for intent in [Intent.rollBack(shopWeb), .deploy(next)] {
+      #expect("\(replica.apply(intent, by: "ci"))".contains("privileged deployer"))
+    }
+    report(.completed, of: shopWeb)
+    #expect(!replica.apply(.deploy(next), by: "ci").isRefused)
+  }
+
   @Test("the failure of a service that does not have the password changes nothing")
   mutating func unrelated() {
     deploy("one", as: "someone")

@@ -99,6 +99,8 @@ public struct Policy {
     if case .refused(let reason) = after.perform(trial) {
       return .invalid(reason: reason)
     }
+    // A rollback may take a password back, and other services with it.
+    _ = after.settlePasswords(after: trial)
     if let reason = refusal(ofNewServicesIn: after, ownership) { return forbid(reason) }
     for (name, service) in before.services
     where !grant.stacks.contains(name.stack)

@@ -48,6 +48,9 @@ struct Reach {
         (service.specification.name, service.specification.labels) = (owner.service, labels)
       }
       add(service, running: running[name] ?? [])
+      for former in state.formerLogins.flatMap(\.returns) where former.service == name {
+        fallback += service.template(of: former.number).map { items($0, of: service.specification) } ?? []
+      }
     }
     for (name, database) in state.databases where database.stack == stack {
       var effects = database.specification.effects
@@ -55,6 +58,11 @@ struct Reach {
         effects.append(.parameters(database: name, change.parameters))
       }
       desired += Self.items(effects, of: "database \(name)")
+      for login in state.formerLogins where login.database == name && !login.returns.isEmpty {
+        var restored = database.specification
+        restored.restore(login.role)
+        fallback += Self.items(restored.effects.filter { !effects.contains($0) }, of: "database \(name)")
+      }
     }
     for host in state.certificates.routedHosts(of: state.services, inStack: stack) {
       desired += Self.items([.route(host: host.host, host.settings)], of: "route \(host.host)")

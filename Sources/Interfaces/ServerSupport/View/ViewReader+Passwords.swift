@@ -22,7 +22,16 @@ extension ViewReader {
           : " A rollback does not restore the password."
       }
       if !keeping.isEmpty { text += " The former password is still in the settings of \(list(keeping))." }
-      guard !moving.isEmpty || !keeping.isEmpty else { return text }
+      let added = moving.isEmpty ? [] : own.filter { !state.services.has($0) }
+      if !added.isEmpty { text += " New services (\(list(added))) cannot return to the former password." }
+      let removed = state.services.keys.filter {
+        $0.stack == stack.name && trial.services[$0]?.isLeaving ?? true
+      }
+      .filter { state.services[$0]?.isJob == false }
+      if !removed.isEmpty {
+        text += " If a new service replaces \(list(removed)) and fails, the former password does not return."
+      }
+      guard !(moving + keeping + removed).isEmpty else { return text }
       return text + " For a change without a failed request, see guide/databases.md in the manual."
     }
   }
