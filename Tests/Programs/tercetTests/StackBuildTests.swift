@@ -34,7 +34,7 @@ struct StackBuildTests {
       try StackFile.parse([source], stackName: "shop", readsBuilds: true).0.builds["web"])
     let program = DockerBuild(service: ServiceName(stack: "shop", service: "web"), build: build)
       .program(for: "arm64", usesBuildx: true, secrets: [:])
-    #expect(program.environment == ["SSH_PASSWORD": "y", "URL": "z"])
+    #expect(program.environment == ["BUILDX_NO_DEFAULT_ATTESTATIONS": "1", "SSH_PASSWORD": "y", "URL": "z"])
     #expect(
       program.command == [
         "docker", "buildx", "build", "--load", "--platform=linux/arm64",

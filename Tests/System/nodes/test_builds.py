@@ -98,7 +98,6 @@ def test_daily_work(workstation):
     image = f"tercet.internal/{site.name}/web"
     site.check_refused("is not built yet; pass --build")
     first = site.tercet("deploy", "--build")
-    print(first.stderr, first.stdout)
     check("to b: done" in first.stdout and "warning" not in first.stderr, "it shows its progress, and no warning")
     check(site.versions() == ["1", "1"], "both nodes run the build")
 
@@ -153,6 +152,7 @@ def test_long_form():
 def test_deployer():
     """A plain deployer sends images only under its stacks' names, and a privileged one under any."""
     site = Project("ci")
+    lab.tercet("authority", "import", str(lab.DIRECTORY / "cluster/authority"))
     homes = {name: ["--home", str(WORK / name)] for name in ("plain", "privileged")}
     for name, options in ("plain", []), ("privileged", ["--privileged"]):
         token = document("operator", "add", name, "--role", "deployer", "--stack", "ci", *options)["token"]
@@ -192,6 +192,18 @@ def test_pulled_base(workstation):
         lab.docker(zone, "load", "--input", archive)
         check(lab.docker(zone, "run", "--rm", name, "cat", "/version") == "child", f"{zone} can pass the image on")
     check(tagged("tercet.internal/incoming") == ["", ""], "no temporary tag is left")
+
+
+def test_change_below_a_layer():
+    """A layer that a node has is not sent again when it moves onto another one."""
+    site = Project("below")
+    site.write("Dockerfile", "FROM scratch\nCOPY version /\nADD root.tar /\nENV PATH=/bin\n")
+    site.deploy()
+    site.write("version", "below")
+    nodes = site.deploy()["images"][0]["nodes"]
+    check(all(0 < node["sentBytes"] < 50_000 for node in nodes), f"only the lower layer is sent: {nodes}")
+    check(site.versions() == ["below"] * 2, "both nodes run the whole image")
+    engines.remove(site.name)
 
 
 def test_large_image():

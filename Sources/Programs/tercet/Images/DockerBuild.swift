@@ -60,6 +60,8 @@ struct DockerBuild {
     // Without --load, a builder in a container would leave the tags on the previous image.
     let command = usesBuildx ? ["docker", "buildx", "build", "--load"] : ["docker", "build", "--force-rm"]
     var program = Program(command, in: build.directory)
+    // An attestation would give each build a new ID, and so a rollout if this Docker is also a node's.
+    program.environment["BUILDX_NO_DEFAULT_ATTESTATIONS"] = "1"
     program.command += ["--platform=linux/\(architecture)", "--tag=\(build.image)"]
     program.command += ["--tag=\(localTag(for: architecture))"] + build.options
     switch build.dockerfile {
