@@ -224,6 +224,20 @@ def test_large_image():
     engines.remove(site.name)
 
 
+def test_only_fitting_node_loses_the_image():
+    """The other manager holds the build too, although it may not run it."""
+    placed = {"placement": {"constraints": ["node.hostname == a"]}, "replicas": 0}
+    site = Project("placed", deploy=placed)
+    site.write("version", "placed")
+    (report,) = site.deploy()["images"]
+    check(results(report) == {"a": "pushed", "b": "pushed"}, "both managers get the build")
+    lab.tercet("image", "prune")
+    lab.docker("a", "rmi", "--force", report["nodes"][0]["id"])
+    lab.tercet("scale", "placed/web=1")
+    check(site.versions("a") == ["placed"], "a gets it back without the workstation")
+    engines.remove(site.name)
+
+
 def test_node_is_down():
     """The deploy warns, and the node runs the new build when it is back, without the workstation."""
     site = Project("down", image=f"{REGISTRY}/down:1")

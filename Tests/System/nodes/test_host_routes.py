@@ -106,7 +106,8 @@ def import_miniflux():
     libraries = re.findall(r"/\S+", subprocess.run(["ldd", MINIFLUX], capture_output=True, text=True).stdout)
     archive = str(new_path("image"))
     subprocess.run(["tar", "-chf", archive, "-C", "/", *(each[1:] for each in [MINIFLUX, *libraries])], check=True)
-    changes = f"ENV PATH={os.path.dirname(MINIFLUX)}", "USER 65534", 'CMD ["miniflux"]', *re.findall(r"(?m)^ENV .*", PAGE)
+    changes = f"ENV PATH={os.path.dirname(MINIFLUX)}", "USER 65534", 'CMD ["miniflux"]'
+    changes += tuple(re.findall(r"(?m)^ENV .*", PAGE))
     image = re.search(r"image: (\S+)", TUTORIAL)[1]
     for zone in lab.DATA_ZONES:
         lab.docker(zone, "import", *(f"--change={each}" for each in changes), archive, image)

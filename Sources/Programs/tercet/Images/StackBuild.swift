@@ -49,9 +49,11 @@ struct StackBuild {
       if sources.map(\.name).allSatisfy(report.failures.map(\.node).contains) {
         try EngineNodes.check(report.failures, "nothing was deployed: \(image.name) has reached no \(kind)")
       }
+      let sequel =
+        managers.isEmpty ? "deploy with --build again when it works" : "it will copy the image from a manager"
       for (node, failure) in report.failures {
         StandardError.line(
-          "tercet: warning: node \(node) did not get \(image.name) (\(failure)); it will copy the image from another node"
+          "tercet: warning: node \(node) did not get \(image.name) (\(failure)); \(sequel)"
         )
       }
       reports.append(report)
@@ -111,14 +113,13 @@ struct StackBuild {
       .template
   }
 
-  /// The nodes that may run the image, by architecture. They are asked first, so that a refusal costs no build.
+  /// The nodes that get the image, by architecture. They are asked first, so that a refusal costs no build.
   private func targets(of docker: DockerBuild, among all: EngineNodes) async throws -> [String: EngineNodes] {
     guard all.nodes.allSatisfy({ $0.architecture != nil }) else {
       throw docker.failure("this manager's version lacks --build; upgrade the managers")
     }
     let image = docker.build.image
-    let users = stack.services.filter { $0.runs(image) }
-    let engines = all.filter { node in users.contains { node.satisfies($0.placement.constraints) } }
+    let engines = all.holders(for: stack.services.filter { $0.runs(image) })
     guard !engines.nodes.isEmpty else {
       throw docker.failure("no node with Docker fits its constraints; see `tercet node ls`")
     }
@@ -143,6 +144,18 @@ struct StackBuild {
       }
     }
     return targets
+  }
+}
+
+extension EngineNodes {
+  /// The nodes that may run one of the services, and the managers from which a successor of such a node can copy their image.
+  fileprivate func holders(for services: [Service]) -> EngineNodes {
+    let fitting = nodes.filter { node in services.contains { node.satisfies($0.placement.constraints) } }
+    return filter { node in
+      fitting.contains {
+        $0.name == node.name || node.isWorker != true && $0.architecture == node.architecture
+      }
+    }
   }
 }
 
