@@ -58,8 +58,12 @@ extension Certificates {
       if let blocker, certificate.specification.usesHTTPChallenge,
         blocker.stack == stack.name || certificate.stack == stack.name
       {
+        let hasAddress = services[blocker]?.specification.template.ports.contains {
+          $0.published == HTTPChallenge.port && $0.address != nil
+        }
         return "certificate \(certificate.name) needs HTTP on port 80, which \(blocker) publishes with "
-          + "`mode: host` or as plain TCP; publish it as an ordinary port, or use the DNS challenge"
+          + (hasAddress == true ? "an address" : "`mode: host` or as plain TCP")
+          + "; publish it as an ordinary port, or use the DNS challenge"
       }
       guard certificate.stack == stack.name else { continue }
       if let id = certificate.specification.usedSecrets.first(where: { secrets.content(of: $0) == nil }) {
