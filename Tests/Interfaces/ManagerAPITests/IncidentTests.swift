@@ -68,7 +68,7 @@ struct IncidentTests {
   mutating func slowStart(phase: TaskReport.Phase) async {
     await manager.reportTasks(phase)
     await expect([], within: 590)
-    await expect(["service_degraded"], within: 60)
+    await expect(["service_down"], within: 60)
   }
 
   @Test("a lost node's effects open no alert, but a later outage does")
@@ -110,6 +110,18 @@ struct IncidentTests {
     await expect(["disk_filling"], within: 5)
     lose("b")
     await expect(["node_lost"], within: 10)
+  }
+
+  @Test("during an upgrade, measured problems alert but stay out of the status")
+  mutating func duringUpgrade() async {
+    nodes[0].disks = [.init(use: "manager", freeBytes: 1, sizeBytes: 100)]
+    let older = FakeManager()
+    older.decide(.raise(.routesHosts))
+    let reader = ViewReader(await older.view())
+    for isForAlerts in [true, false] {
+      let codes = reader.status(measuredBy: nodes, isForAlerts: isForAlerts).problemDetails?.map(\.code)
+      #expect(codes?.contains(.diskFilling) == isForAlerts)
+    }
   }
 
   @Test("a refused log store is the cause of its node's loss", arguments: [true, false])

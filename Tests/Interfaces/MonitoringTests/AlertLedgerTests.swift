@@ -82,6 +82,15 @@ struct AlertLedgerTests {
     #expect(keys == (seconds < 120 ? ["node:a"] : ["node:a", "web"]) && ledger.openKeys.isEmpty)
   }
 
+  @Test("a warning stands for an outage only if it has told of it", arguments: [0, 20] as [Int64])
+  mutating func escalation(secondsBefore: Int64) {
+    var (kill, down) = (Finding("tasks:web", "out_of_memory", "killed"), effect("web", .critical))
+    (kill.topic, down.topic, down.summary) = ("service:web", "service:web", "down")
+    _ = run([(secondsBefore, [kill]), (40, [kill, down])])
+    #expect(ledger.alerts.map(\.summary) == (secondsBefore == 0 ? ["killed; down"] : ["killed", "down"]))
+    #expect(ledger.alerts.last?.severity == .critical)
+  }
+
   @Test("an outage whose cause changes is timed as a whole")
   mutating func changingCause() {
     #expect(run([(20, [effect("ingress", .critical)]), (15, [effect("web", .critical)])]) == ["web"])

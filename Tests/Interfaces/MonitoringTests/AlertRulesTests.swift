@@ -187,6 +187,16 @@ struct AlertRulesTests {
     #expect(findings.isEmpty)
   }
 
+  @Test("errors wait only two minutes for another service's first start")
+  mutating func guessedCause() {
+    status.problemDetails = [
+      ProblemDetail(Problem(.serviceDegraded, "", subject: "shop/worker"), cause: nil, nextStep: ""),
+      ProblemDetail(Problem(.serviceErrors, "", subject: "shop/web"), cause: 0, nextStep: ""),
+    ]
+    let rules = AlertRules(status: status, losses: [:], starting: ["shop/worker"], open: [])
+    #expect(rules.findings.map(\.holdMilliseconds) == [600_000, 120_000])
+  }
+
   @Test("a drained node may be away")
   mutating func drained() {
     degrade(.solo(primary: "a"), .secondaryLost, primary: "a")

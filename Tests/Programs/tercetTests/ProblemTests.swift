@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 import Foundation
 import Testing
 
@@ -14,6 +15,26 @@ struct ProblemTests {
       """
     let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.utf8))
     return ProblemText(status: status, terminal: .pipe).lines
+  }
+
+  @Test(
+    "an upgrade stops at server errors only if the former version would have shown them",
+    arguments: ["0.4.0", "0.5.0"])
+  func upgrade(from version: String) {
+    let node = ClusterStatus.Node(
+      name: "a", zone: "a", address: "", availability: .active, health: .ready, reportAgeMilliseconds: 0,
+      problems: [], version: version)
+    var before = ClusterStatus(
+      cluster: "x", answeredBy: "a", isCurrent: true, unconfirmedMilliseconds: 0, term: 1, commitIndex: 1,
+      appliedIndex: 1, managers: [], nodes: [node], stacks: [], services: [], databases: [], caches: [],
+      problems: [])
+    before.problemDetails = []
+    var after = before
+    after.problemDetails = [Problem(.serviceErrors, "errors"), Problem(.diskFilling, "advice")].map {
+      ProblemDetail($0, cause: nil, nextStep: "")
+    }
+    let obstacles = after.obstacles(afterUpgrading: "a", to: version, since: before)
+    #expect(obstacles.contains("errors") == (version == "0.5.0") && !obstacles.contains("advice"))
   }
 
   @Test("an older manager's problems are listed as it sends them")

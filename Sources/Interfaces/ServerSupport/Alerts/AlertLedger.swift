@@ -65,15 +65,13 @@ package struct AlertLedger: Sendable {
       follow(index, findings, at: now)
     }
     let (known, due) = (alerts.count, findings.filter { clocks.isDue($0, at: now) })
-    for finding in due.filter(\.standsAlone) + due {
+    // An overdue planned outage goes before its cause, whose alert would not take it.
+    for finding in due.filter(\.standsAlone) + due.filter({ $0.severity == .critical && $0.isPlanned }) + due
+    {
       guard finding.standsAlone ? !openKeys.contains(finding.key) : !alerts.alertedKeys.contains(finding.key),
-        open(finding, at: now)
+        open(naming(outageAmong: findings, in: finding), at: now)
       else { continue }
-      let index = alerts.count - 1
-      follow(index, findings, at: now)
-      if findings.contains(where: { $0.isOutage && alerts[index].keys.contains($0.key) }) {
-        alerts[index].severity = .critical
-      }
+      follow(alerts.count - 1, findings, at: now)
     }
     return Array(alerts[known...])
   }
@@ -85,6 +83,20 @@ package struct AlertLedger: Sendable {
       open(finding, at: now)
     else { return [] }
     return alerts.suffix(1)
+  }
+
+  /// An alert that will stand for an outage has to tell of it.
+  private func naming(outageAmong findings: [Finding], in finding: Finding) -> Finding {
+    let alerted = alerts.alertedKeys
+    let outage = findings.first {
+      $0.isOutage && !$0.standsAlone && !alerted.contains($0.key) && $0.isRelated(to: finding)
+    }
+    guard finding.severity != .critical, let outage else { return finding }
+    var named = finding
+    named.severity = .critical
+    // A summary already has the critical effects of its own cause.
+    if outage.cause != finding.cause ?? finding.key { named.summary += "; " + outage.summary }
+    return named
   }
 
   /// Returns false if the ledger is full.
@@ -101,8 +113,8 @@ package struct AlertLedger: Sendable {
 
   /// Updates the findings that an open alert stands for, and resolves it after the last.
   ///
-  /// A new alert takes all related findings. An older one takes only its effects, and no outage: a node that has been
-  /// lost for days must not hide that visitors get errors now.
+  /// A new alert takes all related findings, and an older one only its effects. Only a new critical alert takes an
+  /// outage: neither a warning nor an old alert tells anybody that visitors get errors now.
   private mutating func follow(_ index: Int, _ findings: [Finding], at now: Int64) {
     func isGone(_ key: String, for time: Int64) -> Bool { goneSince[key].map { now - $0 >= time } ?? false }
     let (alert, alerted) = (alerts[index], alerts.alertedKeys)
@@ -111,8 +123,8 @@ package struct AlertLedger: Sendable {
     let isNew = now - alert.startedMilliseconds < Self.settlingMilliseconds
     let taken = findings.filter { finding in
       guard !alerted.contains(finding.key), !finding.standsAlone else { return false }
-      if isNew { return own.contains(where: finding.isRelated) }
-      return finding.severity != .critical && finding.cause.map(keys.contains) == true
+      if finding.severity == .critical, !isNew || alert.severity != .critical { return false }
+      return isNew ? own.contains(where: finding.isRelated) : finding.cause.map(keys.contains) == true
     }
     let kept = (alert.related ?? []).filter { !isGone($0, for: Self.resolveAfterMilliseconds) }
     let related = (kept + taken.map(\.key)).sorted()

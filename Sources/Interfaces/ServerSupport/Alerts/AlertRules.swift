@@ -6,6 +6,8 @@ package struct AlertRules {
   /// The delays of problems that ordinary work explains.
   private static let plannedOutageMilliseconds: Int64 = 600_000
   private static let plannedMilliseconds: Int64 = 3_600_000
+  /// It is only a guess that a service's errors come from planned work on another part of its stack.
+  private static let guessedMilliseconds: Int64 = 120_000
   /// An effect waits this long at most for its cause's alert. It outlasts the longest tolerance.
   private static let causeWaitMilliseconds: Int64 = 30_000
 
@@ -52,6 +54,8 @@ package struct AlertRules {
     (finding.severity, finding.nextStep, finding.topic) = (
       problem.code.severity, root.nextStep, problem.topic
     )
+    // It only advises in the status, because its cause may lie outside the cluster.
+    if problem.code == .siteDown { finding.severity = .critical }
     if name(of: root).key != key {
       finding.cause = name(of: root).key
       finding.holdMilliseconds = max(delay, min(self.delay(of: root) ?? 0, Self.causeWaitMilliseconds))
@@ -65,6 +69,10 @@ package struct AlertRules {
       finding.isPlanned = true
       finding.holdMilliseconds = max(
         delay, finding.severity == .critical ? Self.plannedOutageMilliseconds : Self.plannedMilliseconds)
+      let awaitsDatabase = story.contains { $0.code == .databaseNotWritable }
+      if problem.code == .serviceErrors || problem.code == .hostDown, !awaitsDatabase {
+        finding.holdMilliseconds = Self.guessedMilliseconds
+      }
     }
     return finding
   }

@@ -39,7 +39,7 @@ package struct AlertWatch: Sendable {
       reader.state.tasks.keys.filter { served.contains($0) || reader.report(of: $0)?.phase == .serving })
     guard isLeader || abs(now - evaluatedAt) >= Self.followerIntervalMilliseconds else { return [] }
     evaluatedAt = now
-    let status = reader.status(measuredBy: nodes)
+    let status = reader.status(measuredBy: nodes, isForAlerts: true)
     let losses = reader.state.databases.compactMap { name, database in
       database.lossOfRedundancy.map { (name, $0) }
     }

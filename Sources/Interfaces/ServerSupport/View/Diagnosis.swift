@@ -10,9 +10,8 @@ struct Diagnosis {
 
   private let measured: [Problem]
 
-  init(_ status: ClusterStatus, _ reader: ViewReader, nodes: [NodeMonitoring]) {
-    (self.status, self.reader) = (status, reader)
-    measured = Measurements(nodes, status: status, now: reader.view.wallClockMilliseconds).problems
+  init(_ status: ClusterStatus, _ reader: ViewReader, measured: [Problem]) {
+    (self.status, self.reader, self.measured) = (status, reader, measured)
   }
 
   /// The worst first.

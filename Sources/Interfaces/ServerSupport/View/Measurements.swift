@@ -31,7 +31,7 @@ package struct Measurements {
     ].flatMap(\.self)
   }
 
-  private var logStores: [Problem] {
+  var logStores: [Problem] {
     let notices = nodes.flatMap { $0.refusedStores ?? [] }
     return status.managers.filter { !$0.reachable }.compactMap { manager in
       notices.first { $0.manager == manager.id }.map {

@@ -12,8 +12,11 @@ extension ViewReader {
 
   /// `GET /v1/status`.
   ///
-  /// - Parameter nodes: the measurements of this manager and its peers.
-  package func status(measuredBy nodes: [NodeMonitoring]) -> ClusterStatus {
+  /// - Parameters:
+  ///   - nodes: the measurements of this manager and its peers.
+  ///   - isForAlerts: includes their problems at any feature level. Operators get those only once all managers are
+  ///     upgraded, because an earlier `tercet machine upgrade` stops at every new code.
+  package func status(measuredBy nodes: [NodeMonitoring], isForAlerts: Bool = false) -> ClusterStatus {
     var status = ClusterStatus(
       cluster: state.cluster, answeredBy: view.node, isCurrent: isCurrent, takesPart: view.isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds, leader: leader, term: view.leadership.term,
@@ -33,7 +36,11 @@ extension ViewReader {
     if case let running = moves.filter({ $0.succeeded == nil }), !running.isEmpty { status.moves = running }
     if !state.heldStacks.isEmpty { status.heldStacks = state.heldStacks }
     status.redundancy = redundancy
-    let problems = Diagnosis(status, self, nodes: nodes).problems
+    let measurements = Measurements(nodes, status: status, now: view.wallClockMilliseconds)
+    let showsAll = isForAlerts || state.featureLevel >= .watchesRoutes
+    let problems = Diagnosis(
+      status, self, measured: showsAll ? measurements.problems : measurements.logStores
+    ).problems
     status.problems = problems.filter { !$0.code.isAdvisory }.map(\.message.encoded)
     status.problemDetails = ProblemCauses(problems, status, self).details
     let probes = nodes.filter { $0.node == view.node }.flatMap(\.probes).filter { $0.isRoute != true }

@@ -171,9 +171,16 @@ extension ClusterStatus {
   /// Why the next node must wait. Problems that the cluster had before do not count.
   func obstacles(afterUpgrading name: String, to release: String, since before: ClusterStatus) -> [String] {
     let version = nodes.first { $0.name == name }?.version ?? "none"
+    // Expected between the first node and the last; until an operator restarts a guard; unknown to older managers; and
+    // outside the cluster.
+    var ignored: [ProblemCode] = [.featureLevelHeld, .restartDue, .backupMissing, .receiverFailing]
+    // Nodes before 0.5 did not watch responses, so such a problem may be an old one.
+    let versions = before.nodes.map { $0.version.split(separator: ".").compactMap { Int($0) } }
+    if versions.contains(where: { $0.lexicographicallyPrecedes([0, 5]) }) {
+      ignored += [.hostDown, .serviceErrors]
+    }
     let new = (problemDetails ?? []).filter { problem in
-      // Expected between the first node and the last; until an operator restarts a guard; and unknown to older managers.
-      ![.featureLevelHeld, .restartDue, .backupMissing].contains(problem.code) && !problem.code.isAdvisory
+      !problem.code.isAdvisory && !ignored.contains(problem.code)
         && before.problemDetails?.contains { $0.code == problem.code && $0.subject == problem.subject }
           == false
     }
