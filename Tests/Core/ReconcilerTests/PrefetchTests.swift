@@ -76,6 +76,14 @@ struct PrefetchTests {
     #expect(tried.dropFirst(2).map(\.source) == (architecture == "x86_64" ? [.node("b")] : []))
   }
 
+  @Test("a manager keeps a pushed image that only one other machine may run", arguments: [true, false])
+  mutating func reserve(isPushed: Bool) {
+    hear(forSeconds: 1)
+    let pin = ImagePin(ids: [Setting("b", Self.digest)], isPushed: isPushed)
+    subject.commit(.deploy(Stack(name: "shop", services: [Self.service("web", pin, onlyOn: "b")])))
+    #expect(fetches().map(\.source) == (isPushed ? [.node("b")] : []))
+  }
+
   @Test("a copy overtakes a pull that hangs")
   mutating func hangingPull() {
     deploy()

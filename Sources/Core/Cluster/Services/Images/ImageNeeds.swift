@@ -62,19 +62,24 @@ extension PlanningState {
     }
   }
 
-  /// Whether a manager holds a private image for workers, which get no login before they have a task.
+  /// Whether a manager holds an image only for other nodes: a private image for workers, which get no login before they
+  /// have a task, or a pushed image that would otherwise be lost with one machine.
   private func relays(
     _ image: ImageRequest, ofStack stack: String, _ constraints: [Constraint], on node: Node
   )
     -> Bool
   {
-    guard featureLevel >= .copiesImages, node.takesTasks, node.description.isManager, image.digest != nil,
-      login(forImage: image.name, ofStack: stack) != nil
-    else { return false }
+    guard featureLevel >= .copiesImages, node.takesTasks, node.description.isManager else { return false }
+    let isPrivate = image.digest != nil && login(forImage: image.name, ofStack: stack) != nil
+    guard isPrivate || image.pin?.isPushed == true else { return false }
     let served = nodes.values.filter {
       $0.takesTasks && $0.satisfies(constraints) && node.sendsImages(to: $0)
     }
-    return !served.isEmpty && !served.contains { $0.description.isManager }
+    let managers = served.count { $0.description.isManager }
+    if isPrivate { return !served.isEmpty && managers == 0 }
+    // A forgotten node may have been a manager.
+    let hasSource = image.pin?.ids.contains { nodes[$0.name]?.description.isManager != false } == true
+    return !served.isEmpty && managers < 2 && hasSource
   }
 
   private func runsOnSource(_ name: ServiceName, for node: Node) -> Bool {
