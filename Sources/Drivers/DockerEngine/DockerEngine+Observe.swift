@@ -8,7 +8,9 @@ extension DockerEngine {
   private static let inspectLimit = Duration.seconds(3)
 
   /// Nil when the container is gone, or about to be.
-  func observe(_ container: String, task: TaskID) async throws -> ContainerObservation? {
+  ///
+  /// - Parameter isFirstSight: its sockets are read whatever its age.
+  func observe(_ container: String, task: TaskID, isFirstSight: Bool) async throws -> ContainerObservation? {
     guard let details = try await details(of: container, within: Self.inspectLimit),
       details.state.status != "removing"
     else {
@@ -21,7 +23,8 @@ extension DockerEngine {
     if observation.hasExited { await archiveExit(of: details, observation.condition) }
     if observation.condition == .running {
       observation.address = details.networkSettings?.address(in: details.hostConfig?.networkMode)
-      if Self.now(CLOCK_REALTIME) - observation.startedMilliseconds < SocketTable.readsForMilliseconds,
+      if isFirstSight
+        || Self.now(CLOCK_REALTIME) - observation.startedMilliseconds < SocketTable.readsForMilliseconds,
         let process = details.state.process
       {
         observation.listeners = SocketTable.listeners(ofProcess: process, container: details.id)

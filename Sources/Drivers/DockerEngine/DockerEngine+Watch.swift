@@ -170,7 +170,7 @@ actor Inventory {
   /// Nil when the container is gone.
   private func inspect(_ summary: ContainerSummary, _ task: TaskID) async throws -> Seen? {
     do {
-      return try await engine.observe(summary.id, task: task)
+      return try await engine.observe(summary.id, task: task, isFirstSight: seen[summary.id] == nil)
         .map { Seen(condition: summary.condition, observation: $0) }
     } catch {
       try _Concurrency.Task.checkCancellation()

@@ -3,7 +3,7 @@ internal import Foundation
 
 /// Reads a container's listening TCP sockets from `/proc`, so its image needs no tools.
 enum SocketTable {
-  /// Each read walks the machine's whole connection table, so it is done only for as long as a start may take.
+  /// Each read walks the machine's whole connection table, so it is repeated only for as long as a start may take.
   static let readsForMilliseconds: Int64 = 15 * 60_000
   private static let listeningState = "0A"
   /// Docker's resolver, which the engine opens in the container's network namespace.

@@ -89,7 +89,7 @@ struct ClosedPortTests {
     others = []
     see(open: open, closed: [80, 90].filter { !open.contains($0) })
     try listen(on: [(socket.address, socket.port)] + open.map { ("0.0.0.0", $0) })
-    #expect(!report(after: socket.port == 80 && open.isEmpty ? 19 : 59).listensElsewhere)
+    #expect(!report(after: socket.port == 80 && open.isEmpty ? 9 : 59).listensElsewhere)
     let last = report(after: 1)
     #expect(last.phase == .healthy && last.listensElsewhere && last.strayListeners == [socket.text])
   }
@@ -106,6 +106,25 @@ struct ClosedPortTests {
     #expect(!report(after: 59).listensElsewhere)
     try listen(on: [("::", 80), ("::", 90), ("0.0.0.0", 9_100)])
     #expect(!report(after: 200).listensElsewhere)
+  }
+
+  @Test(
+    "a slow starter may first open ephemeral ports, and those that its predecessor had beside its main one")
+  mutating func sidePorts() throws {
+    try start(health: .healthy)
+    see(open: [80, 90])
+    try listen(on: [80, 90, 9_100].map { ("0.0.0.0", $0) })
+    let former = task
+    _ = try deploy("web:3", slot: 2, on: "a")
+    _ = report(after: 0)
+    try commit(.assign(remove: [former], add: []))
+    task = try #require(state.tasks(on: "a").first).id
+    try listen(on: [("0.0.0.0", 9_100), ("::", 41_234)])
+    see(closed: [80, 90])
+    let waiting = report(after: 300)
+    #expect(waiting.phase == .healthy && !waiting.listensElsewhere)
+    try listen(on: [("0.0.0.0", 3_000), ("0.0.0.0", 9_100)])
+    #expect(report(after: 60).listensElsewhere)
   }
 
   @Test("ports that the predecessor did not use either do not hold an update up")

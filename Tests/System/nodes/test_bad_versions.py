@@ -154,6 +154,15 @@ def slow_starter(site):
     site.wait_for("second")
 
 
+def slow_starter_with_metrics(site):
+    metrics = "httpd -h /www -p 9100"
+    site.deploy("first", f"{metrics}; {listen(8080)}")
+    # Nodes read a container's sockets every 10 s.
+    time.sleep(15)
+    site.deploy("second", f"{metrics}; busybox sleep 90; {listen(8080)}", seconds=170)
+    site.wait_for("second")
+
+
 def first_version_crashes(site):
     site.deploy("first", CRASH, PAUSED, ["keeps failing", "no such module"], seconds=90)
 
@@ -171,6 +180,7 @@ STORIES = [
     two_bad_versions,
     migration,
     slow_starter,
+    slow_starter_with_metrics,
     first_version_crashes,
     first_version_on_loopback,
 ]

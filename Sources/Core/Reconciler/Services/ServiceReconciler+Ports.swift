@@ -32,6 +32,8 @@ struct ClosedPorts: Sendable {
   fileprivate var served = SortedMap<ServiceName, [Int]>()
   /// The new tasks of updates that have opened their internal ports only on an address such as 127.0.0.1, with those sockets.
   fileprivate(set) var unreachable = SortedMap<TaskID, [String]>()
+  /// For each unfinished rollout, the further ports of the former version's working tasks on this node, as for metrics.
+  fileprivate var sidePorts = SortedMap<ServiceName, [Int]>()
   /// See `TaskReport.listensElsewhere`.
   fileprivate(set) var listeningElsewhere: [TaskID] = []
   /// The published ports that have been closed for longer than a start usually takes.
@@ -46,7 +48,9 @@ extension ServiceReconciler {
   private static let longPortPatience = Duration.seconds(60)
   /// For a program that passes its health check, and has opened the right port on the wrong address. Without a check it
   /// may still be starting: the entrypoints of some databases first run a server on 127.0.0.1.
-  private static let wrongAddressPatience = Duration.seconds(20)
+  private static let wrongAddressPatience = Duration.seconds(10)
+  /// Linux gives these to programs that ask for any port, as JMX and Erlang do while they start.
+  private static let ephemeralPorts = 32_768...60_999
 
   mutating func noteClosedPorts(_ pass: Pass, _ state: State) {
     guard let balancer else { return }
@@ -56,7 +60,10 @@ extension ServiceReconciler {
       $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true
     }
     next.served = portsOfPredecessors(in: unfinished, pass, state)
-    for (name, service) in unfinished { noteInternalPorts(of: name, service, in: &next, state, at: pass.now) }
+    for (name, service) in unfinished {
+      next.sidePorts[name] = sidePorts(of: name, service, state) ?? closedPorts.sidePorts[name]
+      noteInternalPorts(of: name, service, in: &next, state, at: pass.now)
+    }
     defer { closedPorts = next }
     guard !balancer.closed.isEmpty || !closedPorts.closures.isEmpty else { return }
     let fresh = ClosedPorts.Closure(since: closedPorts.hasSeenBalancer ? pass.now : nil)
@@ -70,7 +77,13 @@ extension ServiceReconciler {
         return closure.map { (port.published, server, $0) }
       }
       guard !closed.isEmpty else { continue }
-      let container = (containers ?? lastContainers)?.first { $0.task == task.id }
+      var container = (containers ?? lastContainers)?.first { $0.task == task.id }
+      // A slow starter may open such ports long before its main one.
+      let side = next.sidePorts[task.service] ?? []
+      container?.listeners?.removeAll { socket in
+        !ports.contains { $0.target == socket.port }
+          && (side.contains(socket.port) || Self.ephemeralPorts.contains(socket.port))
+      }
       let sockets = container?.strayListeners(expecting: ports.map(\.target)) ?? []
       let isSettled =
         container.map { noteStrays(sockets, of: $0, expecting: ports.map(\.target), in: &next, at: pass.now) }
@@ -91,6 +104,19 @@ extension ServiceReconciler {
         }
       }
     }
+  }
+
+  /// See `ClosedPorts.sidePorts`; nil if no such task runs now.
+  private func sidePorts(of name: ServiceName, _ service: ServiceState, _ state: State) -> [Int]? {
+    for container in containers ?? [] where container.isHealthy {
+      guard let task = state.tasks[container.task], task.service == name,
+        task.revision == service.rollout?.from
+      else { continue }
+      let main = service.balancedPorts(of: task.revision).map(\.target)
+      guard let open = container.listeners?.map(\.port), open.contains(where: main.contains) else { continue }
+      return open.filter { !main.contains($0) }
+    }
+    return nil
   }
 
   /// Returns whether the task has had these sockets for longer than a step of its start takes.

@@ -153,7 +153,7 @@ extension EpisodeDrawing {
     guard nature != .slow, dice.isOne(in: 2, "stays bad") else {
       return episode.at(5_000 + length, .image(image, .healthy))
     }
-    let end = (nature == .loopback ? 50_000 : 30_000) + site.extraMilliseconds
+    let end = (nature == .loopback ? 40_000 : 30_000) + site.extraMilliseconds
     let second = Incident.image("shop:5", dice.pick([.broken, .neverHealthy, .missing], "second nature"))
     let time = dice.pick([end, end, dice.below(5_000, "haste")], "second deploy")
     // The run's faults end soon after the last has begun.
