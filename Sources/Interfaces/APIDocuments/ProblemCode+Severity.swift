@@ -2,7 +2,7 @@ public import Cluster
 
 /// How much a problem matters.
 public enum ProblemSeverity: OpenEnum {
-  /// Visitors get errors, or a database takes no writes.
+  /// Visitors get errors, a database takes no writes, or the managers have no quorum.
   case critical
   /// A part has failed, or a safeguard is missing.
   case warning
@@ -26,7 +26,8 @@ extension ProblemCode {
   private var rating: (severity: ProblemSeverity, delaySeconds: Int64?) {
     switch self {
     // Managers
-    case .noQuorum, .logStoreDamaged, .logStoreRefused: (.warning, 2)
+    case .noQuorum: (.critical, 2)
+    case .logStoreDamaged, .logStoreRefused: (.warning, 2)
     case .noLeader, .statusStale, .managerUnreachable: (.warning, 60)
     case .linkCut, .managerQuarantined: (.warning, 30)
     case .managerReverted: (.warning, 300)

@@ -111,6 +111,13 @@ struct AlertLedgerTests {
     #expect(pending(ledger).isEmpty)
   }
 
+  @Test("a ledger that is full of warnings still takes a critical alert")
+  mutating func full() {
+    let warnings = (0..<150).map { Finding("job:\($0)", "job_failed", "failed") }
+    let keys = run([(35, warnings + [effect("web", .critical)])])
+    #expect(keys.count == AlertLedger.capacity + 1 && keys.last == "web")
+  }
+
   @Test("it is bounded, and old alerts do not return from a peer")
   mutating func bounded() {
     _ = ledger.update((0..<500).map { Finding("job:\($0)", "job_failed", "failed") }, at: 0)

@@ -15,6 +15,8 @@ package struct AlertLedger: Sendable {
   }
 
   package static let capacity = 100
+  /// Further places that only critical alerts may take.
+  private static let criticalReserve = 100
   package static let quorumKind = "quorum_lost"
   private static let retentionMilliseconds: Int64 = 86_400_000
   /// An alert is resolved once its condition has been absent this long.
@@ -36,7 +38,7 @@ package struct AlertLedger: Sendable {
   package mutating func merge(_ others: [Alert], at now: Int64) {
     for other in others where !Self.hasExpired(other, at: now) {
       guard let index = alerts.firstIndex(where: { $0.id == other.id }) else {
-        if alerts.count < Self.capacity { alerts.append(other) }
+        if hasRoom(for: other.severity) { alerts.append(other) }
         continue
       }
       alerts[index].resolvedMilliseconds = alerts[index].resolvedMilliseconds ?? other.resolvedMilliseconds
@@ -99,9 +101,13 @@ package struct AlertLedger: Sendable {
     return named
   }
 
+  private func hasRoom(for severity: ProblemSeverity?) -> Bool {
+    alerts.count < Self.capacity + (severity == .critical ? Self.criticalReserve : 0)
+  }
+
   /// Returns false if the ledger is full.
   private mutating func open(_ finding: Finding, at now: Int64) -> Bool {
-    guard alerts.count < Self.capacity else { return false }
+    guard hasRoom(for: finding.severity) else { return false }
     var alert = Alert(
       id: randomHex(bytes: 16), key: finding.key, kind: finding.kind,
       summary: String(finding.summary.prefix(600)),

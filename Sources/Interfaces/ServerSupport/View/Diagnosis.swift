@@ -234,14 +234,19 @@ extension Problem {
 }
 
 extension ProblemCode {
-  /// Whether it can last for days, and never explains a doubt about visitors.
+  /// Whether it can last for days, and does not tell that visitors get errors.
   fileprivate var sparesVisitors: Bool {
     switch self {
-    case .featureLevelHeld, .restartDue, .fallbackUsed, .rolloutRolledBack, .databaseRestartPending,
-      .databaseWarning,
-      .databaseUnsafe, .databaseSettingsDiffer, .backupArchiveFailed, .backupGap, .backupFailed,
+    case .featureLevelHeld, .managerChangeWaiting, .restartDue, .fallbackUsed, .receiverFailing,
+      .rolloutRolledBack,
+      .jobFailed, .jobClockAhead, .certificateExpiring, .certificateOrderFailed, .certificateNotInUse,
+      .databaseRestartPending, .databaseWarning, .databaseUnsafe, .databaseSettingsDiffer,
+      .databaseMachineDiffers,
+      .databaseCollationMismatch, .databaseForeignSlot, .databasePreparedTransaction, .databasePaused,
+      .databaseParametersRejected, .backupArchiveFailed, .backupGap, .backupBadPages, .backupFailed,
       .backupOverdue,
-      .backupWarning, .backupDrillFailed, .backupRepositoryNotShared, .networkNotEncrypted, .receiverFailing:
+      .backupWarning, .backupDrillFailed, .backupRepositoryNotShared, .volumeFailed, .cacheNameConflict,
+      .ingressUnguarded, .networkNotEncrypted, .networkNotJoined, .dataPathUnknown:
       true
     default: false
     }

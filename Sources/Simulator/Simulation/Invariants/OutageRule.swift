@@ -11,6 +11,8 @@ struct OutageRule: Sendable {
   /// Those of them at which the outage last had its problem, and its alert.
   var explainedAt = 0
   var alertedAt = 0
+  /// The last one at which ordinary work explained it. The alert's delay starts again when that work ends.
+  var plannedAt: Int?
   /// By machine. They run only during an outage, because a status is costly, and end with their process.
   var watches: [Int: (life: Int, watch: AlertWatch)] = [:]
 }
@@ -33,6 +35,7 @@ extension ClusterSimulation {
       return machines[index].process.map { (index, ViewReader($0.read { $0.view(at: local) })) }
     }
     evaluateAlerts(readers)
+    if isOutagePlanned { statusRule.outage.plannedAt = seconds }
     // The limit is far off, so the verdict's own status can be saved.
     guard
       seconds - min(statusRule.outage.explainedAt, statusRule.outage.alertedAt) >= Self.toldWithinSeconds - 15
@@ -54,7 +57,9 @@ extension ClusterSimulation {
       statusRule.outage.alertedAt = seconds
       violate(
         .statusIsTruthful, "\(outage), and no alert tells of that; problems: \(listed)",
-        unless: [.plannedOutage: isOutagePlanned])
+        unless: [
+          .plannedOutage: statusRule.outage.plannedAt.map { seconds - $0 < Self.toldWithinSeconds } == true
+        ])
     }
   }
 
