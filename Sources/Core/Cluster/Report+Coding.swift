@@ -90,6 +90,7 @@ extension TaskReport: WireRecord {
     coder.field(21, &isLastResort)
     coder.field(30, &strayListeners)
     coder.field(31, &listensElsewhere)
+    coder.field(32, &sidePorts)
     coder.skipUnknownFields()
   }
 }

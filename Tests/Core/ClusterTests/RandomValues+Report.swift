@@ -52,6 +52,7 @@ extension RandomValues {
     var report = TaskReport(task: taskID(), name: text(), phase: taskPhase())
     report.closedPorts = list { $0.below(65_536) }
     report.container = text()
+    report.sidePorts = list { $0.below(65_536) }
     (report.strayListeners, report.listensElsewhere) = (texts(), bool())
     (report.wasHealthy, report.isLastResort) = (bool(), bool())
     return report

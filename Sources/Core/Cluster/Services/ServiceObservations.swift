@@ -26,7 +26,7 @@ public struct ContainerObservation: Hashable, Sendable {
   public var address: String?
   /// Milliseconds since 1970 by the engine's clock; 0 before it ran.
   public var startedMilliseconds: Int64 = 0
-  /// Nil if the driver has not read them; it does so only while the container is young.
+  /// Nil if the driver has not read them; it repeats that only while the container is young.
   public var listeners: [ListeningSocket]?
 
   public init(task: TaskID, name: String, container: String, condition: Condition, health: Health) {
@@ -104,6 +104,8 @@ public struct TaskReport: Hashable, Sendable {
   public var strayListeners: [String] = []
   /// It is not ready, and has had the same `strayListeners` for so long that it is no slow starter.
   public var listensElsewhere = false
+  /// The first 16 ports that a serving task has opened beside its balanced ones, as for metrics.
+  public var sidePorts: [Int] = []
   /// Docker's ID of the container; empty before it is created, and for an orphan.
   public var container = ""
   /// It is unhealthy, and has passed its check before, so it may only be busy.

@@ -32,7 +32,7 @@ struct ClosedPorts: Sendable {
   fileprivate var served = SortedMap<ServiceName, [Int]>()
   /// The new tasks of updates that have opened their internal ports only on an address such as 127.0.0.1, with those sockets.
   fileprivate(set) var unreachable = SortedMap<TaskID, [String]>()
-  /// For each unfinished rollout, the further ports of the former version's working tasks on this node, as for metrics.
+  /// For each unfinished rollout, the last `TaskReport.sidePorts` of the replaced tasks.
   fileprivate var sidePorts = SortedMap<ServiceName, [Int]>()
   /// See `TaskReport.listensElsewhere`.
   fileprivate(set) var listeningElsewhere: [TaskID] = []
@@ -59,9 +59,8 @@ extension ServiceReconciler {
     let unfinished = state.services.filter {
       $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true
     }
-    next.served = portsOfPredecessors(in: unfinished, pass, state)
+    notePredecessors(of: unfinished, in: &next, pass, state)
     for (name, service) in unfinished {
-      next.sidePorts[name] = sidePorts(of: name, service, state) ?? closedPorts.sidePorts[name]
       noteInternalPorts(of: name, service, in: &next, state, at: pass.now)
     }
     defer { closedPorts = next }
@@ -104,19 +103,6 @@ extension ServiceReconciler {
         }
       }
     }
-  }
-
-  /// See `ClosedPorts.sidePorts`; nil if no such task runs now.
-  private func sidePorts(of name: ServiceName, _ service: ServiceState, _ state: State) -> [Int]? {
-    for container in containers ?? [] where container.isHealthy {
-      guard let task = state.tasks[container.task], task.service == name,
-        task.revision == service.rollout?.from
-      else { continue }
-      let main = service.balancedPorts(of: task.revision).map(\.target)
-      guard let open = container.listeners?.map(\.port), open.contains(where: main.contains) else { continue }
-      return open.filter { !main.contains($0) }
-    }
-    return nil
   }
 
   /// Returns whether the task has had these sockets for longer than a step of its start takes.
@@ -175,22 +161,23 @@ extension ServiceReconciler {
     return task.passesCheck && !losesTraffic ? longPortPatience : nil
   }
 
-  /// The next value of `ClosedPorts.served`.
-  private mutating func portsOfPredecessors(
-    in unfinished: [(ServiceName, ServiceState)], _ pass: Pass, _ state: State
-  ) -> SortedMap<ServiceName, [Int]> {
-    var served = SortedMap<ServiceName, [Int]>()
-    guard !unfinished.isEmpty else { return served }
+  /// Sets `served` and `sidePorts`.
+  private mutating func notePredecessors(
+    of unfinished: [(ServiceName, ServiceState)], in next: inout ClosedPorts, _ pass: Pass, _ state: State
+  ) {
+    guard !unfinished.isEmpty else { return }
     let serving = (taskReports(state) + pass.others.flatMap(\.tasks)).filter { $0.phase == .serving }
     for (name, service) in unfinished {
-      let ports = serving.compactMap { report -> [Int]? in
+      let replaced = serving.compactMap { report -> (served: [Int], side: [Int])? in
         guard let task = state.tasks[report.task], task.service == name, task.revision != service.revision
         else { return nil }
         let ports = service.balancedPorts(of: task.revision).map(\.published)
-        return ports.isEmpty ? nil : ports.filter { !report.closedPorts.contains($0) }
+        return ports.isEmpty ? nil : (ports.filter { !report.closedPorts.contains($0) }, report.sidePorts)
       }
-      served[name] = ports.isEmpty ? closedPorts.served[name] : Set(ports.joined()).sorted()
+      next.served[name] =
+        replaced.isEmpty ? closedPorts.served[name] : Set(replaced.flatMap(\.served)).sorted()
+      next.sidePorts[name] =
+        replaced.isEmpty ? closedPorts.sidePorts[name] : Set(replaced.flatMap(\.side)).sorted()
     }
-    return served
   }
 }

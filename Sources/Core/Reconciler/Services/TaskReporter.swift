@@ -40,6 +40,12 @@ struct TaskReporter: Equatable, Sendable {
           unreachable[own.id] ?? container.strayListeners(expecting: own.balancedPorts.map(\.target))
         report.listensElsewhere = report.phase == .healthy && listeningElsewhere.contains(own.id)
       }
+      if avoided != nil, report.phase == .serving, let open = container?.listeners?.map(\.port) {
+        let main = own.balancedPorts.map(\.target)
+        if open.contains(where: main.contains) {
+          report.sidePorts = Array(Set(open).subtracting(main).sorted().prefix(16))
+        }
+      }
       return report
     }
   }
