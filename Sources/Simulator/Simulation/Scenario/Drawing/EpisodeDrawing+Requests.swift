@@ -101,7 +101,11 @@ extension EpisodeDrawing {
       return release.at(length, .image(image, .broken)).at(end, .image(image, .healthy))
     case .misconfigure: return ask(2).passing(running(.parameterCheck))
     case .vacuum: return ask(2).passing(running(.vacuum), within: 20_000)
-    case .pause: return ask(2).at(length, ask: other(.resume))
+    case .pause:
+      let paused = ask(2).at(length, ask: other(.resume))
+      // An interruption seldom meets the second request.
+      guard dice.isOne(in: 2, "interrupted resume") else { return paused }
+      return paused.at(length + 300, .kill(.leader)).at(length + 1_300, .start(.all))
     case .promote:
       return hasTwoZones ? ask(site.has(.stacks) ? 6 : 1).passing(modes(.stopped, .promoting)) : nil
     case .reinit: return hasTwoZones ? ask(2) : nil
