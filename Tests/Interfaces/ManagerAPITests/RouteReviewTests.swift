@@ -90,6 +90,17 @@ struct RouteReviewTests {
     #expect(review(deploy((good.key + "\n" + good.chain, good.chain + good.key))).refusal == nil)
   }
 
+  @Test("a removed service that still hands over its route is no part of the deployed stack")
+  mutating func leaving() {
+    for name in ["web", "app"] {
+      var service = Service(name: name, template: TaskTemplate(image: "web"))
+      service.setRoutes([HostRoute(host: "a.test", port: 80)])
+      commit(.deploy(Stack(name: "shop", services: [service])))
+    }
+    #expect(view.state.services.count == 2)
+    #expect(ViewReader(view).stack(named: "shop")?.services.map(\.name) == ["app"])
+  }
+
   @Test("a missing, foreign or expired intermediate is a warning")
   func intermediate() throws {
     let leaf = try pair(by: "ca")

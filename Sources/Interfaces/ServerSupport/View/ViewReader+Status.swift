@@ -105,6 +105,8 @@ extension ViewReader {
       name: name, services: state.services.declared(inStack: name),
       databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
       purger: state.purgers[name])
+    // A deploy has removed these already, so neither the next one nor an export may find them.
+    stack.services.removeAll { state.services[ServiceName(stack: name, service: $0.name)]?.isLeaving == true }
     stack.ingress = state.ingresses[name]?.specification
     stack.secrets = secretDefinitions(ofStack: name)
     stack.certificates = state.certificates.specifications(ofStack: name)
