@@ -39,6 +39,7 @@ struct TimeArgumentTests {
     let day = try #require(TimeArgument("2026-01-05"))
     #expect(day == TimeArgument("2026-01-05 00:00"))
     #expect(RestoreTime(argument: "1430") == nil)
+    #expect(RestoreTime(argument: "2026-01-05") == nil)
   }
 
   private static func date(inSeconds seconds: Double) -> String { (Date() + seconds).ISO8601Format() }

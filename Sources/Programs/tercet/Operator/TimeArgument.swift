@@ -11,7 +11,7 @@ enum TimeArgument: Equatable {
   static let help = """
     A time is a duration, such as 90s, 10m, 1h30m or 2d, or a date, such as 2026-01-05, '2026-01-05 14:30' or \
     2026-01-05T13:30:00Z. A date without Z or an offset is in this machine's time zone. The date of a time limit \
-    must be in the future.
+    must be in the future, and that of a restore or a copy needs a time of day.
     """
 
   static var nowMilliseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }

@@ -10,8 +10,9 @@ enum RestoreTime: ExpressibleByArgument, Equatable {
       self = .endOfBackup
       return
     }
-    // `1430` may be meant as a time of day, and must not restore the state of 1,430 seconds ago.
-    guard Int(argument) == nil, let time = PastTime(argument: argument) else { return nil }
+    // `1430` may be meant as a time of day, and must not restore the state of 1,430 seconds ago. A day alone may be
+    // meant as its end.
+    guard argument.contains(where: { $0.isLetter || $0 == ":" }), let time = PastTime(argument: argument) else { return nil }
     self = .at(time)
   }
 
