@@ -10,9 +10,9 @@ extension DockerEngine {
     await archive?.records(since: sinceMilliseconds) ?? []
   }
 
-  /// As in Swarm, a service's history is removed with it.
+  /// Forgets the tasks whose logs are no longer kept among these services.
   package func forgetEndedTasks(besides services: [ServiceName]) async {
-    await archive?.removeRecords(besides: Set(services))
+    await archive?.removeRecords(besides: KeptLogs(services))
   }
 
   /// Records an exit as soon as it is seen, because a prune may remove the container before Tercet does.

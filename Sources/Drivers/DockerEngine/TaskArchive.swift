@@ -166,7 +166,7 @@ actor TaskArchive {
   }
 
   /// Also gives up space if the disk has filled meanwhile.
-  func removeRecords(besides services: Set<ServiceName>) {
+  func removeRecords(besides services: KeptLogs) {
     for (task, entry) in index.entries where !services.contains(entry.record.name) { remove(task) }
     trim()
   }

@@ -29,7 +29,7 @@ public protocol EngineGateway: Sendable {
   func delete(_ order: CopyDeletion, in state: State) async throws
 
   /// The ended tasks of the state's services, with their containers' output: the last five of each slot, and all
-  /// that have ended since a time.
+  /// that have ended since a time, also of removed services.
   func endedTasks(in state: State, sinceMilliseconds: Int64?) async -> [EndedTask]
 
   /// Runs a command to its end. The next frame is read when `send` has returned.

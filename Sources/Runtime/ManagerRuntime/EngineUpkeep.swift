@@ -6,7 +6,7 @@ internal import Manager
 public import ServiceLifecycle
 internal import Support
 
-/// Protects the services' images from Docker's pruning, and forgets the ended tasks of removed services. It only
+/// Protects the services' images from Docker's pruning, and forgets the ended tasks of removed stacks. It only
 /// reads the state.
 public struct EngineUpkeep: ServiceLifecycle.Service {
   private static let interval = Swift.Duration.seconds(2)

@@ -73,8 +73,9 @@ final class ArchiveTests {
     #expect(try await times(12, in: archive) == Array(0..<40))
     #expect(try await times(8, in: archive) == Array(30..<40))
     #expect(await archive.index.entries[TaskID(8)]?.record.lacksLines == true)
+    await archive.removeRecords(besides: KeptLogs([ServiceName(stack: "shop", service: "renamed")]))
     #expect(archive.directory.names.count == 25)
-    await archive.removeRecords(besides: [])
+    await archive.removeRecords(besides: KeptLogs([]))
     #expect(archive.directory.names.isEmpty)
   }
 

@@ -1,5 +1,6 @@
 import APIDocuments
 import Cluster
+import DockerEngine
 import Foundation
 import Testing
 
@@ -65,7 +66,7 @@ final class FailedRequestTests {
     #expect(try await times(.init(tail: 0, from: end), in: store) == [3_000])
   }
 
-  @Test("the service with the most records gives way, and a removed one leaves none")
+  @Test("the service with the most records gives way, and a removed stack leaves none")
   func budget() async throws {
     let store = FailedRequestStore(directory: directory, secret: "secret", maximumBytes: 80 << 10)
     try await store.append(requests(0..<1), to: web)
@@ -74,7 +75,9 @@ final class FailedRequestTests {
     }
     #expect(try await times(.init(), in: store) == [0])
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory).count == 3)
-    await store.removeServices { _ in false }
+    await store.removeServices(besides: KeptLogs([ServiceName(stack: "shop", service: "renamed")]))
+    #expect(try await times(.init(), in: store) == [0])
+    await store.removeServices(besides: KeptLogs([]))
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory).isEmpty)
   }
 }

@@ -28,7 +28,7 @@ class FailingSite(Flavour):
 pytestmark = [pytest.mark.full, pytest.mark.lab(FailingSite())]
 
 
-def deploy(stack, port, *files, version=1, **keys):
+def deploy(stack, port, *files, name="web", version=1, **keys):
     """One task on node a."""
     web = {
         "image": "example/failing:1",
@@ -39,8 +39,8 @@ def deploy(stack, port, *files, version=1, **keys):
         "stop_signal": "SIGKILL",
         "deploy": {"placement": {"constraints": ["node.hostname == a"]}, "update_config": {"monitor": "100ms"}},
     }
-    files = stack_file(json.dumps({"services": {"web": web | keys}})), *files
-    lab.tercet("deploy", "--stack", stack, *(f"--compose-file={each}" for each in files))
+    files = stack_file(json.dumps({"services": {name: web | keys}})), *files
+    lab.tercet("deploy", "--prune", "--stack", stack, *(f"--compose-file={each}" for each in files))
     for zone in lab.DATA_ZONES:
         wait_until(f"{stack} answers at {zone}", lambda zone=zone: fetch(zone, port, "/")[0] == 200)
 
@@ -81,7 +81,7 @@ def check_removal(stack, pattern, secret):
 
     check(files() and not any(secret in each.read_bytes() for each in files()), "the files are encrypted")
     lab.tercet("remove", "--yes", stack)
-    wait_until("they are removed with the service", lambda: not files())
+    wait_until("they are removed with the stack", lambda: not files())
 
 
 @pytest.mark.parametrize("driver", ["json-file", "local"])
@@ -100,8 +100,10 @@ def test_old_error_after_deploy(driver):
     visits = [f"visit{batch} {number}" for batch in range(6) for number in range(2500)]
     check(lines[1:] == visits, f"each line is there once {sorted(set(lines[1:]) ^ set(visits))[:20] or ''}")
     check(logged("old") == lines[-1000:], "the last 1,000 are the default")
+    deploy("old", 8084, name="renamed")
     restart_daemon()
-    check(logged("old", "--since", "2h", "--until", afterwards) == ["ERROR 0"], "a date finds it after a restart")
+    refused("add --since", "logs", "old/web")
+    check(logged("old", "--since", "2h", "--until", afterwards) == ["ERROR 0"], "it outlasts a rename and a restart")
     check_removal("old", "tasks-*/*.segment", b"visit0")
 
 

@@ -1,5 +1,6 @@
 package import APIDocuments
 package import Cluster
+import DockerEngine
 package import LoadBalancer
 package import Logging
 import Manager
@@ -53,7 +54,7 @@ package final class FailedRequestLog: Sendable {
     while await nextTick(of: .seconds(1)) {
       let view = await gateway.view()
       // After a start the state may lack services until it has caught up.
-      if view.isCurrent { await store.removeServices { view.state.services.has($0) } }
+      if view.isCurrent { await store.removeServices(besides: KeptLogs(view.state.services.keys)) }
       await save(sampler.withLock { $0.take() }, on: view.node, between: [before, view.state])
       before = view.state
     }

@@ -64,8 +64,8 @@ actor FailedRequestStore {
     trim()
   }
 
-  func removeServices(besides exists: @Sendable (ServiceName) -> Bool) {
-    for service in files.keys where !exists(service) {
+  func removeServices(besides kept: KeptLogs) {
+    for service in files.keys where !kept.contains(service) {
       for file in files.removeValue(forKey: service) ?? [] { directory.remove(file.name) }
     }
   }

@@ -59,8 +59,14 @@ struct Logs: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let name = try await service.name(in: client)
     let known = try await client.services(ofStack: name.stack).services
-    guard known.contains(where: { $0.name == name.description }) else {
-      throw CommandFailure(.error, "there is no service \(name)")
+    if !known.contains(where: { $0.name == name.description }) {
+      // A deploy may have renamed or removed it.
+      let ended = await EndedTasks(ofStack: name.stack, sinceMilliseconds: 0, at: client.nodes, client)
+      let isKept = ended.tasks.contains { $0.service == name.description }
+      guard isKept, since != nil else {
+        let hint = isKept ? "; add --since for the logs from before its removal" : ""
+        throw CommandFailure(.error, "there is no service \(name)\(hint)")
+      }
     }
     let query = FailedRequestPage.Query(
       tail: tail ?? (since == nil ? LogPrinter.usualTail : nil), sinceMilliseconds: since?.milliseconds)

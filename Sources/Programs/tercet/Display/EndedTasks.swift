@@ -8,7 +8,7 @@ struct EndedTasks {
   private(set) var failures: [String: String] = [:]
 
   init(
-    ofStack stack: String?, since: PastTime? = nil, at nodes: [OperatorClient.Manager],
+    ofStack stack: String?, sinceMilliseconds: Int64? = nil, at nodes: [OperatorClient.Manager],
     _ client: OperatorClient
   ) async {
     typealias Answer = (node: String, tasks: [EndedTask], failure: String?)
@@ -17,7 +17,7 @@ struct EndedTasks {
         group.addTask {
           do {
             let tasks = try await client.endedTasks(
-              ofStack: stack, sinceMilliseconds: since?.milliseconds, at: node)
+              ofStack: stack, sinceMilliseconds: sinceMilliseconds, at: node)
             return (node.name, tasks, nil)
           } catch {
             return (node.name, [], "\(error)")

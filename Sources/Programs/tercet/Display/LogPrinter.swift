@@ -58,9 +58,10 @@ struct LogPrinter {
   /// A node that does not answer is named for its missing lines.
   private func endedTasks(at nodes: [OperatorClient.Manager]) async -> [EndedTask] {
     guard showsEndings else { return [] }
-    return await EndedTasks(ofStack: service.stack, since: since, at: nodes, client).tasks.filter {
-      $0.service == service.description && $0.endedMilliseconds >= startMilliseconds ?? 0
-    }
+    return await EndedTasks(ofStack: service.stack, sinceMilliseconds: startMilliseconds, at: nodes, client)
+      .tasks.filter {
+        $0.service == service.description && $0.endedMilliseconds >= startMilliseconds ?? 0
+      }
   }
 
   /// A line for the end of each task that failed.

@@ -139,13 +139,14 @@ final class NodeEngine: EngineGateway {
 
   func endedTasks(in state: State, sinceMilliseconds: Int64? = nil) async -> [EndedTask] {
     await engine.endedTasks(sinceMilliseconds: sinceMilliseconds).compactMap { record -> EndedTask? in
-      guard let service = state.services[record.name] else { return nil }
+      let service = state.services[record.name]
+      guard service != nil || sinceMilliseconds != nil else { return nil }
       var task = EndedTask(
         id: record.task.description, service: record.name.description, slot: record.slot, node: node,
-        revision: record.revision, image: service.template(of: record.revision)?.image ?? record.image,
+        revision: record.revision, image: service?.template(of: record.revision)?.image ?? record.image,
         state: EndedTask.State(rawValue: record.outcome.rawValue), endedMilliseconds: record.endedMilliseconds
       )
-      task.isGlobal = service.specification.mode == .global
+      task.isGlobal = service?.specification.mode == .global
       (task.exitCode, task.outOfMemory) = (record.exitCode, record.isOutOfMemory)
       (task.message, task.healthCheck) = (record.message, record.healthCheck)
       task.lacksLines = record.lacksLines

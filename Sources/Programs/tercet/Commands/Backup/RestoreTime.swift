@@ -12,7 +12,8 @@ enum RestoreTime: ExpressibleByArgument, Equatable {
     }
     // `1430` may be meant as a time of day, and must not restore the state of 1,430 seconds ago. A day alone may be
     // meant as its end.
-    guard argument.contains(where: { $0.isLetter || $0 == ":" }), let time = PastTime(argument: argument) else { return nil }
+    guard argument.contains(where: { $0.isLetter || $0 == ":" }), let time = PastTime(argument: argument)
+    else { return nil }
     self = .at(time)
   }
 
