@@ -81,6 +81,7 @@ extension DockerEngine {
     }
     let request = EngineRequest(
       .get, "/images/\(percentEncoded(donor.id))/get", what: "read the image \(donor.shortID)")
-    return (donor.layers, try await client.stream(request.timeout(.seconds(600))))
+    let archive = try await client.stream(request.timeout(.seconds(600)))
+    return (donor.layers, archive)
   }
 }

@@ -136,7 +136,7 @@ extension RandomValues {
   }
 
   mutating func port() -> Port {
-    Port(target: int(), published: int(), transport: raw(3), mode: raw(2))
+    Port(target: int(), published: int(), transport: raw(3), mode: raw(2), address: optional { $0.text() })
   }
 
   mutating func healthcheck() -> Healthcheck {
