@@ -189,6 +189,7 @@ def test_tutorial(empty):
         empty.wait_until_healthy()
     check(empty.status()["redundancy"] == {"voters": 3}, "the line about a loss is gone")
     empty.command(f"curl --fail --resolve 'www.example.org:443:[{ipv6}]' https://www.example.org/healthcheck")
+    check(all("tercetd?$" in each.shell("apt-config dump") for each in empty.all), "apt excludes the servers")
     set_up_alerts(empty)
     check_workstation(empty)
     check_nothing_readable(empty)
