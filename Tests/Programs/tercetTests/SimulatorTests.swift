@@ -61,12 +61,12 @@ struct SimulatorTests {
   @Test("a simulation is told line by line, within the times asked for, or with its state at a moment")
   func replay() async throws {
     try await withDirectory { directory in
-      let told = try await Self.simulator("replay DIRECTORY/small.scn --from 6 --to 7", in: directory)
+      let told = try await Self.simulator("replay DIRECTORY/small.scn --from 7 --to 8", in: directory)
       #expect(told.code == 1 && told.output.contains("FAULT: kill m3"))
       let times = told.output.split(separator: "\n").dropLast().compactMap { line in
         line.split(separator: " ").first.flatMap { Double($0) }
       }
-      #expect(!times.isEmpty && times.allSatisfy { (6...7).contains($0) })
+      #expect(!times.isEmpty && times.allSatisfy { (7...8).contains($0) })
       let still = try await Self.simulator("replay DIRECTORY/small.scn --at 8", in: directory)
       #expect(still.code == 0)
       for machine in ["m1 in zone a: ", "m2 in zone b: ", "m3 in zone c: "] {
