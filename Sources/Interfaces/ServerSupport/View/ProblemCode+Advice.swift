@@ -105,7 +105,8 @@ extension Problem {
       "Bring the newer data back. Accept lost commits only if it is gone for good."
     case .databaseHistoriesConflict:
       "Choose the copy whose commits matter more. The other one is kept, so that you can merge its changes."
-    case .databaseWritesBlocked: "Bring the secondary back, or deploy a time for relax_after."
+    case .databaseWritesBlocked:
+      "Bring the secondary back, or set relax_after to a duration in the stack file and deploy it."
     case .databaseUnplaceable:
       "Add `postgres` to tercetd.yaml on a node of that zone, or change the database's zones."
     case .databaseDirectoryInUse:
@@ -151,7 +152,7 @@ extension Problem {
     case .backupWarning: "Remove that cause, then run `tercet backup create \(subject)`."
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
     case .backupRepositoryNotShared:
-      "Remove that cause: both nodes must read and write one repository. The proof is repeated by itself."
+      "Remove that cause: both nodes must read and write one repository. Tercet checks this again by itself."
     case .recoveryUnconfirmed:
       "After a real disaster, run `tercet cluster confirm`. After a rehearsal, delete the machines."
     case .restoreAwaited: "Run the command that it names."

@@ -26,7 +26,8 @@ struct Remove: ClusterCommand {
     let count = services.reduce(0) { $0 + $1.tasks.count }
     if !isConfirmed {
       try Question.confirm(
-        "Remove stack \(stack) with \(services.count) services and \(count) running tasks?")
+        "Remove stack \(stack) with \(services.count) service\(services.count == 1 ? "" : "s") "
+          + "and \(count) running task\(count == 1 ? "" : "s")?")
     }
     try await cluster.submit(
       .remove(stack: stack), with: client, saying: "removed; the nodes stop its remaining containers")

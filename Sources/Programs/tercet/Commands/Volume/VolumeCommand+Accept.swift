@@ -6,7 +6,7 @@ import Cluster
 extension VolumeCommand {
   struct Accept: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Takes what a node has under a volume's name for the volume's data.",
+      abstract: "Declares that the files on a node are the volume's valid data.",
       discussion: """
         A node starts no container on a directory that is not the one that the cluster has recorded, and reports \
         volume_mismatch. Look at the copies with `tercet volume ls`, and choose a way out:
