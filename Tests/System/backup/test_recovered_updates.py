@@ -1,12 +1,10 @@
 """Commands around an update, with a volume's backups and with `tercet cluster recover`."""
 
-import shutil
-
 import lab
 import pytest
 from checks import check
 from timing import within
-from volume_lab import own_lab, start_zones, tercet
+from volume_lab import keep_export, own_lab, start_zones, tercet
 
 pytestmark = pytest.mark.full
 
@@ -35,11 +33,10 @@ def test_update_commands_recovered(site):
     deploy(site, 1)
     deploy(site, 2)
     check(notes(site) == ["before-1-0", "after-1-1", "before-2-2", "after-2-3"], "each command has run once")
-    tercet("cluster", "export", site.repository / "export")
-    shutil.copytree(lab.DIRECTORY / "cluster/authority", site.repository / "authority")
+    source = keep_export(site.repository)
     lab.run("down")
     start_zones()
-    tercet("cluster", "recover", site.repository / "export", "--authority", site.repository / "authority")
+    tercet("cluster", "recover", *source)
     within(30, "both commands have run", lambda: len(notes(site)) == 4)
     check(notes(site) == ["before-1-0", "after-1-1", "before-2-2", "after-2-3"], "they found the last backup's data")
     check(lab.status()["network"]["range"] == RANGE, "the export's network has replaced the new cluster's")

@@ -81,6 +81,9 @@ def faults():
 
 @dataclass
 class WithVolumes(Flavour):
+    # Other tests may have used the lab before. Unequal flavours keep `own_lab` from inheriting such a lab.
+    shared: bool = True
+
     def create(self, resources):
         path = repository(resources)
         start_zones()
@@ -96,7 +99,7 @@ class WithVolumes(Flavour):
 
 
 shared_lab = pytest.mark.lab(WithVolumes())
-own_lab = pytest.mark.lab(WithVolumes(), reusable=False)
+own_lab = pytest.mark.lab(WithVolumes(shared=False), reusable=False)
 
 
 class Store:
