@@ -120,7 +120,7 @@ def test_point_in_time():
 
 @pytest.mark.lab(PloneWithOutsideRepository(), reusable=False)
 def test_all_zones_wiped(running_lab):
-    """Plone: all three zones are wiped, and the steps of guide/disaster-recovery.md bring the site back."""
+    """Plone: all three zones are wiped, and `tercet cluster import` and a restore in place bring the site back."""
     kept, safe = running_lab
     content = Content()
     content.add("a")
@@ -152,7 +152,7 @@ def test_all_zones_wiped(running_lab):
 
 
 def wait_for_archiving(directory):
-    """Until the segment that the primary writes now has been closed by `archive_timeout`."""
+    """Waits until `archive_timeout` has closed the primary's current segment, and the repository has it."""
     statement = "SELECT pg_walfile_name(pg_current_wal_lsn())"
     segment = lab.run("exec", "c", "tercet", "db", "psql", "plone", "--", "-Atc", statement)
     pattern = f"*/archive/*/*/*/{segment.strip()}-*.zst"
