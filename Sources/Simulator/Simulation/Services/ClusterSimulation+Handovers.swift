@@ -46,12 +46,18 @@ extension ContainerObservation {
   var isOfHandover: Bool { RouteRequest.stacks.contains { name.hasPrefix($0 + "_") } }
 }
 
+extension Balancing {
+  fileprivate func frontend(ofHandover service: ServiceName) -> Frontend? {
+    frontends.first { $0.name == HostRoute.frontendName(of: service, port: RouteRequest.port) }
+  }
+}
+
 /// The history that `Invariant.routesHandOver` needs.
 struct HandoverHistory: Sendable {
   /// The service of each location, after the entry at `index`.
   var targets: [String: ServiceName] = [:]
   var index: Index = 0
-  /// The services that a load balancer has had a healthy task of.
+  /// The services that have had a ready task.
   var proven: Set<ServiceName> = []
 }
 
@@ -76,14 +82,18 @@ extension ClusterSimulation {
     issuer?.handovers = history
   }
 
+  /// Called when a manager begins to configure its load balancer. A task is ready even if that manager then dies.
+  mutating func noteReadyServices(in desired: Balancing) {
+    guard hasRoutes else { return }
+    for name in newestState?.services.keys ?? [] where RouteRequest.stacks.contains(name.stack) {
+      if desired.frontend(ofHandover: name)?.servers.isEmpty == false { issuer?.handovers.proven.insert(name) }
+    }
+  }
+
   /// Called before a load balancer takes a configuration.
   mutating func checkHandovers(of desired: Balancing, on index: Int) {
     for name in newestState?.services.keys ?? [] where RouteRequest.stacks.contains(name.stack) {
-      let frontend = desired.frontends.first {
-        $0.name == HostRoute.frontendName(of: name, port: RouteRequest.port)
-      }
-      if frontend?.servers.isEmpty == false { issuer?.handovers.proven.insert(name) }
-      if let frontend, RouteRequest.protected.contains(name),
+      if let frontend = desired.frontend(ofHandover: name), RouteRequest.protected.contains(name),
         Set(frontend.ruledRoutes.filter(\.rules.isProtected).flatMap(\.routes)) != Set(frontend.routes)
       {
         violate(.routesHandOver, "\(machines[index].name) routes to \(name) without its allowed networks")
@@ -98,9 +108,7 @@ extension ClusterSimulation {
   /// A handover that has not ended on this load balancer.
   func handoverShortfall(of balancing: Balancing, in state: State) -> String? {
     for (name, service) in state.services where RouteRequest.stacks.contains(name.stack) {
-      let frontend = balancing.frontends.first {
-        $0.name == HostRoute.frontendName(of: name, port: RouteRequest.port)
-      }
+      let frontend = balancing.frontend(ofHandover: name)
       if service.isLeaving || !service.keptRoutes.isEmpty
         || frontend?.routes ?? [] != service.specification.routes
       {

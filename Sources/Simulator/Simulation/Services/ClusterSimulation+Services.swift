@@ -43,6 +43,7 @@ extension ClusterSimulation {
 
   mutating func begin(_ action: Action, _ id: Manager.ActionID, on index: Int, life: Int) {
     trace?.note(now, index, .acts(action))
+    if case .balance(let desired) = action { noteReadyServices(in: desired) }
     if case .runTask(let launch) = action {
       checkWork(launch.task, on: index)
       checkInterface(of: launch, on: index)
