@@ -86,7 +86,9 @@ extension ClusterSimulation {
   mutating func noteReadyServices(in desired: Balancing) {
     guard hasRoutes else { return }
     for name in newestState?.services.keys ?? [] where RouteRequest.stacks.contains(name.stack) {
-      if desired.frontend(ofHandover: name)?.servers.isEmpty == false { issuer?.handovers.proven.insert(name) }
+      if desired.frontend(ofHandover: name)?.servers.isEmpty == false {
+        issuer?.handovers.proven.insert(name)
+      }
     }
   }
 
