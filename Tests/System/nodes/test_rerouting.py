@@ -87,7 +87,7 @@ def test_move_waits_for_the_provider(running_lab):
         began = time.monotonic()
         output = lab.tercet("ingress", "move", "edge")
         check(time.monotonic() - began >= 12 and running_lab.target == standby, "the command has waited for both")
-        check("waits for job edge/route" in output and "propagation delay" in output, "it has said for what")
+        check("waits for job edge/route" in output and "propagation delay" in output, "it has named both waits")
         throughout(1, "the site answers", lambda: visit() is None)
 
 
@@ -125,7 +125,7 @@ def test_former_holder_returns(running_lab):
     holder, standby = roles()
     running_lab.is_refusing = True
     lab.cut(holder)
-    wait_until("the status doubts", lambda: "has not succeeded" in lab.status()["visitors"]["summary"])
+    wait_until("the status warns of the job", lambda: "has not succeeded" in lab.status()["visitors"]["summary"])
     lab.run("heal")
     within(15, f"{holder} serves again", lambda: visit(timeout=0.5) is None)
     check(ingress()["holder"] == standby and running_lab.target == holder, "although it is not the holder")
@@ -144,8 +144,8 @@ def is_short_cut_damped():
     seen = []
     with repeating(lambda: seen.append(is_delayed()), 0.05):
         lab.cut(roles()[0])
-        # TCP's retransmission at 1.4 s ends the silence. After a longer cut it would last 3 s.
-        time.sleep(0.8)
+        # The cut outlasts the tolerance, and ends before the damping's first delay of 2 s.
+        time.sleep(1.2)
         lab.run("heal")
         wait_until("both zones are fit again", is_calm)
     return any(seen)
