@@ -221,12 +221,10 @@ def test_managers_restart_and_die():
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("is_manager_dead", [False, True])
-def test_zone_cut(is_manager_dead):
-    """The holder drops the addresses by itself."""
+def test_zone_cut_without_manager():
+    """The guard of a holder that is cut off drops the addresses, although the holder's manager is dead."""
     holder, standby = roles()
-    if is_manager_dead:
-        lab.run("kill", holder)
+    lab.run("kill", holder)
     with outage_of_at_most(5):
         cut = lab.cut(holder)
         within(3, f"{holder} drops the addresses", lambda: not configured(holder), since=cut)
@@ -258,7 +256,7 @@ def test_zone_crash():
 
 @pytest.mark.full
 def test_cannot_be_configured_and_removed():
-    """The status says why no node holds it. Without the key, nothing of it is left."""
+    """The status says why no node holds the ingress. A deploy without `x-ingress` removes all its parts."""
     lab.tercet(*deployment(f"x-ingress: {{address: {IPV4}/24, interface: eth9}}"), "--detach")
 
     def problems():

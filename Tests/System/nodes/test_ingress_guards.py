@@ -33,7 +33,7 @@ from timing import throughout, within
 pytestmark = [pytest.mark.full, pytest.mark.lab(ShopWithIngress())]
 
 PORT = 7444
-# That of the lab's bridge.
+# The hardware address of the lab's bridge.
 OTHER_MACHINE = "02:00:00:00:00:02"
 
 
@@ -66,7 +66,7 @@ def check_deploy_fails(stack, address):
 
 @pytest.mark.parametrize("address", ADDRESSES)
 def test_address_in_use(address):
-    """A new ingress is not taken from another machine. It is once that machine gives the address up."""
+    """No node takes a new ingress until the other machine has given its address up."""
     lab.tercet(*deployment(""))
     wait_until("the addresses are gone", lambda: not any(map(is_anywhere, ADDRESSES)))
     with other_machine_has(address):
@@ -88,7 +88,7 @@ def test_added_address_in_use():
             check_moved(holder, standby)
         check(is_reported(added), f"the new holder reports it: {conflicts()}")
         lab.run("heal")
-        # The returning manager may answer before it has the others' reports.
+        check_stays_away(holder, standby)
         within(5, "it is still reported", lambda: is_reported(added))
         throughout(2, "no node has it", lambda: not is_anywhere(added))
     wait_until("the ingress is held", lambda: ingress()["held"], seconds=15)
@@ -97,7 +97,7 @@ def test_added_address_in_use():
 
 
 def test_other_machine_appears_later():
-    """It is reported, and the holder keeps the addresses."""
+    """The conflict is reported, and the holder keeps the addresses."""
     before = ingress()
     with other_machine_has(*ADDRESSES):
         within(10, "both addresses are reported", lambda: is_reported(*ADDRESSES), interval=0.5)
@@ -116,7 +116,7 @@ def kill_guard_for_good(zone):
 
 @pytest.mark.parametrize("fault", ["killed", "killed_for_good", "frozen"])
 def test_manager_and_guard_die(fault):
-    """The address moves, and does not stay on the dead node as well. The former holder is no other machine."""
+    """The address moves, and leaves the dead node. The former holder is not reported as a conflict."""
     holder, standby = roles()
     old = guard(holder)
     with outage_of_at_most(5):
@@ -209,7 +209,7 @@ def last_question():
 
 
 def test_forged_datagrams():
-    """Word of a later holder, from a node's own address, does not remove the address from a holder without a lease."""
+    """A holder without a lease ignores a forged claim of a successor, even from another node's address."""
     before = ingress()
     holder, standby = roles()
     head, _, *proof = last_question().decode().splitlines(keepends=True)
@@ -248,7 +248,7 @@ def test_replayed_question():
 
 
 def test_containers_cannot_use_the_port():
-    """Their datagrams reach another port of the witness and of a data node, but not the guards'."""
+    """A container's datagrams reach another port of the witness and of a data node, but not the guards' port."""
     pid = json.loads(lab.docker("a", "inspect", containers("a", "shop_web")[0]))[0]["State"]["Pid"]
     with lab.restoring_network(), open(f"/proc/{lab.init_of('a')}/root/proc/{pid}/ns/net") as namespace:
         lab.enter_namespace(namespace.fileno(), "a container")
