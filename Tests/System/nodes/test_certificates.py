@@ -19,7 +19,7 @@ from checks import Failure, check, step, wait_until
 from labs import Flavour
 from shop_cluster import Shop, fetch, logs, new_path, refused, remove, repeating, stack_file, tercet
 
-# Its last third is the time for an order and a rollout, also on a busy machine.
+# Seconds. A renewal begins in the last third, which must suffice for an order and a rollout on a busy machine.
 LIFETIME = 240
 DOMAIN = "www.shop.test"
 ISSUER = lab.DIRECTORY / "issuer"
@@ -222,6 +222,7 @@ def test_issued_and_replaced():
 
 
 @pytest.mark.full
+@pytest.mark.lab(Issuer(), first=True)
 def test_renewal():
     """Port 80 is unpublished for the first order, and redirects for the renewal, which fails no request."""
     check(challenge("b", "other.test")[0] == 404, "an unpublished port 80 serves only challenges")
@@ -230,8 +231,10 @@ def test_renewal():
         check(re.fullmatch(r"token\.[\w-]{43}", challenge(zone, DOMAIN)[1]), f"{zone} answers the challenge")
         others = challenge(zone, "other.test"), challenge(zone, DOMAIN, "a%3Cb")
         check([status for status, _ in others] == [302, 302], "other hosts and malformed tokens reach the service")
+    before = certificate()["serial"]
     with visitors():
-        wait_until_current(after=certificate()["serial"], seconds=LIFETIME)
+        renew()
+        wait_until_current(after=before)
         check(deploy(stack())["outcome"] == "unchanged", "an identical deploy changes nothing")
         check(tercet("plan", "--stack", "edge", stack())[0] == 0, "its plan is empty")
         step("A rollback keeps the new certificate")
@@ -329,7 +332,7 @@ secrets:
 
 @pytest.mark.full
 def test_domain_that_leads_elsewhere():
-    """The certificate is renewed in time for its other domain. The missing one is a problem until it is back."""
+    """The scheduled renewal leaves that domain out and fails no request. The domain is a problem until it is back."""
     gone = "old.test"
     deploy(stack_file(Path(stack()).read_text().replace(f"[{DOMAIN}]", f"[{gone}, {DOMAIN}]")))
     wait_until("both domains are issued", lambda: "missingDomains" not in certificate())
