@@ -11,7 +11,6 @@ import json
 import os
 import signal
 import socket
-import statistics
 import sys
 import threading
 import time
@@ -94,16 +93,6 @@ def repeat(host, port):
         longest = max(longest, time.monotonic() - began)
         time.sleep(0.02)
     return [results, longest]
-
-
-def latency(host, port):
-    """The median in milliseconds, with a new connection each time."""
-    times = []
-    for _ in range(300):
-        began = time.perf_counter()
-        ask(host, port)
-        times.append(time.perf_counter() - began)
-    return round(statistics.median(times) * 1000, 2)
 
 
 def resolve(*names):

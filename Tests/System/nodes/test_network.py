@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import lab
 import network_peer as visitor
 import pytest
-from checks import check, say, wait_until
+from checks import check, wait_until
 from labs import Flavour
 from shop_cluster import Shop, containers, remove, stack_file, tercet
 from timing import within
@@ -110,7 +110,6 @@ def test_udp_and_host_port():
 @pytest.mark.full
 def test_spilling():
     """A busy node shares its requests."""
-    say(f"median latency of an idle service: {inside('latency', 'web', 8000)} ms")
     check_spilling()
 
 
