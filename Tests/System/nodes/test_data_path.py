@@ -97,6 +97,8 @@ def dropped_queries(zone):
 
 def raw_table(zone):
     """Docker 28 drops packets for each container's address unless they come from its bridge."""
+    # An earlier test's cut may have moved the task away.
+    wait_until(f"{zone} has a task", lambda: containers(zone, "shop_web"), 90)
     template = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
     addresses = lab.docker(zone, "inspect", "-f", template, *containers(zone, "shop_web")).split()
     rules = [f"ip daddr {each} iifname != tercet0 drop" for each in addresses]
@@ -220,6 +222,8 @@ def test_no_blame():
     lab.run("heal")
     throughout(10, "nor is its return", is_clean, interval=0.5)
     wait_until_healthy()
+    # The following tests need a task in each zone.
+    lab.tercet("restart", "shop/web")
 
 
 def anonymous_clients():
