@@ -11,7 +11,7 @@ from urllib.parse import quote
 import lab
 import monitored_shop as shop
 import pytest
-from checks import Failure, check, say, wait_until
+from checks import Failure, check, wait_until
 from receivers import URL, fetch
 
 PROMETHEUS = lab.ROOT / "deploy/prometheus"
@@ -154,19 +154,24 @@ def flood(lines_a_second, seconds):
     shop.deploy_text("flood", json.dumps({"services": {"flood": service}}))
 
 
-# Its alerts arrive late.
+def open_incidents():
+    alerts = json.loads(lab.tercet("alert", "ls", "--open", "--json"))["alerts"]
+    return {each["id"] for each in alerts if each["kind"] not in ("receiver_failing", "disk_filling")}
+
+
+# Its late alerts would reach the next test.
 @pytest.mark.full
 @pytest.mark.lab(shop.Shop(), reusable=False)
 def test_bad_receivers(receivers):
     """Receivers that are down, slow or answer 429 hold up no intent and no failover. Buffers are bounded."""
+    incidents = set()
     for replicas, mode in enumerate(["down", "slow", "busy"], 3):
         receivers.mode = mode
         receivers.refusals.clear()
         wait_until(f"the managers find the receivers {mode}", lambda: len(receivers.refusals) >= 6)
-        # Each would otherwise wait for the receivers, which stay as they are.
-        began = time.monotonic()
+        # The receivers keep failing, so a step that waited for them would never end.
         lab.tercet("scale", f"shop/web={replicas}", "--timeout", "30s")
-        scaled, primary = time.monotonic(), shop.database()["primary"]
+        primary = shop.database()["primary"]
         # The manager first: it would restart Postgres, and a primary that still streams has 30 s of grace.
         lab.run("kill", primary)
         lab.run("postgres", primary, "crash")
@@ -176,9 +181,12 @@ def test_bad_receivers(receivers):
             return database["writable"] and database.get("primary") == lab.other(old)
 
         wait_until("the database fails over", has_moved, 30)
-        say(f"scaling took {scaled - began:.1f} s and the failover {time.monotonic() - scaled:.1f} s")
+        wait_until("an alert opens", open_incidents)
+        incidents |= open_incidents()
         lab.run("start", primary)
         shop.wait_until_healthy(apart_from="receiver_failing")
+        # The next failover would become part of an alert that is still open.
+        wait_until("the alert is resolved", lambda: not open_incidents())
 
     def attempts():
         return [at for at, source, path in receivers.refusals if source == lab.address("c") and path == "/v1/metrics"]
@@ -195,10 +203,10 @@ def test_bad_receivers(receivers):
     lab.tercet("remove", "flood", "-y")
     receivers.counts_only, receivers.mode = True, "up"
 
-    def incidents():
-        return [each for each in receivers.notices("resolved") if each["kind"] != "receiver_failing"]
+    def reported():
+        return {each["id"] for each in receivers.notices("resolved")}
 
-    wait_until("the three incidents are reported late", lambda: len(incidents()) >= 3, 120)
+    wait_until("the three incidents are reported late", lambda: len(incidents) >= 3 and incidents <= reported(), 120)
     shop.deploy()
     shop.wait_until_healthy()
     check_no_secret(receivers)
