@@ -258,21 +258,6 @@ def test_drill_needs_no_live_server(site):
 
 
 @own_lab
-def test_release_names_empty_volumes(site):
-    """`release --restore --yes` says which volume starts empty."""
-    add_second_volume(site)
-    site.deploy()
-    site.wait_until_served()
-    tercet("backup", "create", site.volume)
-    lab.crash(site.node())
-    within(60, "the node is lost", lambda: any(each["health"] == "lost" for each in lab.status()["nodes"]))
-    output = tercet("release", site.service, "--restore", "--yes")
-    check(f"warning: {site.stack}_more has no backup and starts empty" in output, "it names the volume")
-    site.wait_until_served()
-    site.check_writes()
-
-
-@own_lab
 def test_recovery_matches_volumes(site):
     """A new cluster gets the database at the earlier restore point of its two volumes."""
     add_second_volume(site, **{"x-backup": site.backup})

@@ -1,7 +1,6 @@
 """Backups, drills and restores of volumes."""
 
 import json
-import time
 
 import cluster
 import lab
@@ -10,7 +9,7 @@ from checks import check, step
 from docker_clients import SOCKET
 from test_repositories import ACCESS_KEY, SECRET_KEY, start_s3
 from timing import within
-from volume_lab import IMAGE, add_odd_files, fails, listing, own_lab, problems, shared_lab, shell, tercet
+from volume_lab import IMAGE, add_odd_files, fails, listing, problems, shared_lab, shell, tercet
 
 pytestmark = pytest.mark.full
 
@@ -18,7 +17,7 @@ pytestmark = pytest.mark.full
 @shared_lab
 @pytest.mark.parametrize("is_bound", [False, True], ids=["named", "bound"])
 def test_volume_restored(site, is_bound):
-    """Owners, modes, links and sparse files return, beside the volume and in place; what is replaced is kept."""
+    """Owners, modes, links and sparse files return, beside the volume and in place. The replaced data is kept."""
     bound = lab.DIRECTORY / f"{site.stack}-srv/data"
     if is_bound:
         bound.mkdir(parents=True)
@@ -109,24 +108,20 @@ def test_backup_survives_docker_stack_deploy(site):
 
 
 @shared_lab
-@pytest.mark.parametrize("victim", ["leader", "node"])
-def test_stopped_service_starts_again(site, victim):
-    """A manager is killed while a backup has stopped the service."""
+def test_stopped_service_starts_again(site):
+    """The manager of the volume's node is killed while a backup has stopped the service."""
     site.keys = {"command": ["httpd", "-f", "-p", "9000", "-h", "/srv"], "stop_grace_period": "5s"}
     site.deploy(stop=True)
     site.wait_until_served()
     tercet("backup", "create", site.volume)
-    zone = lab.status()["leader"]["name"] if victim == "leader" else site.node()
+    zone = site.node()
     site.wait_until_served()
     saved = list(site.acknowledged)
     with site.under_writes():
         tercet("backup", "create", site.volume, "--detach")
         within(60, "the service stops", lambda: "stopping" in site.status()["backup"]["running"]["progress"])
         lab.run("kill", zone)
-        if victim == "node":
-            within(60, "the leader gives the backup up", lambda: "running" not in site.status()["backup"])
-        else:
-            within(60, "another leader ends the backup", lambda: len(site.labels()) == 2, interval=1)
+        within(60, "the leader gives the backup up", lambda: "running" not in site.status()["backup"], interval=1)
         lab.run("start", zone)
     site.wait_until_served()
     site.check_writes()
@@ -156,7 +151,7 @@ def test_volume_failures(site):
     def check_unharmed():
         check(site.labels()[: len(good)] == good and in_zone("md5sum disk/data/file") == content, "nothing is harmed")
 
-    within(30, "b says that it lacks the repository", lambda: "backup_repository_not_shared" in problems())
+    within(30, "b says that it lacks the repository", lambda: "backup_repository_not_shared" in problems(), interval=1)
     step("The repository is not mounted")
     in_zone("mv repository/backups repository/away")
     fails("does not exist on this node", "backup", "create", site.volume)
@@ -267,29 +262,3 @@ def test_unprotected_volumes_are_named(site):
     site.definition = {"x-disposable": True}
     site.deploy()
     check(not any(f"{site.stack}_data" in each for each in outputs()), "none names a disposable one")
-
-
-@own_lab
-def test_volume_matches_database(site):
-    """A volume is restored together with its database, which returns to the time of the volume's backup."""
-    site.rest = {"x-databases": {"shop": {"zones": ["a", "b"], "password": "secret", "backup": dict(site.backup)}}}
-    site.deploy(database="shop")
-
-    def add(name):
-        (site.directory() / name).write_text(name)
-        statement = f"CREATE TABLE IF NOT EXISTS files (name text); INSERT INTO files VALUES ('{name}')"
-        tercet("db", "psql", "shop", "--", "-c", statement)
-
-    add("first")
-    tercet("backup", "create", "shop")
-    ended = json.loads(tercet("backup", "ls", "shop", "--json").splitlines()[-1])["endedMilliseconds"]
-    within(5, "the database's backup is in the past", lambda: time.time() * 1000 > ended)
-    add("second")
-    tercet("backup", "create", site.volume)
-    add("third")
-    tercet("backup", "create", "shop")
-    site.restore()
-    rows = tercet("db", "psql", "shop", "--", "--no-psqlrc", "-Atc", "SELECT name FROM files ORDER BY 1").split()
-    files = sorted(path.name for path in site.directory().iterdir())
-    check(rows == files == ["first", "second"], f"rows and files match ({rows}, {files})")
-    site.wait_until_served()

@@ -25,7 +25,7 @@ def move_away(stack, old, new):
 
 @shared_lab
 def test_prune_deletes_only_old_copies(stack):
-    """It asks, and spares a user's directories, a copy in use, and the copy of a volume whose data is missing."""
+    """A prune asks first. It spares a user's directories, a copy in use, and the copy of a volume that lacks data."""
     stack.deploy(app=service("files"))
     stack.write("app", "files")
     old, new = stack.node("app"), lab.other(stack.node("app"))
@@ -65,7 +65,7 @@ def test_prune_deletes_only_old_copies(stack):
 
 @shared_lab
 def test_prune_spares_abandoned_data(stack):
-    """A whole backup supersedes the data that it replaces. Data that was given up has no successor."""
+    """A prune deletes the data that a restore has replaced, but not a volume that was released without a backup."""
     stack.backed_up = ["files"]
     stack.deploy(app=service("files", "index"))
     stack.write("app", "files", "index")
@@ -75,7 +75,9 @@ def test_prune_spares_abandoned_data(stack):
     check("deleted 1 of 1" in tercet("volume", "prune", stack / "files", "--yes"), "the replaced data is deleted")
     lab.cut(old)
     within(30, "the node is lost", lambda: "service_pinned" in problems(), interval=0.5)
-    tercet("release", stack / "app", "--restore", "--yes")
+    output = tercet("release", stack / "app", "--restore", "--yes")
+    check(f"warning: {stack.name}_index has no backup and starts empty" in output, "the release names the empty volume")
+    stack.check_sees("app", "files")
     stack.write("app", "index", text="second")
     lab.run("heal")
     prune = "volume", "prune", stack / "index", "--yes"

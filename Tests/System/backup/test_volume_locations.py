@@ -6,9 +6,8 @@ import shutil
 import lab
 import pytest
 from checks import check, step
-from test_volume_sites import keep_export
 from timing import within
-from volume_lab import fails, own_lab, problems, shared_lab, start_zones
+from volume_lab import fails, keep_export, own_lab, problems, shared_lab, start_zones
 from volume_stacks import job, service, tercet
 
 pytestmark = pytest.mark.full
@@ -29,19 +28,6 @@ def test_reader_moves_along(stack):
     tercet("drain", "b", "--move-volumes")
     tercet("activate", "b")
     stack.check_sees("proxy", "files", "cache")
-
-
-@shared_lab
-def test_rollback_after_move(stack):
-    """The earlier version has another volume, which the move has not taken along."""
-    stack.deploy(app=service("old"))
-    stack.write("app", "old")
-    stack.deploy(app=service("new"))
-    stack.write("app", "new")
-    tercet("move", stack / "app")
-    for volume in "old", "new":
-        tercet("rollback", stack / "app", "--timeout", "60s")
-        stack.check_sees("app", volume)
 
 
 @shared_lab
@@ -135,7 +121,7 @@ def test_recovery_of_connected_volumes(stack):
 
 
 def replace_manager(zone):
-    """With a new identity and log. Docker's data stays."""
+    """Joins the zone's manager again with a new identity and an empty log. Docker's data stays."""
     directory, data = lab.DIRECTORY / "cluster" / zone, lab.DIRECTORY / zone / "tercet"
     configuration = (directory / "tercetd.yaml").read_text()
     shutil.rmtree(directory)

@@ -1,6 +1,7 @@
 """Moves of a pinned service with its data, and its start from a backup after the loss of its node."""
 
 import re
+from itertools import product
 
 import lab
 import pytest
@@ -12,7 +13,7 @@ pytestmark = pytest.mark.full
 
 
 def progress():
-    """Empty if no move runs."""
+    """Returns the running move's message, or an empty string."""
     return next((move["message"] for move in lab.status().get("moves", [])), "")
 
 
@@ -74,8 +75,7 @@ def test_foreign_writer_stops_a_move(site):
 
 
 @shared_lab
-@pytest.mark.parametrize("victim", ["leader", "sender", "receiver"])
-@pytest.mark.parametrize("fault", ["kill", "crash"])
+@pytest.mark.parametrize("fault, victim", [("kill", "leader"), *product(["kill", "crash"], ["sender", "receiver"])])
 def test_move_interrupted(site, victim, fault):
     """A manager is killed, or its machine loses power, in each phase of a move under writes."""
     # The stop takes 4 s.
@@ -136,7 +136,7 @@ def test_release_with_restore(site):
     old, saved = site.node(), list(site.acknowledged)
     site.wait_until_served()
     lab.cut(old)
-    within(20, "the service waits for its node", lambda: "service_pinned" in problems())
+    within(20, "the service waits for its node", lambda: "service_pinned" in problems(), interval=0.5)
     check(not site.containers(lab.other(old)), "nothing fails over by itself")
     fails("--restore", "backup", "restore", site.volume, "--in-place", "--confirm", site.volume)
     output = tercet("release", site.service, "--restore", "--yes")

@@ -16,7 +16,7 @@ from checks import Failure, check, step
 from client import text_file, unique_word
 from labs import Flavour
 from timing import throughout, within
-from volume_lab import keep_export, own_lab, problems, start_zones, tercet
+from volume_lab import PORT, Store, keep_export, own_lab, problems, start_zones, tercet
 
 pytestmark = pytest.mark.full
 
@@ -199,28 +199,30 @@ def test_recovery_is_repeated(site):
 
 
 @own_lab
-@pytest.mark.parametrize("starts_over", [False, True], ids=["restored", "started-over"])
-def test_import_waits_for_volume(site, starts_over):
-    """After `cluster import`, the service waits for a restore or for --start-over."""
-    site.deploy()
-    site.wait_until_served()
-    tercet("backup", "create", site.volume)
-    good, source = site.labels(), keep_export(site.repository)
+def test_import_waits_for_volume(site):
+    """After `cluster import`, two services wait for their volumes. One volume is restored, and one starts over."""
+    emptied = Store(site.repository, PORT + 1)
+    first_labels = {}
+    for store in site, emptied:
+        store.deploy()
+        store.wait_until_served()
+        tercet("backup", "create", store.volume)
+        first_labels[store] = store.labels()[0]
+    source = keep_export(site.repository)
     lab.run("down")
     start_zones()
     tercet("cluster", "import", *source)
-    throughout(5, "the store does not start", lambda: not running_containers())
+    throughout(5, "neither store starts", lambda: not running_containers())
     status = lab.status()
     check(status["visitors"]["state"] != "ready" and "restore_awaited" in problems(), "the status says so")
-    if starts_over:
-        tercet("backup", "create", site.volume, "--start-over")
-        site.acknowledged.clear()
-    else:
-        site.restore()
-    site.wait_until_served()
-    site.check_writes()
-    tercet("backup", "create", site.volume)
-    check(site.labels()[0] == good[0], "the old cluster's backup is kept")
+    site.restore()
+    tercet("backup", "create", emptied.volume, "--start-over")
+    emptied.acknowledged.clear()
+    for store, label in first_labels.items():
+        store.wait_until_served()
+        store.check_writes()
+        tercet("backup", "create", store.volume)
+        check(store.labels()[0] == label, "the old cluster's backup is kept")
 
 
 def check_survives_a_zone(content):

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import lab
 import pytest
-from backed_up import PASSPHRASE, repository
+from backed_up import PASSPHRASE, meanwhile, repository
 from checks import Failure, check, say
 from labs import Flavour
 from timing import within
@@ -53,8 +53,9 @@ def add_odd_files(directory):
 def start_zones():
     lab.run("up")
     lab.join_network("net")
-    for zone in lab.DATA_ZONES:
-        lab.run("exec", zone, str(lab.EXAMPLES / "shop/build-image"))
+    build = str(lab.EXAMPLES / "shop/build-image")
+    with meanwhile(lab.run, "exec", "a", build):
+        lab.run("exec", "b", build)
 
 
 def keep_export(directory):
@@ -105,10 +106,10 @@ own_lab = pytest.mark.lab(WithVolumes(shared=False), reusable=False)
 class Store:
     """A stack of its own, with the service `store` and the volume `data`."""
 
-    def __init__(self, path):
+    def __init__(self, path, port=PORT):
         self.stack = f"s{secrets.token_hex(3)}"
         self.volume, self.service = f"{self.stack}/data", f"{self.stack}/store"
-        self.repository = path
+        self.repository, self.port = path, port
         self.backup = {"repository": str(path), "passphrase_secret": "key", "schedule": "@yearly", "drill": "never"}
         self.passphrase = PASSPHRASE
         # Further keys of the volume, of the service and of the file.
@@ -127,7 +128,7 @@ class Store:
             "image": IMAGE,
             "user": "0",
             "command": ["sh", "-c", f"trap exit TERM; httpd -f -p {PORT} -h /srv & wait"],
-            "ports": [f"{PORT}:{PORT}"],
+            "ports": [f"{self.port}:{PORT}"],
             "volumes": ["data:/data"],
             "configs": [{"source": "write", "target": "/srv/cgi-bin/write", "mode": 0o555}],
         }
@@ -172,7 +173,7 @@ class Store:
     def write(self, zone="a"):
         """Returns whether the store has acknowledged it."""
         word = secrets.token_hex(8)
-        connection = http.client.HTTPConnection(lab.address(zone), PORT, timeout=2)
+        connection = http.client.HTTPConnection(lab.address(zone), self.port, timeout=2)
         with suppress(OSError, http.client.HTTPException):
             connection.request("GET", f"/cgi-bin/write?{word}")
             if connection.getresponse().read() == b"ok":
