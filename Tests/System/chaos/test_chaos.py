@@ -27,7 +27,7 @@ for command in "vcl.load dropping $varnish/dropping.vcl" "vcl.use dropping"; do
   deploy/lab exec b varnishadm -t 60 -T 127.0.0.1:6082 -S "$varnish/secret" $command
 done
 """
-# For 15 s. The runner's visitors have not connected yet.
+# Blocks the site's port for 15 s. The runner's visitors have not connected yet.
 BLOCKED_PORT = """
 for zone in a b; do
   deploy/lab exec $zone nft 'table inet sabotage {
@@ -63,9 +63,13 @@ def running(arguments):
         try:
             yield process
         except BaseException:
-            process.send_signal(signal.SIGINT)
-            process.communicate(timeout=90)
+            interrupt(process)
             raise
+
+
+def interrupt(process):
+    process.send_signal(signal.SIGINT)
+    process.communicate(timeout=90)
 
 
 def play(names, *options):
@@ -79,19 +83,34 @@ def play(names, *options):
 
 
 @pytest.fixture(scope="module")
-def played(request):
-    """The output of one run of all selected files, two at a time."""
-    names = [item.callspec.params["name"] for item in request.session.items if "played" in item.fixturenames]
-    return play(names, "--output", str(lab.ROOT / "lab-runs"), "--jobs", "2")[1]
+def result_of(request):
+    """Plays all selected files, two at a time. Its value is a function that waits for one file's result."""
+    names = [item.callspec.params["name"] for item in request.session.items if "result_of" in item.fixturenames]
+    lines = []
+
+    def wait_for(name):
+        # A failure's details end with the directory of its files, or else before the run's summary.
+        result = rf"^ok {name}: .*|^FAILED {name}: (?s:.*?)(^  files: .*|^(?=set-up: ))"
+        while not (match := re.search(result, "".join(lines), re.MULTILINE)):
+            if not (line := process.stdout.readline()):
+                raise Failure(f"{name} has no result:\n{''.join(lines)}")
+            lines.append(line)
+        return match[0]
+
+    with running(command(names, "--output", str(lab.ROOT / "lab-runs"), "--jobs", "2")) as process:
+        yield wait_for
+        # Files are left if pytest has stopped early.
+        interrupt(process)
 
 
 @pytest.mark.parametrize(
     "name", [name if name == DEFAULT else pytest.param(name, marks=pytest.mark.full) for name in SCENARIOS]
 )
-def test_scenario(played, name):
-    if f"\nok {name}: " not in played:
-        own = re.search(rf"^FAILED {name}\b.*(\n  .*)*", played, re.MULTILINE)
-        raise Failure(own[0] if own else f"{name} has no result:\n{played}")
+def test_scenario(result_of, name):
+    result = result_of(name)
+    print(result)
+    if not result.startswith("ok "):
+        raise Failure(result)
 
 
 def fails_with(sabotage, checks, name=DEFAULT):
@@ -136,7 +155,7 @@ def test_sabotage_skipped_files():
 
 
 def traces(name):
-    """Whatever is left of the lab. Its namespaces end with its processes and mounts."""
+    """The lab's control groups, directory, mounts and processes. Its namespaces end with its processes and mounts."""
     found = [str(path) for pattern in ("*", "*/*") for path in Path("/sys/fs/cgroup").glob(f"{pattern}{name}*")]
     found += [str(path) for path in lab.DIRECTORY.parent.glob(name)]
     found += [line for line in Path("/proc/mounts").read_text().splitlines() if name in line]
