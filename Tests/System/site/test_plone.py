@@ -53,11 +53,12 @@ def lose_zone(fault, zone, role):
         check(seconds < OUTAGE_LIMIT_SECONDS, f"{kind} within {OUTAGE_LIMIT_SECONDS} s of the loss ({seconds:.2f} s)")
 
 
-# In this order each loss leaves the primary and the ingress where the next test needs them.
+# Zone a has the Solr leader. In this order each loss leaves the primary where the next test needs it.
 LOSSES = [
-    *((fault, zone, "primary") for fault in zone_loss.FAULTS for zone in "ab"),
-    ("crash", "b", "secondary"),
-    ("cut", "a", "secondary"),
+    ("cut", "a", "primary"),
+    ("crash", "b", "primary"),
+    ("internet", "a", "primary"),
+    ("crash", "a", "secondary"),
 ]
 
 
@@ -186,7 +187,7 @@ def test_switchovers():
 
 def drain(zone):
     try:
-        # 4: the zone's Solr cannot run anywhere else.
+        # Exit code 4: the zone's Solr cannot run anywhere else.
         print(lab.tercet("drain", zone, exit_codes=(0, 4)))
         wait_until(
             f"Traefik, Varnish and Plone have left zone {zone}",

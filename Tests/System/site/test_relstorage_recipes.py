@@ -87,22 +87,12 @@ def blobs(work):
 
 
 # The recipe of Tercet 0.3 kept no history.
-both_schemas = pytest.mark.parametrize(
-    "settings", [{}, {"RELSTORAGE_KEEP_HISTORY": "false"}], ids=["default", "history-free"]
-)
-
-
-@both_schemas
-def test_backend_starts_after_conversion(work, settings):
+@pytest.mark.parametrize("settings", [{}, {"RELSTORAGE_KEEP_HISTORY": "false"}], ids=["default", "history-free"])
+def test_conversion_and_pack(work, settings):
+    """Zope starts on the converted database, and the pack job finds its schema without the backend's settings."""
     convert(work, settings)
     (work / "script.py").write_text(READ_AND_SAVE)
     check("title: kept" in backend(work, "run", work / "script.py", **settings), "Zope reads the blob, and saves")
-
-
-@both_schemas
-def test_pack_finds_the_schema(work, settings):
-    """The job does not have the backend's settings."""
-    convert(work, settings)
     for days, expected in ("7", [b"garbage", b"kept"]), ("0", [b"kept"]):
         backend(work, "bin/python", lab.EXAMPLES / "plone/scripts/pack_site.py", days)
         check(blobs(work) == expected, f"a pack that keeps {days} days leaves {expected}")

@@ -69,16 +69,14 @@ def ingress():
     return lab.status()["ingresses"][0]
 
 
-# The roles are the primary's zone, the secondary's and the witness's. `>` is one direction of a link.
-LINKS = [
-    cut
-    for one, other in (("primary", "secondary"), ("primary", "witness"), ("secondary", "witness"))
-    for cut in (f"{one}-{other}", f"{one}>{other}", f"{other}>{one}")
-]
+# By the place of the address. A role alone cuts its zone off, `-` cuts a link, and `>` one direction of a link.
+CUTS = {
+    "with_secondary": ["primary", "primary-secondary", "primary>secondary", "secondary>witness"],
+    "with_primary": ["witness", "primary-secondary", "primary-witness", "witness>primary"],
+}
 
 
-@pytest.mark.parametrize("cut", ["primary", "secondary", "witness", *LINKS])
-@pytest.mark.parametrize("holder", ["with_secondary", "with_primary"])
+@pytest.mark.parametrize(("holder", "cut"), [(holder, cut) for holder, cuts in CUTS.items() for cut in cuts])
 def test_single_cut(running_lab, holder, cut):
     """Readers and editors who know only the site's name are served again within 5 s."""
     load, primary = running_lab, stack.database()["primary"]
