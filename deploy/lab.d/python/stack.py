@@ -130,11 +130,12 @@ def is_healthy() -> bool:
         *(f"database: {each['summary']}" for each in status["databases"] if not each["replicated"]),
         *(f"cache {each['name']} lags" for each in status["caches"] if each.get("lag") != 0),
         *("the ingress is not held" for each in status["ingresses"] if not each["held"]),
-        *(
-            f"certificate {each['name']} is {each['state']}"
-            for each in json.loads(lab.tercet("certificate", "ls", "--json"))["certificates"]
-            if each["state"] != "issued"
-        ),
+    ]
+    # The second command would take processor time from the tasks that are still starting.
+    problems = problems or [
+        f"certificate {each['name']} is {each['state']}"
+        for each in json.loads(lab.tercet("certificate", "ls", "--json"))["certificates"]
+        if each["state"] != "issued"
     ]
     if problems:
         raise Failure("; ".join(problems))
