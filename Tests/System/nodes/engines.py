@@ -15,6 +15,8 @@ WORK = lab.DIRECTORY / "engines"
 REGISTRY = f"{lab.address('c')}:5000"
 TRAEFIK = Path("/opt/tercet-traefik-2/bin/traefik")
 NO_TELEMETRY = "--global.checknewversion=false --global.sendanonymoususage=false"
+# The zones to send an image from. The direction matters only between different image stores.
+SOURCES = lab.DATA_ZONES if os.environ.get("TERCET_LAB_CONTAINERD_STORE") else ("a",)
 
 
 @dataclass

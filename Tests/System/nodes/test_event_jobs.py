@@ -154,7 +154,7 @@ def test_both_triggers():
     check(history("site/dns")[-1]["trigger"] == "ingress", "the move has started the run")
     wait_until("the cluster has settled", is_settled)
     before = len(repairs())
-    restart_service()
+    lab.tercet("restart", "site/index")
     wait_until("a run has followed the outage", lambda: len(repairs()) > before)
     wait_until("the job knows its trigger", lambda: "after outage" in lab.tercet("job", "logs", "site/repair"))
     remove("site")
@@ -208,14 +208,10 @@ def crash_task():
     lab.docker("a", "kill", *lab.docker("a", "ps", "--quiet", "--filter", "name=site_index").split())
 
 
-def restart_service():
-    lab.tercet("restart", "site/index")
-
-
 @pytest.mark.full
 def test_outages():
     """Each kind of outage is followed by a run; the loss of the other zone is not."""
-    for outage in cut_between_data_zones, cut_without_quorum, crash_task, restart_service:
+    for outage in cut_between_data_zones, cut_without_quorum, crash_task:
         before = len(repairs())
         outage()
         wait_until(f"a run has followed {outage.__name__}", lambda count=before: len(repairs()) > count)

@@ -1,4 +1,4 @@
-"""The ends of operators' keys, of nodes' certificates and of the authority."""
+"""The expiry of operators' keys, of nodes' certificates and of the authority."""
 
 import shutil
 import time
@@ -43,7 +43,7 @@ def make_offline(managers, name, directory, *options):
 
 
 def old_key(managers, days_left):
-    """CI's directory with a key of which the cluster has not seen a later end."""
+    """Returns CI's directory. Its key is aged before its first use, so the cluster knows no later expiry."""
     home = make_offline(managers, "ci", "ci")
     managers.tercet("operator", "role", "ci", "deployer", "--stack", "shop")
     age(home / "operator.pem", managers.authority, days_left)
@@ -84,7 +84,7 @@ def test_off_right_after_the_import(managers):
 
 
 def test_removed_manager_stays_out(managers):
-    """It has missed its removal and renews its certificate, and the others refuse it all the same."""
+    """A manager that has missed its removal renews its own certificate, and the others still refuse it."""
     managers.import_authority()
     managers.kill("c")
     managers.tercet("manager", "remove", "c")
@@ -130,7 +130,7 @@ def test_keys_last_unless_asked(managers):
 
 
 def test_nearing_end(managers):
-    """Admins see it until the old key is revoked, because CI may still have a copy of that key."""
+    """An expiring key is a problem until it is revoked, because CI may still have a copy of it."""
     managers.import_authority()
     home = old_key(managers, days_left=10)
     copy = shutil.copytree(home, managers.directory / "job")
@@ -148,15 +148,11 @@ def test_nearing_end(managers):
     check(not problems(managers, "operator_key_expiring"), "the problem has ended")
 
 
-def test_expired_key_is_named(managers):
-    """The error is not that of a missing quorum."""
-    managers.refused("the key of operator ci expired", "status", home=old_key(managers, days_left=0))
-
-
 def test_renewal_in_place(managers):
     """The guide's two commands replace an expired key. Another operator's token changes nothing, and stays valid."""
     managers.import_authority()
     home = old_key(managers, days_left=0)
+    managers.refused("the key of operator ci expired", "status", home=home)
     before, other = (home / "operator.key").read_text(), token(managers, "ben", "--role", "viewer")
     managers.refused("operator.yaml exists", "join", other, home=home)
     check((home / "operator.key").read_text() == before, "the key is the same")
@@ -167,7 +163,7 @@ def test_renewal_in_place(managers):
 
 
 def test_key_from_the_authority(managers):
-    """It is in the list and in the history once it has acted, and can be revoked alone."""
+    """A key that was signed offline is in the list and the history after its first use, and can be revoked alone."""
     first, second = make_offline(managers, "ben", "first"), make_offline(managers, "ben", "second")
     managers.tercet("status", home=first)
     check("ben" in managers.tercet("operator", "ls"), "the list has ben")
@@ -203,7 +199,7 @@ def test_key_from_the_authority(managers):
 
 
 def test_authority_ends(managers):
-    """Its end is one problem, months ahead, and afterwards the cause of the error."""
+    """The authority's expiry is a single problem months ahead. After the expiry, a command's error names it."""
     managers.kill()
     for name in "abc":
         age(managers.directory / name / "authority.pem", managers.authority, 300)

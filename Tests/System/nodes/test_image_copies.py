@@ -38,7 +38,7 @@ def stored(stack, zone):
     return [each for each in document("image", "ls")["images"] if each["node"] == zone and stack in each["names"][0]]
 
 
-@pytest.mark.parametrize("source", lab.DATA_ZONES)
+@pytest.mark.parametrize("source", engines.SOURCES)
 def test_pulled_image(source):
     """After the login has expired, a node gets the running and the former image, keeps them, and prunes them."""
     stack, target = f"pulled-{source}", lab.other(source)
@@ -60,7 +60,7 @@ def test_pulled_image(source):
     check(not stored(stack, target), "unused copies are pruned")
 
 
-@pytest.mark.parametrize("source", lab.DATA_ZONES)
+@pytest.mark.parametrize("source", engines.SOURCES)
 def test_built_image(source):
     """A build on one node reaches the other before `deploy` returns, and so does a large rebuild under its tag."""
     stack, target = f"built-{source}", lab.other(source)
@@ -99,7 +99,7 @@ def test_image_that_no_node_can_get():
 
 @pytest.mark.lab(Engines(), reusable=False)
 def test_new_worker():
-    """It gets a private and a pushed image without a task or a login, also one that only workers run."""
+    """A new worker gets private and pushed images without a task or a login, also if only workers run them."""
     single = {"mode": "replicated", **QUICK}
     deploy("private", registry.publish("private:1", "private")[0], "--with-registry-auth", **single)
     pushed = registry.build("b", f"{engines.REGISTRY}/shipped:1", "shipped")

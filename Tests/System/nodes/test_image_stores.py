@@ -50,7 +50,7 @@ def test_stores():
 
 
 def test_local_build_is_kept():
-    """A registry's image of the same name does not replace it."""
+    """A registry's image of the same name does not replace the nodes' builds."""
     name = f"{REGISTRY}/local:1"
     publish(name, "registry")
     for zone in lab.DATA_ZONES:
@@ -108,7 +108,7 @@ def test_pulled_images_are_pruned():
             engines.remove("pruned")
 
 
-@pytest.mark.parametrize("source", lab.DATA_ZONES)
+@pytest.mark.parametrize("source", engines.SOURCES)
 def test_push(source):
     """An image is sent once, counts as one build on both nodes, and is pruned where it was received."""
     name, target = f"{REGISTRY}/pushed-{source}:1", lab.other(source)

@@ -231,9 +231,10 @@ def mutual_revocation(_):
         check(sum(each["revoked"] for each in operators if each["name"] in names) == 1, "one of two admins remains")
 
 
+@pytest.mark.lab(ImageOnly())
 def test_withheld_after_import():
     """An admin's credential whose use has ended is still withheld when an import has created it anew."""
-    deployer = add_operator("policy-ci", "deployer", "--stack", "cert")
+    deployer = add_operator("cert-ci", "deployer", "--stack", "cert")
     mount = withheld_credential(deployer)
     export = str(new_path("export"))
     lab.tercet("cluster", "export", export)
@@ -245,10 +246,10 @@ def test_withheld_after_import():
 
 def test_roles_hold():
     """Every step runs, so that one lab shows all that fail."""
-    stacks = ["leak", "vol", "back", "auto", "site", "blog", "vault", "cache", "name", "cert", "up"]
+    stacks = ["leak", "vol", "back", "auto", "site", "blog", "vault", "cache", "name", "up"]
     deployer = add_operator("policy-ci", "deployer", *[word for name in stacks for word in ("--stack", name)])
     steps = [container_output, host_volume, rollbacks, automatic_rollback, templated_volume, removed_stack]
-    steps += [backup_secrets, cache_label, plan, swarm_names, withheld_credential, uptime_targets, mutual_revocation]
+    steps += [backup_secrets, cache_label, plan, swarm_names, uptime_targets, mutual_revocation]
     failures = []
     for each in steps:
         step(each.__name__)

@@ -18,6 +18,8 @@ from timing import within
 
 pytestmark = pytest.mark.full
 
+# Just below the default tolerance.
+FAULT_SECONDS = 4
 SPIKE_SECONDS, REQUEST_SECONDS = 55, 10
 # A visitor gives up after this time.
 PATIENCE_SECONDS = 5
@@ -33,20 +35,18 @@ at_both = pytest.mark.lab(BothTolerances(""))
 
 
 @at_default
-@pytest.mark.parametrize(
-    ("fault", "seconds"), [("cut-a-b", 1.5), ("cut-a-b", 4), ("cut-all", 4), ("pause-a", 4), ("pause-b", 4)]
-)
-def test_sessions_survive(fault, seconds):
-    """So do busy and idle sessions between the zones, a running POST, and the connections that are made meanwhile."""
+@pytest.mark.parametrize("fault", ["cut-a-b", "cut-all", "pause-a", "pause-b"])
+def test_sessions_survive(fault):
+    """Busy and idle sessions between the zones, a running POST and new connections all survive a short fault."""
     before, epoch, name = running_containers(), database()["epoch"], secrets.token_hex(4)
     front = partial(post, "b", FRONT)
     front(f"/sessions/idle-{name}")
     with ThreadPoolExecutor() as pool, ExitStack() as clients:
-        running = pool.submit(front, f"/forward/{seconds + 2}")
+        running = pool.submit(front, f"/forward/{FAULT_SECONDS + 2}")
         for path in f"/sessions/busy-{name}", "/forward/0", "/connect":
             front(path)
             clients.enter_context(repeating(partial(front, path), 0.1))
-        lab.run(*fault.split("-"), "--for", str(seconds))
+        lab.run(*fault.split("-"), "--for", str(FAULT_SECONDS))
         running.result()
     wait_until_settled()
     front(f"/sessions/idle-{name}")

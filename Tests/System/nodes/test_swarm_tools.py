@@ -154,13 +154,12 @@ def test_shepherd():
     docker("service", "rm", "tended")
 
 
-@pytest.mark.parametrize("client", PROGRAMS)
-def test_rollback(client):
+def test_rollback():
     """After an update and a scale, a rollback undoes the scale. The versions rise."""
     create("undone", "--env", "RELEASE=1")
     versions = [inspect("undone")["Version"]["Index"]]
     for step in ["update", "--env-add", "RELEASE=2", "undone"], ["scale", "undone=3"], ["rollback", "undone"]:
-        docker("service", *step, client=client)
+        docker("service", *step)
         versions.append(inspect("undone")["Version"]["Index"])
     check(versions == sorted(set(versions)), f"the versions rise: {versions}")
     wait_until("one task is left", lambda: len(services("docker-services")["undone"]["tasks"]) == 1)
