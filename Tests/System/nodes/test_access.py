@@ -43,7 +43,7 @@ def test_tokens():
 def blog(extra=""):
     return stack_file(
         "services:\n  web:\n    image: example/shop:1\n    command: [httpd, -f, -p, '80']\n"
-        f"    stop_grace_period: 0s\n{extra}"
+        "    stop_grace_period: 0s\n    deploy: {update_config: {monitor: 200ms}}\n" + extra
     )
 
 

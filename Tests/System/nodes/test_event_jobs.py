@@ -26,13 +26,13 @@ services:
     image: {IMAGE}
     command: [httpd, -f, -p, "8080"]
     ports: ["8090:8080"]
-    stop_grace_period: 1s
+    stop_grace_period: 0s
     deploy: {{mode: global}}
   index:
     image: {IMAGE}
     command: [httpd, -f, -p, "8080"]
-    stop_grace_period: 1s
-    deploy: {{placement: {{constraints: [node.zone == a]}}}}
+    stop_grace_period: 0s
+    deploy: {{placement: {{constraints: [node.zone == a]}}, update_config: {{monitor: 200ms}}}}
   repair:
     image: {IMAGE}
     command: [sh, -c, "echo after $$TERCET_JOB_TRIGGER"]

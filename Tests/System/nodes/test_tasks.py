@@ -95,7 +95,7 @@ def restart_daemon(zone, between=lambda: None):
 
 
 def test_ended_tasks():
-    """Five of a slot keep their output and result, through a prune and a restart, and hold on to nothing."""
+    """A slot's last five tasks keep their output and result through a prune and a restart, and block no volume."""
     (WORK / "key").write_text("opensesame-4711")
     # A leader that is younger than the window grants one more attempt.
     again = {"restart_policy": {"delay": "100ms", "max_attempts": 6, "window": "0s"}, "placement": ON_A}
@@ -150,7 +150,7 @@ def test_ended_tasks():
 
 
 def test_single_start():
-    """Neither a removed container, nor a restart of tercetd, nor a reboot starts such a task again."""
+    """Neither a removed container, nor a restart of tercetd, nor a reboot repeats a task that starts once."""
     out = WORK / "starts"
     out.mkdir(exist_ok=True)
 
@@ -206,12 +206,12 @@ def test_one_off_containers():
     services = {
         "web": service(SERVER, networks=["inner"], ports=["8080:80"]),
         "tool": service("true", deploy={"replicas": 0}, networks=["inner"], secrets=["key"], environment={"A": "1"}),
-        "apart": service(SERVER, volumes=["data:/data"]),
+        "apart": service(SERVER, volumes=["files:/data"]),
         "db": {"image": "postgres", "networks": ["inner"]},
     }
     database = {"zones": ["a", "b"], "service": "db", "password": "lab"}
     sections = {"networks": {"inner": {"attachable": True}}, "secrets": {"key": {"file": str(WORK / "key")}}}
-    deploy("shop", services, **sections, volumes={"data": {}}, **{"x-databases": {"shop": database}})
+    deploy("shop", services, **sections, volumes={"files": {}}, **{"x-databases": {"shop": database}})
     probe = f"wget -qO- http://web/; {ASK_DATABASE}; echo; wget -T 2 -qO- http://apart/ || echo isolated"
 
     step("tercet run")
@@ -303,7 +303,7 @@ def test_failing_pulls():
 
 
 def test_swarm_labels():
-    """They have the Swarm API's IDs, and reach a log driver."""
+    """A container's labels have the Swarm API's IDs, and reach a log driver."""
     logging = {"driver": "json-file", "options": {"labels": "com.docker.swarm.service.name"}}
     deploy("named", {"web": service("echo hello; sleep 600", deploy={"placement": ON_A}, logging=logging)})
     container = lab.docker("a", "ps", "--quiet", "--filter", "label=com.docker.stack.namespace=named").strip()

@@ -82,7 +82,7 @@ def check_version(version):
 
 
 def test_update_commands(site):
-    """Both run once for each version. After a failure the old version serves, and deploy shows the output."""
+    """Both commands run once for each version. After a failure the old version serves, and deploy shows the output."""
     check(site.deploy(1)[0] == 0 and site.deploy(1)[0] == 0, "the first deploy succeeds, and so does its repetition")
     check(site.notes() == ["before 1", "done 1", "after 1", "done 1"], "each command has run once")
     with repeating(lambda: check_version(1), 0.1):
@@ -146,7 +146,6 @@ def test_leader_dies(site):
     wait_until_healthy()
 
 
-@pytest.mark.lab(Shop(), reusable=False)
 @pytest.mark.needs("swarm")
 def test_through_docker(site):
     """`docker stack deploy` runs both commands, and fails with the first."""

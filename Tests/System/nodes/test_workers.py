@@ -25,8 +25,8 @@ from shop_cluster import (
 pytestmark = pytest.mark.lab(Shop())
 
 
-def memory_holds(machine, text):
-    """Whether the daemon's heap holds a text. The daemon may unmap a page at any time, and reading that one fails."""
+def found_in_memory(machine, *texts):
+    """Returns the texts that the daemon's heap holds. A page that the daemon unmaps meanwhile cannot be read."""
     program = (
         "import errno, mmap, os, re, subprocess, sys\n"
         "pid = int(subprocess.check_output(['pgrep', '-ox', 'tercetd']))\n"
@@ -38,9 +38,11 @@ def memory_holds(machine, text):
         "        return b''\n"
         "for start, end in re.findall(r'^(\\w+)-(\\w+) rw-p', open(f'/proc/{pid}/maps').read(), re.M):\n"
         "    pages = range(int(start, 16), int(end, 16), mmap.PAGESIZE)\n"
-        "    if sys.argv[1].encode() in b''.join(map(page, pages)): print('found')\n"
+        "    region = b''.join(map(page, pages))\n"
+        "    for text in sys.argv[1:]:\n"
+        "        if text.encode() in region: print(text)\n"
     )
-    return "found" in lab.run("exec", machine, "/usr/bin/python3", "-c", program, text)
+    return set(lab.run("exec", machine, "/usr/bin/python3", "-c", program, *texts).splitlines())
 
 
 def check_secrets():
@@ -56,7 +58,7 @@ def check_secrets():
     lab.tercet("deploy", "--stack", "two", stack_file(text))
     own, other = (file.read_text() for file in files.values())
     check(own in lab.tercet("exec", "two/worker", "--", "head", "/run/secrets/worker"), "its task has its secret")
-    check(memory_holds("d", own) and not memory_holds("d", other), "the worker's memory has that secret and no other")
+    check(found_in_memory("d", own, other) == {own}, "the worker's memory has that secret and no other")
     lab.tercet("remove", "-y", "two")
 
 
@@ -64,7 +66,7 @@ def test_worker():
     """A worker joins, serves, is lost, returns and is removed. No other test uses its machine."""
     join_worker("d", "a")
     directory = lab.DIRECTORY / "cluster/d"
-    check(len(lab.status()["managers"]) == 3, "it is no manager")
+    check(len(lab.status()["managers"]) == 3, "it is not a manager")
     # An earlier test may have left both tasks in zone a, and new ones would then go to zone b.
     lab.tercet("scale", "shop/web=1")
     lab.tercet("scale", "shop/web=4")
