@@ -8,7 +8,7 @@ from pathlib import Path
 import cluster
 import lab
 import pytest
-from checks import check, say
+from checks import check
 from drill import case
 from sessions import NAME, PASSWORD, PORT, connect_from, owner_parameters
 
@@ -16,7 +16,7 @@ ROUND_TRIP_MILLISECONDS = 30
 
 
 def pgbench(drill, seconds, scale, busy_loops=0):
-    """Runs it from zone c. The database must stay in its epoch."""
+    """Runs it from zone c, and returns the share of busy processor time. The database must stay in its epoch."""
     epoch = cluster.database()["epoch"]
     program = f"{cluster.BINARIES[drill.version]}/pgbench"
     target = f"host={lab.address('a')} port={PORT} dbname={NAME} user={NAME} password={PASSWORD}"
@@ -24,16 +24,15 @@ def pgbench(drill, seconds, scale, busy_loops=0):
     loops = f"timeout {seconds} sh -c 'while :; do :; done' & " * busy_loops
     command = ["timeout", str(seconds + 60), program, "--client=16", "--jobs=2", f"--time={seconds}", target]
     before = processor_ticks()
-    output = lab.run("exec", "c", "sh", "-c", loops + '"$@"', "pgbench", *command)
+    lab.run("exec", "c", "sh", "-c", loops + '"$@"', "pgbench", *command)
     total, idle = (now - then for now, then in zip(processor_ticks(), before, strict=True))
-    say(next(line for line in output.splitlines() if line.startswith("tps")))
     drill.check_undisturbed()
     check(cluster.database()["epoch"] == epoch, "the secondary never dropped out")
     return 1 - idle / total
 
 
 def processor_ticks():
-    """All, and the idle ones, of the processors that this process may use."""
+    """Returns the total and the idle ticks of the processors that this process may use."""
     names = {f"cpu{number}" for number in os.sched_getaffinity(0)}
     lines = [line.split() for line in Path("/proc/stat").read_text().splitlines()]
     rows = [[int(ticks) for ticks in line[1:9]] for line in lines if line[0] in names]
@@ -61,8 +60,4 @@ def test_distant_zones(drill):
     round_trip = statistics.median(samples)
     check(round_trip >= ROUND_TRIP_MILLISECONDS, f"a round trip from b to a takes {round_trip:.0f} ms")
     pgbench(drill, 20, scale=2)
-    cut = lab.cut("a")
-    failover = drill.check_failover(cut, 3) - cut
-    lab.run("heal")
-    rejoin = cluster.wait_until_replicated()
-    say(f"with a round trip of {round_trip:.0f} ms: first write after {failover:.2f} s, in sync after {rejoin:.2f} s")
+    drill.check_failover(lab.cut("a"), 3)

@@ -1,7 +1,6 @@
-"""Distant zones on links that lose packets."""
+"""Distant zones on links that lose packets. deploy/bench/lossy-link measures a longer run."""
 
 import itertools
-import os
 import statistics
 import time
 
@@ -12,13 +11,13 @@ from checks import check
 from drill import case
 from sessions import NAME, PASSWORD, PORT, connect_from, owner_parameters
 
-SECONDS = int(os.environ.get("TERCET_LOSSY_SECONDS", 600))
+SECONDS = 120
 # For each direction. The jitter is added to the delay, so a round trip takes 24 to 32 ms.
 LINK = ("--delay", "12", "--jitter", "4", "--loss", "1.5")
 
 
 def pgbench(drill, *arguments):
-    """In the primary's zone, as an application would be, so that only the link to the secondary limits it."""
+    """Runs it in the primary's zone, like an application, so that only the link to the secondary limits it."""
     target = f"host={lab.address('a')} port={PORT} dbname={NAME} user={NAME} password={PASSWORD}"
     program = f"{cluster.BINARIES[drill.version]}/pgbench"
     return lab.run("exec", "a", "timeout", str(SECONDS + 120), program, *arguments, target)
@@ -42,8 +41,8 @@ def commit_times(prefix):
 
 @pytest.mark.full
 @case(in_memory=False)
-def test_lossy_link(drill, capsys):
-    """With 24 ms between zones, 1.5 % loss and jitter, ten minutes of pgbench cause no failover."""
+def test_lossy_link(drill):
+    """With 24 ms between zones, 1.5 % loss and jitter, two minutes of pgbench cause no failover."""
     pgbench(drill, "--initialize", "--init-steps=dtGvp", "--scale=8")
     epoch = cluster.database()["epoch"]
     for one, other in itertools.permutations("abc", 2):
@@ -55,9 +54,6 @@ def test_lossy_link(drill, capsys):
     log = lab.DIRECTORY / "pgbench"
     pgbench(drill, "--client=16", "--jobs=2", f"--time={SECONDS}", "--log", f"--log-prefix={log}")
     commits = commit_times(log)
-    gap = max(later - earlier for earlier, later in itertools.pairwise(commits))
-    with capsys.disabled():
-        print(f"\n{len(commits):,} commits in {SECONDS} s; the longest gap between two was {gap:.2f} s")
     check(commits[-1] - commits[0] > SECONDS - 5, "pgbench has committed until the end")
     drill.check_undisturbed()
     check(cluster.database()["epoch"] == epoch, "the secondary never dropped out")
