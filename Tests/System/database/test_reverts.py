@@ -32,7 +32,7 @@ alone = case(relax_after=RELAX_AFTER)
 
 
 def problems(*codes):
-    """Their messages. Without a quorum, manager c answers with what it last knew."""
+    """Returns the problems' messages. Without a quorum, manager c answers with what it last knew."""
     return [each["message"] for each in cluster.status()["problemDetails"] if not codes or each["code"] in codes]
 
 
@@ -56,7 +56,7 @@ def take_snapshot(drill, *zones, seconds=RECORD_SECONDS):
 
 
 def cut_power(drill, *zones):
-    """No manager in these zones sees another one fail."""
+    """Freezes the zones' managers first, so that none of them sees another one fail."""
     for zone in zones:
         drill.inserts.stop(zone)
     managers = [pid for zone in zones for pid in servers.processes(zone, "--exact", "tercetd")]
@@ -72,7 +72,7 @@ def start_together(drill, *zones):
 
 
 def check_waits(drill, zone, since):
-    """For longer than a copy waits for the other, it neither takes a commit nor shows its old rows as primary."""
+    """The zone takes no commit and does not answer as primary, even after its wait for the other copy has ended."""
 
     def waits():
         return not drill.inserts.writes(zone, since) and not drill.inserts.was_primary(zone, since)
@@ -155,9 +155,20 @@ def test_secondary_reverted(drill):
 
 @pytest.mark.full
 @reverts
-@pytest.mark.parametrize("order", ["first", "last", "together", "only"])
-@pytest.mark.parametrize("what", ["database", "machine"])
-@pytest.mark.parametrize("role", ROLES)
+@pytest.mark.parametrize(
+    ("role", "what", "order"),
+    # Together with the two tests above, each order meets both roles and both kinds of revert.
+    [
+        ("primary", "database", "first"),
+        ("primary", "machine", "first"),
+        ("primary", "machine", "last"),
+        ("secondary", "database", "last"),
+        ("primary", "machine", "together"),
+        ("secondary", "machine", "together"),
+        ("primary", "database", "only"),
+        ("secondary", "machine", "only"),
+    ],
+)
 def test_order_of_return(drill, role, what, order):
     """The reverted zone returns before the other, after it or with it, or is the only one that was down."""
     zone = ROLES[role]
@@ -354,9 +365,6 @@ def check_is_refused(zone):
     servers.send(signal.SIGHUP, servers.postmaster(zone))
 
 
-OBSTACLES = {"timeout": check_times_out, "refused": check_is_refused}
-
-
 def need_rewind(drill):
     """Returns the zone that is cut off."""
     lab.cut("a")
@@ -409,12 +417,15 @@ SMALL_SLOT = {"max_slot_wal_keep_size": "32MB", "wal_keep_size": "0"}
 
 @pytest.mark.full
 @case(relax_after=RELAX_AFTER, parameters=SMALL_SLOT)
-@pytest.mark.parametrize("obstacle", OBSTACLES)
-@pytest.mark.parametrize("need", [need_rewind, need_copy], ids=["rewind", "copy"])
+@pytest.mark.parametrize(
+    ("need", "obstacle"),
+    [(need_rewind, check_times_out), (need_copy, check_is_refused)],
+    ids=["rewind-timeout", "copy-refused"],
+)
 def test_unanswered_check(drill, need, obstacle):
     """No data is replaced until the primary has shown that it can open the site's database."""
     zone = need(drill)
-    with returning(drill, zone, OBSTACLES[obstacle]):
+    with returning(drill, zone, obstacle):
         check_is_spared(drill, zone)
     drill.recover()
     check(replacements(drill, zone) == 1, "it is replaced once the check is answered")

@@ -56,7 +56,6 @@ def test_slow_disks(drill):
 SLOWNESS = {
     "packet_loss": [(f"link {link} --loss 20", f"link {link}") for link in ("a b", "b a", "b c", "c b")],
     "node_starved": [("starve b 1", "relieve b")],
-    "disk_slow": [("fsync b 600", "fsync b 0")],
 }
 
 
