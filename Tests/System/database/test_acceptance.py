@@ -38,14 +38,14 @@ def test_a1_postmaster_killed(drill):
 
 
 @pytest.mark.full
-@case(also_on_18=True)
+@case(also_on_18=True, shared=True)
 def test_a2_primary_zone_off(drill):
     """The primary's zone is powered off: the secondary is writable within 2 s."""
     drill.check_failover(drill.crash("a"), 2)
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_a3_primary_zone_cut(drill):
     """The primary's zone is cut off: it acknowledges nothing and drops its clients."""
     session = drill.session("a")
@@ -57,7 +57,7 @@ def test_a3_primary_zone_cut(drill):
 
 
 @pytest.mark.full
-@case(relax_after="2s")
+@case(relax_after="2s", shared=True)
 def test_a4_data_zones_parted(drill):
     """Only the link between the data zones is cut: the primary goes on alone."""
     lab.run("cut", "a", "b")
@@ -68,7 +68,7 @@ def test_a4_data_zones_parted(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_a5_manager_frozen(drill):
     """The primary's manager is frozen: a failover after the default grace period."""
     session = drill.session("a")
@@ -81,7 +81,7 @@ def test_a5_manager_frozen(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_a5_zone_frozen(drill):
     """The primary's whole zone is frozen: a failover, and it acknowledges nothing on resuming."""
     session = drill.session("a")
@@ -109,7 +109,7 @@ def fail_over_with_tail(drill):
 
 
 @pytest.mark.full
-@case(also_on_18=True)
+@case(also_on_18=True, shared=True)
 def test_a6_returns_with_tail(drill):
     """The old primary returns with unreplicated WAL: it is rewound and never primary."""
     fail_over_with_tail(drill)
@@ -122,7 +122,7 @@ def test_a6_returns_with_tail(drill):
 
 
 @pytest.mark.full
-@case(relax_after="2s")
+@case(relax_after="2s", shared=True)
 def test_a7_stale_secondary(drill):
     """A secondary that missed commits is not promoted when the primary dies."""
     drill.lose_secondary(drill.crash)
@@ -136,7 +136,7 @@ def test_a7_stale_secondary(drill):
 
 
 def cancel_commit(drill):
-    """While the secondary confirms nothing."""
+    """Call it while the secondary confirms nothing."""
     session = drill.session("a")
     pid = session.value("SELECT pg_backend_pid()")
     session.send("CREATE TABLE cancelled AS SELECT 1")
@@ -179,7 +179,7 @@ def test_a9_restart_until_caught_up(drill):
 @pytest.mark.full
 @case(relax_after="6s")
 def test_a9_restart_until_solo(drill):
-    """The same, until the primary goes on alone."""
+    """The primary restarts with unreplicated commits: /primary is 503 until it goes on alone."""
     with frozen(servers.auxiliary("b", "walreceiver")):
         restart_with_unreplicated_commit(drill)
         answers = []
@@ -194,7 +194,7 @@ def test_a9_restart_until_solo(drill):
 
 
 @pytest.mark.full
-@case(relax_after="2s")
+@case(relax_after="2s", shared=True)
 def test_a10_checkpoint_during_join(drill):
     """The secondary joins during a long checkpoint, and the primary dies as soon as it is in sync."""
     drill.lose_secondary()
@@ -238,7 +238,7 @@ def test_a11_rewind_killed(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_a12_managers_replaced(drill):
     """Managers are killed, stopped and started: each takes its running server over."""
     before = servers.postmasters()
@@ -294,7 +294,7 @@ def test_a13_reboot_secondary_first(drill):
 
 
 @pytest.mark.full
-@case(also_on_18=True)
+@case(also_on_18=True, shared=True)
 def test_a14_switchovers(drill):
     """100 switchovers (20 on Postgres 18): no rewind, and at most 2 s without writes."""
     gaps = [drill.switch_over() for _ in range(SWITCHOVERS[drill.version])]
@@ -305,7 +305,7 @@ def test_a14_switchovers(drill):
 
 
 def may_replicate(parameters):
-    """From the primary's own zone."""
+    """Whether the primary accepts this replication connection from its own zone."""
     try:
         with connect_from("a", parameters | {"replication": "true"}, seconds=5) as session:
             return bool(session.query("IDENTIFY_SYSTEM"))
@@ -328,7 +328,7 @@ def check_impostors_are_refused(secondary):
 
 
 @pytest.mark.full
-@case(relax_after="2s")
+@case(relax_after="2s", shared=True)
 def test_a15_witness_then_secondary_lost(drill):
     """The witness is lost, then the secondary: writes stop, and an impostor does not count."""
     secondary = parse_dsn(servers.setting("b", "primary_conninfo"))

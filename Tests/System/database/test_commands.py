@@ -64,7 +64,7 @@ def test_db_history(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_db_psql(drill):
     """`db psql` connects as the owner to the primary or the secondary."""
     question = "SELECT current_user, current_database(), pg_is_in_recovery()"
@@ -105,7 +105,7 @@ def test_db_restart(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_db_reinit(drill):
     """`db reinit` copies the secondary anew, and refuses the primary and the witness."""
     for zone in "ac":
@@ -118,7 +118,7 @@ def test_db_reinit(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_db_pause(drill):
     """A paused database is neither failed over nor started until `db resume`."""
     db("pause", NAME)

@@ -40,7 +40,8 @@ def run_remedy(text):
     within(15, f"the remedy has ended '{text}'", lambda: not has_problem(text), interval=0.2)
 
 
-@altered
+# As the last test on the common lab, it saves the default run a lab.
+@pytest.mark.lab(Postgres(shared=True), reusable=False)
 def test_synchronous_commit_override(drill):
     """`ALTER SYSTEM SET synchronous_commit = local` loses no commit in a failover, and is removed and reported."""
     alter_system("a", "synchronous_commit", "local")
@@ -156,7 +157,7 @@ def test_paused_replay(drill):
 
 
 @pytest.mark.full
-@case(parameters={"max_standby_streaming_delay": "30min"})
+@case(parameters={"max_standby_streaming_delay": "30min"}, shared=True)
 def test_reader_on_replica(drill):
     """A long read on the secondary does not delay a promotion."""
     servers.query("a", f"CREATE TABLE report AS SELECT 1; GRANT SELECT ON report TO {NAME}")
@@ -196,7 +197,7 @@ def test_restrictive_settings(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_locked_or_closed_database(drill):
     """Neither a lock that blocks new connections nor a closed database causes a failover."""
     directory = str(servers.directory("a") / "run")

@@ -30,7 +30,7 @@ def crash_and_restart():
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 @pytest.mark.parametrize("guard", ["alive", "killed"])
 def test_replaced_primary_restarts(drill, guard):
     """A replaced primary starts fenced, also if its guard has ended with it."""
@@ -47,7 +47,7 @@ def test_replaced_primary_restarts(drill, guard):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 @pytest.mark.parametrize("survivor", ["supervisor", "manager"])
 def test_guard_is_killed(drill, survivor):
     """Either starts the guard again, the manager also without a lease, and the replaced primary is fenced."""
@@ -63,7 +63,7 @@ def test_guard_is_killed(drill, survivor):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_restart_without_quorum(drill):
     """The fence opens when the secondary follows again, although no lease comes."""
     for zone in "bc":

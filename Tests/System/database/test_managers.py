@@ -14,7 +14,7 @@ from timing import throughout
 GRACE_SECONDS = 4
 
 
-@case(timings=grace(GRACE_SECONDS))
+@case(timings=grace(GRACE_SECONDS), shared=True)
 def test_manager_killed(drill):
     """A primary without its manager is replaced after the grace period, and stops answering."""
     session = drill.session("a")
@@ -26,7 +26,7 @@ def test_manager_killed(drill):
 
 
 @pytest.mark.full
-@case()
+@case(shared=True)
 def test_manager_killed_then_cut(drill):
     """The grace period ends when the secondary loses the primary too."""
     session = drill.session("a")
@@ -50,7 +50,7 @@ def test_manager_restarted(drill):
 
 
 @pytest.mark.full
-@case(timings=grace(GRACE_SECONDS))
+@case(timings=grace(GRACE_SECONDS), shared=True)
 def test_all_managers_killed(drill):
     """Losing managers, even all, never stops a primary whose secondary follows it."""
 

@@ -33,7 +33,7 @@ def test_secondary_cut(drill):
 
 
 @pytest.mark.full
-@case(relax_after="2s")
+@case(relax_after="2s", shared=True)
 def test_long_cut(drill):
     """A long cut between primary and secondary causes no full copy."""
     drill.lose_secondary(lambda zone: lab.run("cut", "a", zone))

@@ -194,7 +194,7 @@ def test_order_of_return(drill, role, what, order):
 
 
 @pytest.mark.full
-@alone
+@reverts
 @pytest.mark.parametrize("what", ["nothing", "database", "machine"])
 @pytest.mark.parametrize("role", ROLES)
 def test_power_cut_of_all_zones(drill, role, what):
@@ -214,7 +214,7 @@ def test_power_cut_of_all_zones(drill, role, what):
         check_waits(drill, zone, since)
         check_says_why(zone, what)
     drill.start(lab.other(zone))
-    drill.recover()
+    check_recovers(drill)
 
 
 # No copy is complete

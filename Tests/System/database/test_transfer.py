@@ -59,7 +59,10 @@ def deploy_site():
 
 
 def wait_until_replicated():
-    within(60, "both databases are replicated", lambda: all(d["replicated"] for d in cluster.status()["databases"]))
+    def are_replicated():
+        return all(each["replicated"] for each in cluster.status()["databases"])
+
+    within(60, "both databases are replicated", are_replicated, interval=0.3)
 
 
 def check_site(expected):

@@ -39,7 +39,7 @@ class Postgres(Flavour):
     # It begins on cluster.OLD_VERSION whatever is asked for, and needs 18 too.
     upgrades: bool = False
     # With --full it runs on both versions.
-    also_on_18: bool = False
+    also_on_18: bool = field(default=False, compare=False)
     # Other tests may have used the lab before.
     shared: bool = False
     version: int = cluster.DEFAULT_VERSION
@@ -139,13 +139,14 @@ class Drill(ExitStack):
     def begin(self):
         self.deploy()
         cluster.wait_until_replicated()
-        if self.case.shared and cluster.database()["primary"] != "a":
+        if self.case.shared and servers.setting("a", "in_hot_standby") == "on":
             cluster.tercet("promote", NAME)
             within(30, "a is the primary again", lambda: cluster.database()["primary"] == "a")
             cluster.wait_until_replicated()
-        within(30, "the witness leads", lambda: cluster.status().get("leader", {}).get("name") == "c")
+        within(30, "the witness leads", lambda: cluster.status().get("leader", {}).get("name") == "c", interval=0.2)
         version = int(servers.setting("a", "server_version_num")) // 10_000
-        check(cluster.database()["primary"] == "a" and version == self.version, f"Postgres {self.version} is on a")
+        check(version == self.version, f"Postgres {self.version} is on a")
+        # This fails unless a is the primary.
         self.inserts.start("a")
         self.log_starts = {zone: len(servers.manager_log(zone)) for zone in lab.DATA_ZONES}
         self.began = time.monotonic()
@@ -184,7 +185,7 @@ class Drill(ExitStack):
         self.inserts.enter(zone)
 
     def session(self, zone):
-        """The owner's, from inside the zone; closed with the drill."""
+        """Opens a session as the owner from inside the zone. It is closed with the drill."""
         return self.enter_context(as_owner(zone, seconds=10))
 
     def switch_over(self):
