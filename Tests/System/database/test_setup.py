@@ -93,7 +93,7 @@ def as_superuser(name, statement, database=None):
 
 
 def foreign_dump(name, kind="custom", version=VERSION):
-    """Of the database `old`, as an administrator makes it."""
+    """Dumps the database `old` with pg_dump, as an administrator would."""
     file = lab.DIRECTORY / f"old.{kind}"
     options = ["-h", socket(name), "-p", "5432", "-U", "postgres", "-F", kind, "-f", file, "--no-owner", "--no-acl"]
     subprocess.run([f"{cluster.BINARIES[version]}/pg_dump", *options, "old"], check=True, timeout=60)
@@ -272,6 +272,7 @@ END"""
             as_superuser("plans", 'INSERT INTO "Planned jobs" DEFAULT VALUES')
 
 
+@pytest.mark.lab(ManagersBeforeUpgrade())
 def test_update_of_extensions():
     """An upgrade names the command, which updates the superuser's and the owner's extensions."""
     deploy("aged", zones=["a"], extensions=["pg_buffercache"])

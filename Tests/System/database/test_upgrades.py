@@ -29,7 +29,7 @@ def check_version(version):
     check(found == [version] * 2, f"both servers run Postgres {version} (found: {found})")
 
 
-def leftovers():
+def directories():
     """The names of an upgrade's directories in both zones, without system identifiers."""
     names = [entry.name for zone in "ab" for entry in servers.directory(zone).iterdir()]
     return [re.sub(r"-\d{10,}$", "", name) for name in names if name.startswith(("version-", "upg", "chk"))]
@@ -65,14 +65,14 @@ def test_upgrade(drill):
     check_both(expected)
     drill.check_no_failover()
     check(servers.setting("a", "work_mem") == "11MB", "ALTER SYSTEM's settings are carried over")
-    check(leftovers() == [f"version-{OLD}"] * 2, f"both nodes keep the old data (found: {leftovers()})")
+    check(directories() == [f"version-{OLD}"] * 2, f"both nodes keep the old data (found: {directories()})")
     check("already" in upgrade("--to", "18"), "a second request changes nothing")
 
     drill.check_failover(lab.cut("a"), 5)
     drill.recover()
     upgrade("--finish", exit_code=1)
     upgrade("--finish", *CONFIRM)
-    check(not leftovers(), f"the old data is deleted (found: {leftovers()})")
+    check(not directories(), f"the old data is deleted (found: {directories()})")
     upgrade("--rollback", *CONFIRM, exit_code=1)
     check_both(expected)
 
@@ -100,7 +100,7 @@ def test_upgrade_fails(drill):
         drill.inserts.wait_for_writes()
         drill.recover()
         check_version(OLD)
-        within(10, "the conversion's files are gone", lambda: not leftovers())
+        within(10, "the conversion's files are gone", lambda: not directories())
     check(cluster.database()["primary"] == "b", "the secondary has taken over from the lost zone")
     check_both(expected)
 
@@ -150,6 +150,6 @@ def test_upgrade_rollback(drill):
             lab.run("start", "a")
         check_version(OLD)
         check_both(expected)
-        check(leftovers() == ["version-18"] * 2, f"the new version's data is kept (found: {leftovers()})")
+        check(directories() == ["version-18"] * 2, f"the new version's data is kept (found: {directories()})")
         upgrade("--finish", *CONFIRM)
-        check(not leftovers(), "it is deleted")
+        check(not directories(), "it is deleted")
