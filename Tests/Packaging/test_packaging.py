@@ -13,6 +13,16 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("TERCET_BIN") or ROOT / ".build/debug")
 if not (BUILD / "tercet.product").exists():
     BUILD = ROOT / ".build/debug"
+NOTICES = {
+    "SwiftNIO": "The SwiftNIO Project",
+    "Foundation": "Lemire",
+    "ICU": "UNICODE LICENSE",
+    "libyaml": "Simonov",
+    "llhttp": "Indutny",
+    "musl": "Felker",
+    "uSHET": "2014 Thomas Nixon",
+    "zlib": "Gailly",
+}
 
 
 class Case(unittest.TestCase):
@@ -59,9 +69,9 @@ class BundledCode(Case):
             self.assertEqual(len(re.findall(r"(?m)^BoringSSL +[0-9a-f]{40} ", versions)), 2)
             self.assertEqual("hummingbird" in versions, program == "tercetd")
             self.assertNotIn("swift-nio-transport-services", versions)
-            # A NOTICE file, ICU, libyaml, llhttp, zlib and musl.
-            for holder in "The SwiftNIO Project", "Unicode, Inc.", "Simonov", "Indutny", "Gailly", "Felker":
-                self.assertTrue(holder in texts, f"the licence texts of {program} lack {holder}")
+            self.assertRegex(versions, r"(?m)^uSHET +[0-9a-f]{40} ")
+            for name, words in NOTICES.items():
+                self.assertTrue(words in texts, f"the licence texts of {program} lack the notice of {name}")
 
     def test_new_dependency_needs_no_entry(self):
         self.write("checkouts/new/LICENSE.md", "The new terms")
