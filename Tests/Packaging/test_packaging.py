@@ -113,6 +113,7 @@ class Progress(Case):
             }
             for name in needs
         }
+        commands["Core"]["sources"].append(f"{self.directory}/not_generated_yet.swift")
         plan = json.dumps({"targetDependencyMap": needs, "swiftCommands": commands})
         command = ["timeout", "60", ROOT / "deploy/debian/progress", self.directory, "0.05"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
