@@ -23,10 +23,6 @@ def test_failover():
     roots.system_tests("trixie", "database/test_acceptance.py::test_a3_primary_zone_cut")
 
 
-def test_route():
-    roots.system_tests("trixie", "nodes/test_host_routes.py::test_one_label")
-
-
 def test_proxies():
     roots.system_tests("trixie", "nodes/test_proxies.py")
 

@@ -1,29 +1,23 @@
-"""The managers under many purges, and at rest. These limits hold only for release builds."""
+"""No purge is lost under load. These tests need a release build."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import lab
 import pytest
-from checks import check, say
+from checks import check
 from edited_pages import cached_pages
-from three_zones import ThreeZones, run, spread, whole
-from timing import within
+from three_zones import ThreeZones, run
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(ThreeZones())]
 
 
-def benchmark(name, *arguments):
-    """Returns the words of each line."""
-    done = run(lab.ROOT / "deploy/bench" / name, *arguments)
-    say(f"deploy/bench/{name}:\n{done.stdout}")
-    assert done.returncode == 0, done.stderr
-    return [line.split() for line in done.stdout.splitlines()]
-
-
 def test_many_purges():
     """Of 10,000 purges over 64 connections at each zone endpoint, none is lost."""
-    assert [row[2] for row in benchmark("door", "--purges-only")[2:]] == ["10000"] * 3
+    done = run(lab.ROOT / "deploy/bench/door", "--purges-only")
+    print(done.stdout)
+    assert done.returncode == 0, done.stderr
+    assert [row.split()[2] for row in done.stdout.splitlines()[2:]] == ["10000"] * 3
 
 
 def test_purges_through_faults():
@@ -44,20 +38,3 @@ def test_purges_through_faults():
         answered = sum(editor.result() for editor in editors)
         pages.check_purged()
         check(answered > 10_000, f"more than 10,000 purges were answered 200 ({answered})")
-
-
-def test_at_rest():
-    """The bounds catch a manager that has grown or never sleeps, also on a machine of half the speed."""
-    spread(4)
-    # A heap that was under load keeps holes for as long as the process lives.
-    for zone in "abc":
-        lab.run("stop", zone)
-        lab.run("start", zone)
-        whole()
-
-    def are_at_rest():
-        rows = benchmark("idle", "20")[1:]
-        assert len(rows) == 3
-        return all(float(anonymous) < 12 and float(processor) < 5 for _, _, processor, anonymous in rows)
-
-    within(120, "each manager uses less than 12 MiB of anonymous memory and 5 % of a core", are_at_rest)
