@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Pages that are edited, purged and looked at, for the tests of purging. Nothing but Python's standard library, and
-for `plone` the real plone.cachepurging in the Zope that it is made for.
+"""Serves, edits, purges and checks pages for the tests of purging. Only the command `plone` needs more than Python's
+standard library: it uses the real plone.cachepurging and Zope.
 
-The pages /page/0, /page/1 … have editions: numbers in a file that all zones share. What a purge was acknowledged for
-stands in a second such file. A cache that serves an older edition than that is stale.
+Each of the pages /page/0, /page/1 … has an edition, which is a number in a file that all zones share. A second file has
+the last edition whose purge was acknowledged. A cache that serves an older edition is stale.
 
-Under load every sixth page is busy: edited and visited all the time, so that purges meet fetches. There a later purge
-would hide one that was lost. So each of the others is edited only once, at its own moment of the run.
+Under load, every sixth page is edited and visited continuously, so that purges overlap with fetches. On those pages a
+later purge would hide a lost one. Each other page is therefore edited only once, at its own moment of the run.
 
     purging.py origin PORT EDITIONS                     serves every page in its present edition
     purging.py edit DOOR PORT EDITIONS ACKED FIRST COUNT CONNECTIONS SECONDS
@@ -53,7 +53,7 @@ class Numbers:
 
 
 class Connection:
-    """Requests one after the other; opened again when it broke."""
+    """Sends one request at a time, and reconnects after an error."""
 
     def __init__(self, host, port):
         self.address = (host, int(port))
@@ -90,7 +90,7 @@ async def origin(port, editions):
         try:
             while True:
                 head = (await reader.readuntil(b"\r\n\r\n")).decode()
-                # What is read before a page is made may be old when it is there.
+                # The edition is read before the delay, so it may be outdated when the cache stores the page.
                 edition = numbers[int(head.split(" ")[1].rsplit("/", 1)[1])]
                 await asyncio.sleep(random.random() * 0.02)
                 writer.write(
@@ -230,7 +230,7 @@ def plone(door, port, editions, acked, count, hosting):
     from ZPublisher.pubevents import PubSuccess
 
     class Told(logging.Handler):
-        """What the purger's worker has to say of failures."""
+        """Prints the failures that the purger's worker logs."""
 
         def emit(self, record):
             text = record.getMessage()
@@ -255,7 +255,7 @@ def plone(door, port, editions, acked, count, hosting):
         notify(PubSuccess(request))
         clearRequest()
     for key, worker in purger.workers.items():
-        # It ends once it has sent all before this; told to stop, it could leave out the last.
+        # None ends the worker after all earlier purges. A stop request could drop the last ones.
         purger.queues[key].put(None)
         worker.join(90)
         if worker.is_alive():

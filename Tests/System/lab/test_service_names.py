@@ -6,7 +6,7 @@ import lab
 import pytest
 import servers
 from probe_stack import Probe, deploy
-from three_zones import ThreeZones, all_managers, attempt, bash, remove, spread, whole
+from three_zones import ThreeZones, all_managers, at_once, attempt, bash, remove, spread, whole
 from timing import within
 
 ONE = """
@@ -80,17 +80,20 @@ def check_isolation(client):
     assert len(addresses) == 3
     # The witness has no part in the network, and stands for any other machine on the nodes' link.
     bash("c", f"ip route add 172.16.0.0/16 via {lab.address('a')}")
-    for address in addresses:
+
+    def check_address(address):
         assert client.get(address).startswith("one_both@")
         assert outsider.get(address, seconds=1) == "", address
         assert attempt("c", "curl", "-sm", "0.5", f"http://{address}:8000/").returncode == 28
+
+    at_once(check_address, addresses)
     bash("c", "ip route delete 172.16.0.0/16")
 
 
 # Flap damping would delay the failover after other tests' faults.
 @pytest.mark.lab(ThreeZones(), first=True)
 def test_database_address():
-    """It closes the sessions with a lost primary, and leads to the new one."""
+    """The database's address closes the sessions with a lost primary, and leads to the new one."""
     spread()
     client = Probe("shop_web", "b")
 

@@ -61,9 +61,9 @@ def bash(zone, script):
     return lab.run("exec", zone, "bash", "-c", script)
 
 
-def at_once(action, zones):
+def at_once(action, values):
     with ThreadPoolExecutor() as pool:
-        return list(pool.map(action, zones))
+        return list(pool.map(action, values))
 
 
 def all_managers(verb):
