@@ -87,7 +87,7 @@ def test_refusals(empty):
 
 
 def test_interruptions(empty):
-    """Each interrupted step is completed by the same command. A Docker is kept, and a stranger is refused."""
+    """Each interrupted step is completed by the same command. Docker is kept, and a foreign node is refused."""
     a, b, c = empty.all
     with no_token_in_process_list():
         for words in "installing", "founding":
