@@ -183,7 +183,7 @@ def test_upgrade(empty, packages):
     check(empty.version(c) != old and empty.version(a) == old, "the witness came first, and the primary is untouched")
 
     b.shell("sed -i '$d' /etc/tercet/tercetd.yaml; systemctl start tercetd")
-    empty.command(f"{upgrade} /srv/tercet/tercet.asc")
+    print(empty.command(f"{upgrade} /srv/tercet/tercet.asc"))
     check({empty.version(each) for each in empty.all} == {empty.version(c)}, "the second run upgrades the rest")
     check(a.run("head", "-n", "1", "/var/lib/tercet-postgres/shop/data/postmaster.pid") == server, "Postgres ran on")
     empty.wait_until_healthy()

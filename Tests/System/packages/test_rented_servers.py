@@ -110,5 +110,5 @@ def test_private_link_and_jump_host(empty):
     wait_until("the cluster answers after its gateway's reboot", lambda: empty.status()["isCurrent"])
 
     empty.tercet("remove", "s", "--yes")
-    empty.tercet("machine", "remove", "c")
+    print(empty.command("tercet machine remove c"))
     check("c" not in addresses(empty) and not (c.root / "etc/tercet").exists(), "the worker is removed and cleaned")
