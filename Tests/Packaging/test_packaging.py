@@ -131,5 +131,7 @@ class Progress(Case):
             expect("Left: linking")
             os.utime(core, (1, 1))
             expect("3 of 3")
+            print("10 min 48 s  [946/959] Compiling Core", file=process.stdin, flush=True)
+            expect("10 min 48 s  Compiling Core")
             self.assertIn("error: last words", process.communicate("error: last words")[0])
         self.assertEqual(process.returncode, 0)
