@@ -33,7 +33,8 @@ def check_lab_is_unused() -> None:
 
 def create_zones(round_trip_milliseconds: int = 0, in_memory: bool = False, postgres_only: bool = True) -> None:
     """Replaces the lab by empty zones. From then on the calling thread is in zone c."""
-    lab.run("down")
+    if lab.DIRECTORY.exists():
+        lab.run("down")
     os.environ["TERCET_LAB_ROUND_TRIP"] = str(round_trip_milliseconds)
     os.environ["TERCET_LAB_IN_MEMORY"] = "yes" if in_memory else "no"
     lab.run("up", "--postgres-only" if postgres_only else "--without-managers")

@@ -8,7 +8,7 @@ import subprocess
 import textwrap
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Literal
 
@@ -101,7 +101,14 @@ def status() -> Any:
 
 def init_of(zone: str) -> str:
     """The process id of the zone's first process; empty if the zone is off."""
-    command = ["pgrep", "--euid", "0", "--oldest", "-f", f"^tercet-lab-zone .* zone-init {NAME} {zone}$"]
+    pattern = f"^tercet-lab-zone .* zone-init {NAME} {zone}$"
+    # The id that deploy/lab has noted saves a search of all processes.
+    with suppress(OSError, ValueError):
+        process = Path(f"/proc/{int((DIRECTORY / f'{zone}.pid').read_text())}")
+        command_line = (process / "cmdline").read_text().replace("\0", " ").strip()
+        if process.stat().st_uid == 0 and re.match(pattern, command_line):
+            return process.name
+    command = ["pgrep", "--euid", "0", "--oldest", "-f", pattern]
     return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
 
 
