@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -59,6 +60,13 @@ def proven(running_lab):
 def misrouting(zone):
     """HAProxy accepts connections and recognises no destination, as one does that sees the address after NAT."""
     file = lab.DIRECTORY / zone / "haproxy/haproxy.cfg"
+
+    def has_only_shop():
+        stacks = set(re.findall(r"backend service:([^_]+)_", file.read_text()))
+        return stacks == {"shop"} and all(containers(each) == containers(each, "shop_") for each in lab.DATA_ZONES)
+
+    # The reload after a stack's removal would replace the file, or make HAProxy miss the signal.
+    wait_until("earlier tests' stacks are gone", has_only_shop)
     text = file.read_text()
 
     def load(text):
