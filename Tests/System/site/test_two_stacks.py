@@ -71,8 +71,8 @@ def ingress():
 
 # By the place of the address. A role alone cuts its zone off, `-` cuts a link, and `>` one direction of a link.
 CUTS = {
-    "with_secondary": ["primary", "primary-secondary", "primary>secondary", "secondary>witness"],
-    "with_primary": ["witness", "primary-secondary", "primary-witness", "witness>primary"],
+    "with_secondary": ["primary", "primary-secondary", "primary>secondary", "secondary>witness", "witness>secondary"],
+    "with_primary": ["primary", "witness", "primary-secondary", "primary-witness", "witness>primary"],
 }
 
 
