@@ -16,11 +16,12 @@ from pathlib import Path
 import cluster
 import lab
 import usage
-from checks import Failure
+from checks import Failure, check
 from timing import within
 
 STACK, SERVICE, VOLUME = "bench", "bench/store", "bench/data"
 PORT = 9000
+GROWTH_LIMIT_MEGABYTES = 20
 PASSPHRASE = lab.DIRECTORY / "passphrase"
 
 
@@ -86,8 +87,8 @@ def timed(*arguments: str, sample: Callable[[], None] = lambda: None, interval: 
     return time.monotonic() - began
 
 
-def cost_of(*arguments: str) -> str:
-    """Runs `tercet`. Describes its duration, and the peak memory of each program's largest process on a data node."""
+def cost_of(*arguments: str) -> tuple[float, Counter[str]]:
+    """Runs `tercet`. Returns its seconds, and the peak megabytes of each program's largest process on a data node."""
     peaks: Counter[str] = Counter()
 
     def sample() -> None:
@@ -102,18 +103,28 @@ def cost_of(*arguments: str) -> str:
         Path(f"/proc/{usage.manager(usage.processes(zone)).pid}/clear_refs").write_text("5")
     seconds = timed(*arguments, sample=sample)
     sample()
-    return ", ".join([f"{seconds:.0f} s", *(f"{name} {megabytes} MB" for name, megabytes in peaks.items())])
+    return seconds, peaks
 
 
 def measure_memory(files: int) -> None:
+    """Fails if the memory of tercetd grows with the number of files."""
+    commands = ("backup", "create", VOLUME), ("backup", "verify", VOLUME), ("move", SERVICE)
+    daemon: dict[str, list[int]] = {}
     for numbers in range(files // 10), range(files // 10, files):
         data = data_directory()
         for number in numbers:
             directory = data / str(number // 1000)
             directory.mkdir(exist_ok=True)
             (directory / str(number % 1000)).write_text(str(number))
-        for command in ("backup", "create", VOLUME), ("backup", "verify", VOLUME), ("move", SERVICE):
-            print(f"{numbers.stop:,} files, {' '.join(command[:-1])}: {cost_of(*command)}", flush=True)
+        for command in commands:
+            title = " ".join(command[:-1])
+            seconds, peaks = cost_of(*command)
+            memory = ", ".join(f"{name} {megabytes} MB" for name, megabytes in peaks.items())
+            print(f"{numbers.stop:,} files, {title}: {seconds:.0f} s, {memory}", flush=True)
+            daemon.setdefault(title, []).append(peaks["tercetd"])
+    for title, (small, large) in daemon.items():
+        claim = f"tercetd grows by less than {GROWTH_LIMIT_MEGABYTES} MB in '{title}' ({small} to {large} MB)"
+        check(0 < large < small + GROWTH_LIMIT_MEGABYTES, claim)
 
 
 def measure_backup(megabytes: int) -> None:
