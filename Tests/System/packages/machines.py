@@ -2,27 +2,25 @@
 
 import json
 import os
-import re
 import signal
 import subprocess
 import tempfile
 from pathlib import Path
 
+import lab
 from checks import Failure, check, wait_until
 
 SCRIPT = Path(__file__).with_name("run-case")
 # All processes, mounts and networks end with these namespaces.
 NAMESPACES = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 ENVIRONMENT = ["HOME=/root", "LC_ALL=C.UTF-8", "PATH=/usr/sbin:/usr/bin", "DEBIAN_FRONTEND=noninteractive"]
-TMPFS_GIBIBYTES = 12
 
 
 def new_directory():
-    """On a tmpfs if there is enough memory: copying and deleting the machines' roots takes minutes on a slow disk."""
-    directory = Path(tempfile.mkdtemp(prefix="tercet-packages.", dir="/var/tmp"))
-    available = re.search(r"MemAvailable: +(\d+) kB", Path("/proc/meminfo").read_text())
-    if int(available[1]) >= TMPFS_GIBIBYTES << 20:
-        run(["mount", "-t", "tmpfs", "-o", f"mode=700,size={TMPFS_GIBIBYTES}g", "tercet-packages", directory], "mount")
+    """`Tests/run` finds the directories of an interrupted run by the lab's name."""
+    directory = Path(tempfile.mkdtemp(prefix=f"tercet-packages.{lab.NAME}.", dir="/var/tmp"))
+    if os.environ.get("TERCET_LAB_IN_MEMORY") == "yes":
+        run(["mount", "-t", "tmpfs", "-o", "mode=700", "tercet-packages", directory], "mount")
     return directory
 
 
