@@ -36,8 +36,9 @@ def count_entries():
     return int(connection.getresponse().read())
 
 
+# For ten minutes after another test has used `db-replica`, the secondary's restart would hold requests too.
 @pytest.mark.full
-@pytest.mark.lab(Ledger())
+@pytest.mark.lab(Ledger(), first=True)
 def test_no_request_fails(running_lab):
     """Through switchovers, a restart and a drain. The other service is not held."""
     entries, rounds, output = count_entries(), [], ""
