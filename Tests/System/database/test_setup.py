@@ -41,7 +41,8 @@ class Managers(Flavour):
 
 
 class ManagersBeforeUpgrade(Managers):
-    binaries = cluster.OLD_BINARIES
+    needs = ("postgres17", "postgres18")
+    binaries = "/opt/tercet-postgres-17/bin"
 
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Managers(), reusable=True), pytest.mark.usefixtures("running_lab")]
@@ -92,11 +93,11 @@ def as_superuser(name, statement, database=None):
         return session.query(statement, seconds=90)
 
 
-def foreign_dump(name, kind="custom", version=VERSION):
+def foreign_dump(name, kind="custom", binaries=cluster.BINARIES[VERSION]):
     """Dumps the database `old` with pg_dump, as an administrator would."""
     file = lab.DIRECTORY / f"old.{kind}"
     options = ["-h", socket(name), "-p", "5432", "-U", "postgres", "-F", kind, "-f", file, "--no-owner", "--no-acl"]
-    subprocess.run([f"{cluster.BINARIES[version]}/pg_dump", *options, "old"], check=True, timeout=60)
+    subprocess.run([f"{binaries}/pg_dump", *options, "old"], check=True, timeout=60)
     return file
 
 
@@ -248,7 +249,7 @@ def test_newer_dumps():
     as_superuser("older", f"CREATE TABLE notes AS SELECT '{line}' FROM generate_series(1, 50000)", "old")
     newer = ["--binaries", cluster.BINARIES[18]]
     for kind, options in ("plain", []), ("plain", newer), ("custom", newer):
-        load("older", foreign_dump("older", kind, 18), options=options)
+        load("older", foreign_dump("older", kind, cluster.BINARIES[18]), options=options)
         expect(ask("older", "SELECT count(*) FROM notes"), 50000, f"a {kind} dump imports with {options}")
 
 
@@ -328,13 +329,15 @@ def test_locale():
     deploy("words", zones=["a"])
     as_superuser("words", "CREATE DATABASE old TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de-DE'")
     as_superuser("words", "CREATE TABLE fruit AS SELECT 'apple'", "old")
-    dump = foreign_dump("words")
-    expect(load("words", dump).partition("importing")[0], "`locale: de-DE`", "the import warns before it begins")
+    dump = foreign_dump("words", binaries=ManagersBeforeUpgrade.binaries)
+    programs = ["--binaries", ManagersBeforeUpgrade.binaries]
+    output = load("words", dump, options=programs)
+    expect(output.partition("importing")[0], "`locale: de-DE`", "the import warns before it begins")
     expect(deploy("words", 1, zones=["a"], locale="de-DE"), "its locale stays C.UTF-8", "a change is refused")
     tercet("db", "remove", "words", "--confirm", "words")
     expect(deploy("words", 4, zones=["a"], locale="qq-DE"), "a language that ICU lacks", "a misspelling is named")
     deploy("words", zones=["a"], locale="de-DE", roles=REPORTS, extensions=["pgstattuple"])
-    summary = json.loads(tercet("db", "import", "words", dump, "--json"))
+    summary = json.loads(tercet("db", "import", "words", dump, "--json", *programs))
     expect(summary.get("warnings"), None, "with the source's locale there is no warning")
     expect(ask("words", ORDER), GERMAN, "and text keeps its order")
     tercet("db", "upgrade", "words", "--to", "18")
