@@ -37,6 +37,10 @@ def ingress():
     return json.loads(lab.tercet("ingress", "--json"))[0]
 
 
+def primary_zone():
+    return lab.status()["databases"][0].get("primary")
+
+
 def roles():
     holder = ingress()["holder"]
     return holder, lab.other(holder)
@@ -60,9 +64,11 @@ def problems():
 @pytest.mark.parametrize("direction", ["both", "from the holder", "to the holder"])
 def test_cut_from_the_database_of_another_stack(running_lab, direction):
     """The ingress, /serving and the status agree that the zone without the primary cannot serve."""
-    primary = lab.status()["databases"][0]["primary"]
+    primary = primary_zone()
     stranded = lab.other(primary)
     lab.tercet("ingress", "move", "edge", stranded)
+    # Otherwise the primary would move to the visitors, as in the next test.
+    lab.tercet("db", "pause", "shop")
     ends = (primary, stranded) if direction == "to the holder" else (stranded, primary)
     lab.run("cut", *ends, *([] if direction == "both" else ["--one-way"]))
     cut = time.monotonic()
@@ -74,6 +80,26 @@ def test_cut_from_the_database_of_another_stack(running_lab, direction):
         throughout(3, f"{primary} passes it", lambda: fetch(primary, 7480, "/serving")[0] == 200)
         visitors = lab.status()["visitors"]
         check(visitors["nodes"] == [primary] and f"Send none to {stranded}" in visitors["summary"], "so says status")
+    finally:
+        lab.run("heal")
+        lab.tercet("db", "resume", "shop")
+
+
+def test_primary_moves_to_the_visitors(running_lab):
+    """When the data zones are cut from each other, a promotion is preferred to a call of the provider."""
+    former = primary_zone()
+    holder = lab.other(former)
+    lab.tercet("ingress", "move", "edge", holder)
+    running_lab.calls.clear()
+    lab.run("cut", holder, former)
+    cut = time.monotonic()
+    try:
+        # The shop's `relax_after` takes the first 5 s.
+        within(10, f"{holder} has the primary", lambda: primary_zone() == holder, since=cut)
+        within(10, "visitors get the page", lambda: visit("/", timeout=0.5) is None, since=cut)
+        within(10, f"{former} fails /serving", lambda: fetch(former, 7480, "/serving")[0] == 503, since=cut)
+        throughout(3, f"{holder} passes it", lambda: fetch(holder, 7480, "/serving")[0] == 200)
+        check(ingress()["holder"] == holder and not running_lab.calls, "the provider has had no call")
     finally:
         lab.run("heal")
 
