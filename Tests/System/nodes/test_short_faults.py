@@ -119,12 +119,12 @@ def test_link_to_witness():
 
 def spike(port):
     """Returns the spike's errors, and the seconds until the last failed visit began."""
-    began, visits = time.monotonic(), []
+    began, requests, visits = time.monotonic(), [], []
     with ThreadPoolExecutor(100) as pool:
-        requests = [
-            pool.submit(post, zone, port, f"/work/{REQUEST_SECONDS}", 150)
-            for zone in lab.DATA_ZONES * (SPIKE_SECONDS * THREADS // REQUEST_SECONDS)
-        ]
+        for _ in range(SPIKE_SECONDS * THREADS // REQUEST_SECONDS):
+            requests += [pool.submit(post, zone, port, f"/work/{REQUEST_SECONDS}", 150) for zone in lab.DATA_ZONES]
+            # In a single burst, the timing of the zones' load reports would decide how many requests each task gets.
+            time.sleep(0.25)
         # Visits go on after the spike, because one may succeed just before the tasks are stopped.
         while (now := time.monotonic() - began) < SPIKE_SECONDS + 30:
             visits += [(now, pool.submit(post, zone, port, "/work/0", PATIENCE_SECONDS)) for zone in lab.DATA_ZONES]
