@@ -283,6 +283,14 @@ def deploy_with_docker(file, stack, variables):
     raise Failure(f"{file.name}: {result.stderr}")
 
 
+def create_bound_paths(values):
+    """`tercet deploy` refuses a bind mount from the stack file's directory if no node has the path."""
+    mounts = [json.loads(each) for (_, key), value in values.items() if key == "mounts" for each in value]
+    for path in (Path(each.get("source", "")) for each in mounts):
+        if path.is_relative_to(WORK) and not path.exists():
+            path.mkdir(parents=True)
+
+
 @pytest.fixture
 def public_stacks(pytestconfig):
     return shutil.copytree(pytestconfig.option.public_stacks, WORK / "public/stacks")
@@ -303,6 +311,7 @@ def test_same_services(public_stacks):
         if not deploy_with_docker(file, stack, variables):
             continue
         by_docker = deployed(stack, file)
+        create_bound_paths(by_docker)
         Client("29")("stack", "rm", stack)
         command = ["env", *map("=".join, variables.items()), "tercet", "deploy", "-d", "--resolve-image=never"]
         lab.run("exec", "c", *command, "-c", str(file), stack)
