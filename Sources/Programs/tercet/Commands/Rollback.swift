@@ -5,7 +5,7 @@ import Cluster
 
 struct Rollback: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Returns a service to the version before its last update.",
+    abstract: "Returns a service to the last earlier version that was fully rolled out.",
     discussion: """
       Restores the previous container settings and the exact image, following `rollback_config`. Replicas \
       and placement stay. A second rollback undoes the first. The next `tercet deploy` applies the file \
