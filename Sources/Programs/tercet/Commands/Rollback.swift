@@ -8,8 +8,8 @@ struct Rollback: ClusterCommand {
     abstract: "Returns a service to the last earlier version that was fully rolled out.",
     discussion: """
       Restores the previous container settings and the exact image, following `rollback_config`. Replicas \
-      and placement stay. A second rollback undoes the first. The next `tercet deploy` applies the file \
-      again.
+      and placement stay. A second rollback undoes the first, unless the first ended an unfinished update. \
+      The next `tercet deploy` applies the file again.
 
       Examples:
         tercet rollback shop/web
