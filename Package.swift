@@ -292,9 +292,7 @@ package.targets.append(
 // run it, gain more time from the optimizer than it takes.
 if Context.environment["TERCET_OPTIMIZE"] == "yes" {
   let optimized = modules(in: "Core") + ["Simulation", "StoreSimulation", "LogStore", "RaftTests"]
-  let flags = [
-    "-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-enable-default-cmo",
-  ]
+  let flags = ["-O", "-enable-default-cmo"]
   for target in package.targets where optimized.contains(target.name) {
     target.swiftSettings = strict + [.unsafeFlags(flags, .when(configuration: .debug))]
   }
