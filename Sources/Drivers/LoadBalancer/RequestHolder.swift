@@ -127,6 +127,8 @@ public final class RequestHolder: Sendable {
     let version = try await worker.raiseHoldVersion()
     // Replaced workers pass their held requests to the current one. Failing that, their deadline does.
     for old in (try? await master.oldWorkers()) ?? [] {
+      // A worker that still accepts connections would get its own requests back, and let them through.
+      guard (try? await old.worker.isStopping()) == true else { continue }
       _ = try? await old.worker.setVariable(HoldSettings.untilVariable, to: HoldSettings().until)
       _ = try? await old.worker.raiseHoldVersion()
     }

@@ -39,6 +39,12 @@ extension Worker {
     }
   }
 
+  /// Whether it has closed its listeners. Since HAProxy 3.1, the master lists a worker as old before that, while the
+  /// successor is still starting.
+  func isStopping() async throws(LoadBalancerError) -> Bool {
+    try await ask("show info").split(separator: "\n").contains("Stopping: 1")
+  }
+
   /// Sends every held request back to the router, and marks the running ones as older than the change.
   func raiseHoldVersion() async throws(LoadBalancerError) -> Int {
     let version = (try await variable(HoldSettings.versionVariable) ?? 0) + 1
