@@ -70,7 +70,10 @@ struct HostRouteTests {
         ["for", "proto", "host", "port"].map { seen["seen-x-forwarded-\($0)"] }
           == [Connection.visitor, "https", "example.org", "443"])
       #expect(seen["seen-x-real-ip"] == Connection.visitor)
-      #expect(try await client.request(headers: ["Transfer-Encoding : chunked"]).status == 400)
+      // HAProxy 3.2 drops such a header before a rule can refuse it.
+      let ambiguous = try await client.request(headers: ["Transfer-Encoding : chunked"])
+      #expect([400, 200].contains(ambiguous.status))
+      #expect(!ambiguous.text.lowercased().contains("seen-transfer-encoding"))
       let proxied = try await node.visit(site: "example.org", from: HAProxy.trustedProxy).request(
         headers: claims)
       #expect(proxied["seen-x-forwarded-for"] == "192.0.2.1")
