@@ -27,6 +27,8 @@ struct IssuerModel: Sendable {
   var deferred: [String] = []
   var keysMade = 0
   var lastSerial = 0
+  /// The last serial that was issued before a recovery lost entries.
+  var lastSerialBeforeLoss: Int?
   /// The start of each order that reached the issuer.
   var placed: [UInt64: Instant] = [:]
   /// For each certificate, those since its last success.
@@ -49,6 +51,7 @@ struct IssuerModel: Sendable {
   mutating func forgetOrders() {
     (accounts, placed, committed, committedAtPlacement) = ([], [:], 0, [:])
     handovers.targets = [:]
+    lastSerialBeforeLoss = lastSerial
   }
 }
 

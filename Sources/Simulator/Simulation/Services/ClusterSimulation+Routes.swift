@@ -53,9 +53,18 @@ extension ClusterSimulation {
       let new = desired.certificates.first { $0.name == old.name }?.serial ?? -1
       if new < old.serial {
         violate(
-          .certificatesMoveForward, "\(machine) replaces certificate \(old.serial) of \(old.name) by \(new)")
+          .certificatesMoveForward, "\(machine) replaces certificate \(old.serial) of \(old.name) by \(new)",
+          unless: [.lostRecords: isLostCertificate(old.serial)])
       }
     }
+  }
+
+  /// Whether the certificate was issued before a recovery, and the recovered log lacks it.
+  private func isLostCertificate(_ serial: Int) -> Bool {
+    guard let last = issuer?.lastSerialBeforeLoss, serial <= last, let state = newestState else {
+      return false
+    }
+    return !state.certificates.values.contains { $0.issued?.serial == "\(serial)" }
   }
 
   /// A host that some load balancer does not serve with the log's issued certificate.
