@@ -286,6 +286,27 @@ package.targets.append(
     name: "benchmarks", dependencies: ["LogStore", "Peers", arguments], path: "Tests/Benchmarks",
     swiftSettings: strict))
 
+// SwiftPM recompiles a target only when a direct dependency's module has changed. A target that uses a type through
+// an unchanged module would keep that type's old layout, and crash. So all our libraries that it reaches become direct.
+@MainActor func libraries(below target: Target) -> [Target] {
+  target.dependencies.compactMap { dependency in
+    guard case .byNameItem(let name, _) = dependency else { return nil }
+    return package.targets.first { $0.name == name && $0.type == .regular }
+  }
+}
+
+for target in package.targets {
+  var reached = libraries(below: target)
+  var next = 0
+  while next < reached.count {
+    for library in libraries(below: reached[next]) where !reached.contains(where: { $0 === library }) {
+      reached.append(library)
+      target.dependencies.append(.byName(name: library.name))
+    }
+    next += 1
+  }
+}
+
 // `deploy/build` sets the variables below.
 
 // The quickstart and the tests share a debug build. Only the code that the simulator runs for minutes, and the tests that
