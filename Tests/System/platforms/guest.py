@@ -54,7 +54,7 @@ class Agent:
 
 
 class Guest:
-    """It has one CPU. Its interface eth0 is the tap port-NAME in the network namespace at the path `network`."""
+    """It has two CPUs. Its interface eth0 is the tap port-NAME in the network namespace at the path `network`."""
 
     def __init__(self, directory, name, address, network):
         self.directory, self.name, self.address, self.network = directory, name, address, network
@@ -118,7 +118,8 @@ class Guest:
         disks = [option for name in DISKS for option in self.attach(name)]
         self.start(
             *("nsenter", f"--net={self.network}", "qemu-system-x86_64", "-nodefaults", "-no-reboot"),
-            *("-accel", "tcg", "-cpu", "Westmere", "-smp", "1", "-m", "2G", "-display", "none", "-serial", "stdio"),
+            *("-accel", "tcg,thread=multi", "-cpu", "Westmere", "-smp", "2", "-m", "2G"),
+            *("-display", "none", "-serial", "stdio"),
             *("-kernel", self.image / "vmlinuz", "-initrd", self.image / "initrd.img"),
             *("-append", " ".join(KERNEL_OPTIONS), *disks, "-device", "virtio-rng-pci"),
             *("-netdev", f"tap,id=net,ifname=port-{self.name},script=no,downscript=no"),
