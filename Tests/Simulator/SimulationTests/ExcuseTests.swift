@@ -39,6 +39,26 @@ struct ExcuseTests {
     #expect(recovered.violation?.invariant == .noLostRow)
   }
 
+  @Test(
+    "a route may go back only from a certificate that a recovery has lost, and only to the one that it kept")
+  func lostCertificate() {
+    var history = RouteCertificateHistory()
+    history.note(1, of: "shop.test", at: 10)
+    history.note(3, of: "shop.test", at: 20)
+    history.note(3, of: "shop.test", at: 30)
+    history.note(4, of: "www.shop.test", at: 30)
+    history.note(6, of: "shop.test", at: 40)
+    #expect(!history.mayReturn(from: 6, to: 3))
+
+    history.loseEntries(after: 20)
+    history.note(7, of: "shop.test", at: 25)
+    #expect(history.mayReturn(from: 6, to: 3))
+    #expect(history.mayReturn(from: 4, to: 0))
+    for (old, new) in [(6, 1), (6, 0), (6, -1), (3, 1), (7, 3)] {
+      #expect(!history.mayReturn(from: old, to: new), "from \(old) to \(new)")
+    }
+  }
+
   @Test("only a fault that the majority has to react to gives the site more time")
   func siteClock() throws {
     let cut = try simulation(after: "at 0s isolate m1\nat 3s purge /")

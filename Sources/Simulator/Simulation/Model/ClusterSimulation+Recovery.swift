@@ -68,7 +68,7 @@ extension ClusterSimulation {
     noteLostSteps(after: last)
     grant(.lostRecords, for: .linearizable)
     provider?.forgetCalls()
-    issuer?.forgetOrders()
+    issuer?.forgetOrders(after: last)
     updateCommands?.forgetRuns()
   }
 }

@@ -27,8 +27,6 @@ struct IssuerModel: Sendable {
   var deferred: [String] = []
   var keysMade = 0
   var lastSerial = 0
-  /// The last serial that was issued before a recovery lost entries.
-  var lastSerialBeforeLoss: Int?
   /// The start of each order that reached the issuer.
   var placed: [UInt64: Instant] = [:]
   /// For each certificate, those since its last success.
@@ -44,14 +42,15 @@ struct IssuerModel: Sendable {
   /// With routes, each container's service, and the name of its server at the port on which it listens.
   var listeners: Set<String> = []
   var handovers = HandoverHistory()
+  var routeCertificates = RouteCertificateHistory()
 
   init(lifetime: Duration) { self.lifetime = lifetime }
 
   /// A recovery may have lost the account's key, orders, certificates and handovers.
-  mutating func forgetOrders() {
+  mutating func forgetOrders(after last: Index) {
     (accounts, placed, committed, committedAtPlacement) = ([], [:], 0, [:])
     handovers.targets = [:]
-    lastSerialBeforeLoss = lastSerial
+    routeCertificates.loseEntries(after: last)
   }
 }
 
@@ -187,6 +186,7 @@ extension ClusterSimulation {
   }
 
   mutating func checkCertificates(in state: State) {
+    if hasRoutes { issuer?.routeCertificates.note(state) }
     guard !hasRoutes, var model = issuer, let leaf = state.certificates.values.first?.leaf,
       let serial = Int(leaf.serial)
     else { return }

@@ -54,17 +54,9 @@ extension ClusterSimulation {
       if new < old.serial {
         violate(
           .certificatesMoveForward, "\(machine) replaces certificate \(old.serial) of \(old.name) by \(new)",
-          unless: [.lostRecords: isLostCertificate(old.serial)])
+          unless: [.lostRecords: issuer?.routeCertificates.mayReturn(from: old.serial, to: new) == true])
       }
     }
-  }
-
-  /// Whether the certificate was issued before a recovery, and the recovered log lacks it.
-  private func isLostCertificate(_ serial: Int) -> Bool {
-    guard let last = issuer?.lastSerialBeforeLoss, serial <= last, let state = newestState else {
-      return false
-    }
-    return !state.certificates.values.contains { $0.issued?.serial == "\(serial)" }
   }
 
   /// A host that some load balancer does not serve with the log's issued certificate.
