@@ -291,7 +291,7 @@ package.targets.append(
 @MainActor func libraries(below target: Target) -> [Target] {
   target.dependencies.compactMap { dependency in
     guard case .byNameItem(let name, _) = dependency else { return nil }
-    return package.targets.first { $0.name == name && $0.type == .regular }
+    return package.targets.first { $0.name == name && [.regular, .executable].contains($0.type) }
   }
 }
 
