@@ -25,9 +25,10 @@ extension Problem {
       "Send visitors to the other zones, and check this zone's power and links. Its nodes rejoin once tercetd runs. For one that is gone for good, see `tercet machine add --replace` and `tercet machine remove`."
     case .nodeLost:
       "Check the machine, its links and its tercetd. It rejoins once tercetd runs; if that does not start, "
-        + "`tercetd --check` tells why. If it is gone for good, release the services that are pinned to it "
-        + "(`tercet release`). Then run `tercet machine remove \(subject)`, or "
-        + "`tercet machine add root@HOST --zone ZONE --replace \(subject)` with the node's --witness or --worker."
+        + "`tercetd --check` tells why. If it is gone for good, release the services that are pinned to it: "
+        + "`tercet release SERVICE --restore` starts one from its backups, and without --restore it starts empty. "
+        + "Then run `tercet machine remove \(subject)`, or "
+        + "`tercet machine add root@HOST --zone ZONE --replace \(subject)`; add --witness or --worker if it was one."
     case .nodeDrained: "When the work on it is done, run `tercet node activate \(subject)`."
     case .nodeAddressMissing:
       "Give \(node) its address back, or run `tercet node move NEW_ADDRESS` there as root."
