@@ -8,8 +8,9 @@ struct Rollback: ClusterCommand {
     abstract: "Returns a service to the last earlier version that was fully rolled out.",
     discussion: """
       Restores the previous container settings and the exact image, following `rollback_config`. Replicas \
-      and placement stay. A second rollback undoes the first, unless the first ended an unfinished update. \
-      The next `tercet deploy` applies the file again.
+      and placement stay. Once a rollback has finished, a second one undoes it. The second is refused if the \
+      version that you rolled back from was never fully rolled out. The next `tercet deploy` applies \
+      the file again.
 
       Examples:
         tercet rollback shop/web
