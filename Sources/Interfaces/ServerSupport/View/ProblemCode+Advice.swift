@@ -26,8 +26,8 @@ extension Problem {
     case .nodeLost:
       "Check the machine, its links and its tercetd. It rejoins once tercetd runs; if that does not start, "
         + "`tercetd --check` tells why. If it is gone for good, release the services that are pinned to it: "
-        + "`tercet release SERVICE --restore` starts one from its backups, and without --restore it starts empty. "
-        + "Then run `tercet machine remove \(subject)`, or "
+        + "`tercet release STACK/SERVICE --restore` starts one from its backups, and without --restore it starts "
+        + "empty. Then run `tercet machine remove \(subject)`, or "
         + "`tercet machine add root@HOST --zone ZONE --replace \(subject)`; add --witness or --worker if it was one."
     case .nodeDrained: "When the work on it is done, run `tercet node activate \(subject)`."
     case .nodeAddressMissing:
