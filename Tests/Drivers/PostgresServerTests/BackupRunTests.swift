@@ -7,7 +7,7 @@ import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.long) struct BackupRuns {
+  @Suite(.long, .serialized) struct BackupRuns {
     private static let switchWAL = "SELECT pg_walfile_name(pg_switch_wal())"
 
     @Test(

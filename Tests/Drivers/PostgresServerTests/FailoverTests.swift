@@ -5,7 +5,7 @@ import PostgresServer
 import Testing
 
 extension RealServers {
-  @Suite struct Failover {
+  @Suite(.serialized) struct Failover {
     @Test("a switchover there and back under load loses nothing, needs no copy, and never has two writers")
     func switchover() async throws {
       try await Lab.run { lab in

@@ -6,11 +6,11 @@ import PostgresServer
 import TestTraits
 import Testing
 
-/// All tests with real servers, one after another: each has the machine for itself.
-@Suite(.serialized, .needs("Postgres"), .timed(.servers)) struct RealServers {}
+/// The tests with real servers. Each suite runs one test at a time, which limits the number of servers.
+@Suite(.needs("Postgres"), .timed(.servers)) struct RealServers {}
 
 extension RealServers {
-  @Suite struct Lifecycle {
+  @Suite(.serialized) struct Lifecycle {
     @Test(
       "a removed database is observed until its data is set aside, and again when it returns", .long)
     func forgotten() async throws {

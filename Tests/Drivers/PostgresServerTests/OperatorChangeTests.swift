@@ -6,7 +6,7 @@ import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.long) struct OperatorChanges {
+  @Suite(.long, .serialized) struct OperatorChanges {
     private func correction(on node: Node, _ words: String) async throws {
       _ = try await node.observation { $0.findings.contains { $0.message.encoded.contains(words) } }
     }

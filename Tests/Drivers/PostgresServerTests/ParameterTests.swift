@@ -3,7 +3,7 @@ import PostgresServer
 import Testing
 
 extension RealServers {
-  @Suite struct Parameters {
+  @Suite(.serialized) struct Parameters {
     @Test(
       "a trial names the parameter that Postgres rejects, also one that fails only at start or on connecting")
     func trial() async throws {

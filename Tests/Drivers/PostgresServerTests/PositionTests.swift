@@ -5,7 +5,7 @@ import PostgresServer
 import Testing
 
 extension RealServers {
-  @Suite struct Positions {
+  @Suite(.serialized) struct Positions {
     @Test("killed servers report the end of their WAL, also on a timeline that has no checkpoint yet")
     func killed() async throws {
       try await Lab.run { lab in

@@ -6,7 +6,7 @@ import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.long) struct Replication {
+  @Suite(.long, .serialized) struct Replication {
     @Test("a clone follows its primary over TLS with the members' certificates", arguments: [true, false])
     func clone(tls: Bool) async throws {
       try await Lab.run(tls: tls) { lab in

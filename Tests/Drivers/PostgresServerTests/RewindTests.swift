@@ -6,7 +6,7 @@ import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.long) struct Rewind {
+  @Suite(.long, .serialized) struct Rewind {
     @Test("an old primary that was killed comes back by a rewind, without the rows that it alone had")
     func killedPrimary() async throws {
       try await Lab.run(tls: true) { lab in

@@ -5,7 +5,7 @@ import TestTraits
 import Testing
 
 extension RealServers {
-  @Suite(.long) struct Settings {
+  @Suite(.long, .serialized) struct Settings {
     @Test(
       "collation versions are observed, and an index's outdated collation is reported until it is refreshed")
     func collations() async throws {
