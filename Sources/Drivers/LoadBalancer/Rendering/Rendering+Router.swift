@@ -74,6 +74,8 @@ extension Rendering {
       if name == Self.compressingRelay { Self.compression }
       "option http-server-close"
       "http-reuse never"
+      // The router must time out first. Otherwise it takes the relay for a client that has left, and logs no timeout.
+      "timeout server \(configuration.timeouts.serverSeconds + 1)s"
       "retries 1"
       "retry-on conn-failure empty-response 425"
       "acl first_node var(txn.hops,0) -m int 0"
