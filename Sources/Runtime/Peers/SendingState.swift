@@ -7,9 +7,14 @@ struct SendingState {
   let isIdle: Bool
   /// TCP has timed out and is backing off, although the peer has room for more data.
   let isStalled: Bool
-  /// Nil while a retransmission is unanswered, because the link may be cut and not lossy.
-  let packets: PacketCounts?
+  let isRetransmitting: Bool
+  /// Modulo 2³².
+  let acknowledgedBytes: UInt64
+  /// Those of this connection. The count of sent packets has 32 bits, and the losses fall when a duplicate is reported.
+  let packets: PacketCounts
+}
 
+extension SendingState {
   init(_ info: TCPInfo) {
     func word(at offset: Int) -> UInt64 { UInt64(info[offset / 4]) }
     let (timeouts, probes) = withUnsafeBytes(of: info[0]) { ($0[2], $0[3]) }
@@ -18,8 +23,9 @@ struct SendingState {
     isIdle = unacknowledged == 0 && unsentBytes == 0
     // Without a route, or behind a local firewall, the data stays unsent and the probe timer backs off instead.
     isStalled = window > 0 && (timeouts > 0 || probes > 0 && unsentBytes > 0)
+    isRetransmitting = isStalled || retransmitting > 0
+    acknowledgedBytes = word(at: 120)
     // A packet that the peer got twice was only late (RFC 2883).
-    let lost = retransmitted - min(retransmitted, duplicates)
-    packets = isStalled || retransmitting > 0 ? nil : PacketCounts(sent: sent, lost: lost)
+    packets = PacketCounts(sent: sent, lost: retransmitted - min(retransmitted, duplicates))
   }
 }

@@ -13,7 +13,7 @@ final class StallWatch {
   private let eventLoop: any EventLoop
   private let changed: () -> Void
   private var isDue = false
-  private var counted = PacketCounts(sent: 0, lost: 0)
+  private var counter = PacketCounter()
   private(set) var isStalled = false
 
   /// - Parameter changed: called when `isStalled` has changed.
@@ -35,21 +35,13 @@ final class StallWatch {
   /// Brings `isStalled` up to date.
   func check() {
     link.readSendingState { [self] state in
-      if let packets = state.packets { count(packets) }
+      mailbox.count(counter.newPackets(in: state))
       if !state.isIdle {
-        schedule(in: state.packets == nil ? Self.intervalWhileRetransmitting : Self.interval)
+        schedule(in: state.isRetransmitting ? Self.intervalWhileRetransmitting : Self.interval)
       }
       guard state.isStalled != isStalled else { return }
       isStalled = state.isStalled
       changed()
     }
-  }
-
-  private func count(_ packets: PacketCounts) {
-    // The kernel's count of sent packets has 32 bits. Its losses fall when a duplicate is reported.
-    let sent = UInt64(UInt32(truncatingIfNeeded: packets.sent &- counted.sent))
-    let lost = max(packets.lost, counted.lost)
-    mailbox.count(PacketCounts(sent: sent, lost: lost - counted.lost))
-    counted = PacketCounts(sent: packets.sent, lost: lost)
   }
 }
