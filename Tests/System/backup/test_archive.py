@@ -41,6 +41,7 @@ def archive_script(zone):
     return Path(f"/proc/{lab.init_of(zone)}/root" + servers.setting(zone, "archive_command").split()[1])
 
 
+@pytest.mark.full
 @backed_up()
 def test_archive_command_overridden(site):
     """With `archive_command = '/bin/true'` a restore brings back every row or fails. Afterwards the archive heals."""

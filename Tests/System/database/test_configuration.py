@@ -20,6 +20,7 @@ def wait_for_work_mem(value):
     within(10, f"work_mem is {value}", lambda: all(servers.setting(zone, "work_mem") == value for zone in "ab"))
 
 
+@pytest.mark.full
 @case(parameters={"work_mem": "8MB"}, shared=True)
 def test_unknown_parameter(drill):
     """An unknown parameter or an invalid value is refused, and a failover still works."""

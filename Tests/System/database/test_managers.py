@@ -14,6 +14,7 @@ from timing import throughout
 GRACE_SECONDS = 4
 
 
+@pytest.mark.full
 @case(timings=grace(GRACE_SECONDS), shared=True)
 def test_manager_killed(drill):
     """A primary without its manager is replaced after the grace period, and stops answering."""

@@ -25,6 +25,7 @@ def wait_for_health(zone, health):
     within(15, f"the health of {zone} is {health}", has_health, interval=0.2)
 
 
+@pytest.mark.full
 @case(shared=True)
 def test_hung_postmaster(drill):
     """A primary that takes no new connection is replaced."""

@@ -94,6 +94,7 @@ def test_labelled_service():
     remove("caches")
 
 
+@pytest.mark.full
 def test_purger_by_name():
     """PURGE http://purger from a container reaches both caches, also one that is cut off meanwhile."""
     deploy_varnish("purged", PURGER, PURGER_RULES)

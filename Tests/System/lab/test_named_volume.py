@@ -49,6 +49,7 @@ def test_task_waits_for_its_volume():
     within(20, "the volumes are free", lambda: all(attempt(zone, *removal).returncode == 0 for zone in lab.DATA_ZONES))
 
 
+@pytest.mark.full
 @pytest.mark.lab(ThreeZones())
 def test_deleted_volume():
     """No task, job or one-off container starts on an empty volume in its place, until an operator accepts that."""

@@ -44,6 +44,7 @@ def test_docker_client():
     remove("swarm")
 
 
+@pytest.mark.full
 @pytest.mark.needs("traefik")
 def test_traefik():
     """Versions 2 and 3 route by the labels, and mounted sockets survive a restart of tercetd."""
