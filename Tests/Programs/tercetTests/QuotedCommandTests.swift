@@ -75,15 +75,27 @@ struct QuotedCommandTests {
   }
 
   private static func error(_ words: [String]) -> String? {
+    // A debug build validates all commands below the one that parses, which is slow for `Tercet` itself.
+    let (command, rest) = subcommand(of: words)
     do {
-      _ = try Tercet.parseAsRoot(
-        words.map { word in samples.reduce(word) { $0.replacing($1.key, with: $1.value) } })
+      _ = try command.parseAsRoot(
+        rest.map { word in samples.reduce(word) { $0.replacing($1.key, with: $1.value) } })
       return nil
     } catch {
       // A request for help is thrown too.
-      if Tercet.exitCode(for: error).isSuccess { return nil }
-      return "tercet \(words.joined(separator: " ")): \(Tercet.message(for: error))"
+      if command.exitCode(for: error).isSuccess { return nil }
+      return "tercet \(words.joined(separator: " ")): \(command.message(for: error))"
     }
+  }
+
+  /// The command that the first words name, and the words after them.
+  private static func subcommand(of words: [String]) -> (any ParsableCommand.Type, ArraySlice<String>) {
+    var command: any ParsableCommand.Type = Tercet.self
+    var rest = words[...]
+    while let next = command.configuration.subcommands.first(where: { $0._commandName == rest.first }) {
+      (command, rest) = (next, rest.dropFirst())
+    }
+    return (command, rest)
   }
 
   /// Values for the placeholders that are not valid as they stand.
@@ -93,13 +105,9 @@ struct QuotedCommandTests {
 
   /// Whether the words are a command's name followed only by options that it has, such as `db promote --node`.
   private static func isReference(_ words: [String]) -> Bool {
-    var command: any ParsableCommand.Type = Tercet.self
-    var rest = words[...]
-    while let next = command.configuration.subcommands.first(where: { $0._commandName == rest.first }) {
-      (command, rest) = (next, rest.dropFirst())
-    }
+    let (command, rest) = subcommand(of: words)
     if rest.isEmpty { return true }
-    let options = Tercet.helpMessage(for: command, columns: 1_000).split(separator: "\n")
+    let options = command.helpMessage(columns: 1_000).split(separator: "\n")
       .filter { $0.hasPrefix("  -") }.flatMap { $0.dropFirst(2).split(separator: "  ").prefix(1) }
       .flatMap { $0.matches(of: #/--?[\w-]+/#).map { String($0.output) } }
     return rest.allSatisfy(options.contains)
