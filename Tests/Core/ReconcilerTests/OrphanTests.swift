@@ -358,6 +358,28 @@ struct OrphanTests {
     #expect(removed == [old[0].id])
   }
 
+  @Test(
+    "after a restart also on a former container port, but only behind the published port that led there",
+    arguments: [80, 81])
+  mutating func restartedAfterPortChange(published: Int) {
+    isBalanced = true
+    let old = serve()
+    subject = Subject(managers: 3, node: node("a"))
+    subject.commit(.register(node("a")), .register(node("b")), deployment { _ in })
+    _ = assign(3, to: "a")
+    subject.commit(deployment { $0.template.ports = [Port(target: 9090, published: published)] })
+    _ = assign(3, to: "b", inPlaceOf: old)
+    seeServing(old)
+    see(old)
+    let expected = published == 80 ? old.map(\.id) : []
+    #expect(balanced == expected)
+    subject.finishActions()
+    subject.pass(.seconds(3))
+    subject.finishActions()
+    #expect(balanced == expected)
+    #expect(removed.isEmpty == (published == 80))
+  }
+
   @Test("but no cache: it would miss the purges")
   mutating func caches() {
     let old = serve { $0.labels = [Setting(Service.cacheLabel, "6082")] }

@@ -85,7 +85,7 @@ struct BalancingPlanner: Equatable, Sendable {
 }
 
 extension ContainerObservation {
-  fileprivate func server(for port: Port) -> Balancing.Server? {
+  func server(for port: Port) -> Balancing.Server? {
     address.map {
       Balancing.Server(name: Balancing.serverName(task, port), address: $0, port: port.target)
     }

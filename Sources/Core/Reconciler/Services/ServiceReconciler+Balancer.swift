@@ -32,19 +32,20 @@ extension ServiceReconciler {
   /// An orphan may listen on another port than its service's present version. Only the load balancer still knows it.
   private func keepFormerPorts(of orphans: Orphans, in next: inout Balancing, _ state: StateExcerpt) {
     for (name, containers) in orphans {
-      guard let service = state.services[name]?.specification else { continue }
+      guard let service = state.services[name] else { continue }
       for (place, frontend) in next.frontends.enumerated() {
-        let published = service.template.ports.first { $0.isProxied && $0.published == frontend.port }?
-          .published
+        let published = service.specification.template.ports
+          .first { $0.isProxied && $0.published == frontend.port }?.published
         // In a handover, another service's frontend has the same route.
         let routes = frontend.routes.filter {
-          service.routes.contains($0) && frontend.name == HostRoute.frontendName(of: name, port: $0.port)
+          service.specification.routes.contains($0)
+            && frontend.name == HostRoute.frontendName(of: name, port: $0.port)
         }
-        let missing = containers.map(\.task).filter { task in
-          !frontend.servers.contains { $0.name.hasPrefix("\(task)_") }
+        let missing = containers.filter { container in
+          !frontend.servers.contains { $0.name.hasPrefix("\(container.task)_") }
         }
         next.frontends[place].servers.insert(
-          contentsOf: missing.compactMap { server(of: $0, at: published, or: routes) }, at: 0)
+          contentsOf: missing.compactMap { server(of: $0, in: service, at: published, or: routes) }, at: 0)
       }
     }
   }

@@ -131,28 +131,39 @@ extension ServiceReconciler {
       !attempts.isUnderWay(.container(container.name)), drained[container.task] != .awaitingRemoval,
       let runsBalancer = state.nodes[node]?.description.runsBalancer,
       let name = state.services.keys.first(where: { $0.named(container.name) }),
-      let service = state.services[name]?.specification,
+      let service = state.services[name],
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
       !state.hasStopped(container.task, of: name)
     else { return false }
-    let ports = service.visitorPorts
+    let ports = service.specification.visitorPorts
     guard !ports.contains(where: { $0.mode == .host }) else { return false }
     let balanced = ports.filter(\.isProxied)
     guard runsBalancer, !balanced.isEmpty else { return true }
     return balanced.contains { port in
       hasTraffic(container.task, port)
-        || server(of: container.task, at: port.published, or: service.routes) != nil
+        || server(of: container, in: service, at: port.published, or: service.specification.routes) != nil
     }
   }
 
   /// A container's server behind a published port or one of these routes, whichever port it listens on.
-  func server(of task: TaskID, at published: Int?, or routes: [HostRoute]) -> Balancing.Server? {
+  func server(
+    of container: ContainerObservation, in service: ServiceState, at published: Int?, or routes: [HostRoute]
+  ) -> Balancing.Server? {
     let locations = routes.map(\.location)
     let frontends = ((attempts.balancing?.frontends ?? []) + (balancing?.frontends ?? [])).filter {
       $0.port == published || $0.routes.contains { locations.contains($0.location) }
     }
-    return frontends.flatMap(\.servers).first { $0.name.hasPrefix("\(task)_") }
+    let configured = frontends.flatMap(\.servers).first { $0.name.hasPrefix("\(container.task)_") }
+    guard configured == nil, balancing == nil, let observed = balancer?.serving else { return configured }
+    // A restarted manager knows only the servers' names. The revisions tell which ports this frontend has led to.
+    let ports = service.revisions.reversed().flatMap { revision in
+      revision.template.ports.filter { $0.isProxied && $0.published == published }
+        + revision.routes.filter { locations.contains($0.location) }.map {
+          Port(target: $0.port, published: HostRoute.httpsPort)
+        }
+    }
+    return ports.compactMap(container.server).first { observed.contains($0.name) }
   }
 
   /// Whether the load balancer has a container, or is being configured with it; one that was left out may be
