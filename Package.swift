@@ -283,7 +283,7 @@ add(
   tests("tercetdTests", ["ClusterAuthority", subprocess, system]))
 package.targets.append(
   .executableTarget(
-    name: "benchmarks", dependencies: ["LogStore", "Peers", arguments], path: "Tests/Benchmarks",
+    name: "benchmarks", dependencies: ["LogStore", "Peers", arguments], path: "deploy/bench/swift",
     swiftSettings: strict))
 
 // SwiftPM recompiles a target only when a direct dependency's module has changed. A target that uses a type through
