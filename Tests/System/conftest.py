@@ -47,10 +47,10 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     # All these directories are on the module search path, where one module would hide the other.
-    names = Counter(file.name for file in [*HERE.glob("*/**/*.py"), *Path(lab.__file__).parent.glob("*.py")])
+    names = Counter(file.name for file in [*HERE.rglob("*.py"), *Path(lab.__file__).parent.glob("*.py")])
     if repeated := [name for name, count in names.items() if count > 1 and name != "conftest.py"]:
         raise pytest.UsageError(f"two modules of the system tests are called {repeated[0]}; rename one")
-    config.addinivalue_line("markers", "needs(*sets): the sets of support/conda_forge.py that the test needs")
+    config.addinivalue_line("markers", "needs(*sets): the sets of conda_forge.py that the test needs")
     if config.option.keep:
         config.option.maxfail = 1
     if config.option.record_durations:

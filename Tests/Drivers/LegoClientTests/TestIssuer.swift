@@ -20,7 +20,7 @@ struct TestIssuer: Sendable {
     let process = Process()
     process.executableURL = URL(filePath: "/usr/bin/python3")
     process.arguments =
-      ["-B", Repository.url("Tests/System/support/acme_front.py").path, issuer.directory]
+      ["-B", Repository.url("deploy/lab.d/python/acme_front.py").path, issuer.directory]
       + issuer.ports.map { "\($0)" }
     process.standardError = FileHandle.nullDevice
     try process.run()

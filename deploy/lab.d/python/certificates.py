@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The check that Postgres has a key of its own."""
 
 import subprocess

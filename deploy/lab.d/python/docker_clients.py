@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Docker's own clients as a CI job uses them: from zone c, over ssh to a manager. Needs 'deploy/install swarm'."""
 
 import json

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Behaves as kitconcept/docker-stack-deploy, with which cookieplone's projects deploy. Needs docker_clients' sshd."""
 
 import lab

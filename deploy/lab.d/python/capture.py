@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Records the packets between two machines, as somebody on the path could."""
 
 import subprocess

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The lab with the Plone example."""
 
 import os

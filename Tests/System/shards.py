@@ -7,7 +7,7 @@ from collections import Counter
 from pathlib import Path
 from statistics import mean
 
-DURATIONS = Path(__file__).parents[1] / "durations.txt"
+DURATIONS = Path(__file__).with_name("durations.txt")
 # For a test of a part in which none has been measured.
 DEFAULT_SECONDS = 45
 

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Faults of deploy/lab that last for a block, and the record of containers that should outlast them."""
 
 from contextlib import contextmanager

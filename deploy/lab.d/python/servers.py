@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The files and processes of a zone's Postgres and manager, as the machine's administrator sees them."""
 
 import os

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """A database under inserts: its lab, the steps that tests share, and the checks that follow every test."""
 
 import os

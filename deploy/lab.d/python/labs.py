@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The flavours of lab that tests ask for, and the life of the one lab that a run has at a time."""
 
 import os

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Routes with certificates from the lab's issuer, and their visitors. Those run in the calling thread's network."""
 
 import http.client

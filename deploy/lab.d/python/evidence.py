@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The status and the logs of a lab on which a test has failed."""
 
 import re

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """A front for Pebble that adds what Debian's lacks: rate limits and renewal information.
 
 Files in its directory control it:

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Debian's docker-registry in zone c, with a login that can expire, and images of busybox for it."""
 
 import base64

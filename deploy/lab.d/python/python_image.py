@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """An image for applications in Python. Its containers get Python by mounting the machine's /usr."""
 
 import tarfile

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Stacks of idle services that share volumes, and what their containers see in them."""
 
 import json

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The programs that neither Debian nor PyPI has, by the sets of `deploy/install` that bring them."""
 
 from pathlib import Path
