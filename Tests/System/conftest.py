@@ -155,14 +155,20 @@ def shard_of(items, options):
 
 
 def in_order(items):
-    """Tests that can share a lab follow each other."""
+    """Tests that can share a lab follow each other. The parts of `nodes` share labs, and are mixed by file name."""
+
+    def file_place(item):
+        run = shards.run_of(item.nodeid)
+        return runs.index(run), item.path.name if run == "nodes" else ""
 
     def group(item):
-        return item.path.parent, flavour_of(item)
+        return shards.run_of(item.nodeid), flavour_of(item)
 
     def place(item):
         return groups.index(group(item)), not lab_option(item, "first", False), not lab_option(item, "reusable", True)
 
+    runs = [shards.run_of(item.nodeid) for item in items]
+    items = sorted(items, key=file_place)
     groups = [group(item) for item in items]
     return sorted(items, key=place)
 

@@ -8,6 +8,8 @@ from pathlib import Path
 from statistics import mean
 
 DURATIONS = Path(__file__).with_name("durations.txt")
+# `Tests/run` runs these parts in one process, so that they share labs. Together they are called `nodes`.
+NODE_PARTS = Path(__file__).with_name("node-parts.txt").read_text().split()
 # For a test of a part in which none has been measured.
 DEFAULT_SECONDS = 45
 
@@ -30,6 +32,11 @@ def function_of(node_id):
 
 def part_of(node_id):
     return node_id.partition("/")[0]
+
+
+def run_of(node_id):
+    """The name of the test's process in `Tests/run`."""
+    return "nodes" if part_of(node_id) in NODE_PARTS else part_of(node_id)
 
 
 def read_durations(text):
@@ -59,9 +66,9 @@ def piece(node_ids, number, count, durations):
 
 
 def ranges_by_part(node_ids, positions):
-    """The value of --cases for each part."""
+    """The value of --cases for each part, and for the parts of `nodes` together."""
     seen, numbers = Counter(), {}
-    for position, part in enumerate(map(part_of, node_ids)):
+    for position, part in enumerate(map(run_of, node_ids)):
         seen[part] += 1
         if position in positions:
             numbers.setdefault(part, []).append(seen[part])

@@ -18,3 +18,8 @@ def test_each_test_is_in_one_piece():
                 first, last = shards.pair("-")(cases)
                 chosen += [each for each in tests if each.startswith(part)][first - 1 : last]
         assert chosen == tests
+
+
+def test_parts_of_nodes_have_one_range():
+    tests = [f"{part}/test_a.py::test_a" for part in ("lab", "routes", "access", "routes", "swarm")]
+    assert shards.ranges_by_part(tests, [0, 1, 2, 3]) == {"lab": "1-1", "nodes": "1-3"}

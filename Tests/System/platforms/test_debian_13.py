@@ -24,15 +24,15 @@ def test_failover():
 
 
 def test_proxies():
-    roots.system_tests("trixie", "nodes/test_proxies.py")
+    roots.system_tests("trixie", "routes/test_proxies.py")
 
 
 def test_going_live():
-    roots.system_tests("trixie", "nodes/test_going_live.py")
+    roots.system_tests("trixie", "routes/test_going_live.py")
 
 
 def test_route_labels():
-    roots.system_tests("trixie", "nodes/test_route_labels.py")
+    roots.system_tests("trixie", "routes/test_route_labels.py")
 
 
 def test_backup_and_restore():
@@ -41,7 +41,7 @@ def test_backup_and_restore():
 
 def test_visitor_connections():
     roots.inside("trixie", lab.ROOT / "deploy/install", "https")
-    roots.system_tests("trixie", "nodes/test_visitor_connections.py")
+    roots.system_tests("trixie", "routes/test_visitor_connections.py")
 
 
 def test_varnish_driver():

@@ -31,15 +31,15 @@ def test_names_across_zones():
 
 
 def test_rolling_update_under_load():
-    roots.system_tests("newest", "nodes/test_shop_update.py")
+    roots.system_tests("newest", "services/test_shop_update.py")
 
 
 def test_image_stores():
     """Push, pinning and pruning."""
-    roots.system_tests("newest", "nodes/test_image_stores.py", "nodes/test_image_copies.py", "--full")
+    roots.system_tests("newest", "services/test_image_stores.py", "services/test_image_copies.py", "--full")
 
 
 @pytest.mark.needs("traefik")
 def test_programs():
     """Traefik 2 on the Swarm API, Docker's raw table, and the reported versions."""
-    roots.system_tests("newest", "nodes/test_programs.py", "--full")
+    roots.system_tests("newest", "cluster/test_programs.py", "--full")

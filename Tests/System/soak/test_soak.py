@@ -9,7 +9,7 @@ import pytest
 import usage
 from checks import check, say, step
 from shop_cluster import SHOP, Shop, stack_file, wait_until_healthy
-from test_certificates import deploy_proxy
+from tls_proxy import deploy_proxy
 from workload import Workload
 
 pytestmark = pytest.mark.full

@@ -9,8 +9,8 @@ from functools import partial
 import lab
 from checks import Failure, say, wait_until
 from shop_cluster import fetch
-from test_certificates import renew
 from timing import throughout
+from tls_proxy import renew
 
 DATABASE = "shop"
 UPDATED_STACKS = 3

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The lab with the shop, and the steps that its tests share."""
 
 import http.client

@@ -4,8 +4,8 @@ import json
 
 import lab
 import pytest
+from api_routes import check_routes
 from checks import check, wait_until
-from routes import check_routes
 from shop_cluster import (
     ADMIN,
     Shop,

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """A lab without stacks for tests of the Docker engines, with a registry and small images."""
 
 import json

@@ -1,4 +1,8 @@
-"""Three Debian 13 machines with systemd and the packages, on which the shop runs. `shared.sh` sets them up."""
+# mypy: ignore-errors
+"""Three Debian 13 machines with systemd and the packages, on which the shop runs.
+
+Tests/System/packages/shared.sh sets them up.
+"""
 
 import json
 import os
@@ -10,7 +14,7 @@ from pathlib import Path
 import lab
 from checks import Failure, check, wait_until
 
-SCRIPT = Path(__file__).with_name("run-case")
+SCRIPT = lab.ROOT / "Tests/System/packages/run-case"
 # All processes, mounts and networks end with these namespaces.
 NAMESPACES = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 ENVIRONMENT = ["HOME=/root", "LC_ALL=C.UTF-8", "PATH=/usr/sbin:/usr/bin", "DEBIAN_FRONTEND=noninteractive"]

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The routes of the managers' API, and the check of who may use them."""
 
 from checks import Failure, wait_until

@@ -5,7 +5,7 @@ import pytest
 from checks import check, wait_until
 from labs import Flavour
 from shop_cluster import SHOP, containers, wait_until_healthy
-from test_ingress import INGRESS, deployment, ingress
+from shop_ingress import INGRESS, deployment, ingress
 
 TRACES = """
     docker ps --all --quiet --filter label=tercet.cluster; docker ps --all --quiet --filter label=tercet.holds

@@ -11,15 +11,9 @@ import lab
 import pytest
 from checks import Failure, check, wait_until
 from labs import Flavour
-from shop_cluster import SHOP, Shop, fetch, refused, repeating, stack_file, wait_until_healthy
+from shop_cluster import SHOP, Shop, fetch, refused, repeating, wait_until_healthy
+from shop_ingress import ADDRESSES, INGRESS, IPV4, deployment, ingress
 from timing import throughout, within
-
-IPV4, IPV6 = ADDRESSES = (lab.host(80), "fd00:7e::80")
-INGRESS = f"x-ingress: {{address: [{IPV4}/24, '{IPV6}/64']}}"
-
-
-def deployment(ingress):
-    return "deploy", "-c", str(SHOP / "stack.yml"), "-c", stack_file(f"version: '3'\n{ingress}\n"), "shop"
 
 
 class ShopWithIngress(Flavour):
@@ -39,10 +33,6 @@ class ShopWithIngress(Flavour):
 
 
 pytestmark = pytest.mark.lab(ShopWithIngress())
-
-
-def ingress():
-    return json.loads(lab.tercet("ingress", "--json"))[0]
 
 
 def configured(zone, device="eth0"):

@@ -7,8 +7,8 @@ import time
 
 import lab
 import pytest
+from api_routes import ROUTES, check_routes
 from checks import check, wait_until
-from routes import ROUTES, check_routes
 from shop_cluster import ADMIN, Shop, add_operator, api, logs, new_path, refused, stack_file, tercet, token
 
 pytestmark = pytest.mark.lab(Shop())

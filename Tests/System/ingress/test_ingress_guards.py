@@ -11,17 +11,12 @@ import pytest
 import servers
 from checks import check, wait_until
 from shop_cluster import containers, tercet
+from shop_ingress import ADDRESSES, INGRESS, IPV4, IPV6, deployment, ingress
 from test_ingress import (
-    ADDRESSES,
-    INGRESS,
-    IPV4,
-    IPV6,
     ShopWithIngress,
     check_moved,
     check_stays_away,
     configured,
-    deployment,
-    ingress,
     no_failed_request,
     outage_of_at_most,
     roles,
