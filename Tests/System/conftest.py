@@ -2,10 +2,12 @@
 
 import re
 import signal
+import time
 from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
+import budget
 import cluster
 import conda_forge
 import evidence
@@ -23,6 +25,8 @@ labs = Labs()
 notes = []
 # The tests that --left-out has deselected.
 left_out = []
+# The name and the seconds of each start of a lab, by the node id of its first test.
+measured_starts = {}
 
 
 def pytest_addoption(parser):
@@ -35,7 +39,8 @@ def pytest_addoption(parser):
     group.addoption("--shard", type=shards.pair("/"), metavar="K/N", help="only the Kth of N pieces of equal duration")
     group.addoption("--shard-plan", type=Path, metavar="FILE", help="write the piece's parts and their --cases there")
     group.addoption("--cases", type=shards.pair("-"), metavar="FIRST-LAST", help="only these tests, counted from 1")
-    group.addoption("--record-durations", action="store_true", help="update durations.txt, by which --shard divides")
+    group.addoption("--record-durations", action="store_true", help="update durations.txt from the tests that pass")
+    group.addoption("--check-budget", action="store_true", help="only check the sum of the recorded durations")
     group.addoption("--keep", action="store_true", help="stop at the first failure and leave its lab running")
     group.addoption(
         "--postgres", type=int, choices=cluster.BINARIES, help="the database tests' major version (default: Debian's)"
@@ -54,7 +59,7 @@ def pytest_configure(config):
     if config.option.keep:
         config.option.maxfail = 1
     if config.option.record_durations:
-        config.pluginmanager.register(shards.Recorder())
+        config.pluginmanager.register(shards.Recorder(measured_starts))
     for number in ENDING_SIGNALS:
         signal.signal(number, interrupt)
 
@@ -144,9 +149,35 @@ def pytest_collection_modifyitems(config, items):
     items[:] = selected
 
 
+def planned_starts(items):
+    """The `start_name` for each test that starts a lab in `Tests/run`, if all tests pass."""
+    starts, running = {}, None
+    for item in items:
+        flavour = flavour_of(item)
+        needed = shards.run_of(item.nodeid), flavour
+        if flavour is not None and needed != running:
+            starts[item.nodeid] = shards.start_name(flavour)
+        running = needed if lab_option(item, "reusable", True) else None
+    return starts
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtestloop(session):
+    """--check-budget runs no test. After an error in the collection, pytest's own loop reports it and runs none."""
+    if not session.config.option.check_budget or session.testsfailed:
+        return None
+    durations = shards.read_durations(shards.DURATIONS.read_text())
+    try:
+        notes.append(budget.check([item.nodeid for item in session.items], planned_starts(session.items), durations))
+    except budget.Violation as violation:
+        raise pytest.UsageError(str(violation)) from None
+    return True
+
+
 def shard_of(items, options):
     node_ids = [item.nodeid for item in items]
-    positions, seconds = shards.piece(node_ids, *options.shard, shards.read_durations(shards.DURATIONS.read_text()))
+    durations = shards.read_durations(shards.DURATIONS.read_text())
+    positions, seconds = shards.piece(node_ids, *options.shard, durations, planned_starts(items))
     notes.append(f"this piece has {len(positions)} of {len(items)} tests, and should take {seconds / 60:.0f} minutes")
     if options.shard_plan:
         ranges = shards.ranges_by_part(node_ids, positions)
@@ -194,8 +225,12 @@ def running_lab(request):
             cluster.check_lab_is_unused()
         except Failure as failure:
             pytest.exit(str(failure), pytest.ExitCode.USAGE_ERROR)
+    is_new, began = not labs.can_reuse(flavour), time.monotonic()
+    created = labs.provide(flavour)
+    if is_new:
+        measured_starts[request.node.nodeid] = shards.start_name(flavour), time.monotonic() - began
     with ExitStack() as resources:
-        yield flavour.begin(labs.provide(flavour), resources)
+        yield flavour.begin(created, resources)
 
 
 @pytest.hookimpl(trylast=True)

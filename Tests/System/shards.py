@@ -39,9 +39,14 @@ def run_of(node_id):
     return "nodes" if part_of(node_id) in NODE_PARTS else part_of(node_id)
 
 
+def start_name(flavour):
+    """The name under which the start of such a lab is recorded."""
+    return f"start:{type(flavour).__module__}.{type(flavour).__name__}"
+
+
 def read_durations(text):
-    """The mean seconds for a case of each test function, with the start of its lab."""
-    return {name: int(seconds) for name, seconds in map(str.split, text.splitlines())}
+    """The mean seconds for a case of each test function, and for the start of each kind of lab."""
+    return {name: float(seconds) for name, seconds in map(str.split, text.splitlines())}
 
 
 def estimate(node_id, durations):
@@ -54,9 +59,12 @@ def estimate(node_id, durations):
     return DEFAULT_SECONDS
 
 
-def piece(node_ids, number, count, durations):
-    """The positions of the tests whose middle falls into this share of the time, and their estimated seconds."""
-    seconds = [estimate(each, durations) for each in node_ids]
+def piece(node_ids, number, count, durations, starts):
+    """The positions of the tests whose middle falls into this share of the time, and their estimated seconds.
+
+    `starts` has the `start_name` for each test that starts a lab.
+    """
+    seconds = [estimate(each, durations) + durations.get(starts.get(each), 0) for each in node_ids]
     share, elapsed, positions = sum(seconds) / count, 0, []
     for position, each in enumerate(seconds):
         if (elapsed + each / 2) // share == number - 1:
@@ -75,10 +83,20 @@ def ranges_by_part(node_ids, positions):
     return {part: f"{each[0]}-{each[-1]}" for part, each in numbers.items()}
 
 
-class Recorder:
-    """A pytest plugin that updates DURATIONS from the tests that pass."""
+def rounded(seconds):
+    """Whole seconds would overstate the many cases that end at once."""
+    return round(seconds) if seconds >= 1 else max(0.1, round(seconds, 1))
 
-    def __init__(self):
+
+class Recorder:
+    """A pytest plugin that updates DURATIONS from the tests that pass.
+
+    A lab's start is recorded apart from its first test, because another selection has another first test.
+    """
+
+    def __init__(self, starts):
+        """`starts` gets the `start_name` and the seconds for each test that has started a lab."""
+        self.starts = starts
         self.seconds, self.passed = Counter(), []
 
     def pytest_runtest_logreport(self, report):
@@ -89,11 +107,16 @@ class Recorder:
     def pytest_sessionfinish(self):
         measured = {}
         for each in self.passed:
-            measured.setdefault(function_of(each), []).append(self.seconds[each])
+            seconds = self.seconds[each]
+            if each in self.starts:
+                name, start_seconds = self.starts[each]
+                measured.setdefault(name, []).append(start_seconds)
+                seconds -= start_seconds
+            measured.setdefault(function_of(each), []).append(seconds)
         with DURATIONS.open("r+") as file:
             fcntl.flock(file, fcntl.LOCK_EX)
             durations = read_durations(file.read())
-            durations |= {name: max(1, round(mean(each))) for name, each in measured.items()}
+            durations |= {name: rounded(mean(each)) for name, each in measured.items()}
             file.seek(0)
-            file.writelines(f"{name} {seconds}\n" for name, seconds in sorted(durations.items()))
+            file.writelines(f"{name} {seconds:g}\n" for name, seconds in sorted(durations.items()))
             file.truncate()

@@ -14,6 +14,7 @@ from shop_cluster import ADMIN, Shop, add_operator, api, logs, new_path, refused
 pytestmark = pytest.mark.lab(Shop())
 
 
+@pytest.mark.full
 def test_tokens():
     """A token works once, expires, and pins the authority."""
     text = token("operator", "add", "ben", "--role", "viewer")
@@ -83,6 +84,7 @@ def test_roles():
     refused("another admin", "operator", "revoke", "admin")
 
 
+@pytest.mark.full
 def test_revocation():
     """Revocation ends open connections, outlasts a restart without a quorum, and is final for the old key."""
     home = new_path("old")

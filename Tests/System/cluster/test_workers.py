@@ -62,6 +62,18 @@ def check_secrets():
     lab.tercet("remove", "-y", "two")
 
 
+@pytest.mark.lab(Shop(), reusable=False)
+def test_worker_runs_a_task():
+    """A worker joins by a token, and runs a task that is meant for workers."""
+    join_worker("e", "a")
+    check(len(lab.status()["managers"]) == 3, "it is not a manager")
+    service = {"image": "example/shop:1", "command": ["httpd", "-f", "-p", "80"]}
+    service["deploy"] = {"placement": {"constraints": ["node.role == worker"]}, "update_config": {"monitor": "200ms"}}
+    lab.tercet("deploy", "--stack", "work", stack_file(json.dumps({"services": {"web": service}})))
+    check(containers("e", "work_web"), "the task runs on it")
+
+
+@pytest.mark.full
 def test_worker():
     """A worker joins, serves, is lost, returns and is removed. No other test uses its machine."""
     join_worker("d", "a")

@@ -26,6 +26,7 @@ def pending_restarts():
     return {each["node"]: each["pendingRestart"] for each in state()["servers"] if each.get("pendingRestart")}
 
 
+@pytest.mark.full
 @case(shared=True)
 def test_db_status():
     """`db status` shows roles, health and pending restarts."""

@@ -122,6 +122,7 @@ def test_foreign_directory(directory):
     assert up.returncode == 1 and up.stderr.startswith(f"lab: {directory} is not root's; ")
 
 
+@pytest.mark.full
 def test_installed_services_stay_off():
     """They start neither now nor at the next boot. After a killed run, the next one lets services start again."""
     lines = with_private_mounts(INSTALLATIONS, lab.ROOT)

@@ -1,4 +1,4 @@
-"""The life of images on a lab without stacks, with Debian's docker-registry in zone c."""
+"""A push between nodes, and the life of images on a lab without stacks, with Debian's docker-registry in zone c."""
 
 import fcntl
 import json
@@ -12,7 +12,7 @@ from pathlib import Path
 
 import lab
 import pytest
-from three_zones import WithoutNetwork
+from three_zones import ThreeZones, WithoutNetwork
 from timing import within
 
 WORK = lab.DIRECTORY / "images"
@@ -224,6 +224,21 @@ def secrecy():
         assert PASSWORD.encode() not in content
 
 
+@pytest.mark.lab(ThreeZones())
+def test_push():
+    """An image that only zone a has runs in zone b after a push."""
+    name = "example/pushed:1"
+    container = lab.docker("a", "create", "example/shop:1", "sh").strip()
+    lab.docker("a", "commit", "--change", "ENV VERSION=pushed", container, name)
+    lab.docker("a", "rm", container)
+    pushed = json.loads(lab.run("exec", "a", "tercet", "image", "push", name, "--json"))["nodes"]
+    assert [(node["node"], node["result"]) for node in pushed] == [("a", "present"), ("b", "pushed")]
+    assert lab.docker("b", "run", "--rm", "--entrypoint", "sh", name, "-c", "echo $VERSION") == "pushed\n"
+    for zone in lab.DATA_ZONES:
+        lab.docker(zone, "rmi", name)
+
+
+@pytest.mark.full
 @pytest.mark.lab(WithoutNetwork(), reusable=False)
 def test_image_life_cycle():
     """Builds from a registry, a push and an import roll out, back and away. `exec` and node labels work."""

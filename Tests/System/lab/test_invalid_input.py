@@ -108,6 +108,7 @@ def test_garbage(script):
         pytest.param(ban("req.http.cookie ~ x"), "400", id="ban_on_requests"),
     ],
 )
+@pytest.mark.full
 def test_refused_purge(script, status):
     """Every zone endpoint refuses it, and the page stays cached."""
     processes, path = managers(), cache_new_page()

@@ -38,6 +38,7 @@ def history(job):
     return [json.loads(line) for line in lab.tercet("job", "history", f"jobs/{job}", "--json").splitlines()]
 
 
+@pytest.mark.full
 def test_job_commands():
     """One-off jobs run at the deployment. A failure shows in the status and the logs."""
     file = stack_file(ONE_OFF)

@@ -28,6 +28,17 @@ networks: {shared: {external: true}}
 
 
 @pytest.mark.lab(ThreeZones())
+def test_service_in_other_zone():
+    """A service is reached from the other zone by its name and by its alias."""
+    deploy("one", ONE)
+    client = Probe("one_client", "a")
+    for name in "far", "one_far", "tasks.far", "search.internal":
+        within(10, f"{name} answers", lambda name=name: client.get(name) == "one_far@b")
+    remove("one")
+
+
+@pytest.mark.full
+@pytest.mark.lab(ThreeZones())
 def test_services_by_name():
     """Services reach each other across zones, on shared networks only, and also without managers."""
     deploy("one", ONE)

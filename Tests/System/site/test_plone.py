@@ -62,9 +62,8 @@ LOSSES = [
 ]
 
 
-@pytest.mark.parametrize(
-    ("fault", "zone", "role"), [LOSSES[0], *(pytest.param(*each, marks=pytest.mark.full) for each in LOSSES[1:])]
-)
+@pytest.mark.full
+@pytest.mark.parametrize(("fault", "zone", "role"), LOSSES)
 def test_zone_loss(fault, zone, role):
     """Clients that know only the name are served again within 5 s, no edit is lost, and the search repairs itself."""
     lose_zone(zone_loss.FAULTS[fault], zone, role)
@@ -235,6 +234,7 @@ def resolve_names(zone):
     return lab.docker(zone, "exec", stack.containers(zone, "backend")[0], "python3", "-c", program, *names)
 
 
+@pytest.mark.full
 def test_managers_killed():
     addresses = {zone: resolve_names(zone) for zone in lab.DATA_ZONES}
     with Load() as load:

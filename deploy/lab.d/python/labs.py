@@ -43,9 +43,13 @@ class Labs:
         self.is_reusable = False
         self.resources = ExitStack()
 
+    def can_reuse(self, flavour):
+        return self.is_reusable and flavour == self.flavour
+
     def provide(self, flavour):
         """Returns what the flavour's `create` returned. The caller sets `is_reusable` again if the lab still is."""
-        can_reuse, self.is_reusable = self.is_reusable and flavour == self.flavour, False
+        can_reuse = self.can_reuse(flavour)
+        self.is_reusable = False
         if not can_reuse:
             self.take_down()
             self.flavour = flavour
