@@ -112,16 +112,16 @@ struct SetupTests {
   @Test("the doctor distinguishes this version from the last release, and apt orders it above that")
   func releasedVersion() {
     var checkup = Checkup(status: nil, clientVersion: Release.version, now: 0)
-    checkup.samples = [("a", Release.version), ("b", "0.3.0")].map { node, version in
+    checkup.samples = [("a", Release.version), ("b", "0.5.0")].map { node, version in
       Checkup.Sample(
         inspection: NodeInspection(node: node, version: version, boot: ""), clockOffset: 0, uncertainty: 1)
     }
     let finding = checkup.findings.first { $0.check == .versions }
     #expect(finding?.level == .warning)
-    #expect(finding?.message.contains("a \(Release.version), b 0.3.0") == true)
+    #expect(finding?.message.contains("a \(Release.version), b 0.5.0") == true)
     // dpkg compares these numbers before the `+git` suffix that `deploy/package` adds.
     let numbers = Release.version.split(separator: ".").compactMap { Int($0) }
-    #expect(numbers.count == 3 && [0, 3, 0].lexicographicallyPrecedes(numbers))
+    #expect(numbers.count == 3 && [0, 5, 0].lexicographicallyPrecedes(numbers))
   }
 
   @Test("certificates and the core agree on where workers' numbers begin")
