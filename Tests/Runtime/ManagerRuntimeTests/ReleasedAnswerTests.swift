@@ -1,5 +1,4 @@
 import APIDocuments
-import Cluster
 import ClusterAuthority
 import Foundation
 import Manager
@@ -9,6 +8,8 @@ import ServerSupport
 import TestTraits
 import Testing
 import WireFormat
+
+@testable import Cluster
 
 /// The API's answers are made anew from the stored state, and compared with the release's own, key by key.
 private struct NewAnswers {
@@ -26,7 +27,7 @@ private struct NewAnswers {
     "caches.reachable", "caches.position", "caches.lag", "caches.bans", "caches.counts",
     "caches.staleMilliseconds", "tokens.purpose", "databases.backup.confirmedSegment", "ingresses.held",
     "network.nodes.dataPath", "visitors", "problemDetails", "network.nodes.mtu", "network.nodes.encrypted",
-    "redundancy", "routes.pendingNodes", "caches.staleSinceMilliseconds",
+    "redundancy", "routes.pendingNodes", "caches.staleSinceMilliseconds", "receipt",
   ]
 
   init(_ release: ReleaseFixture) async throws {
@@ -71,7 +72,7 @@ struct ReleasedAnswerTests {
 
   @Test(
     "so it is with the resources of feature level 8, and the database has a history",
-    arguments: [ReleaseFixture.level8, .level9, .level10])
+    arguments: ReleaseFixture.since(.level8))
   func coverageOfLevel8(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
     let (snapshot, state) = (try answers.snapshot, answers.state)
@@ -86,7 +87,7 @@ struct ReleasedAnswerTests {
     #expect(after.transitions.count > before.transitions.count)
   }
 
-  @Test("so it is with those of feature level 9", arguments: [ReleaseFixture.level9, .level10])
+  @Test("so it is with those of feature level 9", arguments: ReleaseFixture.since(.level9))
   func coverageOfLevel9(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
     let (snapshot, state) = (try answers.snapshot, answers.state)
@@ -108,9 +109,9 @@ struct ReleasedAnswerTests {
     #expect(snapshot.databases["shop"]?.lineage.acknowledged != nil)
   }
 
-  @Test("so it is with those of feature level 10")
-  func coverageOfLevel10() async throws {
-    let answers = try await NewAnswers(.level10)
+  @Test("so it is with those of feature level 10", arguments: ReleaseFixture.since(.level10))
+  func coverageOfLevel10(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
     let (snapshot, state) = (try answers.snapshot, answers.state)
     let web = ServiceName(stack: "wiki", service: "web")
     #expect(snapshot.services[web]?.specification.routes.count == 1)
@@ -121,6 +122,49 @@ struct ReleasedAnswerTests {
     #expect(snapshot.localVolumes.count >= 3 && snapshot.localVolumes != state.localVolumes)
     let point = try #require(snapshot.volumes["wiki/uploads"]?.backups.lastGoodBackup?.outcome.restorePoint)
     #expect(point != state.volumes["wiki/uploads"]?.backups.lastGoodBackup?.outcome.restorePoint)
+  }
+
+  @Test(
+    "so it is with the routes and rollouts of feature level 11", arguments: ReleaseFixture.since(.level11))
+  func coverageOfLevel11Services(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
+    let (snapshot, state) = (try answers.snapshot, answers.state)
+    func service(_ name: String, in state: State) -> ServiceState? {
+      state.services[ServiceName(stack: "tickets", service: name)]
+    }
+    let leaving = try #require(service("web", in: snapshot))
+    #expect(leaving.isLeaving && leaving.keptRoutes.count == 2)
+    #expect(service("web", in: state) == nil)
+    let options = try #require(service("front", in: snapshot)?.specification.routeOptions)
+    #expect(options.canonicalHost == "tickets.shop.test" && options.compresses)
+    #expect(options.password != nil && options.unavailablePage != nil)
+    #expect(options.allowedNetworks?.count == 2)
+    #expect(snapshot.spareCertificates.map(\.hosts) == [["late.shop.test"]])
+    #expect(service("mailer", in: snapshot)?.specification.template.ports.first?.address == "127.0.0.1")
+    #expect(service("reports", in: snapshot)?.activeFallback != nil)
+    #expect(service("reports", in: state)?.rollout?.phase == .completed)
+  }
+
+  @Test("so it is with its settings, logins, keys and own backup", arguments: ReleaseFixture.since(.level11))
+  func coverageOfLevel11Cluster(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
+    let (snapshot, state) = (try answers.snapshot, answers.state)
+    #expect(snapshot.settings.values.count == 11 && snapshot.settings[.accessLog] == "stdout")
+    #expect(state.settings[.accessLog] == nil && state.settings.tolerance == Tolerance(.seconds(1)))
+    #expect(snapshot.settings.recoveryStage == .confirmed)
+    #expect(snapshot.formerLogins.map(\.role.password) == ["the-first-throw-away"])
+    let database = try #require(state.databases["tickets"]).specification
+    #expect(database.password == "the-next-throw-away", "the failed update has taken its password back")
+    #expect(database.roles?.first?.access == .owner)
+    let keys = snapshot.access.keys.filter { $0.name == "ci" }
+    #expect(keys.map(\.lastsUntilRevoked) == [true, false])
+    #expect(keys.map { snapshot.access.isRevoked($0) } == [false, false])
+    #expect(keys.map { state.access.isRevoked($0) } == [true, false])
+    let passphrase = try release.passphrase
+    #expect(snapshot.clusterBackup.settings?.passphrase == passphrase)
+    let backups = snapshot.clusterBackup.backups
+    #expect(backups.lastGoodBackup != nil && backups.lastGoodDrill != nil)
+    #expect(backups.lastGoodBackup != state.clusterBackup.backups.lastGoodBackup)
   }
 
   @Test(
@@ -196,7 +240,9 @@ struct ReleasedAnswerTests {
     let answers = try await NewAnswers(release)
     let snapshot = try answers.snapshot
     let found = try release.differences(of: AccessList(snapshot.access, caller: "admin"), from: "access")
-    #expect(found.contains("operators: 2 elements, not 3"))
+    // From level 11 the list also has the first admin, whose key the cluster has seen.
+    let count = release.featureLevel >= 11 ? 4 : 3
+    #expect(found.contains("operators: \(count - 1) elements, not \(count)"))
     #expect(found.contains { $0.hasPrefix("certificateSeconds: ") })
   }
 }

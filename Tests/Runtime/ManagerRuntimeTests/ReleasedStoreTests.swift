@@ -21,9 +21,10 @@ struct ReleasedStoreTests {
     #expect(state.appliedIndex == store.restored.snapshot.position.index)
     #expect(state.featureLevel.rawValue == release.featureLevel)
     #expect(state.stacks.count >= 2 && state.purges.count > 0)
-    let databases: [ReleaseFixture: Int] = [.level9: 2, .level10: 3]
+    let databases: [ReleaseFixture: Int] = [.level9: 2, .level10: 3, .level11: 4]
     #expect(state.databases.count == databases[release, default: 1])
-    #expect(state.settings.toleranceInForce == .shortest)
+    let tolerance: Tolerance = release.featureLevel >= 11 ? Tolerance(.seconds(2)) : .shortest
+    #expect(state.settings.toleranceInForce == tolerance)
     #expect(state.appliedIndex < store.answeredIndex, "entries follow the snapshot")
   }
 

@@ -8,9 +8,15 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
   case level8 = "b186140c"
   case level9 = "dd7e7e40"
   case level10 = "cd86106c"
+  case level11 = "95c5fab4"
 
   /// Those with an encrypted log, an export and the further answers.
-  package static let sinceLevel7: [ReleaseFixture] = [.level7, .level8, .level9, .level10]
+  package static let sinceLevel7 = since(.level7)
+
+  /// A fixture and all later ones, which have its resources too.
+  package static func since(_ first: ReleaseFixture) -> [ReleaseFixture] {
+    allCases.filter { $0.featureLevel >= first.featureLevel }
+  }
 
   package var description: String { rawValue }
 
@@ -21,12 +27,18 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
     case .level8: 8
     case .level9: 9
     case .level10: 10
+    case .level11: 11
     }
   }
 
   package func url(_ path: String) -> URL { Repository.url("Tests/Support/Fixtures/\(rawValue)/\(path)") }
 
   package func text(_ path: String) throws -> String { try String(contentsOf: url(path), encoding: .utf8) }
+
+  /// It opens `sealed.export` and `repository`, which exist from level 11.
+  package var passphrase: String {
+    get throws { String(try text("throw-away-keys/passphrase.txt").prefix { !$0.isNewline }) }
+  }
 
   /// Reads `name.json`.
   package func document<Document: Decodable>(_ name: String) throws -> Document {

@@ -1,11 +1,13 @@
 """The parts that all releases' fixtures share. Tests/Support/Fixtures/README.md describes their files."""
 
+import http.client
 import json
 import os
 import re
 import shutil
 import signal
 import sqlite3
+import ssl
 import tempfile
 import uuid
 from contextlib import closing
@@ -18,7 +20,7 @@ from checks import Failure, check
 from timing import within
 
 DATA = lab.DIRECTORY / "c/tercet"
-LIMIT_BYTES = 700_000
+LIMIT_BYTES = 1_200_000
 # An idle manager makes a snapshot after 256 KiB of entries.
 FILLER_BYTES, FILLER_ROUNDS = 30_000, 9
 
@@ -60,9 +62,20 @@ pending = []
 
 
 def api(path):
+    """Asks manager c from this process, because all answers have to be read between two entries."""
     home = lab.DIRECTORY / "cluster/operator"
-    tls = ["--cacert", f"{home}/authority.pem", "--cert", f"{home}/operator.pem", "--key", f"{home}/operator.key"]
-    return json.loads(curl(*tls, f"https://{lab.address('c')}:7443/v1/{path}"))
+    tls = ssl.create_default_context(cafile=home / "authority.pem")
+    tls.load_cert_chain(home / "operator.pem", home / "operator.key")
+    try:
+        with closing(http.client.HTTPSConnection(lab.address("c"), 7443, timeout=20, context=tls)) as connection:
+            connection.request("GET", f"/v1/{path}")
+            response = connection.getresponse()
+            body = response.read()
+    except (OSError, http.client.HTTPException) as error:
+        raise Failure(f"GET /v1/{path}: {error}") from error
+    if response.status != 200:
+        raise Failure(f"GET /v1/{path} has status {response.status}")
+    return json.loads(body)
 
 
 def curl(*arguments):
@@ -103,11 +116,19 @@ def leave_purges_pending():
 
 def fill_log():
     """A large stack comes and goes until a snapshot is due."""
+    make_snapshot_due()
+    wait_for_snapshot()
+
+
+def make_snapshot_due():
     service = {"image": "example/shop:1", "environment": {"TEXT": "x" * FILLER_BYTES}, "deploy": {"replicas": 0}}
     file = shop.write_stack("filler", {"idle": service})
     for _ in range(FILLER_ROUNDS):
         cluster.tercet("deploy", "--stack", "filler", file)
         cluster.tercet("remove", "filler", "-y")
+
+
+def wait_for_snapshot():
     within(60, "manager c has stored a snapshot", lambda: stored_snapshot()[0] > 0, interval=1)
     check(stored_snapshot()[0] > pending[-1]["index"], "it was made after the purges")
 

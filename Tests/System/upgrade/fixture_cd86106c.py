@@ -5,7 +5,7 @@ import fixture
 import fixture_b186140c as level_8
 import fixture_dd7e7e40 as level_9
 import fixture_fad56e5 as level_7
-import lab
+import released_edge as edge
 import released_shop as shop
 from release import RELEASES
 
@@ -25,18 +25,12 @@ def level_8_before_snapshot():
 
 
 def deploy_wiki(routes, extensions):
-    issuer = dict(line.split("=", 1) for line in lab.run("issuer", "env").split())
-    labels = {
-        "tercet.route": routes,
-        "tercet.route.directory": issuer["ACME_DIRECTORY"],
-        "tercet.route.authority": "issuer",
-    }
     web = {
         "image": "example/shop:1",
         "user": "0",
         "volumes": ["uploads:/data"],
         "stop_grace_period": "1s",
-        "deploy": {"labels": labels, "placement": {"constraints": ["node.hostname == a"]}},
+        "deploy": {"labels": edge.route_labels(routes), "placement": {"constraints": ["node.hostname == a"]}},
     }
     database = {
         "zones": ["a"],
@@ -47,7 +41,7 @@ def deploy_wiki(routes, extensions):
         "backup": BACKUP,
     }
     sections = {
-        "configs": {"issuer": {"content": (lab.DIRECTORY / "issuer/api.pem").read_text()}},
+        "configs": {"issuer": edge.issuer_config()},
         "secrets": {"key": {"content": "a throw-away passphrase"}},
         "volumes": {"uploads": {"x-backup": BACKUP | {"database": STACK}}},
         "x-databases": {STACK: database},

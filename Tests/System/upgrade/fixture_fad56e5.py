@@ -40,6 +40,10 @@ PRIVATE = {
 def start(release=RELEASE):
     """The shop on three managers and a worker, and a maintenance run that stops at its second node."""
     shop.start(release)
+    fail_maintenance()
+
+
+def fail_maintenance():
     options = ["--node", shop.WORKER, "--node", "c", "--settle", "1s", "--run", f"test $TERCET_NODE = {shop.WORKER}"]
     cluster.tercet("maintain", *options, exit_codes=(1,))
 

@@ -44,6 +44,16 @@ class Release:
         """Routes, located volumes, and database connections through the tunnel and through the API."""
         return self.feature_level >= 10
 
+    @property
+    def has_level_11(self):
+        """Cluster settings with the tolerance, the cluster's own backup, sealed exports, and the routes' options."""
+        return self.feature_level >= 11
+
+    @property
+    def is_below_current_level(self):
+        """An upgrade from it raises the cluster's feature level."""
+        return self.feature_level < current_feature_level()
+
     @cached_property
     def programs(self):
         """One run starts from several releases, so TERCET_RELEASED_BIN counts only for that of its version."""
@@ -96,11 +106,15 @@ RELEASES = {
         Release("b186140c", "0.2.0", 8),
         Release("dd7e7e40", "0.3.0", 9),
         Release("cd86106c", "0.4.0", 10),
+        Release("95c5fab4", "0.5.0", 11),
     )
 }
-LATEST = "cd86106c"
+LATEST = "95c5fab4"
+LAST_WITHOUT_SETTINGS = "cd86106c"
 LAST_WITH_PINNED_SERVICES = "dd7e7e40"
 FIRST_WITH_INGRESS = "b186140c"
+# The releases that the tests start from without --from.
+TESTED = LATEST, LAST_WITHOUT_SETTINGS, LAST_WITH_PINNED_SERVICES, FIRST_WITH_INGRESS
 
 
 def has_programs(directory):

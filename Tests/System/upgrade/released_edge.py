@@ -37,12 +37,11 @@ SERVICES = {
 def deploy(release):
     """An ingress with a job that follows its moves, a UDP port, and a certificate from the lab's issuer."""
     lab.run("issuer", "up")
-    issuer = dict(line.split("=", 1) for line in lab.run("issuer", "env").split())
     site = {"domains": ["www.shop.test"], "email": "admin@shop.test", "authority": "issuer"}
     sections = {
         "volumes": {"state": {}},
-        "configs": {"issuer": {"content": (lab.DIRECTORY / "issuer/api.pem").read_text()}},
-        "x-certificates": {"site": site | {"directory": issuer["ACME_DIRECTORY"]}},
+        "configs": {"issuer": issuer_config()},
+        "x-certificates": {"site": site | {"directory": issuer_directory()}},
         "x-ingress": {"address": [f"{lab.host(80)}/24"]},
     }
     if release.has_level_9:
@@ -53,8 +52,21 @@ def deploy(release):
     wait_for_announcements(1)
 
 
-def certificate():
-    (found,) = [each for each in shop.answer("certificate", "ls")["certificates"] if each["name"] == f"{STACK}/site"]
+def issuer_directory():
+    return dict(line.split("=", 1) for line in lab.run("issuer", "env").split())["ACME_DIRECTORY"]
+
+
+def issuer_config():
+    return {"content": (lab.DIRECTORY / "issuer/api.pem").read_text()}
+
+
+def route_labels(routes):
+    """The certificates come from the lab's issuer, so the stack needs `issuer_config` under the name `issuer`."""
+    return {"tercet.route": routes, "tercet.route.directory": issuer_directory(), "tercet.route.authority": "issuer"}
+
+
+def certificate(name=f"{STACK}/site"):
+    (found,) = [each for each in shop.answer("certificate", "ls")["certificates"] if each["name"] == name]
     return found
 
 

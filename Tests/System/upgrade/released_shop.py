@@ -22,6 +22,11 @@ TIMINGS = "nodeLostMilliseconds: 15000"
 
 
 def start(release):
+    start_empty(release)
+    deploy()
+
+
+def start_empty(release):
     """From then on the calling thread is in zone c. A release that has workers gets the worker d in zone a."""
     os.environ["SHOP_PASSWORD"] = PASSWORD
     os.environ.pop("SHOP_VERSION", None)
@@ -36,6 +41,9 @@ def start(release):
     for zone in docker_nodes():
         lab.run("exec", zone, str(DIRECTORY / EXAMPLE / "build-image"))
     within(60, "the managers have a quorum, and all nodes are ready", are_nodes_ready, interval=0.5)
+
+
+def deploy():
     cluster.tercet("deploy", "--stack", STACK, FILE)
     wait_until_healthy()
 

@@ -15,8 +15,10 @@ import servers
 from certificates import check_own_certificate
 from checks import check, step
 from release import CURRENT, current_feature_level, using
+from released_exports import Exports
 from released_resources import Resources
 from released_store import Store, query
+from released_tickets import Tickets
 from sessions import NAME, PASSWORD, PORT, as_owner
 from shop_visitors import no_failed_request, pooled_session
 from timing import within
@@ -81,15 +83,18 @@ def served_certificate(zone):
 class Upgrade:
     """Commands use the released `tercet` unless a step says otherwise."""
 
-    def __init__(self, release, inserts):
+    def __init__(self, release, inserts, only=None):
+        """`only`: the names of the steps to run, if not all."""
         self.release = release
         self.level = release.feature_level
         self.inserts = inserts
         self.resources = Resources()
         self.store = Store()
+        self.tickets = Tickets()
+        self.exports = Exports()
         self.rounds = 0
         self.shop_containers = set()
-        self.remaining = self.steps(release)
+        self.remaining = list(only or self.steps(release))
 
     @staticmethod
     def steps(release):
@@ -99,18 +104,23 @@ class Upgrade:
             "create_resources": release.has_level_7,
             "create_edge": release.has_level_8,
             "create_store": release.has_level_9,
+            "create_tickets": release.has_level_11,
+            "create_exports": release.has_level_11,
             "new_client_with_old_managers": True,
             "upgrade_worker": release.has_level_7,
             "upgrade_witness": True,
             "upgrade_secondary": True,
             "downgrade_secondary": True,
             "old_client_with_mixed_managers": True,
-            "tolerance_is_refused": True,
+            "tolerance_is_refused": not release.has_level_11,
+            "tolerance_reaches_released_guards": release.has_level_11,
             "upgrade_primary": True,
             "change_tolerance": True,
             "logs_are_encrypted": True,
             "new_client_with_new_managers": True,
             "issue_certificates": not release.has_level_7,
+            "exports_still_work": release.has_level_11,
+            "tickets_still_work": release.has_level_11,
             "store_still_works": release.has_level_9,
             "resources_still_work": release.has_level_7,
             "edge_still_works": release.has_level_8,
@@ -152,6 +162,14 @@ class Upgrade:
     def create_store(self):
         """The release gets a volume with a backup and a move, update commands, a template and an internal network."""
         self.store.create()
+
+    def create_tickets(self):
+        """The release gets a route with a password and a canonical host, a port on one address, and a second login."""
+        self.tickets.create()
+
+    def create_exports(self):
+        """The release gets cluster settings, backs itself up, and seals an export with a passphrase."""
+        self.exports.create()
 
     def new_client_with_old_managers(self):
         """The current `tercet` reads the released managers, and reaches their database."""
@@ -199,13 +217,22 @@ class Upgrade:
             check("once all managers run" in message, f"the change is refused: {message.strip()}")
             check_tolerance("600ms")
 
+    def tolerance_reaches_released_guards(self):
+        """The tolerance changes while the primary's node runs the release. A shorter one needs its guard's answer."""
+        check(("a", "guard-database") in released_guards(), "the release's guards run there")
+        with using(CURRENT), self.undisturbed():
+            for tolerance in "5s", "600ms":
+                cluster.tercet("cluster", "settings", f"tolerance={tolerance}", "--manager", "c")
+                check_tolerance(tolerance)
+
     def upgrade_primary(self):
-        """The primary's node is upgraded last, which raises the feature level."""
+        """The primary's node is upgraded last, which raises the feature level if this version has a higher one."""
+        level = current_feature_level()
         with self.undisturbed(enters_tunnel=not self.release.has_level_10):
             restart("a", CURRENT)
-            within(30, "the feature level is raised", lambda: feature_level() > self.level, interval=0.5)
-        check_same(current_feature_level(), feature_level(), "it is the level of the current programs")
-        check(not problems(WAITING), "the status no longer waits for a manager")
+            within(30, f"the feature level reaches {level}", lambda: feature_level() >= level, interval=0.5)
+        check_same(level, feature_level(), "it is the level of the current programs")
+        check(not problems(WAITING), "the status waits for no manager")
         self.check_sessions(relayed="ab")
 
     def change_tolerance(self):
@@ -216,7 +243,7 @@ class Upgrade:
             with self.undisturbed():
                 cluster.tercet("cluster", "settings", "tolerance=5s")
                 check_tolerance("5s")
-            # The release's guard would fence the primary during this cut.
+            # A guard that still used 600 ms would fence the primary during this cut.
             with as_owner("a", seconds=10) as session:
                 lab.run("cut", "a", "--for", "3.5")
                 shop.wait_until_healthy()
@@ -234,7 +261,7 @@ class Upgrade:
         with using(CURRENT), self.undisturbed():
             self.check_status()
             self.check_shop_is_unchanged()
-            (database,) = shop.answer("db", "status")["databases"]
+            (database,) = [each for each in shop.answer("db", "status")["databases"] if each["name"] == NAME]
             pending = [name for server in database["servers"] for name in server.get("pendingRestart", [])]
             check(not pending, f"no parameter needs a restart (found: {pending or 'none'})")
             check("parameterChange" not in database, "no parameter is rejected")
@@ -248,6 +275,16 @@ class Upgrade:
             check_own_certificate()
             remaining = shop.answer("status")["problems"]
             check(not remaining, f"the status lists no problem (found: {remaining or 'none'})")
+
+    def exports_still_work(self):
+        """The release's settings are kept, its exports open, and the cluster goes on in the release's repository."""
+        with using(CURRENT):
+            self.exports.check()
+
+    def tickets_still_work(self):
+        """The release's protected route, its port on one address and its second login work as before."""
+        with using(CURRENT):
+            self.tickets.check()
 
     def store_still_works(self):
         """The release's volume repository and annotated backups restore, and its other resources of level 9 work."""
@@ -335,6 +372,9 @@ class Upgrade:
 
     def check_level_waits_for(self, managers):
         check(feature_level() == self.level, f"the feature level is still {self.level}")
+        if not self.release.is_below_current_level:
+            check(not problems(WAITING), "the status waits for no manager, because both versions have that level")
+            return
         text = f"an older version runs on {managers}:"
         within(30, f"the status says '{text}'", lambda: problems(text), interval=0.5)
 
