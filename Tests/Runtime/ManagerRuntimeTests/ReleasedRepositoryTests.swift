@@ -24,7 +24,7 @@ struct ReleasedRepositoryTests {
     #expect(found.map(\.history) == shown.map(\.stanza))
     #expect(found.map(\.cluster) == shown.map(\.cluster))
     #expect(found.map(\.startedMilliseconds) == shown.map(\.startedMilliseconds))
-    #expect(found.first?.hasPassedDrill == true && found.last?.hasPassedDrill == false)
+    #expect(found.map { Int($0.bytes) } == shown.map { Int($0.databaseBytes) })
   }
 
   @Test(

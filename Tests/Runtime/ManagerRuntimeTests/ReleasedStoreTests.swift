@@ -132,7 +132,8 @@ struct ReleasedStoreTests {
   @Test("its history is the one that the release showed", arguments: ReleaseFixture.allCases)
   func history(release: ReleaseFixture) async throws {
     let shown: Shown.History = try release.document("history")
-    let found = try await ReleasedStore(release).finalState().history.records(after: 0).map(Shown.Record.init)
+    let state = try await ReleasedStore(release).finalState()
+    let found = state.history.records(after: 0).map { Shown.Record($0, in: state) }
     #expect(found == shown.records)
   }
 }
@@ -216,9 +217,11 @@ private enum Shown {
     let outcome: String
     let reason: String?
 
-    init(_ record: HistoryRecord) {
+    /// As an admin gets it: without the marks around another program's output.
+    init(_ record: HistoryRecord, in state: State) {
       (index, wallClockMilliseconds) = (record.index, record.wallClockMilliseconds)
-      (origin, summary) = (record.origin, record.summary)
+      origin = record.origin
+      summary = FailureText(record.summary).disclosed(to: .admin, in: state)
       switch record.outcome {
       case .accepted: (outcome, reason) = ("accepted", nil)
       case .unchanged: (outcome, reason) = ("unchanged", nil)
