@@ -95,8 +95,8 @@ let selfContained: [LinkerSetting] = [
     ] + (Context.environment["TERCET_LOCALE_DATA"].map { [$0] } ?? []), .when(configuration: .release))
 ]
 
-func module(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .target(name: name, dependencies: dependencies, swiftSettings: strict)
+func module(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
+  .target(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
 }
 
 func program(_ name: String, _ dependencies: [Target.Dependency], resources: [Resource]? = nil) -> Target {
@@ -156,7 +156,8 @@ add(
     ["Cluster", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation]),
   module("PostgresServer", ["Cluster", "Guards", "CPostgres", "CProcess", crypto]),
   module("VarnishCache", ["Cluster", "ProgramRunner", nio, nioPosix, crypto]),
-  module("LoadBalancer", ["Cluster", "ProgramRunner", nio, nioPosix, crypto]),
+  module(
+    "LoadBalancer", ["Cluster", "ProgramRunner", nio, nioPosix, crypto], exclude: ["Rendering/README.md"]),
   module("NodeNetwork", ["Cluster", "Guards", "CMount", crypto, httpClient, nio, nioHTTP1, nioPosix]),
   module(
     "LegoClient",
@@ -249,7 +250,9 @@ add(
   tests("DockerEngineTests", ["DockerEngine", "Eventually"]),
   tests("PostgresServerTests", ["PostgresServer", "Eventually", "FreePorts"]),
   tests("VarnishCacheTests", ["VarnishCache", "Eventually", "FreePorts", nioHTTP1]),
-  tests("LoadBalancerTests", ["LoadBalancer", "Eventually", "FreePorts", nioHTTP1, nioSSL]),
+  tests(
+    "LoadBalancerTests", ["LoadBalancer", "Eventually", "FreePorts", nioHTTP1, nioSSL],
+    exclude: ["Rendering/example.cfg"]),
   tests("LegoClientTests", ["LegoClient", "Eventually", "FreePorts"]),
   tests("VolumeStoreTests", ["VolumeStore", "Eventually"]),
   tests("NodeNetworkTests", ["NodeNetwork", "Eventually"]))

@@ -102,7 +102,7 @@ extension Rendering {
   /// One line for all addresses, because each line loads all certificates.
   private var httpsBind: String {
     let ingress = Set(balancing.routed.flatMap(uncoveredIngressAddresses)).sorted()
-    let own = configuration.bind.map { [$0] } ?? (kernelHasIPv6 ? ["0.0.0.0", "::"] : ["0.0.0.0"])
+    let own = configuration.bind.map { [$0] } ?? (hasIPv6 ? ["0.0.0.0", "::"] : ["0.0.0.0"])
     let addresses = (own + ingress).map { endpoint($0, Self.httpsPort) }.joined(separator: ",")
     let sockets = configuration.bind == nil ? " v6only" : ingress.isEmpty ? "" : " transparent"
     let list = CertificateStore.list(in: configuration.certificateDirectory)

@@ -10,7 +10,7 @@ extension Rendering {
   func uncoveredIngressAddresses(_ frontend: Balancing.Frontend) -> [String] {
     guard let bind = configuration.bind else { return [] }
     return frontend.ingressAddresses.filter { address in
-      bind != "::" && (address.contains(":") ? kernelHasIPv6 : bind != "0.0.0.0")
+      bind != "::" && (address.contains(":") ? hasIPv6 : bind != "0.0.0.0")
     }
   }
 

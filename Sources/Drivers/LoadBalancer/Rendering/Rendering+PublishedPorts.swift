@@ -52,7 +52,7 @@ extension Rendering {
 
   @Lines private func binds(_ frontend: Balancing.Frontend) -> [String] {
     switch frontend.address {
-    case let address? where address.contains(":") && !kernelHasIPv6:
+    case let address? where address.contains(":") && !hasIPv6:
       // A frontend needs a listener.
       "bind \(localSocket("port\(frontend.port)"))"
     case let address?:
@@ -60,7 +60,7 @@ extension Rendering {
     case nil:
       "bind \(endpoint(configuration.bind ?? "0.0.0.0", frontend.port))"
       // A socket for both versions would show IPv4 clients as ::ffff:a.b.c.d.
-      if configuration.bind == nil, kernelHasIPv6 { "bind \(endpoint("::", frontend.port)) v6only" }
+      if configuration.bind == nil, hasIPv6 { "bind \(endpoint("::", frontend.port)) v6only" }
       ingressBinds(frontend)
     }
   }

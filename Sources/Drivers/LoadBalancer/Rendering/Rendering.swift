@@ -19,7 +19,7 @@ let header = "# Written by tercetd, which overwrites it."
 /// - After a reload the old worker runs no checks and refuses changes of servers. Its relay reaches the router
 ///   of the current worker.
 ///
-/// Generated names contain a colon, which no name in a `Balancing` does.
+/// Generated names contain a colon, which no name in a `Balancing` does. `README.md` lists the sections and variables.
 struct Rendering {
   var balancing: Balancing
   let configuration: LoadBalancer.Configuration
@@ -28,6 +28,7 @@ struct Rendering {
   /// Initial values of process-wide variables.
   var variables: [String: Int] = [:]
   var hold = HoldSettings()
+  var hasIPv6 = kernelHasIPv6
 
   static let layoutVariable = "proc.layout"
   static let tokenVariable = "proc.token"
