@@ -324,11 +324,12 @@ if Context.environment["TERCET_OPTIMIZE"] == "yes" {
   let fast =
     optimized + modules(in: "Runtime") + ["ZoneEndpoint", "ServerSupport", "VarnishCache", "Support"]
   let droppable = ["-Xfrontend", "-internalize-at-link", "-Xfrontend", "-function-sections"]
-  // By default other modules cannot inline the core's accessors, and copy a whole value to call one.
+  // By default other modules cannot inline the core's accessors, and copy a whole value to call one. WireFormat marks
+  // its inlinable functions itself: the others would be compiled again for every stored type.
   let inlinable = ["-cross-module-optimization", "-Xllvm", "-cmo-function-size-limit=200"]
   for target in package.targets where target.swiftSettings != nil {
     var flags = droppable + (fast.contains(target.name) ? [] : ["-Osize"])
-    if modules(in: "Core").contains(target.name) { flags += inlinable }
+    if modules(in: "Core").contains(target.name), target.name != "WireFormat" { flags += inlinable }
     target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .release)))
   }
 }

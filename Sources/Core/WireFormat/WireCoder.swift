@@ -283,7 +283,6 @@ extension WireCoder {
   }
 
   /// Ends a pass over `source`, and throws the error of the second. False if it has begun the second.
-  @usableFromInline
   mutating func finishPass(over source: inout WireReader) throws(WireError) -> Bool {
     if mayHaveUnread { closeRecord() }
     guard let error else {

@@ -39,7 +39,6 @@ extension WireRecord {
     return value
   }
 
-  @inlinable
   public func encode(into writer: inout WireWriter) {
     var value = self
     var coder = WireCoder()
@@ -48,7 +47,6 @@ extension WireRecord {
     swap(&writer, &coder.writer)
   }
 
-  @inlinable
   public init(from reader: inout WireReader) throws(WireError) {
     var coder = WireCoder(reading: reader)
     self = .blank

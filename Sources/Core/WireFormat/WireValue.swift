@@ -50,12 +50,10 @@ extension WireValue {
     if let found = Self.read(field: number, from: &coder) { self = found }
   }
 
-  @inlinable
   public static func write(_ elements: [Self], field number: Int, to coder: inout WireCoder) {
     for var element in elements { element.write(value: number, to: &coder) }
   }
 
-  @inlinable
   public static func readElements(field number: Int, from coder: inout WireCoder) -> [Self] {
     var (elements, cursor) = ([Self](), 0)
     while coder.find(number, from: &cursor) {
@@ -125,12 +123,10 @@ extension WireRepresentable {
     Stored.readValue(from: &coder).flatMap { coder.restore($0) }
   }
 
-  @inlinable
   public static func write(_ elements: [Self], field number: Int, to coder: inout WireCoder) {
     Stored.write(elements.map(\.stored), field: number, to: &coder)
   }
 
-  @inlinable
   public static func readElements(field number: Int, from coder: inout WireCoder) -> [Self] {
     Stored.readElements(field: number, from: &coder).compactMap { coder.restore($0) }
   }

@@ -11,7 +11,9 @@
 /// It is hand-written because the pure core may import nothing but the standard library, and
 /// swift-protobuf imports Foundation.
 ///
-/// The generic functions are `@inlinable`: unspecialised, they take twice as long to code a heartbeat.
+/// The generic functions that code one field are `@inlinable`: unspecialised, they take twice as long to code a
+/// heartbeat. The protocols' default implementations for arrays and for top-level records are not. The compiler would
+/// specialise them for each of some 300 conforming types, used or not, each with a copy of that type's description.
 public struct WireWriter: ~Copyable {
   /// The first `count` bytes are written. An array's checks would cost more than writing a field does.
   private var storage = UnsafeMutableBufferPointer<UInt8>(start: nil, count: 0)
