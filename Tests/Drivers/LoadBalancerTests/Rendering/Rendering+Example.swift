@@ -4,7 +4,7 @@ import Raft
 @testable import LoadBalancer
 
 extension Rendering {
-  /// Node `a` of a shop that uses every feature, with one peer in its zone and one in another.
+  /// Node `a` of a shop that needs every variable, with one peer in its zone and one in another.
   static var example: Rendering {
     var configuration = LoadBalancer.Configuration(
       file: "/etc/haproxy/haproxy.cfg", masterSocket: "/run/haproxy-master.sock",
