@@ -5,12 +5,6 @@ from collections import Counter
 from shards import function_of, run_of
 
 LIMIT_MINUTES = 18
-# The figures of these tests include their lab's start. Remove an entry once a recording has added its `start:` line.
-INCLUDING_START = {
-    "backup/test_restores.py::test_restore",
-    "monitoring/test_signals.py::test_metrics",
-    "site/test_plone.py::test_walk_through",
-}
 
 
 class Violation(Exception):
@@ -20,7 +14,7 @@ class Violation(Exception):
 def check(node_ids, starts, durations):
     """Returns a line with the sum. `starts` has the `start_name` for each test that starts a lab."""
     entries = [(each, function_of(each)) for each in node_ids]
-    entries += [(test, name) for test, name in starts.items() if name in durations or test not in INCLUDING_START]
+    entries += starts.items()
     if missing := [(test, name) for test, name in entries if name not in durations]:
         names = ", ".join(dict.fromkeys(name for _, name in missing))
         tests = " ".join(dict.fromkeys(function_of(test) for test, _ in missing))

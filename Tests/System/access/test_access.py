@@ -84,7 +84,6 @@ def test_roles():
     refused("another admin", "operator", "revoke", "admin")
 
 
-@pytest.mark.full
 def test_revocation():
     """Revocation ends open connections, outlasts a restart without a quorum, and is final for the old key."""
     home = new_path("old")

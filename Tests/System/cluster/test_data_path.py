@@ -113,7 +113,6 @@ def raw_table(zone):
     return firewall(zone, "prerouting priority raw", *rules)
 
 
-@pytest.mark.full
 def test_dropped_queries():
     """The status, the doctor, a metric and /serving all show the broken step."""
     with noticed(dropped_queries("a"), "node a: containers resolve no names", "drops them"):

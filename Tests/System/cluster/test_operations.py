@@ -94,7 +94,6 @@ def test_doctor():
     check("TCP 7444" in found[0]["message"] and "--mtu 1350" in found[1]["remedy"], "the port and the MTU are named")
 
 
-@pytest.mark.full
 @pytest.mark.lab(Shop())
 def test_maintain():
     """It stops at a failed command, and is resumed there."""

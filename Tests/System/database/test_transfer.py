@@ -70,7 +70,6 @@ def check_site(expected):
     within(10, "the secondary has the same", lambda: content.check_content(expected, "b", site("b")) or True)
 
 
-@pytest.mark.full
 @case(shared=True)
 def test_import_and_dump():
     """Rows and large objects come from a plain server into both copies, and return from a dump."""

@@ -66,7 +66,6 @@ def deploy_varnish(stack, text, rules):
     deploy(stack, stack_file(text % directory))
 
 
-@pytest.mark.full
 def test_labelled_service():
     """Its containers are purged with the other caches, and so is one that replaces them."""
 

@@ -20,7 +20,6 @@ def deploy(*overrides, host="plain"):
     lab.run("exec", "c", "env", f"PLAIN_HOST={host}", "tercet", "deploy", "--timeout", "90s", *files, "swarm")
 
 
-@pytest.mark.full
 def test_docker_client():
     """Each `docker` on the path."""
     deploy()

@@ -119,7 +119,6 @@ def test_telemetry(receivers):
     check_no_secret(receivers)
 
 
-@pytest.mark.full
 @pytest.mark.lab(shop.Shop(), first=True)
 def test_uptime(receivers):
     """A site is up, then down from one, two and all zones; heartbeats and one alert follow."""

@@ -107,7 +107,6 @@ def challenge(zone, host, token="token"):
         connection.close()
 
 
-@pytest.mark.full
 @pytest.mark.lab(Shop())
 def test_issued_and_replaced():
     """Both zones serve a certificate that the issuer's root vouches for, and then its successor."""

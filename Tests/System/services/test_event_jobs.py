@@ -144,7 +144,6 @@ def is_settled():
     return is_idle and all(each["converged"] for each in status["services"]) and resolve(SITE) == PUBLIC.get(holder())
 
 
-@pytest.mark.full
 @pytest.mark.lab(Shop())
 def test_both_triggers():
     """A move of the ingress updates the record, and a service's outage is followed by its repair."""
