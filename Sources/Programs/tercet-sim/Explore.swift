@@ -18,6 +18,7 @@ struct Explore: AsyncParsableCommand {
       """)
 
   @OptionGroup var range: SeedRange
+  @OptionGroup var length: ScenarioLength
 
   @Flag(help: "Print the speed beside the targets, measured on one processor.")
   var benchmark = false
@@ -31,14 +32,17 @@ struct Explore: AsyncParsableCommand {
 
   mutating func validate() throws {
     if benchmark { range.jobs = 1 }
+    if coverage, length.short {
+      throw ValidationError("--coverage judges only long scenarios; leave out --short")
+    }
   }
 
   mutating func run() async throws {
     var tally = Tally()
     var covered = Coverage()
-    let command = "tercet-sim explore --seeds 1 --from-seed "
-    try await range.each(again: command) { seed in
-      var run = ScenarioRun(.drawn(seed: seed), seed: seed)
+    let command = "tercet-sim explore\(length.argument) --seeds 1 --from-seed "
+    try await range.each(again: command) { [length] seed in
+      var run = ScenarioRun(length.scenario(seed: seed), seed: seed)
       return run.run()
     } then: { outcome in
       tally.add(outcome) { command + "\(outcome.seed)" }

@@ -18,6 +18,8 @@ struct Replay: AsyncParsableCommand {
   @Option(help: "The seed.")
   var seed: UInt64 = 1
 
+  @OptionGroup var length: ScenarioLength
+
   @Option(help: "Print only events from this time on, in simulated seconds.")
   var from: Double = 0
 
@@ -38,7 +40,7 @@ struct Replay: AsyncParsableCommand {
   }
 
   mutating func run() async throws {
-    let scenario = try file.map { try Scenario.read($0) } ?? .drawn(seed: seed)
+    let scenario = try length.scenario(file: file, seed: seed)
     if printsScenario { return console.write(scenario.text) }
     var run = ScenarioRun(scenario, seed: seed, trace: Trace(keepsMessages: false))
     let end = at.map { Instant(nanoseconds: Int64($0 * 1e9)) }

@@ -7,8 +7,8 @@ struct Shrink: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Minimizes a failing scenario.",
     discussion: """
-      Reruns a seed's random scenario, or a file with a seed, with fewer and fewer steps while the same \
-      invariant is violated. Prints the smallest one as a scenario file.
+      Reruns a seed's random scenario, or a file with a seed, with fewer and fewer steps while it fails in \
+      the same way. Prints the smallest one as a scenario file.
 
       Exit codes: 0 a scenario was printed, 1 nothing fails there or the file could not be read, 64 usage.
       """)
@@ -21,6 +21,8 @@ struct Shrink: AsyncParsableCommand {
   @Option(help: "The seed.")
   var seed: UInt64
 
+  @OptionGroup var length: ScenarioLength
+
   @Option(help: "The time limit, in seconds.")
   var seconds: Double = 60
 
@@ -31,7 +33,7 @@ struct Shrink: AsyncParsableCommand {
   }
 
   mutating func run() async throws {
-    let scenario = try file.map { try Scenario.read($0) } ?? .drawn(seed: seed)
+    let scenario = try length.scenario(file: file, seed: seed)
     let seed = seed
     guard let failure = Self.failure(of: scenario, seed: seed) else {
       console.diagnostic("\(scenario.name) violates no invariant with seed \(seed)")
@@ -44,7 +46,7 @@ struct Shrink: AsyncParsableCommand {
       fails: { candidate in
         // With fewer goals any cluster counts as healthy too early, and then appears to relapse.
         if failure.isRelapse, candidate.eventually?.goals != scenario.eventually?.goals { return false }
-        return Self.failure(of: candidate, seed: seed)?.isLike(failure) == true
+        return Self.failure(of: candidate, seed: seed)?.kind == failure.kind
       })
     let smallest = shrinking.run()
     let last = Self.failure(of: smallest, seed: seed) ?? failure
@@ -62,11 +64,4 @@ struct Shrink: AsyncParsableCommand {
 extension Violation {
   /// Whether the cluster converged and then changed again. The prefix is that of `ScenarioRun`'s message.
   fileprivate var isRelapse: Bool { invariant == .convergence && text.hasPrefix("the cluster converged") }
-
-  /// Whether the same invariant is violated. Convergence has many causes, which the text's first word
-  /// distinguishes.
-  fileprivate func isLike(_ other: Violation) -> Bool {
-    invariant == other.invariant
-      && (invariant != .convergence || text.prefix { $0 != " " } == other.text.prefix { $0 != " " })
-  }
 }

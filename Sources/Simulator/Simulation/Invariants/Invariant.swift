@@ -61,14 +61,15 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case fencesRise = "fences-rise"
   /// A replaced primary rejects clients within the tolerance and 2.5 s of its cut, whatever becomes of its manager.
   case replacedPrimaryFenced = "replaced-primary-fenced"
-  /// A switchover stops no primary while its successor's replay stands still.
+  /// A switchover neither stops a primary nor replaces a crashed one while its successor's replay stands still.
   case switchoversAwaitReplay = "switchovers-await-replay"
   /// A switchover or restart stops a primary only when its clients' requests are held and the running ones
   /// have finished, or after the limit. A node releases them only when its route leads to a primary.
   case plannedStopsAreHeld = "planned-stops-are-held"
   /// Only services that use the database are held, and for a limited time.
   case holdsAreBounded = "holds-are-bounded"
-  /// Data that could follow its primary is not rewound or copied, unless an operator asks for it.
+  /// Data that could follow its primary is not rewound or copied, unless an operator asks for it. No node
+  /// begins to replace intact data if its last news of the primary is damage.
   case copyNeedsEvidence = "copy-needs-evidence"
   /// With a quorum and an intact copy, a database becomes writable, or the status names a command that is accepted.
   case databaseHasWayOut = "database-has-way-out"
@@ -114,7 +115,7 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case imagesReachNodes = "images-reach-nodes"
   /// A node whose drain has finished runs no serving container and no primary, and does not lead.
   case drainedNodeIsIdle = "drained-node-is-idle"
-  /// No node begins work that it knows to be done.
+  /// Work that has succeeded gets no further container, unless its node was lost before the leader could hear of that.
   case workDoneOnce = "work-done-once"
   /// No due time of a cron job starts twice, and with `skip-running` no run starts beside another.
   case dueTimeStartsOnce = "due-time-starts-once"

@@ -105,6 +105,7 @@ extension ClusterSimulation {
       noteSwitchovers(in: state)
       if volumes.isActive { noteVolumes(in: state) }
       tolerances.note(state.settings.toleranceInForce, at: now)
+      if !work.successes.isEmpty { noteRecordedWork(in: state) }
       checkCron(in: state)
       checkCertificates(in: state)
       checkHandovers(in: state)

@@ -39,6 +39,7 @@ extension ClusterSimulation {
     noteRecoveryOfVolumes(losingCommits: losesCommits)
     forgetLostOperations()
     if losesCommits { cron.forgetRecords() }
+    if losesCommits { work = WorkLedger() }
     for other in machines.indices where lost.others.contains(machines[other].id) {
       machines[other].disk.exclude()
       guard isDrawn else { continue }

@@ -104,6 +104,7 @@ public struct ClusterSimulation: Sendable {
   var images: [String: ImageNature] = [:]
   /// Tasks that ended by themselves with a success.
   var finishedWork: Set<TaskID> = []
+  var work = WorkLedger()
   /// Tasks that an engine started after the manager that asked for it had ended: its successor could not know.
   var orphanedStarts: Set<TaskID> = []
   /// The time of the last container, engine or machine fault: fewer containers than desired may run for a

@@ -123,5 +123,6 @@ extension ClusterSimulation {
     archiveAll()
     continueCommands()
     if !operations.stopped.isEmpty { checkStoppedServices() }
+    if !work.successes.isEmpty, let state = newestState { noteRecordedWork(in: state) }
   }
 }

@@ -46,6 +46,20 @@ extension ClusterSimulation {
     }
   }
 
+  /// Called when a machine begins a step. The driver's own probe is only the second guard of intact data.
+  mutating func checkSource(before action: DatabaseAction, on index: Int) {
+    let name = action.specification.name
+    guard case .clone(let upstream) = action.step, let own = machines[index].databases[name], !own.isDamaged,
+      own.identifier != nil, let primary = machines.first(where: { $0.address == upstream.address })?.name,
+      let report = machines[index].process?.read({ $0.reporting.reports[primary] }) ?? nil,
+      report.databases.contains(where: { $0.database == name && $0.isDamaged })
+    else { return }
+    violate(
+      .copyNeedsEvidence,
+      "\(machines[index].name) begins to replace intact data of \(name), although \(primary) has reported damage"
+    )
+  }
+
   func validate(_ specification: DatabaseSpecification, on index: Int) -> ActionResult {
     if machines[index].databases[specification.name]?.isDiskFull == true {
       return .failed("the disk is full")

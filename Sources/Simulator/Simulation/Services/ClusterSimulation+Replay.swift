@@ -31,8 +31,32 @@ extension ClusterSimulation {
 
   mutating func noteSwitchovers(in state: State) {
     for (name, database) in state.databases {
+      if switchovers.has(name) { checkReplay(after: database) }
       switchovers[name] = if case .switching = database.mode { switchovers[name] ?? now } else { nil }
     }
+  }
+
+  /// Without the switchover, a crashed primary would have been restarted.
+  private mutating func checkReplay(after database: Database) {
+    let name = database.specification.name
+    func server(on node: String) -> DatabaseModel? {
+      machine(named: node).flatMap { machines[$0].databases[name] }
+    }
+    guard case .promoting(let successor, let former) = database.mode,
+      database.transitions.last?.reason == .slowShutdown,
+      let crashed = server(on: former), crashed.server == .stopped, crashed.shutdown == nil,
+      !crashed.hasFailed,
+      let stalled = server(on: successor)?.backlogSince
+    else { return }
+    violate(
+      .switchoversAwaitReplay,
+      "\(successor) replaces the crashed primary of \(name) while it replays nothing",
+      unless: [.lateStall: isLate(stalled, of: name)])
+  }
+
+  /// The last observation of a standby may be half a second old.
+  private func isLate(_ stall: Instant, of database: String) -> Bool {
+    isDrawn && stall + .seconds(1) > switchovers[database] ?? .origin
   }
 
   /// Called when a machine begins a step.
@@ -45,11 +69,7 @@ extension ClusterSimulation {
     else { return }
     violate(
       .switchoversAwaitReplay, "\(node) stops the primary of \(name) while \(successor) replays nothing",
-      unless: [
-        .failedServer: server.hasFailed,
-        // The primary's last observation of its standby may be half a second old.
-        .lateStall: isDrawn && stalled + .seconds(1) > switchovers[name] ?? .origin,
-      ])
+      unless: [.failedServer: server.hasFailed, .lateStall: isLate(stalled, of: name)])
   }
 }
 

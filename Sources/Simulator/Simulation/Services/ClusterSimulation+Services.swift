@@ -45,13 +45,13 @@ extension ClusterSimulation {
     trace?.note(now, index, .acts(action))
     if case .balance(let desired) = action { noteReadyServices(in: desired) }
     if case .runTask(let launch) = action {
-      checkWork(launch.task, on: index)
       checkInterface(of: launch, on: index)
       checkSecrets(of: launch)
     }
     if case .database(let action) = action, action.step.background == nil {
       checkHolds(before: action, on: index)
       checkReplay(before: action, on: index)
+      checkSource(before: action, on: index)
       let begun = begunEpochs[action.specification.name]?[index] ?? 0
       begunEpochs[action.specification.name, default: [:]][index] = max(begun, action.epoch)
     }

@@ -1,24 +1,60 @@
 import Cluster
-import Manager
 import Raft
+
+/// The containers of the service `work` that have succeeded, for `Invariant.workDoneOnce`.
+struct WorkLedger: Sendable {
+  struct Success: Sendable {
+    let task: Task
+    let machine: Int
+    /// Since when one leader could have heard of it without a break.
+    var audibleSince: Instant
+    /// The index from which the log has to know of it; nil while the work may still be repeated.
+    var knownFrom: Index?
+  }
+
+  var successes: [Success] = []
+}
 
 // MARK: Tasks that end by themselves
 
 extension ClusterSimulation {
-  /// A manager has decided to start a task. Repeating finished work is allowed only if the manager does not
-  /// know that it is finished.
-  mutating func checkWork(_ task: Task, on index: Int) {
-    // Each run of the cron job uses the same slot again; `CronRule` checks those.
-    guard ![ExampleStack.cron, ExampleStack.repair, ExampleStack.route].contains(task.service) else { return }
-    guard task.service.updateStage == nil, !task.service.isOfLayout else { return }
-    let hasRun = task.service == ExampleStack.work && machines[index].containers.pruned.contains(task.id)
-    if hasRun || machines[index].process?.manager.hasDone(task) == true {
+  /// Time for a slow engine and slow disks to bring a container's end into the log.
+  private static let successRecordedWithin = Duration.seconds(8)
+
+  /// Runs when the log has grown, and once a second. Work may be repeated only if its success was lost with its node.
+  mutating func noteRecordedWork(in state: State) {
+    let isAudible = canSchedule && state.featureLevel >= .recordsCompletedTasks
+    work.successes = work.successes.compactMap { success in
+      guard success.knownFrom == nil else { return success }
+      guard let logged = state.tasks[success.task.id] else { return nil }
+      var success = success
+      let engine = machines[success.machine].containers
+      if !isAudible { success.audibleSince = now }
+      if logged.isDone || now - success.audibleSince > Self.successRecordedWithin {
+        success.knownFrom = state.appliedIndex
+      }
+      return logged.isDone || engine.has(logged.id) || engine.pruned.contains(logged.id) ? success : nil
+    }
+  }
+
+  /// An engine is about to start a container for the work.
+  private mutating func checkWork(_ task: Task, on index: Int) {
+    let engine = machines[index].containers
+    guard !engine.has(task.id) else { return }
+    let isKnownAsDone = work.successes.contains { success in
+      guard let known = success.knownFrom, success.task.slot == task.slot,
+        success.task.revision == task.revision
+      else { return false }
+      return task.id == success.task.id || task.id.placedAt > known
+    }
+    if isKnownAsDone || engine.pruned.contains(task.id) {
       violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")
     }
   }
 
   /// A task of the work begins; one in four will fail.
   mutating func beginWork(_ task: Task, on index: Int) {
+    checkWork(task, on: index)
     let draw = chance.draw(.work, task.id.rawValue)
     schedule(
       .workEnds(machine: index, task.id, succeeded: draw % 4 != 0),
@@ -28,6 +64,11 @@ extension ClusterSimulation {
   mutating func endWork(_ task: TaskID, succeeded: Bool, on index: Int) {
     guard machines[index].isOn, machines[index].containers.end(task, succeeded: succeeded) else { return }
     if succeeded { finishedWork.insert(task) }
+    if succeeded, let done = operations.launched.last(where: { $0.id == task }),
+      done.service == ExampleStack.work
+    {
+      work.successes.append(.init(task: done, machine: index, audibleSince: now))
+    }
     let time = now
     if succeeded { provider?.succeed(task, at: time) }
     if succeeded, eventJob?.succeed(task) == true { counters[.eventRuns] += 1 }
@@ -49,13 +90,4 @@ extension ClusterSimulation {
 
 extension ContainerObservation {
   var isOfWork: Bool { name.hasPrefix("example_work.") }
-}
-
-extension Manager {
-  /// Whether the task's work is done. Mutating only to avoid a copy of the manager, like `live`.
-  fileprivate mutating func hasDone(_ task: Task) -> Bool {
-    state.tasks(of: task.service).contains {
-      $0.isDone && $0.slot == task.slot && $0.revision == task.revision
-    }
-  }
 }

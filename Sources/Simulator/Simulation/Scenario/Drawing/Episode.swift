@@ -1,3 +1,5 @@
+import Raft
+
 /// An incident with its prerequisites and its end. Times are milliseconds from that incident.
 struct Episode: Sendable {
   enum Role: Sendable {
@@ -51,5 +53,34 @@ struct Episode: Sendable {
 
   func steps(from start: Int) -> [Step] {
     steps.map { Step(time: start + $0.time, incidents: $0.incidents, wait: $0.wait) }
+  }
+}
+
+extension Episode {
+  /// Sorts the steps of a scenario's episodes, and ends all faults. Only requests come later.
+  static func schedule(
+    _ timed: [Step], faultsEndAt end: Int, nodes: [Scenario.Participant],
+    within limits: Scenario.Limits = .init()
+  ) -> [Scenario.Step] {
+    func duration(_ time: Int) -> Duration { .milliseconds(time * limits.pace) }
+    let kept =
+      timed.filter { $0.time <= end || $0.incidents.contains(where: \.isRequest) }
+      + [.init(time: end, incidents: [.restore(.all)])]
+    let steps = kept.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map {
+      _, step in
+      Scenario.Step(
+        step.wait.map { .when($0.condition, within: duration($0.limit)) } ?? .at(duration(step.time)),
+        step.incidents)
+    }
+    // A fault may have swallowed the request that ends a drain, a pause or a hold.
+    var again = nodes.map { Incident.operate(.activate(.named($0.name)), via: nil) }
+    for incident in steps.flatMap(\.incidents) where !again.contains(incident) {
+      switch incident {
+      case .operate(.database(.resume, _), _), .operate(.cluster(.resume, _), _): again.append(incident)
+      default: break
+      }
+    }
+    again = again.filter(limits.allowsIncident)
+    return steps + (again.isEmpty ? [] : [.init(.when(.goal(.oneLeader), within: .seconds(20)), again)])
   }
 }

@@ -68,7 +68,7 @@ struct ScheduleDrawing: Sendable {
       (featured?.role != .loss && hasLoss ? [.loss] : [])
       + Array(repeating: .fault, count: faults * scale)
       + Array(repeating: .request, count: requests * scale - (featured == nil ? 0 : 1))
-    var timed = shortFaults + opening + deployment + upgrades
+    var timed = shortFaults + opening + (site.layoutDeployment?.steps(from: start) ?? []) + upgrades
     // No further episode has a step before this time.
     var calm = featured.map { $0.lead + (site.layout == nil ? 500 : 2_000) } ?? 0
     timed += featured?.steps(from: start + calm) ?? []
@@ -161,12 +161,6 @@ struct ScheduleDrawing: Sendable {
     ]
   }
 
-  private var deployment: [Episode.Step] {
-    guard let layout = site.layout else { return [] }
-    let first = Episode(.request, weight: 0, .operate(.stack(.deploy(layout)), via: nil))
-    return layout.imported.reduce(first) { $0.at(1_000, ask: .volume(.restore, of: $1)) }.steps(from: start)
-  }
-
   /// The managers get the newer program one after another. Before that, one may get it and be taken back.
   private var upgrades: [Episode.Step] {
     guard !site.isCurrent else { return [] }
@@ -231,28 +225,10 @@ struct ScheduleDrawing: Sendable {
     return [.init(.then(.seconds(10)), outage), .init(.then(.seconds(65)), [.restore(.all)])]
   }
 
-  /// Sorts the steps, and ends all faults soon after the last has begun. Only requests come later.
+  /// Ends all faults soon after the last has begun.
   private func ended(_ timed: [Episode.Step]) -> [Scenario.Step] {
     let last = timed.filter { $0.incidents.contains(where: \.isFault) }.map(\.time).max() ?? 0
     let end = max(last + 500 + dice.below(4_000, "end"), start + span)
-    let kept =
-      timed.filter { $0.time <= end || $0.incidents.contains(where: \.isRequest) }
-      + [.init(time: end, incidents: [.restore(.all)])]
-    let steps = kept.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map {
-      _, step in
-      Scenario.Step(
-        step.wait.map { .when($0.condition, within: duration($0.limit)) } ?? .at(duration(step.time)),
-        step.incidents)
-    }
-    // A fault may have swallowed the request that ends a drain, a pause or a hold.
-    var again = site.nodes.map { Incident.operate(.activate(.named($0.name)), via: nil) }
-    for incident in steps.flatMap(\.incidents) where !again.contains(incident) {
-      switch incident {
-      case .operate(.database(.resume, _), _), .operate(.cluster(.resume, _), _): again.append(incident)
-      default: break
-      }
-    }
-    again = again.filter(limits.allowsIncident)
-    return steps + (again.isEmpty ? [] : [.init(.when(.goal(.oneLeader), within: .seconds(20)), again)])
+    return Episode.schedule(timed, faultsEndAt: end, nodes: site.nodes, within: limits)
   }
 }

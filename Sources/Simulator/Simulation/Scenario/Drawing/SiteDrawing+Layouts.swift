@@ -17,6 +17,13 @@ extension SiteDrawing {
     return layout
   }
 
+  /// Deploys the stack `files`, and restores the volumes that it imports. Nil for a site without that stack.
+  var layoutDeployment: Episode? {
+    guard let layout else { return nil }
+    let first = Episode(.request, weight: 0, .operate(.stack(.deploy(layout)), via: nil))
+    return layout.imported.reduce(first) { $0.at(1_000, ask: .volume(.restore, of: $1)) }
+  }
+
   /// Half of the services and most backups stay as they were. All constraints name one zone, because services that no
   /// node can serve together get copies of their own.
   func layout(after former: VolumeLayout?, _ own: Dice) -> VolumeLayout {

@@ -1,0 +1,98 @@
+/// The resource that a short story is about. It selects the site, the requests and the faults.
+enum StoryTopic: CaseIterable, Sendable {
+  /// A database's two copies: switchovers, restarts and full copies.
+  case replication
+  /// The links between a primary, its secondary and the leader.
+  case fencing
+  /// A database's backups, restores and upgrades.
+  case databaseData
+  case services, routes, volumes, ingress, managers, caches, exports
+
+  /// The database protocol has the most kinds of steps, and the most to lose.
+  var weight: UInt64 {
+    switch self {
+    case .replication: 6
+    case .fencing, .volumes, .services: 2
+    case .databaseData, .routes, .ingress, .managers, .caches, .exports: 1
+    }
+  }
+
+  /// Whether the site has the resource.
+  func isPresent(on site: SiteDrawing) -> Bool {
+    switch self {
+    case .replication: site.nodes.count > 1
+    case .fencing, .managers: site.nodes.count > 2
+    case .routes: site.has(.routes)
+    case .volumes: site.hasStore || site.layout != nil
+    case .ingress: site.has(.ingress)
+    case .databaseData, .services, .caches, .exports: true
+    }
+  }
+
+  /// Other settings would only slow the story down.
+  func uses(_ setting: Scenario.ScenarioSetting) -> Bool {
+    switch setting.key {
+    case .noWitness, .tolerance: true
+    case .relaxAfter: [.replication, .fencing, .databaseData].contains(self)
+    case .probe, .stacks: [.replication, .ingress].contains(self)
+    case .network: [.services, .routes, .ingress].contains(self)
+    case .replicas, .agents, .jobs, .cron, .commands, .dependent, .rebalanceAfter, .ploneCheck:
+      self == .services
+    case .routes: self == .routes
+    case .volume: self == .volumes
+    case .ingress, .proxy, .provider, .addressInUse, .mortalGuards, .events: self == .ingress
+    case .snapshotEntries, .entriesKept, .chunkBytes, .inFlight, .uncommittedBytes, .transferAfter:
+      self == .managers
+    case .rehearsal: self == .exports
+    case .program, .certificate: false
+    }
+  }
+
+  func concerns(_ incident: Incident) -> Bool {
+    switch incident {
+    case .operate(let operation, _): Self.topics(of: operation).contains(self)
+    case .cut, .isolate: true
+    case .kill, .reboot: self != .fencing
+    case .freeze, .pause, .clog: [.fencing, .ingress, .managers].contains(self)
+    case .link, .flap, .stop, .powerOff, .wipe, .recover, .disk, .diskLatency, .clockJump, .clockDrift,
+      .wallClock, .clients:
+      self == .managers
+    case .revert(_, let scope): self == (scope == .machine ? .managers : .replication)
+    case .postgres(_, let fault): self == .replication || self == .databaseData && fault == .crash
+    case .docker, .container, .image, .spike, .firewall: self == .services
+    case .haproxy: self == .routes || self == .ingress
+    case .internet: self == .replication || self == .ingress
+    case .varnish: self == .caches
+    case .file: self == .volumes
+    case .repository: [.databaseData, .volumes, .exports].contains(self)
+    case .heal, .healLink, .start, .resume, .thaw, .snapshot, .install, .restore: false
+    }
+  }
+
+  private static func topics(of operation: Operation) -> [StoryTopic] {
+    switch operation {
+    case .promote, .takeOver: [.replication]
+    case .database(let request, _): [topic(of: request)]
+    case .tolerance: [.fencing]
+    case .deploy, .scale, .rollBack, .restart, .network: [.services]
+    case .route: [.routes]
+    case .volume, .stack, .release, .evacuate: [.volumes]
+    case .cluster, .cancel: [.databaseData, .volumes]
+    case .drain, .activate, .forget: [.replication, .services, .volumes, .ingress]
+    case .replace, .add, .remove: [.managers]
+    case .purge: [.caches]
+    case .exports: [.exports]
+    }
+  }
+
+  private static func topic(of request: DatabaseOperation) -> StoryTopic {
+    switch request {
+    case .restart, .reinit, .cancelReinit, .pause, .resume, .promote, .firstZone, .secondZone, .bothZones:
+      .replication
+    case .upgrade, .checkUpgrade, .cancelUpgrade, .rollBackUpgrade, .finishUpgrade, .protect, .backup, .drill,
+      .cancelBackup, .restore, .restoreToTime, .restoreBeside, .removeRestored, .copy, .vacuum, .misconfigure:
+      .databaseData
+    case .backupFirst, .newPassword: .services
+    }
+  }
+}
