@@ -48,6 +48,8 @@ extension Raft {
     leading.members = others.map { member in
       known.first { $0.id == member } ?? Progress(id: member, next: log.last.index + 1, at: now)
     }
+    // The target could not win, and proposals would be refused until the transfer's deadline.
+    if let transfer = leading.transfer, !membership.isVoter(transfer.target) { leading.transfer = nil }
   }
 
   mutating func sendToAll() {

@@ -56,6 +56,20 @@ struct TransferTests {
     #expect(cluster.takeAnswers() == [.appended(token: 3, first: 2, count: 1, term: 1)])
   }
 
+  @Test("a transfer ends when its target stops being a voter", arguments: [[], [3]] as [[NodeID]])
+  func targetLeaves(learners: [NodeID]) {
+    var cluster = RaftCluster(3)
+    cluster.elect(1)
+    cluster.step(1, .changeMembers(token: 5, voters: [1, 2], learners: learners))
+    cluster.step(1, .transfer(to: 3))
+    #expect(cluster[1].isTransferring)
+    cluster.settle { !$0.concerns(3) }
+    #expect(cluster[1].isLeader && !cluster[1].isTransferring)
+    _ = cluster.takeAnswers()
+    cluster.propose(1, at: 1, token: 6)
+    #expect(cluster.takeAnswers() == [.appended(token: 6, first: 4, count: 1, term: 1)])
+  }
+
   @Test("a lost request is repeated")
   func repeated() {
     var cluster = RaftCluster(3)
