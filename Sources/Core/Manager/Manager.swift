@@ -179,7 +179,6 @@ public struct Manager: Sendable {
       reconciler.passOver(delay)
       if delay > .milliseconds(100) { contact.awakeSince = now }
     }
-    if gap >= Tolerance.shortest.lease { contact.leases.distrustState() }
     contact.lastStep = max(contact.lastStep, now)
   }
 

@@ -124,6 +124,32 @@ def check_replaced(drill, seconds, new_tolerance=None):
     return written - cut
 
 
+def drop_connections(source, target):
+    """Each manager sends on a connection of its own, so the target's messages still arrive."""
+    rules = "add table ip one_way; add chain ip one_way output { type filter hook output priority 0; }; "
+    rules += f"add rule ip one_way output ip daddr {lab.address(target)} ct direction original drop"
+    lab.run("exec", source, "nft", rules)
+    return time.monotonic()
+
+
+@pytest.mark.full
+@case(tolerance=lab.DEFAULT_TOLERANCE)
+def test_unheard_primary(drill):
+    """A primary that still hears the leader is fenced on time once the leader no longer hears it."""
+    session = drill.session("a")
+    for zone in "ab":
+        # The connections must be tracked from before the cut.
+        tracking = "add table ip tracked; add chain ip tracked output { type filter hook output priority 0; }; "
+        lab.run("exec", zone, "nft", tracking + "add rule ip tracked output ct state new counter")
+    drop_connections("b", "a")
+    time.sleep(1.2)
+    cut = drop_connections("a", "c")
+    read = last_read(session)
+    for zone in "ab":
+        lab.run("exec", zone, "nft", "delete table ip one_way")
+    check_seconds(read - cut, 5 + STALE_SECONDS, "a's reads end after the cut")
+
+
 @pytest.mark.full
 @at_default
 def test_lost_primary(drill):
