@@ -177,7 +177,7 @@ extension FeatureLevel {
   /// Volumes are backed up, restored and moved: `Stack.volumes`, `Intent.volume`.
   public static let managesVolumeData = FeatureLevel(rawValue: 9)
 
-  // MARK: Level 10
+  // MARK: Level 10, the release cd86106c
 
   /// The secrets of a job that follows an ingress are withheld from deployers: `StackEffect.lendsSecret`.
   public static let lendsSecrets = FeatureLevel(rawValue: 10)
@@ -223,6 +223,8 @@ extension FeatureLevel {
   /// A cluster network begins with WireGuard.
   public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
 
+  // MARK: Level 11, the release 95c5fab4
+
   /// A route's former target and certificate serve until the new ones do: `KeptRoute`, `SpareCertificate`.
   public static let handsOverRoutes = FeatureLevel(rawValue: 11)
   /// Routes redirect, ask for passwords, admit networks, compress and have pages for 503: `RouteOptions`.
@@ -251,4 +253,11 @@ extension FeatureLevel {
   public static let checksVolumesOnRollback = FeatureLevel(rawValue: 11)
   /// An order follows as soon as its domains lead to the cluster: `CertificateChange.arrive`.
   public static let awaitsDomains = FeatureLevel(rawValue: 11)
+
+  // MARK: Level 12
+
+  /// Every path stays where it is served until its declared service is ready, however many deploys overlap.
+  public static let keepsEveryPath = FeatureLevel(rawValue: 12)
+  /// A volume also gets its home from a task whose revision a later deploy has withdrawn.
+  public static let locatesWithdrawnVolumes = FeatureLevel(rawValue: 12)
 }

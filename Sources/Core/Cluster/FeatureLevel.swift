@@ -17,7 +17,7 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
   /// The level of a new cluster.
   public static let first = FeatureLevel(rawValue: 1)
   /// The highest level that this program understands.
-  public static let current = FeatureLevel(rawValue: 11)
+  public static let current = FeatureLevel(rawValue: 12)
 
   public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool { left.rawValue < right.rawValue }
 }

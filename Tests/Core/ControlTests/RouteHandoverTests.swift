@@ -65,10 +65,60 @@ struct RouteHandoverTests {
     #expect(targets == ["web:80", "api:80"])
     deploy(service("api", "/api"), service("web", ""))
     deploy(service("api"), service("web", ""))
+    scene.settle()
     #expect(targets == ["web:80", "web:80"])
     deploy(service("api", ""), service("web"))
     deploy(service("api"), service("web"))
     #expect(targets == [nil, nil])
+  }
+
+  /// Lets the tasks of these services serve, and keeps all others starting.
+  private mutating func start(_ ready: String...) {
+    for task in scene.state.tasks.values {
+      scene.phases[task.id] = ready.contains(task.service.service) ? .serving : .starting
+    }
+    for _ in 0..<3 { scene.act() }
+  }
+
+  @Test("a removed path stays with its service until the route that covers it is ready")
+  mutating func joinedPath() {
+    deploy(service("api", "/api"), service("web", ""))
+    start("api")
+    deploy(service("web", ""))
+    #expect(targets == ["web:80", "api:80"])
+    start("api", "web")
+    #expect(targets == ["web:80", "web:80"])
+  }
+
+  @Test("a path that is with its declared service does not fall to the keeper of a shorter one")
+  mutating func movedTwice() {
+    deploy(service("old", ""))
+    deploy(service("api", "/api"), service("old"), service("web", ""))
+    start("web")
+    #expect(targets == ["web:80", "old:80"])
+    deploy(service("api"), service("old", ""), service("web"))
+    #expect(targets == ["web:80", "old:80"])
+    start("old")
+    #expect(targets == ["old:80", "old:80"])
+    scene.act(after: .seconds(30))
+    #expect(scene.state.services.values.allSatisfy { $0.keptRoutes.isEmpty })
+  }
+
+  @Test("a path whose service is scaled to zero goes to its declared service, not to another keeper")
+  mutating func givenUpPath() {
+    deploy(service("api", "/api"), service("web", ""))
+    deploy(service("api"), service("app", ""), service("web"))
+    scene.accept(.scale(ServiceName(stack: "shop", service: "api"), replicas: 0))
+    start()
+    #expect(targets == ["web:80", "app:80"])
+  }
+
+  @Test("at feature level 11 a removed path ends at once, as that release's entries expect")
+  mutating func releasedRule() {
+    scene = Self.scene(at: .handsOverRoutes)
+    deploy(service("api", "/api"), service("web", ""))
+    deploy(service("api"), service("web", ""))
+    #expect(targets == ["web:80", "web:80"])
   }
 
   @Test("a removed service outlasts a broken successor, and waits for the load balancers")

@@ -184,6 +184,38 @@ def test_routes_move_between_services(vendor):
     lab.tercet("remove", "--yes", "split")
 
 
+def test_host_moves_twice(vendor):
+    """A path that never left its service stays there while its host returns from another stack."""
+    host, whole, part = "twice.test", "twice.test:80", "twice.test/api:80"
+    first = stack("south", web=service(whole, {"tercet.route.from": "north"}))
+    lab.tercet("deploy", *first)
+    taking = {"tercet.route.from": "south"}
+    lab.tercet("deploy", *stack("north", web=service(whole, taking), api=service(part, taking, delay=999)), "--detach")
+    wait_until("north has the host", lambda: answers(host) == {"north_web"})
+    seen = set()
+    lab.tercet("deploy", *first, "--detach")
+
+    def has_returned():
+        seen.update(answers(host, "/api/"))
+        return answers(host) == {"south_web"}
+
+    wait_until("south has the host again", has_returned)
+    check(seen == {"south_web"}, f"only south has answered the path: {seen}")
+    for name in "north", "south":
+        lab.tercet("remove", "--yes", name)
+
+
+def test_path_joins_a_starting_service(vendor):
+    """A working path moves only when its slow successor is ready."""
+    host, web = "joined.test", service("joined.test:80", delay=25)
+    lab.tercet("deploy", *stack("joined", web=web, api=service("joined.test/api:80")), "--detach")
+    wait_until("the path is served", lambda: answers(host, "/api/") == {"joined_api"})
+    with load(host, "/api/"):
+        lab.tercet("deploy", *stack("joined", web=web, api=service()))
+        check(answers(host, "/api/") == {"joined_web"}, "the successor has the path")
+    lab.tercet("remove", "--yes", "joined")
+
+
 def test_host_moves_between_stacks(vendor):
     """It takes a label and the right to both stacks. The former stack gets no request afterwards."""
     host, route = "move.test", "move.test:80"

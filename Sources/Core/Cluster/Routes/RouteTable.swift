@@ -6,6 +6,8 @@ public struct RouteTable: Sendable {
     /// As in `KeptRoute`. `since` is nil for a declared route.
     let ownPath: String
     let since: UInt64?
+
+    func leads(to service: ServiceName, port: Int) -> Bool { self.service == service && route.port == port }
   }
 
   /// By location. Looked up only, never iterated.
@@ -17,19 +19,28 @@ public struct RouteTable: Sendable {
   private(set) var locations: [String] = []
 
   public init(_ services: ServiceMap) {
+    self.init(declaredIn: services)
+    for (name, service) in services {
+      for each in service.keptRoutes where !each.isDraining { add(each, of: name) }
+    }
+  }
+
+  /// Without the kept routes.
+  init(declaredIn services: ServiceMap) {
     for (name, service) in services {
       for route in service.specification.routes {
         declared[route.location] = Target(service: name, route: route, ownPath: route.path, since: nil)
         declaredOptions[route.location] = service.specification.routeOptions
         locations.append(route.location)
       }
-      for each in service.keptRoutes where !each.isDraining {
-        kept[each.route.location] = Target(
-          service: name, route: each.route, ownPath: each.ownPath, since: each.since)
-        keptOptions[each.route.location] = each.options
-        locations.append(each.route.location)
-      }
     }
+  }
+
+  mutating func add(_ route: KeptRoute, of service: ServiceName) {
+    let location = route.route.location
+    kept[location] = Target(service: service, route: route.route, ownPath: route.ownPath, since: route.since)
+    keptOptions[location] = route.options
+    locations.append(location)
   }
 
   /// Without the redirects that would lead from a host with a trusted certificate to one without. The new name of a live
@@ -54,6 +65,12 @@ public struct RouteTable: Sendable {
   /// The target that gets a location's requests now.
   public func activeTarget(of location: String) -> Target? {
     longestMatch(of: location) { kept[$0] ?? declared[$0] }
+  }
+
+  /// Whether an active kept route leads to its declared target, so that there is nothing to hand over.
+  public func isDeclared(_ route: KeptRoute, of service: ServiceName) -> Bool {
+    guard !route.isDraining, let target = declaredTarget(of: route.route.location) else { return false }
+    return target.leads(to: service, port: route.route.port)
   }
 
   /// The routes that lead to a service now, and those that are about to or have just ceased to.

@@ -41,13 +41,17 @@ extension State {
     guard let old, old.services.routedService != nil || !spareCertificates.isEmpty else { return }
     let new = tls
     spareCertificates.follow(new, after: old, time: time)
-    services.keepRoutes(of: old.services, at: appliedIndex)
+    if featureLevel >= .keepsEveryPath {
+      services.keepRoutes(of: old.services, at: appliedIndex)
+    } else {
+      services.keepReleasedRoutes(of: old.services, at: appliedIndex)
+    }
     removeRelievedServices()
   }
 
   mutating func handOver(_ routes: [KeptRoute], of name: ServiceName) -> Outcome {
     defer { removeRelievedServices() }
-    return services.handOver(routes, of: name)
+    return services.handOver(routes, of: name, at: featureLevel)
   }
 
   private mutating func removeRelievedServices() {

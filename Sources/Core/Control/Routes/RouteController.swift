@@ -18,6 +18,7 @@ extension Controllers {
             || timers.hasHeld(
               .routeDraining(kept.route.location, since: kept.since), for: Self.routeDrainLimit, &pass)
         }
+        if table.isDeclared(kept, of: name) { return false }
         guard let next = table.declaredTarget(of: kept.route.location),
           let successor = input.state.services[next.service]
         else { return true }

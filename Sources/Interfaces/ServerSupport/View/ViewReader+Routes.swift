@@ -12,7 +12,7 @@ extension ViewReader {
     let (table, digests) = (RouteTable(servedIn: state), RouteDigests(state))
     var handovers: [HostRoute: RouteStatus.Handover] = [:]
     for (name, service) in state.services {
-      for kept in service.keptRoutes {
+      for kept in service.keptRoutes where !table.isDeclared(kept, of: name) {
         guard let route = table.declaredTarget(of: kept.route.location)?.route,
           handovers[route]?.switched != false || kept.route.path == route.path && !kept.isDraining
         else { continue }

@@ -107,6 +107,7 @@ public enum Program: String, Hashable, Sendable, CaseIterable {
   case level8 = "level-8"
   case level9 = "level-9"
   case level10 = "level-10"
+  case level11 = "level-11"
   case newer
 
   var featureLevel: FeatureLevel {
@@ -117,6 +118,7 @@ public enum Program: String, Hashable, Sendable, CaseIterable {
     case .level8: FeatureLevel(rawValue: 8)
     case .level9: FeatureLevel(rawValue: 9)
     case .level10: FeatureLevel(rawValue: 10)
+    case .level11: FeatureLevel(rawValue: 11)
     case .newer: .current
     }
   }

@@ -64,8 +64,9 @@ extension Storage {
   private var volumeUsers: SortedMap<String, Users> {
     var users = SortedMap<String, Users>()
     for (name, service) in services where service.updatedService == nil {
-      let written = service.volumeNames(for: name, writing: true)
-      for volume in service.volumeNames(for: name) {
+      let written = Set(
+        service.volumeNames(for: name, writing: true) + volumesWrittenByTasks(of: name, service))
+      for volume in written.union(service.volumeNames(for: name)) {
         var known = users[volume] ?? Users()
         if volumeHomes.follows(name, volume: volume) { known.followers.append(name) }
         if written.contains(volume) { known.writers.append(name) }
@@ -73,6 +74,13 @@ extension Storage {
       }
     }
     return users
+  }
+
+  /// A lost or crashed task is replaced by one of its own revision, even if later deploys have withdrawn that.
+  private func volumesWrittenByTasks(of name: ServiceName, _ service: ServiceState) -> [String] {
+    guard log.level >= .locatesWithdrawnVolumes, service.revisions.count > 1 else { return [] }
+    return tasks.values.filter { $0.service == name && $0.revision != service.revision && !$0.isDone }
+      .flatMap { service.template(of: $0.revision)?.volumeNames(for: name, writing: true) ?? [] }
   }
 
   /// Each service's tasks on known nodes, by slot and then by age. Its update commands and one-off containers follow, in
