@@ -59,6 +59,23 @@ struct DatabaseDeadEndTests {
   }
 
   @Test(
+    "a crash in a switchover promotes only a secondary that has replayed its WAL", arguments: [true, false])
+  mutating func crashInSwitchover(isStalled: Bool) {
+    scene.accept(.promote(database: "db"))
+    if isStalled { scene.databases["b"]?.follower?.replayed = LSN(2) }
+    #expect(scene.act().modes == [])
+    scene.report(.stopped, on: "a")
+    // A standby that does not stream reports no delay.
+    scene.databases["b"]?.follower?.link = .closed
+    if isStalled {
+      #expect(scene.act().modes == [Self.sync])
+      #expect(scene.act(after: .seconds(4)).modes == [], "the primary gets its time to restart")
+    } else {
+      #expect(modes(afterSeconds: 4) == [Self.promoting])
+    }
+  }
+
+  @Test(
     "an unfinished promotion returns to the old primary only if the new one has stopped without a commit",
     arguments: [true, false])
   mutating func unfinishedPromotion(isUnpromoted: Bool) {

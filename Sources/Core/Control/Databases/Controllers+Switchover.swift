@@ -23,6 +23,8 @@ extension Controllers {
     {
       return back
     }
+    // The rules of `sync` restart a failed primary first, which is quicker than a promotion that has WAL to replay.
+    if copies[from]?.hasFailedAsPrimary == true, copies[to]?.follower?.backlogBytes ?? 0 > 0 { return back }
     // A primary that waits for its clients' requests is replaced as quickly as in `sync`.
     let isLost =
       input.silence(of: from) >= settings.nodeLostAfter
@@ -87,5 +89,13 @@ extension Controllers {
       return copies[from]?.isSettled == false ? nil : forward
     }
     return isHeard(from, input, &pass) ? .solo(primary: from) : nil
+  }
+}
+
+extension DatabaseObservation {
+  /// Whether the server has crashed or cannot commit. A stop with a shutdown checkpoint is no failure.
+  fileprivate var hasFailedAsPrimary: Bool {
+    guard contents?.shutdown == nil, !isStopping else { return false }
+    return server == .stopped || health != .healthy && health != .overloaded
   }
 }

@@ -4,10 +4,11 @@ import Raft
 /// A switchover's wait for the secondary's replay, on the primary's node.
 ///
 /// A promotion replays all WAL first, and nobody can write meanwhile. So the primary serves on until the secondary has
-/// replayed the WAL that it had when the switchover began. That also catches a replay that has only just stalled.
+/// replayed the WAL that it had when the switchover began. That also catches a replay that has only just stalled. A
+/// failure of the primary does not end the wait: the leader then abandons the switchover.
 struct ReplayWait: Hashable, Sendable {
   var epoch: UInt64
-  /// Nil until the primary has shown its standby's positions.
+  /// Nil until one of the two servers has shown how much WAL the secondary has.
   var target: LSN?
   var isOver = false
 }
@@ -38,11 +39,9 @@ extension DatabaseReconciler {
       }
       let standby = seen.primary?.follower(database.standbyName(of: successor))
       var wait = replayWaits[name] ?? ReplayWait(epoch: database.epoch)
-      if wait.target == nil, standby?.replayed != nil { wait.target = standby?.flushed }
+      wait.target = wait.target ?? standby?.flushed ?? theirs?.follower?.received
       let replayed = max(standby?.replayed ?? LSN(0), theirs?.follower?.replayed ?? LSN(0))
-      // A server that has failed meanwhile takes no writes anyway.
-      wait.isOver =
-        seen.isOutOfService || replayed >= wait.target ?? LSN(0) && theirs?.delaysSwitchover != true
+      if let target = wait.target { wait.isOver = replayed >= target && theirs?.delaysSwitchover != true }
       replayWaits[name] = wait
     }
   }
