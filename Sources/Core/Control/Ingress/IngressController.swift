@@ -155,8 +155,9 @@ extension Controllers {
     }
     let fitness = judge.fitness(asHolder: node, report: report)
     if fitness.grade < .returning, !seen.isHeld || seen.generation != ingress.generation {
+      // A pause or a cut may have come before its first report as the holder.
       return HolderCondition(
-        fitness: .returning, patience: Self.takenWithin, isUnheld: true,
+        fitness: .returning, patience: settings.tolerance.extending(Self.takenWithin), isUnheld: true,
         isTaking: seen.generation != ingress.generation || seen.isSettled)
     }
     if fitness.grade <= .doubtful, !seen.isSettled {
