@@ -113,6 +113,13 @@ def test_scenario(result_of, name):
         raise Failure(result)
 
 
+@pytest.mark.full
+def test_half_have_the_default_tolerance():
+    texts = [(lab.ROOT / f"simulations/{name}.scn").read_text() for name in SCENARIOS]
+    count = sum(bool(re.search(r"(?m)^(set +tolerance 5s|begin +cold)$", text)) for text in texts)
+    check(2 * count >= len(texts), f"{count} of {len(texts)} files run at 5 s")
+
+
 def fails_with(sabotage, checks, name=DEFAULT):
     with tempfile.TemporaryDirectory() as directory:
         code, output = play([name], "--after-setup", sabotage, "--output", directory)
