@@ -38,7 +38,7 @@ package struct AccessRules: Hashable, Sendable {
     guard isValidName(database) else {
       throw PostgresError.invalid(field: "the database name “\(database)”", reason: "is not a valid name")
     }
-    // `pg_rewind` reads the changed files through an ordinary connection, and a copy checks that the site's
+    // `pg_rewind` reads the changed files through an ordinary connection, and a rewind checks that the site's
     // database opens. The quotes keep a name such as `all` from being a keyword.
     let databases = "replication,postgres,\"\(database)\""
     if usesTLS {

@@ -59,7 +59,7 @@ package enum DamageRule {
   {
     let laterCauses = [
       "could not access file", "could not load library", "CONTEXT:", "permission denied for database",
-      "too many connections for database",
+      "too many connections for database", "permission denied for function",
     ]
     if laterCauses.contains(where: { message.contains($0) }) { return .intact }
     return switch finding(code: code, message: message, database: "", lookUp: lookUp)?.kind {

@@ -95,6 +95,9 @@ package struct DatabaseDirectory: Hashable, Sendable {
   /// Nothing was ever put there.
   var isEmpty: Bool { access(data + "/PG_VERSION", F_OK) != 0 && Directory.names(in: data).isEmpty }
 
+  /// Whether a copy would replace data: in its place, or where an interrupted replacement has left it.
+  var holdsAnyData: Bool { !isEmpty || kept.contains { access($0 + "/PG_VERSION", F_OK) == 0 } }
+
   var isMarkedAsStandby: Bool { Self.isMarkedAsStandby(data) }
 
   /// Marks a primary's data as a standby's. The file holds the timeline on which it was a primary; Postgres

@@ -24,8 +24,10 @@ actor HealthProbe {
   /// `program_limit_exceeded`: for the probe's commit, the only limit is that of transaction IDs.
   private static let outOfTransactionIDs = "54000"
   /// An empty logical message makes a commit flush WAL, and needs no table.
-  private static let commit =
+  static let commit =
     "SELECT pg_logical_emit_message(true, 'tercet', ''::text) WHERE NOT pg_is_in_recovery()"
+  /// For the superuser's session in the site's database. The replica role keeps login triggers from firing.
+  static let siteOptions = SessionOptions.writing + ["session_replication_role=replica"]
   /// Returns a row if the database's owner would get no connection. The probe itself is a superuser, for whom
   /// connections are reserved and no limit holds. `CatalogAudit` reports a limit of zero.
   private static let ownerIsOutOfConnections = """
@@ -48,6 +50,8 @@ actor HealthProbe {
     var server: ServerProcess?
     /// Why the site's database cannot be opened or written, and in how many probes in a row.
     var fault: (finding: ServerFinding, count: Int)?
+    /// Whether a probe of `server` has ended.
+    var isProbed = false
     var audit: [ServerFinding] = []
     var retention: [ServerFinding] = []
     /// They outlast a restart of the server until they are read again.
@@ -96,6 +100,12 @@ actor HealthProbe {
     return found.isEmpty || results.server?.isAlive == true ? found : []
   }
 
+  /// See `DatabaseObservation.awaitsProbe`.
+  nonisolated var awaitsResult: Bool {
+    let results = results.withLock { $0 }
+    return !results.isProbed || results.fault?.finding.kind == .damaged || results.server?.isAlive != true
+  }
+
   nonisolated var dependencies: [Setting] {
     results.withLock {
       [$0.glibc, $0.lacksLocale ? DatabaseObservation.missingLocale : nil].compactMap(\.self)
@@ -130,8 +140,12 @@ actor HealthProbe {
     }
     if results.withLock({ $0.server?.identity }) != server.identity {
       (opening, probes) = (nil, 0)
-      results.withLock { ($0.server, $0.fault, $0.audit, $0.retention) = (server, nil, [], []) }
+      results.withLock {
+        ($0.server, $0.fault, $0.audit, $0.retention) = (server, nil, [], [])
+        $0.isProbed = false
+      }
     }
+    defer { results.withLock { $0.isProbed = true } }
     do {
       try probeSite(of: server)
       return isOwnerOutOfConnections
@@ -171,8 +185,7 @@ actor HealthProbe {
   private func writesToDisk() -> Bool { (try? DurableFile.write("", to: directory.path + "/probe")) != nil }
 
   private func probeSite(of server: ServerProcess) throws {
-    // The replica role keeps login triggers from firing.
-    let options = SessionOptions.writing + ["lock_timeout=500ms", "session_replication_role=replica"]
+    let options = Self.siteOptions + ["lock_timeout=500ms"]
     let connection = try opening ?? Connection(opening: server, database: database, options: options)
     opening = nil
     do {

@@ -25,10 +25,10 @@ public enum PostgresError: QuotingError, Hashable {
   /// A later step for the same database has superseded this one.
   case overtaken(database: String)
   case invalid(field: String, reason: FailureText)
-  /// The primary's refusal of a connection to the site's database.
+  /// The error of the health probe on the primary, or on a copy of it.
   case damagedPrimary(String)
   /// The primary has not shown that the site's database opens. `isRejected`: by its `pg_hba.conf`.
-  case uncheckedPrimary(String, isRejected: Bool, data: String)
+  case uncheckedPrimary(String, isRejected: Bool)
   case parameterRefused(name: String, reason: String)
   /// The desired parameters do not work on this node.
   case parametersKept(reason: FailureText)
@@ -76,10 +76,10 @@ public enum PostgresError: QuotingError, Hashable {
       "\(field) \(reason)"
     case .damagedPrimary(let message):
       "the primary's data is damaged, so it does not replace the data here: \(quoting: message)"
-    case .uncheckedPrimary(let message, let isRejected, let data):
+    case .uncheckedPrimary(let message, let isRejected):
       "the primary has not answered the check for damage, so it does not replace the data here: \(quoting: message). "
         + (isRejected ? "If its manager runs an earlier release, upgrade that. " : "")
-        + "To copy without the check, move \(data) elsewhere"
+        + "`tercet db reinit` makes a full copy instead, and tests that"
     case .parameterRefused(let name, let reason):
       "Postgres parameter “\(name)” is refused: \(reason)"
     case .parametersKept(let reason):

@@ -337,10 +337,10 @@ public final class PostgresServer: Sendable {
           observer.wake()
         }
       }
-      var last = (health.responsiveness, health.findings)
+      var last = (health.responsiveness, health.findings, health.awaitsResult)
       while await nextTick(of: HealthProbe.tickInterval) {
         health.tick()
-        let latest = (health.responsiveness, health.findings)
+        let latest = (health.responsiveness, health.findings, health.awaitsResult)
         if latest != last { publish(nil, of: database) }
         last = latest
       }
@@ -386,6 +386,7 @@ public final class PostgresServer: Sendable {
       (watched.seen, watched.number) = (observation, latest?.number ?? watched.number)
       observation.responsiveness = watched.health.responsiveness
       observation.findings += watched.health.findings
+      observation.awaitsProbe = observation.primary != nil && watched.health.awaitsResult
       observation.dependencies = watched.health.dependencies
       let setup = watched.steps.settingsRecord.setup
       observation.setup = setup?.result

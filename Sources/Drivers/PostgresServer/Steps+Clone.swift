@@ -30,20 +30,25 @@ extension Steps {
     if let request = action.request { try directory.record(completedRequest: request) }
   }
 
-  /// Copies the primary's data into a separate directory, and moves it into place when it is complete.
+  /// Copies the primary's data into a separate directory. It replaces the old data once it has proven itself.
   private func copy(
     _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
-    try checkSiteOpens(on: upstream, action)
     let target = directory.cloning
-    let old = try await value(ofOldData: action, beside: upstream, tools)
+    var old = try await value(ofOldData: action, beside: upstream, tools)
     // Free space first by removing the kept data that the old data will supersede.
-    try directory.removeKept(butNewest: old == .tail ? 0 : 1)
+    if old == .tail { try directory.removeKept(butNewest: 0) }
     try directory.removeUnusedTablespaces()
     try Directory.make(target, mode: 0o700, owner: tools.owner)
     do {
       try await fetch(action, from: upstream, to: target, tools)
-      try await confirmSiteOpens(on: upstream, action)
+      try await finish(target, action, following: upstream, tools)
+      // The standby served its old data during the copy.
+      if try await startedStandby() != nil { try await stop() }
+      if directory.holdsAnyData, try await !passesProbe(target, action, following: upstream, tools) {
+        old = .commits
+      }
+      try Task.checkCancellation()
     } catch {
       // `pg_basebackup` has a second process, which briefly outlives it and would still write here.
       try ServerProcess.kill(allIn: target)
@@ -52,10 +57,6 @@ extension Steps {
       try? directory.removeUnusedTablespaces()
       throw error
     }
-    try await finish(target, action, following: upstream, tools)
-    try Task.checkCancellation()
-    // The standby served its old data during the copy.
-    if try await startedStandby() != nil { try await stop() }
     try ServerProcess.kill(allIn: directory.data)
     try directory.adopt(target, replacing: old, epoch: action.epoch)
     try directory.removeUnusedTablespaces()
@@ -82,52 +83,13 @@ extension Steps {
     return own.leads(to: try history(of: upstream, action), wasPrimary: false) ? .redundant : .commits
   }
 
-  /// A copy may have taken hours, so a primary that is busy for a moment is asked again.
-  private func confirmSiteOpens(on upstream: DatabaseAction.Upstream, _ action: DatabaseAction) async throws {
-    let progress = RareNotice(logger, level: .notice)
-    try await retry(every: .seconds(1), within: .seconds(300)) {
-      try checkSiteOpens(on: upstream, action)
-    } while: { error in
-      guard case PostgresError.uncheckedPrimary(let message, _, _) = error else { return false }
-      progress.tell(
-        .quoting(message, after: "database \(database): the finished copy waits for the check of the primary")
-      )
-      return true
-    }
-  }
-
-  /// Keeps this node's data from being replaced by that of a primary that cannot open the site's database. The
-  /// primary's own probe takes seconds to detect that, also after each restart, and `pg_basebackup` does not notice.
-  func checkSiteOpens(on upstream: DatabaseAction.Upstream, _ action: DatabaseAction) throws {
-    guard !directory.isEmpty else { return }
-    let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
-    func connect(to name: String) throws -> Connection {
-      try Connection(source + [("dbname", name)], within: .seconds(5))
-    }
-    do {
-      _ = try connect(to: database)
-    } catch PostgresError.connectionRefused(let code, let message) {
-      let answer = DamageRule.answerToOrdinaryRole(code: code, message: message) {
-        (try? connect(to: "postgres")).flatMap { DamageRule.catalogEntry(of: database, $0) }
-      }
-      switch answer {
-      case .intact: return
-      case .damaged: throw PostgresError.damagedPrimary(message)
-      case .unknown:
-        throw PostgresError.uncheckedPrimary(message, isRejected: code == "28000", data: directory.data)
-      }
-    } catch {
-      throw PostgresError.uncheckedPrimary("\(error)", isRejected: false, data: directory.data)
-    }
-  }
-
-  /// Whether the data is a copy for this standby that no server has run on yet, which means that the step is
+  /// Whether the data is a copy for this standby that no server has run on in its place yet, which means that the step is
   /// already done.
   private func isFreshCopy(for upstream: DatabaseAction.Upstream, _ action: DatabaseAction) -> Bool {
     // A copy that a server failed to start from is made again.
-    guard directory.isMarkedAsStandby, DurableFile.text(directory.data + "/backup_label") != nil,
-      DurableFile.text(directory.data + "/postmaster.opts") == nil
-    else { return false }
+    guard directory.isMarkedAsStandby, DurableFile.text(directory.data + "/postmaster.opts") == nil else {
+      return false
+    }
     let expected = try? settings(action, role: .standby(upstream: upstream)).text()
     return expected != nil
       && DurableFile.text(directory.data + "/tercet.conf").map { Seal.body(of: $0) ?? $0 } == expected

@@ -25,7 +25,7 @@ extension Steps {
       guard let fork = try await fork(from: control, source), control.checkpoint >= fork else {
         return false
       }
-      try checkSiteOpens(on: upstream, action)
+      try checkPrimary(upstream, action)
       let kept = try keepWAL(from: fork, control, action, owner: tools.owner)
       rewinding = Task {
         try await self.rewind(toServer: ServerSettings.connectionText(source), tools)

@@ -51,6 +51,7 @@ actor Steps {
     try prepareDirectory(owner: owner)
     try directory.admit(epoch: action.epoch, of: database)
     unsavedEpoch = 0
+    try endOrphanedTrial()
     let tools = try await configuration.tools(for: action, in: directory)
     var action = action
     action.specification.parameters = try await usableParameters(for: action)
@@ -73,9 +74,11 @@ actor Steps {
   /// A full or stalled disk must not keep a server from stopping, so nothing is written before it has.
   private func stopBeforeWriting(_ action: DatabaseAction) async throws {
     unsavedEpoch = action.epoch
+    let hasServed = action.step == .retire && ServerProcess.running(in: directory.data)?.status == "ready"
     if action.step == .retire { await archiveLastCommits() }
     try await stop(isUrgent: action.isUrgent || action.step == .retire)
-    if action.step == .retire { return try await retire() }
+    if action.step == .retire { return try await retire(supersedingCopies: hasServed) }
+    try endOrphanedTrial()
     try prepareDirectory(owner: Tools.owner(user: configuration.user))
     try directory.admit(epoch: action.epoch, of: database)
     unsavedEpoch = 0
@@ -87,7 +90,9 @@ actor Steps {
   }
 
   /// No database can have the new name, which begins with a dot.
-  private func retire() async throws {
+  ///
+  /// - Parameter supersedingCopies: whether the data has proven itself, so that the data of earlier copies may go.
+  private func retire(supersedingCopies: Bool) async throws {
     await trial.reset()
     for part in Directory.names(in: directory.path) {
       try ServerProcess.kill(allIn: directory.path + "/" + part)
@@ -100,6 +105,7 @@ actor Steps {
     (settingsRecord.password, rejected, unsavedEpoch) = (nil, nil, 0)
     settingsRecord.setup = nil
     logger.notice("database \(database): removed; its data is in \(target)")
+    guard supersedingCopies else { return }
     for old in CopyMark.superseded(by: name, prefix: prefix, of: database, in: parent) {
       do {
         try Directory.remove(old)

@@ -335,6 +335,7 @@ struct VolumeBackup: Sendable {
         GrownFiles.tag(naming: copy.findings.largeChangedFiles),
         "parent=\(copy.findings.canBeParent ? "yes" : "no")",
       ]
+      if copy.findings.gap != nil { tags.append("gap=yes") }
       if let point = job.restorePoint { tags.append("restore-point=\(point.text)") }
       workspace.progress("completing the backup")
       try await restic.repository(copy.repository).change([
@@ -358,7 +359,9 @@ struct VolumeBackup: Sendable {
         copy.hasFiles ? job.run.expiry(among: catalog.histories, now: Int64(time(nil))) : BackupExpiry()
       let lastLarge = lastBeforeShrinking(in: catalog)
       notes += lastLarge.map { "\($0.label) is kept, because the volume shrank to under a tenth after it" }
-      try await expire(expiry, keeping: lastLarge, in: catalog)
+      // A backup that may lack files does not replace the last complete one.
+      let lastComplete = written(in: catalog).filter { !$0.mayLackFiles }.suffix(1)
+      try await expire(expiry, keeping: lastLarge + lastComplete, in: catalog)
       notes += [expiry.note].compactMap(\.self)
       hasExpiredFormer = job.run.removesFormerStanzas(by: expiry, among: catalog.histories.map(\.stanza))
     } catch let error as VolumeError {

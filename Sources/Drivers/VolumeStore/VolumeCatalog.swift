@@ -15,6 +15,7 @@ internal import Support
 /// | `label`, `ended`, `content`, `bytes`, `added` | Added last. A pass without them is no backup |
 /// | `changed` | Added with those: the names of the `GrownFiles` in Base64, joined by colons, or `*` for any |
 /// | `parent` | Added with those: `yes` if the next pass may skip the files whose times are unchanged (`LivePass`) |
+/// | `gap` | Added with those: `yes` if a file may be missing, because it was renamed during the pass |
 /// | `restore-point` | Added with those: the `RestorePoint` of the volume's database |
 /// | `drill` | `passed` |
 public struct VolumeCatalog: Sendable {
@@ -46,6 +47,7 @@ public struct VolumeCatalog: Sendable {
     public var addedBytes: UInt64
     public var hasPassedDrill = false
     var hasFiles: Bool
+    var mayLackFiles: Bool
     var copy: String
     var repository: Int
     var restorePoint: RestorePoint?
@@ -92,7 +94,8 @@ public struct VolumeCatalog: Sendable {
           startedMilliseconds: snapshot.startedMilliseconds, endedMilliseconds: ended,
           bytes: snapshot["bytes"].flatMap { UInt64($0) } ?? 0,
           addedBytes: snapshot["added"].flatMap { UInt64($0) } ?? 0,
-          hasPassedDrill: snapshot["drill"] == "passed", hasFiles: snapshot["content"] != "none", copy: copy,
+          hasPassedDrill: snapshot["drill"] == "passed", hasFiles: snapshot["content"] != "none",
+          mayLackFiles: snapshot["gap"] == "yes", copy: copy,
           repository: snapshot.repository, restorePoint: point))
     }
   }

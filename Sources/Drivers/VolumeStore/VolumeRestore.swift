@@ -47,8 +47,10 @@ struct VolumeRestore: Sendable {
       try await blocking {
         if request.isInPlace {
           try directory.stage()
-          // On a named node, the directory may hold other data than the volume's.
-          if loss == nil, warnings.isEmpty, request.node == nil { directory.markSuperseded() }
+          // Elsewhere, the directory may hold other data than the volume's.
+          if loss == nil, warnings.isEmpty, request.node == nil, self.job.isAtHome {
+            directory.markSuperseded()
+          }
         } else if !DataDirectory.exists(directory.restored) {
           try directory.move(directory.incoming, to: directory.restored)
         }

@@ -21,6 +21,8 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
     public var marked = false
     /// Why its data is about to be replaced, such as `it is moving`.
     public var activity: String?
+    /// A service that mounts it, and has none of its tasks ready.
+    public var unreadyService: String?
     /// Only in `tercet volume ls --json`, which asks each node.
     public var copies: [VolumeCopy]?
 

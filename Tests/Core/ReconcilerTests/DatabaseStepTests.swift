@@ -67,6 +67,36 @@ struct DatabaseStepTests {
     #expect(databaseSteps().map(\.step) == [.startPrimary(synchronousStandby: nil)])
   }
 
+  @Test("a finished upgrade's old data is deleted only while the new data is seen to be intact")
+  mutating func finishedUpgrade() throws {
+    var node = Subject.described("a")
+    node.runsDatabases = true
+    subject = Subject(managers: 3, node: node)
+    func change(_ change: MaintenanceChange) -> Intent { .databaseChange("db", .maintenance(change)) }
+    subject.commit(
+      .raise(.current), .register(node), .deploy(Stack(name: "data", databases: [Self.database])),
+      step(1, .initializing(primary: "a")),
+      .database(
+        DatabaseStep(database: "db", expectedEpoch: 2, mode: .solo(primary: "a"), systemIdentifier: 6)),
+      change(.upgrade(to: 18, onlyChecks: false)))
+    let id = try #require(subject.manager.state.databases["db"]?.upgrade?.id)
+    subject.commit(
+      change(.checked(id, from: 15)), change(.converted(id, systemIdentifier: 7)), change(.finishUpgrade))
+    func discards(_ server: DatabaseObservation.Server, awaitsProbe: Bool = false) -> Bool {
+      var seen = DatabaseObservation(
+        database: "db", data: .present(systemIdentifier: 7, timeline: 1, standby: false, shutdown: nil),
+        server: server,
+        epoch: 5)
+      seen.maintenance.kept = [.init(version: 15, systemIdentifier: 6)]
+      seen.awaitsProbe = awaitsProbe
+      subject.step(.observed(.database(seen)))
+      return databaseSteps().contains { $0.step == .maintain(.discard(6)) }
+    }
+    let running = DatabaseObservation.Server.primary(position: LSN(1), synchronousStandby: nil, standbys: [])
+    #expect(
+      [discards(.stopped), discards(running, awaitsProbe: true), discards(running)] == [false, false, true])
+  }
+
   @Test("what failed of a database is forgotten once nothing is to be done about it any more")
   mutating func overcome() throws {
     bePrimary(of: Self.database)

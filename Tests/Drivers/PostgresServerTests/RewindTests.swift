@@ -70,6 +70,28 @@ extension RealServers {
     }
 
     @Test(
+      "a primary that has lost a catalog's file replaces no data, by a rewind or by a copy",
+      arguments: [true, false])
+    func lostCatalog(isRewind: Bool) async throws {
+      try await Lab.run { lab in
+        let identity = try await lab.part()
+        try await lab.killOldPrimary()
+        let file = try #require(try lab.b.client().query("SELECT pg_relation_filepath('pg_proc')").first?[0])
+        try await lab.b.succeed(.stop, epoch: 4, identity)
+        try #require(unlink("\(lab.b.directory.data)/\(file)") == 0)
+        try await lab.b.succeed(.startPrimary(synchronousStandby: nil), epoch: 4, identity)
+        // Without the mark of a former primary it gets a full copy.
+        if !isRewind { try DurableFile.write("", to: lab.a.directory.data + "/standby.signal") }
+        let upstream = lab.b.upstream(for: "tercet_a_4")
+        try await lab.a.refuse(.clone(from: upstream), epoch: 4, identity, saying: "is damaged", file)
+        #expect(!Directory.exists(lab.a.directory.cloning))
+        try await lab.a.succeed(
+          isRewind ? .startPrimary(synchronousStandby: nil) : .promote, epoch: 5, identity)
+        #expect(try lab.a.side() == [["old"]])
+      }
+    }
+
+    @Test(
       "a setting that keeps the replication role out of the site's database does not block a rewind",
       arguments: [
         "REVOKE CONNECT ON DATABASE % FROM PUBLIC", "ALTER DATABASE % ALLOW_CONNECTIONS false",

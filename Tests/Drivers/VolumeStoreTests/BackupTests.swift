@@ -26,6 +26,20 @@ struct BackupTests {
     }
   }
 
+  @Test(
+    "only the data that the log knows as the volume's is superseded by a restore", arguments: [true, false])
+  func superseded(isAtHome: Bool) async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file")
+      _ = try await node.backUp()
+      var job = try node.job(.restore)
+      job.isAtHome = isAtHome
+      #expect(try await node.perform(.restore(job), token: job.run.token).verdict == .succeeded)
+      let marks = try node.shell("/usr/bin/python3 -c 'import os; print(os.listxattr(\".\"))'")
+      #expect(marks.contains("trusted.tercet.superseded") == isAtHome)
+    }
+  }
+
   @Test("a last pass is a backup only after it is finished")
   func passes() async throws {
     try await Node.with { node in

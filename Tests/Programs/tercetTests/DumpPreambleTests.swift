@@ -66,6 +66,22 @@ struct DumpPreambleTests {
     #expect(filter.incompleteTables == ["job"])
   }
 
+  @Test("the transaction around a plain dump's large objects is left out, and the final COMMIT stays")
+  func largeObjects() {
+    let dump = """
+      + -- Data for Name: BLOBS; Type: BLOBS; Schema: -; Owner: -
+      - BEGIN;
+      + SELECT pg_catalog.lo_open('16385', 131072);
+      - COMMIT;
+      + COMMIT;
+      """
+    var filter = DumpFilter(readOnly: [])
+    for line in dump.split(separator: "\n") {
+      let result = Array("\(line.dropFirst(2))\n".utf8).withUnsafeBytes { filter.replacement(for: $0) }
+      #expect(result == (line.hasPrefix("-") ? "\n" : nil), "\(line)")
+    }
+  }
+
   @Test(
     "the locale is read as each version writes it",
     arguments: [

@@ -8,12 +8,13 @@ import Testing
 struct VolumeListTests {
   /// The volume is on b, and a has set its copy aside.
   private static func list(
-    activity: String? = nil, unreachable: [String: String] = [:],
+    activity: String? = nil, unready: String? = nil, unreachable: [String: String] = [:],
     _ change: (inout [VolumeCopy]) -> Void = { _ in }
   ) -> VolumeList {
     var volume = VolumeList.Volume(name: "shop/files", source: "shop_files")
     (volume.nodes, volume.writers, volume.readers) = (["b"], ["shop/web"], ["shop/proxy"])
     (volume.epoch, volume.activity, volume.backedUp, volume.lastBackupMilliseconds) = (5, activity, true, 0)
+    volume.unreadyService = unready
     var copies = [
       VolumeCopy(source: "shop_files", node: "a", kind: .kept, path: "/v.kept"),
       VolumeCopy(source: "shop_files", node: "a", kind: .volume, path: "/v"),
@@ -39,6 +40,7 @@ struct VolumeListTests {
     #expect(doubt(Self.list { $0[0].doubt = "no mark" }) == "no mark")
     #expect(
       doubt(Self.list(unreachable: ["b": "lost"]) { $0.removeLast() })?.hasSuffix("did not answer") == true)
+    #expect(doubt(Self.list(unready: "shop/web")) == "shop/web has no ready task on the present data")
     #expect(Self.list(activity: "it is moving").volumes[0].copies?[0].obstacle != nil)
   }
 

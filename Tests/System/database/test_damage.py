@@ -3,14 +3,16 @@
 import os
 import signal
 import time
+from contextlib import contextmanager
 
 import cluster
+import lab
 import pytest
 import servers
 from checks import check
 from disks import full_disk
 from drill import case, wait_for_problem
-from sessions import NAME
+from sessions import NAME, PORT
 from timing import throughout, within
 
 pytestmark = pytest.mark.full
@@ -76,6 +78,56 @@ def test_damage_behind_a_full_disk(drill):
         throughout(10, "b is not copied", lambda: drill.logged("b", "cloned from") == copies)
     os.kill(servers.postmaster("a"), signal.SIGINT)
     throughout(15, "b is not copied after the restart", lambda: drill.logged("b", "cloned from") == copies)
+    wait_for_problem(f"`tercet db promote {NAME} --node b --accept-lost-commits`", 60)
+    cluster.tercet("promote", NAME, "--node", "b", "--accept-lost-commits")
+    check(servers.query("b", "SELECT * FROM kept") == [(7,)], "b has its data")
+    drill.inserts.start("b")
+
+
+@contextmanager
+def rule_for_copies(action):
+    """Applies an nftables action to the packets that a's server sends to b."""
+    rules = "add table ip copies; add chain ip copies output { type filter hook output priority 0; }; "
+    rules += f"add rule ip copies output ip daddr {lab.address('b')} tcp sport {PORT} {action}"
+    lab.run("exec", "a", "nft", rules)
+    yield
+    lab.run("exec", "a", "nft", "delete table ip copies")
+
+
+def lose_catalog():
+    """a restarts without its file of pg_proc, so it takes connections and runs no query. b is to be copied."""
+    ((path,),) = servers.query("a", "SELECT pg_relation_filepath('pg_proc')")
+    # The recovery would write the file's changed pages again.
+    servers.query("a", "CHECKPOINT")
+    (servers.directory("a") / "data" / path).unlink()
+    os.kill(servers.postmaster("a"), signal.SIGQUIT)
+    cluster.tercet("db", "reinit", NAME, "b", "--detach")
+
+
+def damage_then_cut(drill):
+    with rule_for_copies("reject with tcp reset"):
+        lose_catalog()
+        wait_for_problem("on a: its data is damaged", 20)
+        lab.run("exec", "a", "nft", "add table ip cut; add chain ip cut output { type filter hook output priority 0; }")
+        lab.run("exec", "a", "nft", f"add rule ip cut output ip daddr {lab.address('b')} tcp sport != {PORT} drop")
+    throughout(12, "b is not copied from a primary that it does not hear", lambda: not drill.logged("b", "cloned from"))
+    lab.run("exec", "a", "nft", "delete table ip cut")
+
+
+def damage_in_slow_copy(drill):
+    with rule_for_copies("limit rate over 6 mbytes/second drop"):
+        lose_catalog()
+        within(90, "a copy ends", lambda: drill.logged("b", "cloned from") or drill.logged("b", "data is damaged"))
+
+
+@case()
+@pytest.mark.parametrize("fault", [damage_then_cut, damage_in_slow_copy])
+def test_reinit_from_damaged_primary(drill, fault):
+    """The secondary's intact data stays, and the status says how to serve from it."""
+    drill.inserts.stop()
+    servers.query("a", "CREATE TABLE kept AS SELECT 7")
+    fault(drill)
+    check(not drill.logged("b", "cloned from"), "b's data is not replaced")
     wait_for_problem(f"`tercet db promote {NAME} --node b --accept-lost-commits`", 60)
     cluster.tercet("promote", NAME, "--node", "b", "--accept-lost-commits")
     check(servers.query("b", "SELECT * FROM kept") == [(7,)], "b has its data")

@@ -417,14 +417,10 @@ SMALL_SLOT = {"max_slot_wal_keep_size": "32MB", "wal_keep_size": "0"}
 
 @pytest.mark.full
 @case(relax_after=RELAX_AFTER, parameters=SMALL_SLOT)
-@pytest.mark.parametrize(
-    ("need", "obstacle"),
-    [(need_rewind, check_times_out), (need_copy, check_is_refused)],
-    ids=["rewind-timeout", "copy-refused"],
-)
-def test_unanswered_check(drill, need, obstacle):
-    """No data is replaced until the primary has shown that it can open the site's database."""
-    zone = need(drill)
+@pytest.mark.parametrize("obstacle", [check_times_out, check_is_refused], ids=["timeout", "refused"])
+def test_unanswered_check(drill, obstacle):
+    """No data is rewound until the primary has shown that it can open the site's database."""
+    zone = need_rewind(drill)
     with returning(drill, zone, obstacle):
         check_is_spared(drill, zone)
     drill.recover()
@@ -434,14 +430,8 @@ def test_unanswered_check(drill, need, obstacle):
 @pytest.mark.full
 @case(relax_after=RELAX_AFTER, parameters=SMALL_SLOT)
 def test_copy_without_the_check(drill):
-    """`tercet db reinit` waits for the check too. The copy goes on once the old data is moved, as the status says."""
-    rows = keys(drill)
+    """A full copy is tested itself, so it needs no answer from the primary's site database."""
     zone = need_copy(drill)
-    data, moved = servers.directory(zone) / "data", servers.postgres_directory(zone) / "moved"
-    with returning(drill, zone, check_times_out):
-        cluster.tercet("db", "reinit", NAME, zone, "--detach")
-        check_is_spared(drill, zone)
-        check(f"move {lab.DIRECTORY}/{zone}/postgres/{NAME}/data" in wait_for_problem(COPY_FAILED), "it has a remedy")
-        data.rename(moved)
+    with returning(drill, zone, check_is_refused):
         cluster.wait_until_replicated()
-    check(rows <= kept_data.keys_in(moved), "the old data is intact")
+    drill.check_copies(cloned=zone)

@@ -131,6 +131,12 @@ def test_import():
         db("import", SITE, dump, *replace)
         check_site(expected)
 
+    broken = lab.DIRECTORY / "broken.dump"
+    end = "-- PostgreSQL database dump complete"
+    broken.write_text(dump.read_text().replace(end, f"SELECT 1 / 0;\n{end}").replace("ADD CONSTRAINT", "ADD NOTHING"))
+    check("nothing was imported" in db("import", SITE, broken, *replace, exit_code=1), "a late error commits nothing")
+    check_site(expected)
+
     lab.run("exec", "c", "sh", "-c", f"tercet db dump {SITE} - | tercet db import {SITE} - {' '.join(replace)}")
     check_site(expected)
 

@@ -103,7 +103,8 @@ public struct DatabaseCopies: Sendable {
     let isWorse = seen.isDamaged && source?.health == .healthy
     if isOwn(seen), !needsCopy, !mustYield(node, seen), !isWorse { return .follow }
     // The data here may be the only intact copy.
-    if source?.isDamaged == true { return .wait(.sourceDamaged) }
+    guard let source else { return .wait(.sourceUnproven) }
+    guard source.isIntactPrimary else { return .wait(source.isDamaged ? .sourceDamaged : .sourceUnproven) }
     return .replace(keepingData: holdsLostCommits(node, seen) || hasOwnTimeline)
   }
 
@@ -178,6 +179,7 @@ public enum CopyObstacle: Hashable, Sendable, CustomStringConvertible {
   case behindCopy(on: String)
   case conflict(with: String)
   case sourceDamaged
+  case sourceUnproven
   case missingLocale
 
   /// Whether the copy is known to lack WAL, as after a return to a snapshot.
@@ -204,6 +206,7 @@ public enum CopyObstacle: Hashable, Sendable, CustomStringConvertible {
     case .behindCopy(let node): "it lacks WAL that \(node) has"
     case .conflict(let node): "\(node) has commits that the primary lacks"
     case .sourceDamaged: "the primary's data is damaged"
+    case .sourceUnproven: "the primary has not shown that its data is intact"
     }
   }
 }

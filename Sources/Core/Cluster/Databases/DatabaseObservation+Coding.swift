@@ -32,6 +32,7 @@ extension DatabaseObservation: WireRecord {
     let knownOverrides = coder.value(22, overrides ?? [])
     if coder.value(23, overrides != nil) { overrides = knownOverrides }
     if coder.value(24, primary?.hasSlot == true) { primary?.hasSlot = true }
+    coder.field(25, &awaitsProbe)
     coder.field(58, &maintenance, unless: .blank)
     coder.field(52, &backup)
     coder.field(63, &dependencies)

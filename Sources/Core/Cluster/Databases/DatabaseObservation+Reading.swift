@@ -31,6 +31,9 @@ extension DatabaseObservation {
   /// The server cannot open the site's database, or could not when it last ran.
   public var isDamaged: Bool { findings.contains { $0.kind == .damaged } }
 
+  /// Whether the server runs as a primary and has passed the test for damage. Only such data may replace other data.
+  public var isIntactPrimary: Bool { primary != nil && !awaitsProbe && !isDamaged }
+
   // MARK: Parts
 
   // Setting one of these changes the part in place. It has no effect on an observation without that part.

@@ -12,6 +12,9 @@ public struct DatabaseObservation: Hashable, Sendable {
   public var isUnproven = false
   /// The result of the health probe, which commits on a new connection.
   public var responsiveness = Responsiveness.normal
+  /// The running server has not passed the probe's test for damage since it started, or since that test last failed. So
+  /// the lack of such a finding says nothing. Releases up to feature level 11 never set it.
+  public var awaitsProbe = false
   /// How many of the guard's fences this process has learned of, including those that it never saw closed.
   public var fenceCount: UInt64 = 0
   /// Damage is recorded here and nowhere else.

@@ -74,6 +74,8 @@ public struct VolumeJob: Hashable, Sendable {
   public var lastLabel: String?
   /// A backup stores it, and its restore returns it in the outcome.
   public var restorePoint: RestorePoint?
+  /// Whether the log knows the node's directory as the volume's data. After a recovery it may hold newer data.
+  public var isAtHome = true
 
   public init(stack: String, run: RunWork<VolumeSpecification>) {
     self.stack = stack
@@ -140,6 +142,7 @@ extension State {
       run: volume.backups.work(for: run, of: secrets.effectiveSpecification(of: volume), in: self))
     job.service = storage.commandService(of: volume)
     job.restorePoint = run.restorePoint
+    job.isAtHome = !volume.awaitsRestore && storage.holder(of: volume) == run.node
     job.lastLabel = volume.backups.lastGoodBackup?.label
     guard run.request.kind == .drill, let name = job.service, let revision = services[name]?.revision
     else { return job }

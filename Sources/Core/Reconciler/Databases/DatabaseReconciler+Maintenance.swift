@@ -16,7 +16,7 @@ extension DatabaseReconciler {
 
   /// Adds the steps of an upgrade and a vacuum. Returns whether the server is theirs, so that replication must wait.
   mutating func maintain(
-    _ database: Database, _ seen: DatabaseObservation, _ state: State, at now: Instant,
+    _ database: Database, _ seen: DatabaseObservation, _ state: State, others: [Report], at now: Instant,
     _ desired: inout [Action]
   ) -> Bool {
     guard database.upgrade != nil || database.vacuum != nil || database.specification.profile != nil else {
@@ -26,7 +26,7 @@ extension DatabaseReconciler {
     let memory = databaseMemories[name]?.maintenance ?? MaintenanceMemory()
     let converts = database.activeUpgrade.map { $0.phase == .converting && $0.node == node } ?? false
     let exclusive = converts ? conversion(database, seen, memory) : aftermath(database, seen)
-    let background = backgroundSteps(database, seen, memory, at: now)
+    let background = backgroundSteps(database, seen, memory, others: others, at: now)
     for step in [exclusive].compactMap(\.self) + background {
       desired.append(.database(action(.maintain(step), of: database, state)))
     }
@@ -49,7 +49,7 @@ extension DatabaseReconciler {
   /// Brings the node's directories in line with a conversion that was committed, rolled back or abandoned.
   private func aftermath(_ database: Database, _ seen: DatabaseObservation) -> MaintenanceStep? {
     let hasSuccessor = seen.keeps(database.systemIdentifier)
-    if database.upgrade?.keepsData == true, let replaced = database.replacedIdentifier {
+    if let replaced = database.replacedIdentifier {
       // A secondary gets a copy. A primary without the converted data keeps its old data, for a rollback.
       let mustYield = seen.systemIdentifier == replaced && (hasSuccessor || database.primary != node)
       if mustYield || seen.data == .absent && hasSuccessor { return .exchange(retiring: replaced) }
@@ -63,7 +63,8 @@ extension DatabaseReconciler {
   }
 
   private func backgroundSteps(
-    _ database: Database, _ seen: DatabaseObservation, _ memory: MaintenanceMemory, at now: Instant
+    _ database: Database, _ seen: DatabaseObservation, _ memory: MaintenanceMemory, others: [Report],
+    at now: Instant
   ) -> [MaintenanceStep] {
     var steps: [MaintenanceStep] = []
     if let upgrade = database.activeUpgrade, upgrade.phase == .checking, database.members.contains(node),
@@ -71,7 +72,8 @@ extension DatabaseReconciler {
     {
       steps.append(.check(upgrade.id, version: upgrade.to))
     } else if database.upgrade?.phase == .finished, let replaced = database.replacedIdentifier,
-      seen.maintenance.kept.contains(where: { $0.systemIdentifier == replaced })
+      seen.maintenance.kept.contains(where: { $0.systemIdentifier == replaced }),
+      servesPresentData(of: database, own: seen, others: others)
     {
       steps.append(.discard(replaced))
     }
@@ -88,6 +90,15 @@ extension DatabaseReconciler {
       steps.append(.vacuum(startedAt: run.startedAt))
     }
     return steps
+  }
+
+  /// Whether the primary is heard to run on the database's present data, and that data is intact.
+  private func servesPresentData(of database: Database, own: DatabaseObservation, others: [Report]) -> Bool {
+    var copies = DatabaseCopies(database)
+    for report in others { copies.add(report, isFresh: true) }
+    copies.add(own, on: node)
+    guard let seen = database.primary.flatMap({ copies[$0] }) else { return false }
+    return seen.isIntactPrimary && seen.systemIdentifier == database.systemIdentifier
   }
 
   mutating func didEnd(

@@ -56,7 +56,7 @@ struct DatabaseReconciler: Sendable {
       }
       if database.isValidated(on: own) { validateParameters(of: database, &desired) }
       rememberPosition(in: seen, of: database, state)
-      if maintain(database, seen, state, at: now, &desired) { continue }
+      if maintain(database, seen, state, others: others, at: now, &desired) { continue }
       if let action = reconcile(database, assignment, seen, state, others: others, at: now) {
         desired.append(.database(action))
       }

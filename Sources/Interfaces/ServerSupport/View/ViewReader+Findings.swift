@@ -6,8 +6,9 @@ extension ViewReader {
   func findings(of database: Database, _ seen: DatabaseObservation, on node: String) -> [ServerFinding] {
     let name = database.specification.name
     var findings = seen.findings
-    // Without a primary, as in a stopped switchover, that command is refused.
-    if node == database.mode.parts.secondary, database.primary != nil,
+    // Without a primary, as in a stopped switchover, that command is refused. A damaged primary is not copied.
+    if node == database.mode.parts.secondary, let primary = database.primary,
+      freshReport(of: primary)?.databases.contains(where: { $0.database == name && $0.isDamaged }) != true,
       let place = findings.firstIndex(where: { $0.kind == .damaged })
     {
       findings[place].message += "; `tercet db reinit \(name) \(node)` copies it again"

@@ -32,7 +32,15 @@ extension ViewReader {
     volume.epoch = homes.map(\.epoch).filter { $0 > 0 }.max()
     volume.marked = !homes.isEmpty && homes.allSatisfy { $0.confirmedEpoch > 0 }
     volume.activity = activity(on: source, users: users)
+    volume.unreadyService = users.first(where: lacksReadyTask)?.description
     return volume
+  }
+
+  private func lacksReadyTask(_ name: ServiceName) -> Bool {
+    guard let service = state.services[name], !service.isJob, state.desiredTasks(of: service) > 0 else {
+      return false
+    }
+    return status(of: name, service).serving == 0 && !state.tasks(of: name).contains(where: \.isDone)
   }
 
   private func activity(on source: String, users: [ServiceName]) -> String? {

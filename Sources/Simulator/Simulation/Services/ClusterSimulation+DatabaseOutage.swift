@@ -98,8 +98,9 @@ extension ClusterSimulation {
     for (name, database) in state.databases {
       var named = remedies(for: database, in: state)
       // The status adds this one to a secondary's finding.
-      if let secondary = database.members.dropFirst().first, database.primary != nil,
-        machine(named: secondary).flatMap({ machines[$0].databases[name] })?.isDamaged == true
+      let damaged = machines.filter { $0.databases[name]?.isDamaged == true }.map(\.name)
+      if let primary = database.primary, let secondary = database.members.dropFirst().first,
+        damaged.contains(secondary), !damaged.contains(primary)
       {
         named.append(.databaseChange(name, .reinit(node: secondary)))
       }

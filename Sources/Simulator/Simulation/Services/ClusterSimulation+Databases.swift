@@ -168,9 +168,8 @@ extension ClusterSimulation {
         break
       }
       if source.hasCorruptPage { return .failed("a page fails its checksum") }
-      if source.isDamaged, model.identifier == source.identifier, !model.isDamaged {
-        violate(.copyNeedsEvidence, "\(machines[index].name) replaced intact data of \(name) by damaged data")
-      }
+      // The health probe fails on the finished copy, or on the primary before a rewind.
+      if source.isDamaged, model.identifier != nil { return .failed("the primary's data is damaged") }
       if !isRequested, canFollow(model, source), isAlive(index, life), !action.keepsFormerData {
         violate(
           .copyNeedsEvidence, "\(machines[index].name) replaced data of \(name) that could have followed")

@@ -40,6 +40,12 @@ struct DatabaseCopiesTests {
     return seen
   }
 
+  private static var primary: DatabaseObservation {
+    var seen = stopped(at: nil)
+    seen.server = .primary(position: LSN(100), synchronousStandby: nil, standbys: [])
+    return seen
+  }
+
   private func copies(a: DatabaseObservation? = nil, b: DatabaseObservation? = nil) -> DatabaseCopies {
     var copies = DatabaseCopies(database)
     if let a { copies.add(a, on: "a") }
@@ -122,16 +128,40 @@ struct DatabaseCopiesTests {
     database.mode = .syncing(primary: "a", secondary: "b")
     database.lineage.completeness = .lacksCommits(heldBy: ["b"])
     var copy = Self.stopped(at: 90, standby: true)
-    #expect(copies(b: copy).verdict(on: "b", as: .secondary(needsCopy: false)) == .replace(keepingData: true))
+    #expect(
+      copies(a: Self.primary, b: copy).verdict(on: "b", as: .secondary(needsCopy: false))
+        == .replace(keepingData: true))
     copy.contents?.copiedIn = 4
     #expect(copies(b: copy).verdict(on: "b", as: .secondary(needsCopy: false)) == .follow)
-    #expect(copies(b: copy).verdict(on: "b", as: .secondary(needsCopy: true)) == .replace(keepingData: false))
+    #expect(
+      copies(a: Self.primary, b: copy).verdict(on: "b", as: .secondary(needsCopy: true))
+        == .replace(keepingData: false))
+  }
+
+  @Test("data is replaced only while the primary is heard, runs, and has passed its probe")
+  mutating func evidenceForReplacing() {
+    database.mode = .syncing(primary: "a", secondary: "b")
+    func verdict(beside primary: DatabaseObservation?) -> DatabaseCopies.Verdict {
+      copies(a: primary, b: Self.stopped(at: 100, standby: true)).verdict(
+        on: "b", as: .secondary(needsCopy: true))
+    }
+    var restarted = Self.primary
+    restarted.awaitsProbe = true
+    var damaged = Self.primary
+    damaged.findings = [ServerFinding(.damaged, "a file is missing")]
+    #expect(verdict(beside: Self.primary) == .replace(keepingData: false))
+    #expect(verdict(beside: damaged) == .wait(.sourceDamaged))
+    for silent in [nil, Self.stopped(at: 100), restarted] {
+      #expect(verdict(beside: silent) == .wait(.sourceUnproven))
+    }
   }
 
   @Test("a secondary that was promoted by hand is kept, and one that lost log entries promoted is a conflict")
   func ownTimeline() {
     var copy = Self.stopped(at: 200, timeline: 3)
-    #expect(copies(b: copy).verdict(on: "b", as: .secondary(needsCopy: true)) == .replace(keepingData: true))
+    #expect(
+      copies(a: Self.primary, b: copy).verdict(on: "b", as: .secondary(needsCopy: true))
+        == .replace(keepingData: true))
     copy.epoch = 11
     #expect(copies(b: copy).verdict(on: "b", as: .secondary(needsCopy: true)) == .wait(.conflict(with: "b")))
   }

@@ -82,6 +82,7 @@ extension RandomValues {
     seen.primary?.awaitsStandby = bool()
     seen.primary?.hasLostSlot = bool()
     seen.primary?.hasSlot = bool()
+    seen.awaitsProbe = bool()
     seen.primary?.standbySilence = optional { .milliseconds($0.below(10_000)) }
     seen.follower?.link = [.closed, .unconfirmed, .confirmed][below(3)]
     seen.follower?.isReplayPaused = bool()

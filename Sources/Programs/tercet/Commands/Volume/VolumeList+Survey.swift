@@ -80,6 +80,7 @@ extension VolumeList.Volume {
       }
       if own.isEmpty { return "the volume on node \(node) is empty" }
     }
+    if let unreadyService { return "\(unreadyService) has no ready task on the present data" }
     return copies?.first { $0.kind != .restored && isNewer($0) == true }
       .map { "node \($0.node) has a newer copy than the one in use" }
   }

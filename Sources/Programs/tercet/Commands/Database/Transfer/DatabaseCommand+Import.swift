@@ -79,7 +79,6 @@ extension DatabaseCommand {
 
     private func load(into postgres: PostgresClient) async throws {
       let progress = TransferProgress(isSilent: cluster.json)
-      var isPlain = false
       var warnings: [String]
       do {
         try await checkTarget(postgres, asks: true)
@@ -90,7 +89,6 @@ extension DatabaseCommand {
         warnings = try compare(file.preamble, with: target, postgres)
         // The dump may have taken long.
         if scratch != nil { try await checkTarget(postgres, asks: false) }
-        isPlain = file.isPlain
         let incomplete = try await file.load(
           after: replace ? ImportTarget.clearing : "SELECT", into: target, postgres
         ) {
@@ -104,11 +102,7 @@ extension DatabaseCommand {
         }
         withExtendedLifetime(scratch) {}
       } catch let failure as CommandFailure {
-        let state =
-          isPlain
-          ? "a plain dump commits after its large objects, so \(database) may hold a part of it; import again with --replace"
-          : "nothing was imported"
-        throw CommandFailure(failure.code, "\(failure.message ?? "it has failed"); \(state)")
+        throw CommandFailure(failure.code, "\(failure.message ?? "it has failed"); nothing was imported")
       }
       progress.show("analyzing")
       _ = try await postgres.value("SET client_min_messages = error; ANALYZE")

@@ -8,8 +8,6 @@ struct DumpFile: Sendable {
   private let entries: [Substring]?
   let preamble: DumpPreamble
 
-  var isPlain: Bool { entries == nil }
-
   /// Checks that the file is a complete dump, as far as that can be told without reading it all.
   ///
   /// - Parameter name: the file's name in messages.

@@ -29,6 +29,7 @@ struct DumpFilter: Sendable {
   private var heading: Substring?
   /// The relation of the present entry, if its content is left out.
   private var omitted: Relation?
+  private var isInLargeObjects = false
   /// The identities of the tables of which rows were left out.
   private(set) var incompleteTables: Set<String> = []
 
@@ -69,6 +70,11 @@ struct DumpFilter: Sendable {
     if line.starts(with: "COPY ".utf8), heading.contains("; Type: TABLE DATA;") {
       position = .rows
       return omitted == nil ? nil : "\n"
+    }
+    // A plain dump has a transaction around its large objects, whose end would commit the import halfway.
+    if heading.contains("; Type: BLOBS;"), line.starts(with: (isInLargeObjects ? "COMMIT;" : "BEGIN;").utf8) {
+      isInLargeObjects.toggle()
+      return "\n"
     }
     guard let omitted else { return nil }
     guard line.starts(with: "INSERT INTO ".utf8) else {

@@ -1,0 +1,104 @@
+internal import Cluster
+internal import Logging
+internal import Support
+
+// Data is replaced only by data that has proven itself. Neither `pg_basebackup` nor `pg_rewind` notices that the primary
+// has lost a file.
+
+extension Steps {
+  /// Starts a server on a finished copy, which takes no clients, and runs the health probe there.
+  ///
+  /// - Returns: false if the site's database does not open for a reason other than damage, such as its removal.
+  /// - Throws: if the server does not start, or the copy is damaged.
+  func passesProbe(
+    _ target: String, _ action: DatabaseAction, following upstream: DatabaseAction.Upstream, _ tools: Tools
+  ) async throws -> Bool {
+    let server = try await startOnTrial(target, action, following: upstream, tools)
+    let passes = try probe(server)
+    do {
+      try await shutDown(server, in: target)
+    } catch PostgresError.stoppedHard {
+      // A standby recovers at every start.
+    }
+    try await finish(target, action, following: upstream, tools)
+    return passes
+  }
+
+  /// Ends a server on trial that has outlived its manager.
+  func endOrphanedTrial() throws {
+    if ServerProcess.running(in: directory.cloning) != nil {
+      try ServerProcess.kill(allIn: directory.cloning)
+    }
+  }
+
+  /// A standby may need further WAL before it takes connections. This one streams it without the standby's name and slot:
+  /// commits must not wait for it, and the old data needs the slot where it is.
+  private func startOnTrial(
+    _ target: String, _ action: DatabaseAction, following upstream: DatabaseAction.Upstream, _ tools: Tools
+  ) async throws -> ServerProcess {
+    var settings = settings(action, role: .standby(upstream: nil))
+    settings.primaryLimits = try await tools.controlData(of: target).limits
+    let source = ServerSettings.connectionText(settings.copyConnection(to: upstream))
+    let text = try settings.text() + settings.line("primary_conninfo", source) + "\n"
+    try DurableFile.write(text, to: target + "/tercet.conf", mode: 0o600, owner: tools.owner)
+    let mark = ServerLog.mark(in: directory.log)
+    do {
+      try await start(tools, data: target, overrides: "-c listen_addresses=")
+    } catch PostgresError.stillStarting {
+      logger.notice("database \(database): the finished copy replays its WAL before it is tested")
+    }
+    var server: ServerProcess?
+    try await waitUntil(every: .milliseconds(500)) { [log = directory.log] in
+      server = ServerProcess.running(in: target)
+      return server == nil || server?.status == "ready" || ServerLog.showsRemovedWAL(in: log)
+    }
+    guard let server, server.status == "ready" else {
+      throw PostgresError.startFailed(
+        database: database, log: ServerLog.diagnostics(since: mark, in: directory.log))
+    }
+    return server
+  }
+
+  private func probe(_ server: ServerProcess) throws -> Bool {
+    do {
+      let connection = try Connection(opening: server, database: database, options: HealthProbe.siteOptions)
+      try connection.finishConnecting(within: .seconds(60))
+      _ = try connection.query(HealthProbe.commit, within: .seconds(60))
+      return true
+    } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
+      let code, let message)
+    {
+      let finding = DamageRule.finding(code: code, message: message, database: database) {
+        (try? Connection(to: server)).flatMap { DamageRule.catalogEntry(of: database, $0) }
+      }
+      guard finding?.kind == .damaged, !DamageRule.isAboutLocale(message) else { return false }
+      throw PostgresError.damagedPrimary(message)
+    }
+  }
+
+  /// A rewind cannot keep the old data, so the primary has to answer the probe's read just before it. If the site's
+  /// database keeps the replication role out, the primary's own probe is the evidence: `DatabaseCopies.verdict`.
+  func checkPrimary(_ upstream: DatabaseAction.Upstream, _ action: DatabaseAction) throws {
+    let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
+    func connect(to name: String) throws -> Connection {
+      try Connection(source + [("dbname", name)], within: .seconds(5))
+    }
+    do {
+      _ = try connect(to: database).isInRecovery()
+    } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
+      let code, let message)
+    {
+      let answer = DamageRule.answerToOrdinaryRole(code: code, message: message) {
+        (try? connect(to: "postgres")).flatMap { DamageRule.catalogEntry(of: database, $0) }
+      }
+      switch answer {
+      case .intact: return
+      case .damaged: throw PostgresError.damagedPrimary(message)
+      case .unknown:
+        throw PostgresError.uncheckedPrimary(message, isRejected: code == "28000")
+      }
+    } catch {
+      throw PostgresError.uncheckedPrimary("\(error)", isRejected: false)
+    }
+  }
+}
