@@ -23,6 +23,27 @@ struct ScenarioDrawnTests {
     }
   }
 
+  @Test("a short story is a file too, ends its faults, and has either tolerance")
+  func shortStories() throws {
+    let stories = (UInt64(1)...200).map(Scenario.shortStory)
+    for story in stories {
+      #expect(try Scenario(parsing: story.text, file: story.name) == story)
+      #expect(FaultLedger(story).lasting.isEmpty)
+    }
+    #expect(stories[6] == .shortStory(seed: 7))
+    for tolerance in [Tolerance.shortest, .standard] {
+      #expect(stories.count { $0.settings.contains(.tolerance(tolerance.duration)) } > 70)
+    }
+  }
+
+  @Test("every kind of request and fault belongs to a topic of the short stories")
+  func topics() {
+    let steps = EpisodeDrawing.everyKind.filter {
+      ($0.isFault || $0.isRequest) && !$0.kind.hasPrefix("install")
+    }
+    #expect(steps.filter { step in !StoryTopic.allCases.contains { $0.concerns(step) } } == [])
+  }
+
   @Test("every kind of incident, setting and load is drawn, on one to five machines")
   func variety() {
     let kinds = EpisodeDrawing.everyKind.map(\.kind)

@@ -1,6 +1,7 @@
 import Raft
-import Simulation
 import Testing
+
+@testable import Simulation
 
 @Suite("Making failing scenarios small")
 struct ShrinkingTests {
@@ -80,6 +81,19 @@ struct ShrinkingTests {
     scenario.steps = [.init(.at(.seconds(1)), [.kill(.leader)])]
     var shrinking = Shrinking(scenario) { $0 == scenario }
     #expect(shrinking.run() == scenario)
+  }
+
+  @Test("two missed goals are of one kind only if the same thing is missing")
+  func kinds() {
+    func kind(_ shortfall: String) -> String {
+      var simulation = ClusterSimulation(seed: 1)
+      simulation.violate(.convergence, "not converged 60 s after the faults ended: \(shortfall)")
+      return simulation.violation?.kind ?? ""
+    }
+    let first = kind(
+      "files/proxy runs on m1 without the newest data of files_certs, which is on m2; applied: m1 7")
+    #expect(first == kind("files/proxy runs on m2 without the newest data of files_certs, which is on m1"))
+    #expect(first != kind("files/proxy has no healthy container, and no problem says why"))
   }
 }
 

@@ -68,6 +68,10 @@ def test_fixed_seeds():
     simulate("explore", "--from-seed", 1, "--seeds", 200, "--coverage")
 
 
+def test_short_stories():
+    simulate("explore", "--short", "--from-seed", 1, "--seeds", 400)
+
+
 @pytest.mark.parametrize("options", [[], pytest.param(["--full"], marks=pytest.mark.full)], ids=["small", "large"])
 def test_database_search(options):
     simulator("check-database", *options)

@@ -29,17 +29,15 @@ extension ClusterSimulation {
     desk.soleCopies = copies
   }
 
-  /// No node overwrites the data that an abandoned recovery would have adopted, so the operator moves it away.
-  mutating func moveAbandonedCopiesAway(in state: State) {
-    guard let copies = desk.soleCopies, state.batches.recovery(of: ExampleStack.lost) == nil,
-      let index = machines.firstIndex(where: { $0.name == copies.node })
-    else { return }
-    for copy in copies.databases {
-      guard let database = state.databases[copy.name], database.expected == nil,
-        database.systemIdentifier != copy.systemIdentifier, let data = machines[index].databases[copy.name],
-        data.identifier == copy.systemIdentifier, data.epoch == copy.epoch
-      else { continue }
-      machines[index].databases[copy.name] = DatabaseModel()
+  /// No node overwrites data that a recovery has not adopted. The operator moves it away, as the status says.
+  mutating func moveAbandonedCopiesAway() {
+    guard let copies = desk.soleCopies, let index = machine(named: copies.node) else { return }
+    let inTheWay = reportedProblems.filter { $0.code == .databaseDirectoryInUse }.compactMap(\.subject)
+    for copy in copies.databases where inTheWay.contains(copy.name) {
+      machines[index].databases[copy.name]?.revert(to: DatabaseModel())
+      fences[copy.name]?[index] = nil
+      // The operator waits for the restore and its secondary.
+      run(within: .seconds(30)) { $0.meets(.onePrimary) }
     }
   }
 

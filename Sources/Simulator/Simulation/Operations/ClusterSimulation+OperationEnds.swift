@@ -100,8 +100,8 @@ extension ClusterSimulation {
     desk.isRehearsing = false
     var decidedAt = now
     for _ in 0..<30 where isGoingOn {
+      moveAbandonedCopiesAway()
       guard let state = newestState else { break }
-      moveAbandonedCopiesAway(in: state)
       let intents = decisions(in: state)
       guard !intents.isEmpty || operationShortfall != nil || !state.batches.running.isEmpty else { break }
       if let leader { for intent in intents { submit(intent, to: leader) } }
