@@ -50,7 +50,7 @@ actor HealthProbe {
     var server: ServerProcess?
     /// Why the site's database cannot be opened or written, and in how many probes in a row.
     var fault: (finding: ServerFinding, count: Int)?
-    /// Whether a probe of `server` has ended.
+    /// Whether the site's database on `server` has passed a probe, or has given a finding.
     var isProbed = false
     var audit: [ServerFinding] = []
     var retention: [ServerFinding] = []
@@ -145,9 +145,9 @@ actor HealthProbe {
         $0.isProbed = false
       }
     }
-    defer { results.withLock { $0.isProbed = true } }
     do {
       try probeSite(of: server)
+      results.withLock { $0.isProbed = true }
       return isOwnerOutOfConnections
     } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
       let code, let message)
@@ -159,7 +159,10 @@ actor HealthProbe {
       if lacksLocale { results.withLock { $0.lacksLocale = true } }
       // A failover helps a primary without its locale, but a new copy does not help a standby.
       if let finding, !lacksLocale || !directory.isMarkedAsStandby {
-        results.withLock { $0.fault = (finding, ($0.fault?.count ?? 0) + 1) }
+        results.withLock {
+          $0.fault = (finding, ($0.fault?.count ?? 0) + 1)
+          $0.isProbed = true
+        }
       }
     } catch {
       // A timeout or a lost connection is no evidence of damage.

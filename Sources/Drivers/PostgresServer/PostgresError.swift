@@ -75,7 +75,8 @@ public enum PostgresError: QuotingError, Hashable {
     case .invalid(let field, let reason):
       "\(field) \(reason)"
     case .damagedPrimary(let message):
-      "the primary's data is damaged, so it does not replace the data here: \(quoting: message)"
+      "the primary's data is damaged, so it does not replace the data here: \(quoting: message). "
+        + "To serve from the data here, restart the primary with `tercet db restart`, and follow `tercet status`"
     case .uncheckedPrimary(let message, let isRejected):
       "the primary has not answered the check for damage, so it does not replace the data here: \(quoting: message). "
         + (isRejected ? "If its manager runs an earlier release, upgrade that. " : "")

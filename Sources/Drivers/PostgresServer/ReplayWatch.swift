@@ -15,11 +15,12 @@ package struct ReplayWatch {
 
   package init() {}
 
-  /// Nil below a second, and for a server that does not stream.
+  /// Nil below a second. WAL that waited when the stream ended goes on waiting, but a stream's last record may be
+  /// incomplete, so nothing is sampled without a stream.
   package mutating func delay(of follower: DatabaseObservation.Follower?, at now: ContinuousClock.Instant)
     -> Duration?
   {
-    guard let follower, follower.isStreaming else {
+    guard let follower else {
       self = ReplayWatch()
       return nil
     }
@@ -29,7 +30,7 @@ package struct ReplayWatch {
     samples.removeAll { $0.position <= follower.replayed }
     standsStill = !samples.isEmpty && follower.replayed == lastReplayed
     lastReplayed = follower.replayed
-    if end > samples.last?.position ?? follower.replayed,
+    if follower.isStreaming, end > samples.last?.position ?? follower.replayed,
       samples.last.map({ now - $0.at >= Self.sampleInterval }) ?? true
     {
       samples.append((end, now))

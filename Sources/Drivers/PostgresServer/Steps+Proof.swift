@@ -8,13 +8,19 @@ internal import Support
 extension Steps {
   /// Starts a server on a finished copy, which takes no clients, and runs the health probe there.
   ///
-  /// - Returns: false if the site's database does not open for a reason other than damage, such as its removal.
-  /// - Throws: if the server does not start, or the copy is damaged.
+  /// - Returns: false if the site's database was dropped or closed, or this machine lacks its locale.
+  /// - Throws: if the server does not start, or the probe fails for any other reason.
   func passesProbe(
     _ target: String, _ action: DatabaseAction, following upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws -> Bool {
     let server = try await startOnTrial(target, action, following: upstream, tools)
-    let passes = try probe(server)
+    // A copy may have taken hours, so an answer that proves nothing is asked for again.
+    let passes = try await retry(every: .seconds(1), within: .seconds(300)) {
+      try probe(server)
+    } while: { error in
+      if case PostgresError.damagedPrimary = error { return false }
+      return server.isAlive && !(error is CancellationError)
+    }
     do {
       try await shutDown(server, in: target)
     } catch PostgresError.stoppedHard {
@@ -71,20 +77,22 @@ extension Steps {
       let finding = DamageRule.finding(code: code, message: message, database: database) {
         (try? Connection(to: server)).flatMap { DamageRule.catalogEntry(of: database, $0) }
       }
-      guard finding?.kind == .damaged, !DamageRule.isAboutLocale(message) else { return false }
+      guard let finding else { throw PostgresError.queryFailed(code: code, message: message) }
+      guard finding.kind == .damaged, !DamageRule.isAboutLocale(message) else { return false }
       throw PostgresError.damagedPrimary(message)
     }
   }
 
-  /// A rewind cannot keep the old data, so the primary has to answer the probe's read just before it. If the site's
+  /// A rewind cannot keep the old data, so the primary has to show its catalogs' files just before it. If the site's
   /// database keeps the replication role out, the primary's own probe is the evidence: `DatabaseCopies.verdict`.
   func checkPrimary(_ upstream: DatabaseAction.Upstream, _ action: DatabaseAction) throws {
     let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
     func connect(to name: String) throws -> Connection {
       try Connection(source + [("dbname", name)], within: .seconds(5))
     }
+    let lost: String?
     do {
-      _ = try connect(to: database).isInRecovery()
+      lost = try connect(to: database).query(Self.lostCatalogFile, within: .seconds(10)).first?[0]
     } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
       let code, let message)
     {
@@ -100,5 +108,12 @@ extension Steps {
     } catch {
       throw PostgresError.uncheckedPrimary("\(error)", isRejected: false)
     }
+    if let lost { throw PostgresError.damagedPrimary("the catalog's file \(lost) is missing or empty") }
   }
+
+  /// It looks at the files, because a server answers from its buffers long after it has lost one.
+  private static let lostCatalogFile = """
+    SELECT pg_relation_filepath(oid) FROM pg_class
+    WHERE CASE WHEN oid < 16384 AND relkind IN ('r', 'i') AND relpages > 0 THEN pg_relation_size(oid) = 0 END
+    """
 }

@@ -75,6 +75,14 @@ struct DatabaseDeadEndTests {
     }
   }
 
+  @Test("a drain begins no switchover that a failed primary would end at once")
+  mutating func drainedWithFullDisk() {
+    scene.databases["a"]?.health = .diskFull
+    scene.databases["b"]?.follower?.replayed = LSN(2)
+    scene.accept(.drain(node: "a"))
+    #expect(modes(afterSeconds: 5) == [Self.promoting])
+  }
+
   @Test(
     "an unfinished promotion returns to the old primary only if the new one has stopped without a commit",
     arguments: [true, false])

@@ -90,6 +90,24 @@ struct RouteHandoverTests {
     #expect(targets == ["web:80", "web:80"])
   }
 
+  @Test(
+    "a removed path ends at once if it would admit other visitors than its service does",
+    arguments: [true, false])
+  mutating func removedProtectedPath(hadNetworks: Bool) {
+    func admitting(_ network: String, to service: Service) -> Service {
+      var service = service
+      var options = RouteOptions()
+      options.allowedNetworks = [network]
+      service.endpoint?.routeOptions = options
+      return service
+    }
+    let web = hadNetworks ? admitting("10.0.0.0/8", to: service("web", "")) : service("web", "")
+    let api = service("api", "/api")
+    deploy(hadNetworks ? admitting("10.1.0.0/16", to: api) : api, web)
+    deploy(admitting("10.1.0.0/16", to: service("api", "/other")), web)
+    #expect(targets == ["web:80", "web:80"])
+  }
+
   @Test("a path that is with its declared service does not fall to the keeper of a shorter one")
   mutating func movedTwice() {
     deploy(service("old", ""))

@@ -160,14 +160,16 @@ extension RealServers {
   func replayDelay() {
     var watch = ReplayWatch()
     let began = ContinuousClock.now
-    func delay(received: UInt64, replayed: UInt64, at seconds: Int) -> Duration? {
+    func delay(received: UInt64, replayed: UInt64, at seconds: Int, streams: Bool = true) -> Duration? {
       let follower = DatabaseObservation.Follower(
-        received: LSN(received), replayed: LSN(replayed), link: .confirmed, name: "", upstream: "")
+        received: LSN(received), replayed: LSN(replayed), link: streams ? .confirmed : .closed, name: "",
+        upstream: "")
       return watch.delay(of: follower, at: began + .seconds(seconds))
     }
     #expect(delay(received: 100, replayed: 50, at: 0) == nil)
     #expect(delay(received: 200, replayed: 50, at: 2) == .seconds(2))
     #expect(delay(received: 300, replayed: 100, at: 5) == .seconds(3))
+    #expect(delay(received: 300, replayed: 100, at: 5, streams: false) == .seconds(3), "a crash ends no lag")
     #expect(delay(received: 8_192, replayed: 8_000, at: 6) == nil)
     #expect(delay(received: 8_192, replayed: 8_000, at: 60) == nil)
   }

@@ -70,16 +70,17 @@ extension RealServers {
     }
 
     @Test(
-      "a primary that has lost a catalog's file replaces no data, by a rewind or by a copy",
-      arguments: [true, false])
-    func lostCatalog(isRewind: Bool) async throws {
+      "a primary that has lost a catalog's file replaces no data, even while it has the pages in memory",
+      arguments: [true, false], [true, false])
+    func lostCatalog(isRewind: Bool, isRestarted: Bool) async throws {
       try await Lab.run { lab in
         let identity = try await lab.part()
         try await lab.killOldPrimary()
         let file = try #require(try lab.b.client().query("SELECT pg_relation_filepath('pg_proc')").first?[0])
-        try await lab.b.succeed(.stop, epoch: 4, identity)
+        _ = try lab.b.administrator().query("CHECKPOINT", within: .seconds(60))
+        if isRestarted { try await lab.b.succeed(.stop, epoch: 4, identity) }
         try #require(unlink("\(lab.b.directory.data)/\(file)") == 0)
-        try await lab.b.succeed(.startPrimary(synchronousStandby: nil), epoch: 4, identity)
+        if isRestarted { try await lab.b.succeed(.startPrimary(synchronousStandby: nil), epoch: 4, identity) }
         // Without the mark of a former primary it gets a full copy.
         if !isRewind { try DurableFile.write("", to: lab.a.directory.data + "/standby.signal") }
         let upstream = lab.b.upstream(for: "tercet_a_4")

@@ -45,6 +45,9 @@ extension ServiceMap {
     let ownLocation = former.route.host + former.ownPath
     let port = service.specification.routes.first { $0.location == ownLocation }?.port ?? former.route.port
     guard !next.leads(to: former.service, port: port) else { return nil }
+    let isRemoved =
+      next.route.location != location && before.declaredTarget(of: location)?.route.location == location
+    if isRemoved, before.exposes(location, keptBy: service, under: after) { return nil }
     let since = before.declaredTarget(of: location) == next ? former.since : nil
     var route = KeptRoute(
       former.route(for: location, port: port), ownPath: former.ownPath, since: since ?? index)
@@ -98,5 +101,18 @@ extension RouteTable.Target {
   /// A route for a location that this target covers.
   fileprivate func route(for location: String, port: Int) -> HostRoute {
     HostRoute(host: route.host, path: String(location.dropFirst(route.host.count)), port: port)
+  }
+}
+
+extension RouteTable {
+  /// Whether keeping a removed path would let other visitors reach its service than the stack files mean to. A kept path
+  /// gets the protection of the route that covers it, and not one that its service gains on other routes.
+  fileprivate func exposes(_ location: String, keptBy service: ServiceState, under after: RouteTable) -> Bool
+  {
+    let former = options(at: location)
+    let kept = after.declaredProtection(at: location).inheritingProtection(from: former)
+    let own = (service.specification.routeOptions ?? RouteOptions()).inheritingProtection(from: former)
+    return own.password != nil && own.password != kept.password
+      || own.allowedNetworks != nil && own.allowedNetworks != kept.allowedNetworks
   }
 }

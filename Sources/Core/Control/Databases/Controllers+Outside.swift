@@ -71,6 +71,7 @@ extension Controllers {
       return follows ? .none : .wait
     }
     if follows, copies[secondary]?.delaysSwitchover == true { return .none }
+    if follows, copies.needsFailoverRules(primary: primary, secondary: secondary) { return .none }
     guard follows ? isHeard(secondary, input, &pass) : canTakeOver(copies, on: secondary, input, &pass) else {
       return follows ? .none : .wait
     }

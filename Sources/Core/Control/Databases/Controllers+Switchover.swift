@@ -24,7 +24,7 @@ extension Controllers {
       return back
     }
     // The rules of `sync` restart a failed primary first, which is quicker than a promotion that has WAL to replay.
-    if copies[from]?.hasFailedAsPrimary == true, copies[to]?.follower?.backlogBytes ?? 0 > 0 { return back }
+    if copies.needsFailoverRules(primary: from, secondary: to) { return back }
     // A primary that waits for its clients' requests is replaced as quickly as in `sync`.
     let isLost =
       input.silence(of: from) >= settings.nodeLostAfter
@@ -89,6 +89,13 @@ extension Controllers {
       return copies[from]?.isSettled == false ? nil : forward
     }
     return isHeard(from, input, &pass) ? .solo(primary: from) : nil
+  }
+}
+
+extension DatabaseCopies {
+  /// Whether the primary has failed while its secondary has WAL to replay.
+  func needsFailoverRules(primary: String, secondary: String) -> Bool {
+    self[primary]?.hasFailedAsPrimary == true && self[secondary]?.follower?.backlogBytes ?? 0 > 0
   }
 }
 

@@ -118,6 +118,7 @@ extension Controllers {
       input.silence(of: secondary) < settings.nodeLostAfter,
       input.state.nodes[secondary]?.availability == .active, copies[secondary]?.allowsSwitchover != false,
       copies[secondary]?.delaysSwitchover != true,
+      !copies.needsFailoverRules(primary: primary, secondary: secondary),
       isFollowed == true,
       // A machine that shuts down ends the other operation, and hands the database over, anyway.
       input.state.nodes[primary]?.isDrainedForShutdown == true

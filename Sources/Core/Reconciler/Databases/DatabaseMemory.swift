@@ -91,6 +91,9 @@ struct Joining: Hashable, Sendable {
   /// The driver has evidence that the data cannot follow: it has to be rewound or copied.
   var needsCopy = false
   var failedCopies: FailedCopies?
+  /// The primary whose node this one has not heard for a while, although the log has that node as ready. The data here
+  /// has to be replaced, which waits for that node's report.
+  var unheardSource: String?
   /// Since when the primary's node has not been heard.
   private var apartSince: Instant?
 
@@ -109,6 +112,9 @@ struct Joining: Hashable, Sendable {
     (needsCopy, failedCopies) = (false, nil)
     progress.restart()
   }
+
+  /// Whether the primary's node has been unheard for longer than any tolerance.
+  func isLongApart(at now: Instant) -> Bool { now - (apartSince ?? now) > Tolerance.longest.duration }
 
   /// Returns whether the primary's node has just returned. Failures during its absence must not delay rejoining.
   mutating func notePrimary(isHeard: Bool, at now: Instant) -> Bool {

@@ -4,7 +4,13 @@ import Raft
 extension DatabaseReconciler: ResourceReconciler {
   var problems: [Problem] {
     databaseMemories.compactMap { name, memory in
-      memory.joining.failedCopies.map {
+      if let primary = memory.joining.unheardSource {
+        return Problem(
+          .databaseReplicationStalled,
+          "database \(name): the data on \(node) is not rewound or copied while its manager does not hear \(primary); "
+            + "check the link between the two", subject: name)
+      }
+      return memory.joining.failedCopies.map {
         Problem(
           .databaseCopyFailed,
           "database \(name): the copy from the primary has failed \($0.count == 1 ? "once" : "\($0.count) times") "

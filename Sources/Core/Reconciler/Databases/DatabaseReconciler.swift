@@ -79,6 +79,7 @@ struct DatabaseReconciler: Sendable {
   ) -> DatabaseAction? {
     let name = database.specification.name
     let turn = update(database, assignment, seen, state, others: others, at: now)
+    databaseMemories.update(name) { $0.joining.unheardSource = turn.unheardSource }
     let stop = turn.stop
     // A standby may take no connections without its primary, and is promoted all the same.
     let isToTakeOver =

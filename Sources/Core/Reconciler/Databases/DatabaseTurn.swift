@@ -92,6 +92,14 @@ struct DatabaseTurn {
     copies.verdict(on: node, as: .secondary(needsCopy: memory.joining.needsCopy || request?.kind == .reinit))
   }
 
+  /// See `Joining.unheardSource`.
+  var unheardSource: String? {
+    guard case .follow(let primary, mayCopy: true) = duty, memory.joining.isLongApart(at: now),
+      nodes[primary]?.health == .ready, verdictAsSecondary == .wait(.sourceUnproven)
+    else { return nil }
+    return primary
+  }
+
   /// Whether a secondary that was interrupted after the log chose it still gives the old primary time to show its WAL.
   private var awaitsOldPrimary: Bool {
     guard case .promoting(_, let from) = database.mode, copies.acknowledged != nil,
