@@ -21,7 +21,10 @@ struct FlapDamper: Hashable, Sendable {
   mutating func observe(_ database: Database, at now: Instant) {
     switch database.mode {
     case .sync:
-      if pair.isEmpty { (pair, syncSince) = (database.members, now) }
+      if pair.isEmpty {
+        pair = database.members
+        syncSince = now
+      }
       if now - syncSince >= Self.stableAfter { dropOuts = SortedMap() }
     case .solo(let survivor), .promoting(let survivor, _), .abandoning(let survivor, _):
       for node in pair where node != survivor {

@@ -15,12 +15,10 @@ struct ZoneCut: Sendable {
 extension Controllers {
   private var cutConfirmedAfter: Duration { settings.tolerance.extending(.seconds(1)) }
 
-  /// By then every manager has reported a silence.
-  private var silenceReportedWithin: Duration { settings.nodeHeardWithin + .milliseconds(750) }
-
   mutating func findCut(_ input: ControllerInput, _ pass: inout ControllerPass) -> ZoneCut? {
-    let isSuspected = input.reports.values.contains {
-      $0.unheard?.contains { input.state.nodes[$0]?.health == .ready } == true
+    // A manager that has not listened for long enough reports no silence, and so no cut.
+    let isSuspected = input.reports.values.contains { report in
+      (report.unheard ?? []).contains { input.state.nodes[$0]?.health == .ready }
     }
     guard isSuspected else { return nil }
     let dataZones = input.state.nodes.values.filter { !$0.description.isWitness }.map(\.zone)
@@ -41,48 +39,15 @@ extension Controllers {
     }
     return nil
   }
-
-  /// The choice that a cut between two nodes' zones would lead to for a database's site.
-  func choice(for database: Database, between one: String, and other: String, _ input: ControllerInput)
-    -> SiteChoice?
-  {
-    choices(between: one, and: other, input).first { $0.stacks.contains(database.stack) }
-  }
-
-  func choices(between one: String, and other: String, _ input: ControllerInput) -> [SiteChoice] {
-    guard let first = input.state.nodes[one]?.zone, let second = input.state.nodes[other]?.zone else {
-      return []
-    }
-    return SiteChoice.all(between: first, and: second, input, settings)
-  }
-
-  /// Chooses the copy that goes on alone when a primary in `sync` has waited long enough for its secondary. That cannot be
-  /// taken back while the zones are cut.
-  mutating func survivor(
-    of copies: DatabaseCopies, _ primary: String, _ secondary: String, _ input: ControllerInput,
-    _ pass: inout ControllerPass
-  ) -> Database.Mode? {
-    let (database, missing) = (copies.database, Condition.secondaryMissing(database: copies.name))
-    if awaitsMediator(database, toReach: secondary, input, &pass)
-      || awaitsMediator(database, toReach: primary, input, &pass)
-    {
-      return nil
-    }
-    guard
-      choice(for: database, between: primary, and: secondary, input)?.chosen.promotions[copies.name]
-        == secondary,
-      !timers.hasHeld(.siteElsewhere(database: copies.name), for: settings.databaseRestartWithin, &pass)
-    else { return .solo(primary: primary) }
-    guard input.cut != nil else {
-      return timers.hasHeld(missing, for: silenceReportedWithin, &pass) ? .solo(primary: primary) : nil
-    }
-    return input.site(of: database.stack)?.chosen.promotions[copies.name] == secondary
-      && input.isInTouch(with: secondary, settings) && canTakeOver(copies, on: secondary, input, &pass)
-      ? .promoting(primary: secondary, from: primary) : nil
-  }
 }
 
 extension ControllerInput {
+  /// The choices that a cut between two nodes' zones would lead to.
+  func siteChoices(between one: String, and other: String, _ settings: ControlSettings) -> [SiteChoice] {
+    guard let first = state.nodes[one]?.zone, let second = state.nodes[other]?.zone else { return [] }
+    return SiteChoice.all(between: first, and: second, self, settings)
+  }
+
   /// Nil without a confirmed cut.
   func site(of stack: String) -> SiteChoice? {
     guard let cut, cut.isConfirmed else { return nil }

@@ -108,11 +108,3 @@ extension ServiceState {
       && (specification.isServer || !specification.isOver(succeeded: true))
   }
 }
-
-extension DatabaseCopies {
-  /// A standby that only lags in its report is waited for. One that is known to lack commits is not.
-  func canReplacePrimary(on node: String) -> Bool {
-    guard let seen = self[node], seen.follower != nil, seen.allowsSwitchover else { return false }
-    return !seen.isUnproven || verdict(on: node, as: .successor).obstacle == nil
-  }
-}
