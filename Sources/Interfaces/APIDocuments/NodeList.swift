@@ -51,6 +51,4 @@ public struct NodeList: Hashable, Codable, Sendable, ViewDocument {
         isWorker: node.description.isManager ? nil : true, architecture: node.description.architecture)
     }
   }
-
-  public var pinsImages: Bool { featureLevel >= FeatureLevel.pinsImages.rawValue }
 }

@@ -80,7 +80,7 @@ extension ClusterStateCommand {
       let isSupported = try await waitUntil(
         every: .milliseconds(200), within: min(timeout.duration, .seconds(10))
       ) {
-        try await client.nodes()?.featureLevel ?? 0 >= FeatureLevel.storesSettings.rawValue
+        try await client.supports(.settings)
       }
       guard isSupported else {
         throw CommandFailure(

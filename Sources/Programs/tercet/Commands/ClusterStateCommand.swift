@@ -67,7 +67,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       _ = try await client.status(isCurrent: true).supportedVolumes()
-      let hasOwners = try await client.supports(.listsOperations)
+      let hasOwners = try await client.supports(.holdOwners)
       let reply = try await client.submit(.hold(HoldOrder(stack: stack, held: false, forRecovery: hasOwners)))
       let text =
         reply.outcome == .unchanged

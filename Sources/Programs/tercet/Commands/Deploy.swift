@@ -38,56 +38,43 @@ struct Deploy: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let contents = try file.read(withBuilds: images.build)
-    let stack = try await contents.stack.fitted(toNetworkOf: client)
-    try await checkFormat(stack, client)
-    let deployed = try await client.stack(named: stack.name)
-    if !prune { try checkNothingIsRemoved(from: deployed, by: stack) }
-    try await ChangeCheck.run(from: deployed, to: stack, directory: file.directory, client)
-    try await checkNetwork(stack, client)
-    // An older manager would run a job as an ordinary service.
-    if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
-    if stack.ingress != nil, try await client.status(isCurrent: true).ingresses == nil {
-      throw CommandFailure(
-        .error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
-    }
-    if stack.ingress?.hasMoveSettings == true,
-      try await client.nodes()?.featureLevel ?? 0 < FeatureLevel.pacesIngresses.rawValue
-    {
-      throw CommandFailure(
-        .error,
-        "nothing was changed: propagation_delay, rate_limit and placement in x-ingress need newer managers; "
-          + "upgrade all of them")
-    }
-    // A manager that lists no ingresses would drop these fields of a job.
-    if stack.hasJobEventsOrLimits, try await client.status(isCurrent: true).ingresses == nil {
-      throw CommandFailure(
-        .error, "nothing was changed: this manager's version lacks jobs' events and time limits; upgrade it")
-    }
-    // A manager that does not say what a loss would cost would drop the commands, and start the new version at once.
-    if stack.hasUpdateCommands, try await client.status(isCurrent: true).redundancy == nil {
-      throw CommandFailure(
-        .error, "nothing was changed: this manager's version lacks commands around updates; upgrade it")
-    }
-    if stack.hasRoutes, try await client.status(isCurrent: true).routes == nil {
-      throw CommandFailure(
-        .error, "nothing was changed: this manager's version lacks routes; upgrade the managers")
-    }
-    if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
-    if stack.volumes != nil { _ = try await client.status(isCurrent: true).supportedVolumes() }
+    let preflight = Preflight(client)
+    let stack = try await contents.stack.fitted(to: preflight)
+    try await DeployCheck(stack: stack, directory: file.directory, prunes: prune, preflight: preflight).run()
+    let upload = try await upload(stack, from: contents, client)
+    try await submit(upload, of: stack, client)
+    await printAssignedPorts(stack, client)
+  }
+
+  /// The result of sending a stack's images and large secrets ahead of the deployment.
+  private struct Upload {
+    /// The stack to submit, with its images pinned.
+    let deployment: Stack
+    let pushes: [ImagePush.Report]
+  }
+
+  /// Builds, pushes and pins the images, prints the warnings about nodes and placement, and uploads the secrets.
+  private func upload(_ stack: Stack, from contents: StackFile.Contents, _ client: OperatorClient)
+    async throws -> Upload
+  {
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).push(isSilent: cluster.json)
     let pinned = try await images.resolve(built.stack, client).deployment
     for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
     let secrets = try await StackSecrets(of: pinned, client)
     if secrets.obstacles.isEmpty { await printForecastWarnings(for: secrets.planned, client) }
-    let submitted = try await secrets.upload(client)
+    return Upload(deployment: try await secrets.upload(client), pushes: built.reports)
+  }
+
+  /// Submits the deployment and waits for it. If an update command fails, its output is shown.
+  private func submit(_ upload: Upload, of stack: Stack, _ client: OperatorClient) async throws {
     let commands = UpdateCommandGoal.all(in: stack)
+    let change = Change(
+      client: client, cluster: cluster, waiting: waiting, stack: stack.name,
+      pushes: upload.pushes, review: ResponseReview(stack: stack, client: client))
     do {
-      try await Change(
-        client: client, cluster: cluster, waiting: waiting, stack: stack.name,
-        pushes: built.reports, review: ResponseReview(stack: stack, client: client)
-      ).make(
-        .deploy(submitted),
+      try await change.make(
+        .deploy(upload.deployment),
         interrupted: "the deployment of \(stack.name) continues; see `tercet ps \(stack.name)`"
       ) { reply in
         DeployGoal(
@@ -100,10 +87,9 @@ struct Deploy: ClusterCommand {
       for command in commands where !cluster.json { await command.showFailure(client) }
       throw failure
     }
-    await printAssignedPorts(stack, client)
   }
 
-  /// A request that fails here fails the deployment too, with the better message.
+  /// A failed forecast is ignored: the deployment then fails for the same reason, with a better message.
   private func printForecastWarnings(for stack: Stack, _ client: OperatorClient) async {
     guard
       !stack.databases.isEmpty || stack.secrets != nil
@@ -114,16 +100,6 @@ struct Deploy: ClusterCommand {
     for warning in (try? await client.forecast(for: stack))?.warnings ?? [] {
       StandardError.line("tercet: warning: \(warning)")
     }
-  }
-
-  /// An older manager would drop the keys that it does not know. It has no forecast either.
-  private func checkFormat(_ stack: Stack, _ client: OperatorClient) async throws {
-    guard stack.withoutFormerlyIgnoredKeys.needsFullFormat,
-      try await client.forecast(for: Stack(name: stack.name)) == nil
-    else { return }
-    throw CommandFailure(
-      .error,
-      "nothing was changed: the stack uses keys that this manager's version lacks; upgrade the managers")
   }
 
   /// The deployment has succeeded, so a failed request here is ignored.
@@ -148,36 +124,4 @@ struct Deploy: ClusterCommand {
     }
   }
 
-  /// An older manager would ignore the names, and remove the services that they replace.
-  private func checkNetwork(_ stack: Stack, _ client: OperatorClient) async throws {
-    let refusal = stack.refusalWithoutNetwork
-    guard refusal != nil || stack.services.count > 1,
-      try await client.status(isCurrent: true).network?.active != true
-    else { return }
-    if let refusal { throw CommandFailure(.error, "nothing was changed: \(refusal)") }
-    StandardError.line(
-      "tercet: warning: services find each other by name on the same node only; run `tercet network enable`")
-  }
-
-  /// Refuses to remove services or volumes' backups without `--prune`: the file may be the wrong one, or incomplete.
-  private func checkNothingIsRemoved(from deployed: Stack?, by stack: Stack) throws {
-    var deployed = deployed
-    deployed?.services.removeAll(where: \.isSwarmCronjob)
-    let removed = Plan(from: deployed, to: stack).changes
-      .filter { $0.kind == .service && $0.action == .remove }.map(\.name)
-      .filter { name in !stack.providedServices.contains { $0.name == name } }
-    guard removed.isEmpty else {
-      throw CommandFailure(
-        .error,
-        "nothing was changed: \(removed.joined(separator: ", ")) of stack \(stack.name) would be removed, because the file does "
-          + "not have it; to remove it, pass --prune")
-    }
-    let kept = (stack.volumes ?? []).filter { $0.backup != nil }.map(\.name)
-    if let dropped = deployed?.volumes?.first(where: { $0.backup != nil && !kept.contains($0.name) }) {
-      throw CommandFailure(
-        .error,
-        "nothing was changed: the backups of volume \(stack.name)/\(dropped.name) would end, because the file has no "
-          + "`x-backup` for it; to end them, pass --prune")
-    }
-  }
 }

@@ -38,7 +38,7 @@ struct Drain: ClusterCommand {
       DrainGoal(index: index, node: node, managers: client.managers.map(\.name))
     }
     let needsMoves = moveVolumes ? try await hasData(client) : false
-    guard needsMoves, try await client.supports(.carriesBatches) else {
+    guard needsMoves, try await client.supports(.batches) else {
       if needsMoves { try await moveOneByOne(client) }
       try await change.make(.drain(node: node), interrupted: interrupted) { goal(at: $0.index) }
       return

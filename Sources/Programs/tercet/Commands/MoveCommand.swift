@@ -67,15 +67,3 @@ struct MoveCommand: ClusterCommand {
     try await change.finish(with: ServicesGoal(index: end.index, names: [name]))
   }
 }
-
-extension ClusterStatus {
-  /// - Throws: `CommandFailure` if the manager is too old for them.
-  func supportedVolumes() throws -> [VolumeStatus] {
-    guard let volumes else {
-      throw CommandFailure(
-        .error,
-        "nothing was changed: this manager's version cannot back up or move volumes; upgrade the managers")
-    }
-    return volumes
-  }
-}

@@ -114,7 +114,7 @@ extension NodeCommand {
         if let other = status.nodes.first(where: { $0.address == new && $0.name != node.name }) {
           throw refusal("node \(other.name) has the address \(new); move it first")
         }
-        guard list.featureLevel >= FeatureLevel.movesNodes.rawValue else {
+        guard list.supports(.nodeMoves) else {
           throw refusal("the cluster cannot follow a move yet; upgrade all managers first")
         }
         guard status.managers.allSatisfy({ !$0.isJoining }) else {

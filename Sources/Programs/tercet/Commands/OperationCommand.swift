@@ -25,7 +25,8 @@ struct OperationCommand: ParsableCommand {
     func run(with client: OperatorClient) async throws {
       let status = try await client.status()
       AgeWarning.show(status.freshness)
-      let (operations, terminal) = (try status.listedOperations(), Terminal.standardOutput)
+      let operations = try status.supportedOperations()
+      let terminal = Terminal.standardOutput
       guard !cluster.json else { return terminal.line(JSON.text(operations)) }
       terminal.write(operations.isEmpty ? "No operation is under way.\n" : operations.table(withOwners: true))
     }
@@ -52,7 +53,7 @@ struct OperationCommand: ParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       let status = try await client.status(isCurrent: true)
-      let ids = try awaited(among: status.listedOperations())
+      let ids = try awaited(among: status.supportedOperations())
       Interrupt.announce("the cluster continues; see `tercet operation ls`")
       let goal = OperationsGoal(index: status.appliedIndex, ids: ids, managers: status.managers.map(\.name))
       _ = try await Waiting(
@@ -102,7 +103,7 @@ struct OperationCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let found = try await client.status(isCurrent: true).listedOperations().matching(operation)
+      let found = try await client.status(isCurrent: true).supportedOperations().matching(operation)
       guard let chosen = found.first else { throw CommandFailure.noOperation(operation) }
       guard found.count == 1 else {
         throw CommandFailure(
@@ -148,15 +149,6 @@ private struct OperationsGoal: Goal {
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     ids.map { id in .init(name: id, text: report.operations?.first { $0.id == id }?.progressText ?? "ended") }
-  }
-}
-
-extension ClusterStatus {
-  fileprivate func listedOperations() throws -> [OperationStatus] {
-    guard let operations else {
-      throw CommandFailure(.error, "manager \(answeredBy) lists no operations; upgrade it")
-    }
-    return operations
   }
 }
 

@@ -30,7 +30,7 @@ struct PlanCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
     let contents = try file.read(variables: variables, withBuilds: images.build)
-    let stack = try await contents.stack.fitted(toNetworkOf: client)
+    let stack = try await contents.stack.fitted(to: Preflight(client))
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).planned()
     let pinned = try await images.resolve(built, client)

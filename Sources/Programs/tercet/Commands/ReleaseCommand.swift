@@ -85,7 +85,7 @@ struct ReleaseCommand: ClusterCommand {
     let isResumed = awaiting != nil
     let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
     // A repeated command asks nothing, so it gives nothing up.
-    let abandonsData = try await client.supports(.locatesVolumes) && !isResumed
+    let abandonsData = try await client.supports(.volumeLocations) && !isResumed
     var restored = volumes.filter { $0.backup != nil && (!isResumed || $0.awaitsRestore) }
     let backedUp = restored.filter { $0.backup?.lastGoodBackup != nil || $0.backup?.restoredFrom != nil }
     if abandonsData, !backedUp.isEmpty { restored = backedUp }

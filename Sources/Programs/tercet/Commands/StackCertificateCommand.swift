@@ -90,13 +90,3 @@ struct CertificateReport: Encodable {
     return table.text + errors.escapingControls(keeping: ["\n"])
   }
 }
-
-extension ClusterStatus {
-  /// - Throws: `CommandFailure` if the manager is too old, and so would ignore a stack's certificates.
-  func supportedCertificates() throws -> [CertificateStatus] {
-    guard let certificates else {
-      throw CommandFailure(.error, "this manager's version has no `x-certificates`; upgrade the managers")
-    }
-    return certificates
-  }
-}

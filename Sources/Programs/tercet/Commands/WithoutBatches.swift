@@ -1,7 +1,8 @@
 import APIClient
 import APIDocuments
 
-// Below `FeatureLevel.carriesBatches`, as during the managers' upgrade, the command takes a batch's steps itself.
+// A batch is a series of moves or restores that the leader carries out. Until all managers support batches, the
+// command submits each step itself.
 
 extension Drain {
   func moveOneByOne(_ client: OperatorClient) async throws {

@@ -23,10 +23,9 @@ struct ClusterBackupCommand: ParsableCommand {
 
   /// - Throws: `CommandFailure` if a manager is too old.
   static func requireSupport(_ client: OperatorClient) async throws {
-    guard try await client.supports(.storesExports) else {
-      throw CommandFailure(
-        .error, "nothing was changed: the cluster can back itself up once all managers are upgraded")
-    }
+    try await client.require(
+      .clusterBackups,
+      refusal: "nothing was changed: the cluster can back itself up once all managers are upgraded")
   }
 
   /// - Throws: `CommandFailure` if the old cluster has stored an export since this one was recovered.

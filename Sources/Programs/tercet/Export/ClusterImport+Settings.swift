@@ -6,7 +6,7 @@ extension ClusterImport {
   /// Without `replaces`, the cluster keeps the settings that an operator has given it. Mail counts as one setting.
   func importSettings(progress: (String) -> Void) async throws {
     guard let exported = export.settings else { return }
-    guard try await client.supports(.storesSettings) else {
+    guard try await client.supports(.settings) else {
       return StandardError.line(
         "tercet: warning: the export's settings are left out, because a manager is too old")
     }

@@ -45,12 +45,13 @@ struct ClusterImport {
     self.client = client
   }
 
-  /// It changes nothing.
+  /// Refuses an export that the managers are too old for, or that would overwrite something. It changes nothing.
   func check() async throws {
+    let preflight = Preflight(client)
     if export.stacks.contains(where: { $0.volumes != nil }) {
-      _ = try await client.status(isCurrent: true).supportedVolumes()
+      _ = try await preflight.status().supportedVolumes()
     }
-    for stack in export.stacks { try await stack.checkRouteOptions(client) }
+    for stack in export.stacks { try await stack.checkRouteOptions(preflight) }
     if !replaces { try await checkNothingIsOverwritten() }
   }
 
@@ -82,7 +83,7 @@ struct ClusterImport {
       _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))
       for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
-    if let copies = export.soleCopies, try await client.supports(.adoptsSoleCopies) {
+    if let copies = export.soleCopies, try await client.supports(.dataAdoption) {
       _ = try await client.submit(.expectData(copies))
     }
   }

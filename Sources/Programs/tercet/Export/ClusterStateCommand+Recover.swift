@@ -65,10 +65,9 @@ extension ClusterStateCommand {
     }
 
     func run(with client: OperatorClient) async throws {
-      guard try await client.supports(.carriesBatches) else {
-        throw CommandFailure(
-          .error, "nothing was changed: upgrade all managers first, or use the `tercet` of their version")
-      }
+      try await client.require(
+        .batches,
+        refusal: "nothing was changed: upgrade all managers first, or use the `tercet` of their version")
       let reader = try await RepositoryReader(client)
       if let file {
         try await recover(try await source.open(file, client, cluster), continuing: nil, reader, client)

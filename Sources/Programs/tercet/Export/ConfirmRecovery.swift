@@ -20,9 +20,8 @@ extension ClusterStateCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      guard try await client.supports(.rehearsesRecoveries) else {
-        throw CommandFailure(.error, "there is no recovery to confirm: a manager is too old for `--from`")
-      }
+      try await client.require(
+        .rehearsals, refusal: "there is no recovery to confirm: a manager is too old for `--from`")
       let status = try await client.status(isCurrent: true)
       let isRehearsal = status.rehearsal == true
       if isRehearsal { try await ClusterBackupCommand.requireNoLaterExport(status, client) }

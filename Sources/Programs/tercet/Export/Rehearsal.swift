@@ -8,9 +8,7 @@ enum Rehearsal {
   ///
   /// - Parameter source: the exported cluster. A running cluster that takes a stack from its own export stays live.
   static func begin(_ client: OperatorClient, from source: String?) async throws {
-    guard try await client.supports(.rehearsesRecoveries) else {
-      throw CommandFailure(.error, "nothing was changed: upgrade all managers first")
-    }
+    try await client.require(.rehearsals, refusal: "nothing was changed: upgrade all managers first")
     let status = try await client.status(isCurrent: true)
     guard status.cluster != source || status.stacks.isEmpty || status.rehearsal == true else {
       let remedy =

@@ -44,7 +44,7 @@ struct ImageOptions: ParsableArguments {
   /// Asks the nodes, and through them the registries. An unresolved image is a warning on standard error.
   func resolve(_ stack: Stack, _ client: OperatorClient) async throws -> Resolved {
     let deployed = try await client.stack(named: stack.name)
-    guard let nodes = try await client.nodes(), nodes.pinsImages else {
+    guard let nodes = try await client.nodes(), nodes.supports(.pinnedImages) else {
       guard !withRegistryAuth else {
         throw CommandFailure(.error, "nothing was changed: upgrade all managers to use --with-registry-auth")
       }

@@ -1,35 +1,35 @@
-import APIClient
 import APIDocuments
 import Cluster
 import StandardStreams
 
 extension Stack {
-  /// The stack as this cluster's network can run it. Warnings go to standard error.
-  func fitted(toNetworkOf client: OperatorClient) async throws -> Stack {
-    try await checkRouteOptions(client)
-    return try await fittingInternalNetworks(client).fittingPortsAndNameServers(client).fittingDatabases(
-      client
-    )
-    .fittingPortAddresses(client)
+  /// The stack as this cluster's managers and network can run it. Warnings go to standard error.
+  ///
+  /// - Throws: `CommandFailure` if the managers are too old for a key that cannot be left out.
+  func fitted(to preflight: Preflight) async throws -> Stack {
+    try await checkRouteOptions(preflight)
+    return try await fittingInternalNetworks(preflight)
+      .fittingPortsAndNameServers(preflight)
+      .fittingDatabases(preflight)
+      .fittingPortAddresses(preflight)
   }
 
-  /// An older manager would drop them, and serve the site without its password.
-  func checkRouteOptions(_ client: OperatorClient) async throws {
-    guard hasRouteOptions,
-      try await client.nodes()?.featureLevel ?? 0 < FeatureLevel.appliesRouteOptions.rawValue
-    else { return }
+  /// An older manager would drop a route's options, and so serve a protected site without its password.
+  func checkRouteOptions(_ preflight: Preflight) async throws {
+    guard hasRouteOptions else { return }
     let used = ServiceLabel.routeOptions.map(\.rawValue).filter { name in
       services.contains { $0.labels[name] != nil }
     }
-    throw CommandFailure(
-      .error,
-      "nothing was changed: the managers' version lacks \(used.joined(separator: ", ")); upgrade all of them")
+    try await preflight.require(
+      .routeOptions,
+      refusal:
+        "nothing was changed: the managers' version lacks \(used.joined(separator: ", ")); upgrade all of them"
+    )
   }
 
-  /// Older managers would drop the addresses without a word.
-  private func fittingPortAddresses(_ client: OperatorClient) async throws -> Stack {
-    guard hasPortAddresses, try await client.nodes()?.featureLevel ?? 0 < FeatureLevel.bindsPorts.rawValue
-    else { return self }
+  /// Older managers would drop the address of a published port without a warning, and open the port on all addresses.
+  private func fittingPortAddresses(_ preflight: Preflight) async throws -> Stack {
+    guard hasPortAddresses, try await !preflight.supports(.portAddresses) else { return self }
     var stack = self
     for (index, service) in services.enumerated() {
       for (place, port) in service.template.ports.enumerated() {
@@ -43,18 +43,20 @@ extension Stack {
     return stack
   }
 
-  /// Older managers choose no port, and would drop the keys that they do not know.
-  private func fittingDatabases(_ client: OperatorClient) async throws -> Stack {
+  /// Older managers would drop a database's extensions, roles and locale, so those keys are refused. Older managers
+  /// also cannot choose a database's port, so a database without a port gets the standard port.
+  private func fittingDatabases(_ preflight: Preflight) async throws -> Stack {
     guard databases.contains(where: { $0.port == 0 || $0.hasSetup }) else { return self }
-    let level = try await client.nodes()?.featureLevel ?? 0
-    if level < FeatureLevel.setsUpDatabases.rawValue, databases.contains(where: \.hasSetup) {
-      throw CommandFailure(
-        .error, "extensions, roles and locale in x-databases need newer managers; upgrade all of them")
+    if databases.contains(where: \.hasSetup) {
+      try await preflight.require(
+        .databaseSetup,
+        refusal: "extensions, roles and locale in x-databases need newer managers; upgrade all of them")
     }
-    if level < FeatureLevel.rotatesPasswords.rawValue, databases.contains(where: \.hasSecondLogin) {
-      throw CommandFailure(.error, "`access: owner` in x-databases needs newer managers; upgrade all of them")
+    if databases.contains(where: \.hasSecondLogin) {
+      try await preflight.require(
+        .ownerAccess, refusal: "`access: owner` in x-databases needs newer managers; upgrade all of them")
     }
-    guard level < FeatureLevel.assignsDatabasePorts.rawValue else { return self }
+    if try await preflight.supports(.assignedDatabasePorts) { return self }
     var stack = self
     for place in databases.indices where databases[place].port == 0 {
       stack.databases[place].port = DatabaseSpecification.standardPort
@@ -62,32 +64,31 @@ extension Stack {
     return stack
   }
 
-  private func fittingInternalNetworks(_ client: OperatorClient) async throws -> Stack {
+  private func fittingInternalNetworks(_ preflight: Preflight) async throws -> Stack {
     guard hasInternalNetworks else { return self }
     let warning = "warning: containers on `internal` networks reach the outside; "
-    guard try await client.nodes()?.featureLevel ?? 0 >= FeatureLevel.isolatesNetworks.rawValue else {
+    guard try await preflight.supports(.internalNetworks) else {
       StandardError.line(warning + "upgrade the managers and deploy again")
       return withoutInternalNetworks
     }
-    if try await client.status(isCurrent: true).network?.active != true {
+    if try await !preflight.hasActiveNetwork() {
       StandardError.line(warning + "run `tercet network enable`, then `tercet network join`")
     }
     return self
   }
 
-  private func fittingPortsAndNameServers(_ client: OperatorClient) async throws -> Stack {
+  private func fittingPortsAndNameServers(_ preflight: Preflight) async throws -> Stack {
     let onHosts = withUDPOnHosts
     guard onHosts != self || services.contains(where: { !$0.template.nameServers.isEmpty }) else {
       return self
     }
-    let network = try await client.status(isCurrent: true).network
+    let network = try await preflight.status().network
     if let range = network.flatMap({ IPPrefix(ipv4Network: $0.range) }) {
       for warning in nameServerWarnings(range: range) { StandardError.line("warning: \(warning)") }
     }
     guard onHosts != self else { return self }
-    let level = try await client.nodes()?.featureLevel ?? 0
-    let isUpgraded = level >= FeatureLevel.balancesUDP.rawValue
-    if isUpgraded, network?.active == true { return self }
+    let isUpgraded = try await preflight.supports(.balancedUDPPorts)
+    if isUpgraded, try await preflight.hasActiveNetwork() { return self }
     StandardError.line(
       "warning: UDP ports are published only on the nodes that run a task; "
         + (isUpgraded ? "run `tercet network enable`" : "upgrade the managers") + " and deploy again")

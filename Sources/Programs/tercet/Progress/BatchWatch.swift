@@ -91,9 +91,3 @@ private struct BatchGoal: Goal {
     return [.init(name: "waiting", text: reason)]
   }
 }
-
-extension OperatorClient {
-  func supports(_ feature: FeatureLevel) async throws -> Bool {
-    try await nodes()?.featureLevel ?? 0 >= feature.rawValue
-  }
-}

@@ -20,7 +20,7 @@ final class Restoration {
   func restore(_ volume: VolumeStatus, _ order: BackupOrder, andThen others: [String]) async throws -> String?
   {
     try await check(order)
-    guard !others.isEmpty, try await client.supports(.carriesBatches) else {
+    guard !others.isEmpty, try await client.supports(.batches) else {
       try await restore(order, database: volume.database)
       return try await restoreOneByOne(others, after: order)
     }
@@ -43,17 +43,20 @@ final class Restoration {
     }
   }
 
-  /// An older manager would ignore these keys.
+  /// Refuses a salvaging or joint restore on older managers, which would carry it out as an ordinary restore.
   func check(_ order: BackupOrder) async throws {
-    if order.salvage == true, try await !client.supports(.auditsBackups) {
-      throw CommandFailure(.error, "nothing was changed: --salvage needs all managers upgraded")
+    let preflight = Preflight(client)
+    if order.salvage ?? false {
+      try await preflight.require(
+        .salvagingRestores, refusal: "nothing was changed: --salvage needs all managers upgraded")
     }
-    if order.joint == true, try await !client.supports(.restoresJointly) {
-      throw CommandFailure(
-        .error,
-        "\(order.database) was not restored: matching a volume and its database needs all managers upgraded. Until "
-          + "then, restore the volume with --volume-only, and the database with --to the time when that backup began"
-      )
+    if order.joint ?? false {
+      try await preflight.require(
+        .jointRestores,
+        refusal:
+          "\(order.database) was not restored: matching a volume and its database needs all managers upgraded. "
+          + "Until then, restore the volume with --volume-only, and the database with --to the time when that "
+          + "backup began")
     }
   }
 

@@ -34,10 +34,9 @@ extension OperatorClient {
   func operableDatabase(named name: String) async throws -> (database: DatabaseStatus, index: UInt64) {
     let status = try await status(isCurrent: true)
     let database = try status.database(named: name)
-    guard database.paused != nil else {
-      throw CommandFailure(
-        .error, "\(status.answeredBy) runs a version without this command: upgrade the managers")
-    }
+    try status.require(
+      .databaseCommands,
+      refusal: "\(status.answeredBy) runs a version without this command: upgrade the managers")
     return (database, status.appliedIndex)
   }
 }

@@ -121,16 +121,6 @@ struct JobCommand: ParsableCommand {
   }
 }
 
-extension ClusterStatus {
-  /// - Throws: `CommandFailure` if the manager predates jobs.
-  func supportedJobs() throws -> [JobStatus] {
-    guard let jobs else {
-      throw CommandFailure(.error, "\(answeredBy) runs a version without jobs: upgrade the managers")
-    }
-    return jobs
-  }
-}
-
 extension OperatorClient {
   /// A job's history, after a warning if it may be stale.
   func runs(of job: ServiceName) async throws -> [JobRunStatus] {
