@@ -52,7 +52,10 @@ public struct ControllerInput: Sendable {
   func age(of node: String) -> Duration { now - (heard[node] ?? listeningSince) }
 
   /// Whether a node has been heard since `listeningSince`.
-  func hasHeard(_ node: String) -> Bool { heard[node].map { $0 >= listeningSince } ?? false }
+  func hasHeard(_ node: String) -> Bool {
+    guard let heardAt = heard[node] else { return false }
+    return heardAt >= listeningSince
+  }
 
   /// How long a node has been silent during this leadership. A leader hears every manager several times a
   /// second.

@@ -36,7 +36,10 @@ struct Attempts: Sendable {
     /// The partly completed action, which only an identical one can finish; nil if it failed entirely.
     var doneInPart: Action?
 
-    func holdsBack(_ action: Action) -> Bool { doneInPart.map { $0 == action } ?? true }
+    func holdsBack(_ action: Action) -> Bool {
+      guard let doneInPart else { return true }
+      return doneInPart == action
+    }
   }
 
   private var underWay = SortedMap<ActionID, Started>()

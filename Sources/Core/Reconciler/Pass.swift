@@ -19,6 +19,9 @@ struct Pass {
   let isCatchingUp: Bool
   let mayBeStale: Bool
   let now: Instant
+
+  /// The report of another node; nil if that node has not been heard recently.
+  func report(of node: String) -> Report? { others.first { $0.description.name == node } }
 }
 
 /// The facts that one resource of a node needs from another, as of the start of a pass or a report.

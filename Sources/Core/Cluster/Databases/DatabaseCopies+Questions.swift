@@ -23,9 +23,18 @@ extension DatabaseCopies {
     return true
   }
 
-  /// Whether a primary says that its secondary follows it; nil while it is not up.
-  public func isFollowed(_ primary: String, by secondary: String) -> Bool? {
-    self[primary]?.primary.map { $0.follower(database.standbyName(of: secondary)) != nil }
+  /// A primary's report on whether its secondary follows it.
+  public enum Following: Hashable, Sendable {
+    case follows
+    case doesNotFollow
+    /// The primary's node is silent, or its server is not up as a primary. This says nothing about the secondary.
+    case unreported
+  }
+
+  /// Whether the secondary follows the primary, by the primary's report alone.
+  public func following(of primary: String, by secondary: String) -> Following {
+    guard let server = self[primary]?.primary else { return .unreported }
+    return server.follower(database.standbyName(of: secondary)) == nil ? .doesNotFollow : .follows
   }
 
   /// Whether both servers report synchronous replication, and the secondary can be promoted.

@@ -78,6 +78,12 @@ public struct ServiceState: Hashable, Sendable {
   /// A deploy has removed it, and it stays only for `keptRoutes`.
   public var isLeaving = false
 
+  /// Whether a rollout or a rollback still has to replace tasks, and is not paused.
+  public var isUpdating: Bool {
+    guard let rollout else { return false }
+    return rollout.isMoving
+  }
+
   public struct Revision: Hashable, Sendable {
     public var number: UInt64
     @Indirect public var template: TaskTemplate

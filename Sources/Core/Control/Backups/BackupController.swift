@@ -98,7 +98,7 @@ extension Controllers {
     let steady = Condition.databaseSteady(database: database.specification.name, epoch: database.epoch)
     let isSettled = timers.hasHeld(steady, for: Self.backupSettlesAfter, &pass)
     return database.backups.due(
-      by: plan, isSettled: isSettled, hasGap: seen.backup?.hasGap == true, at: input.wallClockMilliseconds)
+      by: plan, isSettled: isSettled, hasGap: seen.reportsArchiveGap, at: input.wallClockMilliseconds)
   }
 
   /// The primary's observation, if a backup could begin there now.
@@ -138,7 +138,19 @@ extension Schedule {
   /// A due time that was missed is made up once. A last run far in the future came from a wrong clock.
   fileprivate func isDue(since last: Int64, at now: Int64) -> Bool {
     guard now > 0 else { return false }
-    return last > now + 86_400_000
-      || next(after: last / 1_000, anchor: last / 1_000).map { $0 <= now / 1_000 } == true
+    if last > now + 86_400_000 { return true }
+    guard let due = next(after: last / 1_000, anchor: last / 1_000) else { return false }
+    return due <= now / 1_000
+  }
+}
+
+extension DatabaseObservation {
+  /// Whether the node reports that the last backup and the archived WAL do not reach the present.
+  ///
+  /// No gap is assumed before the node has reported on its backups, or each restart of the node would cause a backup.
+  /// The backup that closes a real gap begins once the gap is reported.
+  fileprivate var reportsArchiveGap: Bool {
+    guard let backup else { return false }
+    return backup.hasGap
   }
 }

@@ -30,7 +30,8 @@ extension Controllers {
     func isFresh(_ result: BackupResult) -> Bool {
       run.index > 0 ? result.id > run.index : result.startedMilliseconds / 1_000 >= run.due
     }
-    if backups.lastGoodBackup.map(isFresh) == true || plan.followsRecovery(run, of: backups) { return nil }
+    if let last = backups.lastGoodBackup, isFresh(last) { return nil }
+    if plan.followsRecovery(run, of: backups) { return nil }
     guard !input.state.isRehearsal else {
       return "it needs a backup of \(kind) \(name), but \(RecoveryStage.refusal("makes none"))"
     }

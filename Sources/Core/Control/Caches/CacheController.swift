@@ -63,9 +63,9 @@ extension Controllers {
       mark?.sequence = report.sequence
       mark?.heard = input.now
     }
-    if mark.map({ $0.position <= cache.position }) ?? true {
-      mark = reached > cache.position ? CacheMark(at: reached, report, since: input.now) : nil
-    }
+    // The mark's position has been committed.
+    if let set = mark, set.position <= cache.position { mark = nil }
+    if mark == nil, reached > cache.position { mark = CacheMark(at: reached, report, since: input.now) }
     cacheMarks[cache.name] = mark
     guard let mark else { return cache.position }
     let due = mark.since + settings.secondPassWithin

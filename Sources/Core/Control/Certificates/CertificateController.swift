@@ -66,9 +66,14 @@ extension Controllers {
   /// The longest wait for load balancers that do not answer the certificate's challenge yet; nil if all do.
   private func balancerWait(for certificate: CertificateState, _ input: ControllerInput) -> Duration? {
     guard let digest = certificate.httpChallenge?.digest else { return nil }
+    /// A node without a report is waited for: the authority may send its request to any load balancer.
+    func answersChallenge(_ node: String) -> Bool {
+      guard let report = input.reports[node] else { return false }
+      return report.challenges.contains(digest)
+    }
     let isAnswered = input.state.nodes.values.allSatisfy { node in
       !node.description.runsBalancer || node.health != .ready
-        || input.reports[node.name]?.challenges.contains(digest) == true
+        || answersChallenge(node.name)
     }
     guard !isAnswered else { return nil }
     guard input.state.featureLevel >= .reportsChallenges else {
@@ -84,7 +89,7 @@ extension Controllers {
     let heard = input.state.nodes.values.filter {
       $0.description.isManager && $0.health == .ready && input.silence(of: $0.name) < settings.nodeLostAfter
     }.map(\.name)
-    let connected = heard.filter { input.reports[$0]?.outside?.isReachable != false }
+    let connected = heard.filter { !input.reportsOutsideLost($0) }
     let names = connected.isEmpty ? heard : connected
     let preferred =
       certificate.failures == 0

@@ -49,24 +49,34 @@ extension Controllers {
     // Without an address, no connection can be told from those of the node's other visitors.
     let hasAddress = !ingress.specification.addresses.isEmpty
     guard isReady, hasAddress || input.state.featureLevel < .pacesIngresses else { return end }
-    let report = input.reports[former]
-    let seen = report?.ingress(of: stack)
+    let seen = input.reports[former]?.ingress(of: stack)
     let isTaken = reports(on: stack, input).contains { $0.isHeld && $0.generation == generation }
     // The host sees no socket for a port in host mode.
     let isObservable = hasAddress && !input.state.publishesPorts(.host, inStack: stack)
-    if isObservable, isTaken, seen?.generation == generation, seen?.hasConnections == false,
+    // Only the former holder's own report ends the handover early. Without one, `handoverWithin` ends it.
+    if isObservable, isTaken, let seen, seen.generation == generation, !seen.hasConnections,
       timers.hasHeld(.ingressIdle(stack: stack), for: .seconds(1), &pass)
     {
       return end
     }
-    let isStopping =
-      input.state.nodes[former]?.availability == .drained && seen?.hasConnections == true
-      && input.state.publishers(ofStack: stack).contains { publisher in
-        input.state.pins.pinnedNode(of: publisher.name) != former
-          && report?.containers(of: publisher.name).contains { !$0.phase.hasEnded } == true
-      }
+    let isStopping = input.isDrainingConnections(former, ofStack: stack)
     return timers.hasHeld(
       sinceMove, for: isStopping ? Self.drainedHandoverWithin : Self.handoverWithin, &pass)
       ? end : nil
+  }
+}
+
+extension ControllerInput {
+  /// Whether a drained node still has visitors' connections, and tasks that will close them when they stop.
+  ///
+  /// A node without a report is not known to have any, so its handover gets the ordinary time and no extension.
+  fileprivate func isDrainingConnections(_ node: String, ofStack stack: String) -> Bool {
+    guard state.nodes[node]?.availability == .drained, let report = reports[node],
+      let seen = report.ingress(of: stack), seen.hasConnections
+    else { return false }
+    return state.publishers(ofStack: stack).contains { publisher in
+      state.pins.pinnedNode(of: publisher.name) != node
+        && report.containers(of: publisher.name).contains { !$0.phase.hasEnded }
+    }
   }
 }

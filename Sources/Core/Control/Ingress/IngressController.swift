@@ -31,10 +31,10 @@ extension Controllers {
     pass.check(
       state.ingressNodes(ofStack: stack).contains { $0.name == node && $0.health == .ready },
       "an ingress moves to a ready node that serves its ports")
+    guard let handover else { return }
     let ingress = state.ingresses[stack]
     pass.check(
-      handover == nil || handover?.node == ingress?.holder
-        || handover?.isRerouting == true && handover == ingress?.handover,
+      handover.node == ingress?.holder || handover.isRerouting && handover == ingress?.handover,
       "a handover is from the last holder")
   }
 
@@ -108,7 +108,8 @@ extension Controllers {
     let zone = holder.flatMap { input.state.nodes[$0]?.zone }
     return input.state.ingressNodes(ofStack: stack).filter { $0.name != holder }.map { node in
       let report = recentReport(of: node.name, input)
-      let hasTasks = services.allSatisfy { report?.serves($0) == true }
+      // A node without a recent report counts as having no tasks, which only lowers its rank.
+      let hasTasks = if let report { services.allSatisfy { report.serves($0) } } else { services.isEmpty }
       // The holder's neighbours may be about to fall silent too.
       let flaws = [node.zone == zone, !hasTasks, !node.description.isManager]
       return Candidate(

@@ -10,11 +10,7 @@ extension Controllers {
   /// Commits each change of the tasks that serve for an observed service. The log then says that a run is due,
   /// whichever leader sees the service return. Returns whether it proposed anything.
   mutating func recordOutages(_ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
-    // Nobody watched while there was no leader. The leader that ended that period may have died at once.
-    let wasUnobserved =
-      input.leaderlessUntil.map {
-        $0 != recordedLeaderless && $0 + settings.nodeLostAfter >= input.leadingSince
-      } ?? false
+    let wasUnobserved = followsLeaderlessPeriod(input)
     let before = pass.intents.count
     for (name, state) in input.state.jobs {
       let job = input.state.services[name]?.specification.job
@@ -60,6 +56,13 @@ extension Controllers {
     return serving.map { $0.server }.sorted()
   }
 
+  /// Whether this leadership began soon after a period without a leader, in which nobody watched the services, and has
+  /// not recorded that period yet. The leader that ended the period may have died before it recorded anything.
+  private func followsLeaderlessPeriod(_ input: ControllerInput) -> Bool {
+    guard let end = input.leaderlessUntil else { return false }
+    return end != recordedLeaderless && end + settings.nodeLostAfter >= input.leadingSince
+  }
+
   /// Two data nodes may be cut off from each other while the leader hears both.
   private mutating func isReached(
     _ name: ServiceName, on nodes: [String], _ input: ControllerInput, _ pass: inout ControllerPass
@@ -67,7 +70,7 @@ extension Controllers {
     guard let network = input.state.network, network.isActive, !nodes.isEmpty else { return true }
     var isReached = true
     for (client, report) in input.reports
-    where !nodes.contains(client) && input.state.nodes[client]?.takesTasks == true {
+    where !nodes.contains(client) && input.state.nodes.takesTasks(client) {
       guard let reached = report.network?.reached, !nodes.contains(where: { reached.contains($0) }),
         input.state.tasks(on: client).contains(where: { $0.service.stack == name.stack && !$0.isDone })
       else { continue }

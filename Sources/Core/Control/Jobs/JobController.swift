@@ -36,7 +36,7 @@ extension Controllers {
   /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
   private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> JobRun.Reason?
   {
-    if plan.input.state.isRehearsal, plan.job.runsAfterIngressMove == true {
+    if plan.input.state.isRehearsal, plan.followsIngress {
       return .other(FailureText(RecoveryStage.refusal("tells no provider")))
     }
     if let text = plan.outageHold(of: run) ?? plan.rateLimitHold(isUrgent: run.trigger == .ingress, &pass) {

@@ -18,9 +18,15 @@ extension JobPlan {
     return "it waits for the return of " + state.awaitedServices.joined(separator: ", ")
   }
 
+  /// Whether a run starts whenever the stack's ingress gets a holder.
+  var followsIngress: Bool {
+    guard let isSet = job.runsAfterIngressMove else { return false }
+    return isSet
+  }
+
   /// Why the rate limit of the stack's ingress keeps a task from starting; nil if it does not.
   func rateLimitHold(isUrgent: Bool, starting: Int = 0, _ pass: inout ControllerPass) -> String? {
-    guard job.runsAfterIngressMove == true, let ingress = input.state.ingresses[name.stack] else {
+    guard followsIngress, let ingress = input.state.ingresses[name.stack] else {
       return nil
     }
     let isUrgent = isUrgent || input.state.strandsVisitors(ofStack: name.stack)
@@ -46,7 +52,7 @@ extension JobPlan {
       let policy = RetryPolicy(first: max(delay, .seconds(1)), limit: Self.longestRetryDelay)
       delay = policy.delay(afterFailures: task.attempt + 1)
     }
-    guard job.runsAfterIngressMove == true, task.attempt >= Rerouting.toleratedFailures,
+    guard followsIngress, task.attempt >= Rerouting.toleratedFailures,
       let ingress = input.state.ingresses[name.stack]
     else { return delay }
     return max(delay, ingress.retrySpacing(at: input.wallClockMilliseconds))

@@ -47,9 +47,12 @@ extension JobPlan {
   /// Stops the tasks of a run that a later one takes the place of. Those on lost nodes wait for their node.
   func replace(_ run: JobRun, _ pass: inout ControllerPass) {
     let running = run.tasks.filter { $0.phase == .running && result(of: $0) == nil }
-    let isForEvent = state.latestEventRun.map { $0.number > run.number } ?? false
     let reason: JobRun.Reason =
-      isForEvent ? .replacedByEvent : "it was still running when the next run was due"
+      if let event = state.latestEventRun, event.number > run.number {
+        .replacedByEvent
+      } else {
+        "it was still running when the next run was due"
+      }
     let changes: [JobChange] =
       !running.isEmpty && !running.contains { isLost($0.node) }
       ? [.finish(run: run.number, .replaced, reason: reason)]

@@ -54,8 +54,7 @@ extension JobPlan {
     // Both commands of a service may change the same data.
     for other in UpdateCommands.Stage.allCases.map({ $0.job(of: owner) })
     where other != name && input.state.services.updatedService(of: other) != nil {
-      let isRunning = input.state.jobs[other]?.runs.contains { $0.phase == .running } == true
-      if isRunning || input.hasOrphan(of: other, slot: 1) { return "it waits for job \(other)" }
+      if isRunning(other) || input.hasOrphan(of: other, slot: 1) { return "it waits for job \(other)" }
     }
     for (name, database) in input.state.databases where database.stack == owner.stack {
       guard let seen = database.primary.flatMap({ input.database(name, on: $0) }), seen.primary != nil else {
@@ -69,12 +68,19 @@ extension JobPlan {
     return nil
   }
 
+  private func isRunning(_ job: ServiceName) -> Bool {
+    guard let runs = input.state.jobs[job]?.runs else { return false }
+    return runs.contains { $0.phase == .running }
+  }
+
   /// Whether this is an update command before any service has run on the volume. A backup's commands would need one.
   func precedesFirstVersion(writing volume: VolumeState) -> Bool {
     let (state, source) = (input.state, [volume.specification.source])
     let writers = state.services.users(of: source, writing: true).filter { !state.isJob($0) }
-    return volume.backups.lastGoodBackup == nil
-      && state.services.updatedService(of: name).map(writers.contains) == true
+    guard volume.backups.lastGoodBackup == nil, let updated = state.services.updatedService(of: name) else {
+      return false
+    }
+    return writers.contains(updated)
       && writers.allSatisfy { state.services[$0]?.gate == .beforeFirstVersion }
   }
 

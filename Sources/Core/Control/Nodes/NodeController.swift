@@ -22,7 +22,7 @@ extension Controllers {
       // A manager that has just begun to listen must hear a lost node before marking it ready.
       if node.health == .lost, health == .ready, !input.hasHeard(name) { continue }
       // Track how long it has been available, so that no tasks are rebalanced to a flapping zone.
-      if node.takesTasks, input.reports[name]?.lacksEngine != true {
+      if node.takesTasks, !input.reportsEngineFailure(name) {
         _ = timers.duration(of: .takesTasks(node: name))
       }
       if health == .ready { followShutdown(of: node, input, &pass) }
@@ -43,7 +43,8 @@ extension Controllers {
   mutating func mayRecordChange(of node: String, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> Bool
   {
-    guard input.state.nodes[node]?.description.isManager == false else { return true }
+    // A node's first registration is never delayed.
+    guard let known = input.state.nodes[node], !known.description.isManager else { return true }
     guard timers.hasHeld(.workerChanged(node: node), for: .milliseconds(500), &pass) else { return false }
     timers.forget(.workerChanged(node: node))
     return true
@@ -54,9 +55,17 @@ extension Controllers {
   {
     guard input.state.featureLevel >= .drainsAtShutdown,
       let isShuttingDown = input.reports[node.name]?.isShuttingDown,
-      isShuttingDown ? node.availability == .active : node.isDrainedForShutdown == true,
+      isShuttingDown ? node.availability == .active : node.awaitsBoot,
       input.hasHeard(node.name), mayRecordChange(of: node.name, input, &pass)
     else { return }
     pass.propose(.shutdown(node: node.name, isShuttingDown: isShuttingDown))
+  }
+}
+
+extension Node {
+  /// Whether the node is drained only because its machine shut down.
+  fileprivate var awaitsBoot: Bool {
+    guard let isDrainedForShutdown else { return false }
+    return isDrainedForShutdown
   }
 }

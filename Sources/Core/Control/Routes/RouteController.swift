@@ -32,13 +32,15 @@ extension Controllers {
 }
 
 extension ControllerInput {
-  /// The hosts whose present routes all load balancers have.
+  /// The hosts whose present routes all load balancers have. A ready node without a report counts as having no routes,
+  /// so the former target keeps serving, at most for `routeDrainLimit`.
   fileprivate var followedHosts: Set<String> {
     let digests = RouteDigests(state)
     let loaded = state.nodes.values.filter { $0.description.runsBalancer && $0.health == .ready }
       .map { Set(reports[$0.name]?.routes ?? []) }
     let hosts = state.certificates.routedHosts(of: state.services).filter { host in
-      digests.digest(of: host, in: state).map { digest in loaded.allSatisfy { $0.contains(digest) } } ?? false
+      guard let digest = digests.digest(of: host, in: state) else { return false }
+      return loaded.allSatisfy { $0.contains(digest) }
     }
     return Set(hosts.map(\.host))
   }

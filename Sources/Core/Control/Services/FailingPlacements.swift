@@ -59,9 +59,9 @@ struct FailingPlacements: Hashable, Sendable {
     // A node is avoided for `rebalanceAfter`, and tried again after as long. Without that, it is not needed any more.
     let memory = settings.rebalanceAfter + settings.rebalanceAfter + .seconds(120)
     streaks.removeAll { streak in
-      input.state.services[streak.service]?.revision != streak.revision
-        || input.state.nodes[streak.node]?.takesTasks != true || input.now - streak.lastFailure >= memory
-        || streak.servingSince.map { input.now - $0 >= Self.provenAfter } == true
+      if let since = streak.servingSince, input.now - since >= Self.provenAfter { return true }
+      return input.state.services[streak.service]?.revision != streak.revision
+        || !input.state.nodes.takesTasks(streak.node) || input.now - streak.lastFailure >= memory
     }
     for streak in streaks where streak.tasks.count > 1 {
       pass.note(

@@ -151,7 +151,7 @@ struct Scheduler {
 
   /// A node that only fails to reach others can still run tasks for its own clients.
   private func networkFault(on node: Node) -> String? {
-    guard input.state.network?.isActive == true,
+    guard input.state.hasActiveNetwork,
       let report = input.reports[node.name]?.network,
       report.error != nil, report.settings == nil || !node.description.runsBalancer
     else { return nil }
@@ -164,17 +164,20 @@ struct Scheduler {
       on: node, adding: (added[node] ?? 0) + 1, attached: placed.attachments(on: node))
   }
 
+  /// Whether the node has the service's data, also after the assignments that this scheduler has assumed so far.
+  private func holdsData(of name: ServiceName, revision: UInt64, on node: String) -> Bool {
+    guard input.state.pins.hasData(for: name, revision: revision, on: node) else { return false }
+    guard let pins = assumed?.pins else { return true }
+    return pins.hasData(for: name, revision: revision, on: node)
+  }
+
   /// The obstacles that also apply to a task that has its address already.
   func misfit(of name: ServiceName, _ service: ServiceState, revision: UInt64, on node: Node) -> String? {
-    if !input.state.pins.hasData(for: name, revision: revision, on: node.name)
-      || assumed?.pins.hasData(for: name, revision: revision, on: node.name) == false
-    {
-      return "does not hold its data"
-    }
+    if !holdsData(of: name, revision: revision, on: node.name) { return "does not hold its data" }
     if node.zone == excludedZone { return "is lost" }
     if node.health == .lost || input.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
     if node.availability == .drained, !returnNodes.contains(node.name) { return "is drained" }
-    if input.reports[node.name]?.lacksEngine == true { return "has no container engine that answers" }
+    if input.reportsEngineFailure(node.name) { return "has no container engine that answers" }
     // Not lost yet, but too quiet for a new task.
     if input.silence(of: node.name) >= settings.nodeHeardWithin { return "does not answer" }
     let placement = service.specification.placement

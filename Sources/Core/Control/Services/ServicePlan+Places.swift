@@ -91,7 +91,7 @@ extension ServicePlan {
     }
     // While a rollout is paused the old revision keeps its places, so a task that moves one also takes over.
     let moves =
-      newest.standing == .outdated && service.rollout?.isMoving != true
+      newest.standing == .outdated && !service.isUpdating
       && !older.contains(where: \.standing.isGood)
     let serves = (newest.standing.isServing || moves) && contribution(of: newest) == .serves
     switch newest.standing {
@@ -103,7 +103,7 @@ extension ServicePlan {
       .outdated where moves:
       dropFailed(older, &timers, &pass)
     case .abandoned(let message):
-      let goesOn = policy.failureAction == .proceed && service.rollout?.isMoving == true
+      let goesOn = policy.failureAction == .proceed && service.isUpdating
       guard !goesOn, older.contains(where: \.standing.holds) else {
         for old in older where old.standing != .lost { drop(old.task) }
         break
@@ -121,7 +121,7 @@ extension ServicePlan {
       if isOutdated || isRefused {
         // The failed task is outdated, or failed on the node that it was moving to. The older task keeps the
         // place, and the move is not retried at once.
-        if isRefused || service.rollout?.isMoving != true {
+        if isRefused || !service.isUpdating {
           guard mayMoveAgain(after: newest.task, &timers, &pass) else { break }
           avoid(newest.task.node)
         }
@@ -192,7 +192,7 @@ extension ServicePlan {
       guard !isNeverRestarted || hasNewRevision(for: task) else { return }
       // Keep the lost task: if its node returns first, it serves until the replacement does.
       scheduler.release(task)
-      guard service.rollout?.isMoving != true || hasRoomBesidesMissing else { return }
+      guard !service.isUpdating || hasRoomBesidesMissing else { return }
       let next = isNeverRestarted ? service.revision : revision(inPlaceOf: task)
       _ = start(slot: task.slot, on: nil, revision: next, &pass)
     case .leaving:
@@ -203,7 +203,7 @@ extension ServicePlan {
         if !staysForVisitors(entry) { drop(task) }
       } else {
         scheduler.release(task)
-        let isMoving = service.rollout?.isMoving == true
+        let isMoving = service.isUpdating
         guard !isMoving || hasRoomBesidesMissing else { return }
         let revision = isMoving ? service.revision : revision(inPlaceOf: task)
         _ = start(slot: task.slot, on: nil, revision: revision, &pass)
@@ -259,7 +259,7 @@ extension ServicePlan {
     // Beside a task that still runs, only the new revision can take over during a rollout.
     let isHopeless =
       (failsAgain || isAtLimit || entry.mayRecover && service.mayRunTwice && policy.order == .startFirst)
-      && service.rollout?.isMoving == true
+      && service.isUpdating
       && input.state.pins.volumeSplit(of: name) == nil
     let revision = isHopeless ? service.revision : revision(inPlaceOf: task)
     // Rare failures must not exhaust the limit, or a new leader could not tell the slot from an abandoned
@@ -300,7 +300,7 @@ extension ServicePlan {
   /// Delays the retry of a failed takeover, which could otherwise loop without pause.
   private func mayMoveAgain(after task: Task, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
     let pause =
-      service.rollout?.isMoving == true ? service.specification.restart.delay : settings.rebalanceAfter
+      service.isUpdating ? service.specification.restart.delay : settings.rebalanceAfter
     return timers.hasHeld(.failed(task.id), for: pause, &pass)
   }
 

@@ -6,7 +6,7 @@ extension ServicePlan {
   /// available for a while. Tasks that run to completion stay, because they would have to start over.
   mutating func rebalance(_ timers: inout Timers, _ pass: inout ControllerPass) {
     guard isQuiet, places.count > 1, service.specification.mode != .global,
-      !service.specification.isOver(succeeded: true), service.rollout?.isMoving != true
+      !service.specification.isOver(succeeded: true), !service.isUpdating
     else { return }
     let (nodes, places, zones) = (input.state.nodes, places, input.index.layout.zones)
     func zone(of node: String) -> String? { nodes[node]?.zone }

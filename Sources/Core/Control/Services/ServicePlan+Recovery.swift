@@ -93,7 +93,7 @@ extension ServicePlan {
     of original: Place.Entry, replacedBy newest: Place.Entry, _ timers: inout Timers,
     _ pass: inout ControllerPass
   ) -> Bool {
-    guard service.rollout?.isMoving != true, mayWin(original, over: newest, timers),
+    guard !service.isUpdating, mayWin(original, over: newest, timers),
       let node = input.state.nodes[original.task.node], node.availability == .active
     else { return false }
     let mayServe =

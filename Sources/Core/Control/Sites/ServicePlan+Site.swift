@@ -6,7 +6,8 @@ extension ServicePlan {
     guard let abandoned = input.site(of: name.stack)?.other.zone, isQuiet, service.isNeededBySite,
       service.specification.mode != .global, survey.pinnedNode == nil
     else { return }
-    let (nodes, isUpdating) = (input.state.nodes, service.rollout?.isMoving == true)
+    let nodes = input.state.nodes
+    let isUpdating = service.isUpdating
     // A rollout brings its next task there by itself.
     guard scheduler.nodes(of: name).allSatisfy({ nodes[$0]?.zone == abandoned }),
       let place = places.last(where: {

@@ -45,8 +45,7 @@ struct ZoneProspect: Sendable {
 
   private mutating func addEntrances(of stacks: [String], _ nodes: [Node], _ input: ControllerInput) {
     let open = nodes.map(\.name).filter { node in
-      input.outsideReaches(node) != false
-        && input.reports[node]?.problems.contains { $0.code == .balancerFailed } != true
+      !input.reportsOutsideLost(node) && !input.reportsBalancerFailure(node)
     }
     isClosedToVisitors = open.isEmpty
     for (stack, ingress) in input.state.ingresses where stacks.contains(stack) {
@@ -93,7 +92,7 @@ struct ZoneProspect: Sendable {
     if active.contains(where: { hosts.contains($0.name) }) { return }
     let hasRoom = active.contains { node in
       node.satisfies(service.specification.placement.constraints)
-        && input.reports[node.name]?.lacksEngine != true
+        && !input.reportsEngineFailure(node.name)
         && !scheduler.isFailing(node.name, for: name) && scheduler.shortage(for: service, on: node) == nil
         && scheduler.takenPort(of: name, service, on: node.name) == nil
     }

@@ -115,11 +115,11 @@ extension Controllers {
       by: plan, isSettled: isSettled, hasGap: needsNewPoint(volume, input), at: input.wallClockMilliseconds)
   }
 
-  /// The node on which a backup could begin now.
+  /// The node on which a backup could begin now. A node without a recent report is not ready, so the backup waits.
   func readyHolder(of volume: VolumeState, _ input: ControllerInput) -> String? {
     guard !volume.awaitsRestore,
       let node = input.state.storage.holder(of: volume), input.state.nodes[node]?.health == .ready,
-      input.report(of: node, within: settings.nodeHeardWithin)?.lacksEngine == false,
+      let report = input.report(of: node, within: settings.nodeHeardWithin), !report.lacksEngine,
       input.state.storage.obstacle(toStoppingWritersOf: volume, on: node) == nil
     else { return nil }
     // Docker creates the volume with the first container, and a command needs one that runs.

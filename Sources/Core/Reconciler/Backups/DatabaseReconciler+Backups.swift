@@ -3,7 +3,7 @@ import Cluster
 extension DatabaseReconciler {
   /// Tells the driver of this node's backup work whenever that changes.
   func reconcileBackups(_ state: State, others: [Report], _ desired: inout [Action]) {
-    guard state.nodes[node]?.description.runsDatabases == true else { return }
+    guard state.nodes.runsDatabases(node) else { return }
     var plan = BackupPlan()
     for (name, database) in state.databases where database.hasBackupWork {
       if database.specification.backup != nil || database.backups.run != nil { plan.databases.append(name) }

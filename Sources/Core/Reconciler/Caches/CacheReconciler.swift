@@ -22,6 +22,13 @@ struct CacheMemory: Hashable, Sendable {
   var usesHTTP = false
   var gap: Gap?
 
+  /// Whether the cache answered at its last observation. A cache that has not been observed yet counts as unreachable:
+  /// its position stays, so it gets its purges once it answers.
+  var isReachable: Bool {
+    guard let observation else { return false }
+    return observation.isReachable
+  }
+
   /// A purge that the cache could not carry out. Later purges go on, but the reported position stays before it: the cache
   /// shows as stale, and a restarted manager finds the gap again.
   struct Gap: Hashable {
@@ -117,7 +124,8 @@ package struct CacheReconciler: Sendable {
   /// observation is kept while it is reachable.
   private mutating func forget(_ name: String) {
     attempts.forgetFailures(of: .cache(name))
-    if cacheMemories[name]?.observation?.isReachable == true || attempts.isUnderWay(.cache(name)) {
+    guard let memory = cacheMemories[name] else { return }
+    if memory.isReachable || attempts.isUnderWay(.cache(name)) {
       cacheMemories.update(name) { ($0.position, $0.gap) = (nil, nil) }
     } else {
       cacheMemories[name] = nil
@@ -134,7 +142,7 @@ package struct CacheReconciler: Sendable {
     if cache.isNew, (memory.position ?? 0) < cache.position { memory.mustForget = true }
     let position = max(memory.position ?? 0, cache.position)
     memory.position = position
-    guard memory.observation?.isReachable == true else { return nil }
+    guard memory.isReachable else { return nil }
     if memory.mustForget { return .flush(through: max(position, queue.last)) }
     guard position < queue.last else {
       // An empty step shows before the first edit whether the VCL accepts PURGE.
@@ -213,7 +221,7 @@ package struct CacheReconciler: Sendable {
         }
       }
       memory.instance = seen.instance
-      if before?.isReachable == false { attempts.forgetFailures(of: .cache(seen.cache)) }
+      if let before, !before.isReachable { attempts.forgetFailures(of: .cache(seen.cache)) }
     }
     memory.observation = seen
     memory.settledThrough = seen.settledThrough ?? memory.settledThrough
@@ -264,7 +272,7 @@ extension State {
   fileprivate func httpPurger(of cache: Cache) -> Purger? {
     guard !purgers.isEmpty, let id = cache.task, let name = tasks[id]?.service,
       let purger = purgers[name.stack],
-      purger.cache == name.service, services[name].map({ $0.specification.cachePort == nil }) == true
+      purger.cache == name.service, let service = services[name], service.specification.cachePort == nil
     else { return nil }
     return purger
   }

@@ -153,13 +153,16 @@ struct StandbyProgress: Hashable, Sendable {
   /// The standby's own `streaming` flag does not count: one whose WAL has diverged connects and is sent away again, many
   /// times a second. One that follows advances, or has caught up in its primary's view.
   ///
-  /// - Parameter isFollowed: the primary's view; nil while it is not up.
-  mutating func judge(_ server: DatabaseObservation.Follower, isFollowed: Bool?, at now: Instant) {
+  /// - Parameter following: the primary's view. Time in which the primary does not report is not counted against the
+  ///   standby, which cannot follow a primary that is down.
+  mutating func judge(
+    _ server: DatabaseObservation.Follower, following: DatabaseCopies.Following, at now: Instant
+  ) {
     let advances = server.received > received || server.replayed > replayed
     (received, replayed) = (server.received, server.replayed)
-    if advances || isFollowed == true {
+    if advances || following == .follows {
       restart()
-    } else if isFollowed == false {
+    } else if following == .doesNotFollow {
       // Count at most a second: the state during a longer gap between passes is unknown.
       apart = apart + min(now - judgedAt, .seconds(1))
     }

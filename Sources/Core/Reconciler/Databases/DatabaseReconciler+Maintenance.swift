@@ -24,7 +24,7 @@ extension DatabaseReconciler {
     }
     let name = database.specification.name
     let memory = databaseMemories[name]?.maintenance ?? MaintenanceMemory()
-    let converts = database.activeUpgrade.map { $0.phase == .converting && $0.node == node } ?? false
+    let converts = database.isConverting(on: node)
     let exclusive = converts ? conversion(database, seen, memory) : aftermath(database, seen)
     let background = backgroundSteps(database, seen, memory, others: others, at: now)
     for step in [exclusive].compactMap(\.self) + background {
@@ -80,8 +80,7 @@ extension DatabaseReconciler {
     guard database.primary == node, case .primary = seen.server, !database.isPaused,
       database.activeUpgrade == nil
     else { return steps }
-    if database.specification.profile != nil, memory.tunedAt.map({ now - $0 >= Self.tuningInterval }) ?? true
-    {
+    if database.specification.profile != nil, now.isDue(every: Self.tuningInterval, last: memory.tunedAt) {
       steps.append(.tuneTables)
     }
     if let run = database.vacuum, run.finishedAt == nil, run.startedAt != memory.vacuumed,
@@ -137,5 +136,13 @@ extension MaintenanceStep {
     case .checkpoint: .maintenance(.databaseCheckpoint, of: database)
     case .endBlockingReaders: .maintenance(.databaseReaders, of: database)
     }
+  }
+}
+
+extension Database {
+  /// Whether an upgrade is converting the data on this node.
+  fileprivate func isConverting(on node: String) -> Bool {
+    guard let upgrade = activeUpgrade else { return false }
+    return upgrade.phase == .converting && upgrade.node == node
   }
 }

@@ -18,31 +18,39 @@ extension Database {
 }
 
 extension DatabaseReconciler {
-  /// Whether the primary has to keep running for now.
-  func awaitsReplay(_ database: String) -> Bool { replayWaits[database]?.isOver == false }
+  /// Whether the primary has to keep running for now. Only a switchover from this node has a wait.
+  func awaitsReplay(_ database: String) -> Bool {
+    guard let wait = replayWaits[database] else { return false }
+    return !wait.isOver
+  }
 
   mutating func planReplay(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     replayWaits.removeAll { [known = state.databases] name, wait in known[name]?.epoch != wait.epoch }
     guard attempts.hasFailures || state.databases.values.contains(where: \.isSwitching) else { return }
     for (name, database) in state.databases {
       guard let seen = databases[name] else { continue }
-      if case .switching(_, node) = database.mode, seen.follower?.isBlockedByReaders == true {
+      if case .switching(_, node) = database.mode, let follower = seen.follower, follower.isBlockedByReaders {
         desired.append(.database(action(.maintain(.endBlockingReaders), of: database, state)))
       } else if attempts.hasFailures {
         attempts.forgetFailures(of: MaintenanceStep.endBlockingReaders.target(of: name))
       }
-      guard case .switching(node, let successor) = database.mode, replayWaits[name]?.isOver != true else {
-        continue
-      }
-      let theirs = pass.others.first { $0.description.name == successor }?.databases.first {
-        $0.database == name
-      }
-      let standby = seen.primary?.follower(database.standbyName(of: successor))
+      guard case .switching(node, let successor) = database.mode else { continue }
       var wait = replayWaits[name] ?? ReplayWait(epoch: database.epoch)
+      guard !wait.isOver else { continue }
+      let theirs = pass.report(of: successor)?.databases.first { $0.database == name }
+      let standby = seen.primary?.follower(database.standbyName(of: successor))
       wait.target = wait.target ?? standby?.flushed ?? theirs?.follower?.received
       let replayed = max(standby?.replayed ?? LSN(0), theirs?.follower?.replayed ?? LSN(0))
-      if let target = wait.target { wait.isOver = replayed >= target && theirs?.delaysSwitchover != true }
+      if let target = wait.target { wait.isOver = replayed >= target && !Self.reportsLag(theirs) }
       replayWaits[name] = wait
     }
+  }
+
+  /// Whether the successor reports that its replay lags too far for a switchover.
+  ///
+  /// A silent successor does not prolong the wait. The primary's own view of the replay must then reach the target.
+  private static func reportsLag(_ successor: DatabaseObservation?) -> Bool {
+    guard let successor else { return false }
+    return successor.delaysSwitchover
   }
 }

@@ -51,7 +51,7 @@ struct DatabaseReconciler: Sendable {
     }
     for (database, assignment) in zip(state.databases.values, assignments.values) {
       let name = database.specification.name
-      guard let seen = databases[name], state.removedDatabases[name]?.isPresent(in: seen) != true else {
+      guard let seen = databases[name], !state.hasRemoved(name, observedAs: seen) else {
         continue
       }
       if database.isValidated(on: own) { validateParameters(of: database, &desired) }
@@ -138,11 +138,15 @@ struct DatabaseReconciler: Sendable {
       if memory.joining.notePrimary(isHeard: copies[primary] != nil, at: now) {
         attempts.forgetFailures(of: .database(name))
       }
-      let isFollowed = copies.isFollowed(primary, by: node)
-      if let own = seen.follower { memory.joining.progress.judge(own, isFollowed: isFollowed, at: now) }
+      let following = copies.following(of: primary, by: node)
+      if let own = seen.follower { memory.joining.progress.judge(own, following: following, at: now) }
       if case .missing(let known) = memory.proof, let target = known ?? copies[primary]?.primary?.position {
-        let hasCaughtUp = isFollowed == true && seen.follower.map { $0.received >= target } == true
-        memory.proof = hasCaughtUp ? .given : .missing(target: target)
+        // The proof needs the word of both servers. While either is silent, the copy stays unproven.
+        if following == .follows, let own = seen.follower, own.received >= target {
+          memory.proof = .given
+        } else {
+          memory.proof = .missing(target: target)
+        }
       }
     }
     let isUnproven = memory.proof != .given
@@ -190,8 +194,11 @@ struct DatabaseReconciler: Sendable {
 
   private mutating func remember(_ heard: AcknowledgedPosition, of database: Database) {
     guard heard.isNews(for: database) else { return }
-    let known = acknowledged[heard.database].flatMap { $0.isNews(for: database) ? $0.position : nil }
-    if known.map({ $0 < heard.position }) ?? true { acknowledged[heard.database] = heard }
+    if let known = acknowledged[heard.database], known.isNews(for: database), known.position >= heard.position
+    {
+      return
+    }
+    acknowledged[heard.database] = heard
   }
 
   // MARK: Results and observations
@@ -286,11 +293,14 @@ struct DatabaseReconciler: Sendable {
   mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     // A restarted manager makes no pass until it hears a leader, and its servers take commits meanwhile.
     for (name, seen) in databases where !databaseMemories.has(name) {
-      guard let database = state.databases[name], state.removedDatabases[name]?.isPresent(in: seen) != true
+      guard let database = state.databases[name], !state.hasRemoved(name, observedAs: seen)
       else { continue }
       rememberPosition(in: seen, of: database, state)
     }
-    report.acknowledged = acknowledged.values.filter { state.databases[$0.database].map($0.isNews) == true }
+    report.acknowledged = acknowledged.values.filter { position in
+      guard let database = state.databases[position.database] else { return false }
+      return position.isNews(for: database)
+    }
     report.databases = databases.values.map {
       let seen = self.report($0, state)
       return state.featureLevel >= .skipsUnknownFields ? seen : seen.atFirstLevel
@@ -305,5 +315,13 @@ extension DatabaseAction.Step {
     case .admit, .synchronize: true
     case .initialize, .startPrimary, .clone, .follow, .configure, .stop, .promote, .retire, .maintain: false
     }
+  }
+}
+
+extension State {
+  /// Whether the observed data belongs to a removed database, and not to the present database of the same name.
+  fileprivate func hasRemoved(_ database: String, observedAs seen: DatabaseObservation) -> Bool {
+    guard let removed = removedDatabases[database] else { return false }
+    return removed.isPresent(in: seen)
   }
 }

@@ -64,7 +64,7 @@ struct DatabaseTurn {
       return nil
     case .idle:
       // A standby without a part keeps running if it may rejoin.
-      return seen.server != .stopped && nodes[node].map(database.belongs(on:)) == false ? .stop : nil
+      return seen.server != .stopped && isExcluded ? .stop : nil
     case .initialize:
       guard seen.server == .stopped else { return nil }
       if seen.data == .absent { return .initialize }
@@ -80,8 +80,7 @@ struct DatabaseTurn {
       guard !awaitsOldPrimary else { return nil }
       return seen.primary == nil && mayServe ? .promote : nil
     case .handOver(let target):
-      // The leader abandons the switchover on the same report.
-      if copies[target]?.allowsSwitchover == false, seen.isPrimary { return nil }
+      if refusesSwitchover(target), seen.isPrimary { return nil }
       return seen.server == .stopped ? nil : .stop
     case .standDown:
       return seen.server == .stopped ? nil : .stop
@@ -98,6 +97,23 @@ struct DatabaseTurn {
       nodes[primary]?.health == .ready, verdictAsSecondary == .wait(.sourceUnproven)
     else { return nil }
     return primary
+  }
+
+  /// Whether the log says that this node can hold no copy: it is outside the database's zones, or its manager was
+  /// removed. An unregistered node is not excluded, so its standby keeps running and may rejoin.
+  private var isExcluded: Bool {
+    guard let own = nodes[node] else { return false }
+    return !database.belongs(on: own)
+  }
+
+  /// Whether the target of a switchover reports that it cannot take over. The leader abandons the switchover when it
+  /// sees that report, so the primary keeps running.
+  ///
+  /// A silent target does not refuse: the leader may hear it although this node does not. A needless stop interrupts
+  /// clients until the leader finishes or abandons the switchover, but loses no commit.
+  private func refusesSwitchover(_ target: String) -> Bool {
+    guard let theirs = copies[target] else { return false }
+    return !theirs.allowsSwitchover
   }
 
   /// Whether a secondary that was interrupted after the log chose it still gives the old primary time to show its WAL.
@@ -131,7 +147,7 @@ struct DatabaseTurn {
   }
 
   private var releasing: DatabaseAction.Step? {
-    guard case .solo = database.mode, seen.primary?.hasSlot == true else { return nil }
+    guard case .solo = database.mode, let server = seen.primary, server.hasSlot else { return nil }
     // A pair from before `FeatureLevel.recordsTransitions` is in no history.
     let reason = database.transitions.last?.reason
     let isReleased =

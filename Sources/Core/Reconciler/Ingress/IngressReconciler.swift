@@ -50,8 +50,9 @@ struct IngressReconciler: Sendable {
   /// A holder gives its addresses up only with a new generation, so any other loss was not its own doing.
   private mutating func noteFences(in seen: IngressObservation) {
     for report in seen.reports where !report.isHeld && report.obstacle == nil && !isSettled {
-      let before = observed.reports.first { $0.stack == report.stack }
-      guard before?.isHeld == true, before?.generation == report.generation else { continue }
+      guard let before = observed.reports.first(where: { $0.stack == report.stack }), before.isHeld,
+        before.generation == report.generation
+      else { continue }
       let reason: FailureText =
         "ingress \(report.stack): \(node) was fenced and lost its addresses, because it had lost touch with the cluster"
       fenceEvents.append(ClusterEvent(.fenced, .ingress, reason: reason))
@@ -85,7 +86,8 @@ extension IngressReconciler: ResourceReconciler {
     (isSettled, nextPass) = (!pass.mayBeStale, .never)
     diagnose(pass)
     // Without ingresses, the driver reports the addresses that an earlier process has left.
-    let hasRemains = needsRepair || applied?.entries.isEmpty == false || !observed.reports.isEmpty
+    let appliedEntries = applied?.entries ?? []
+    let hasRemains = needsRepair || !appliedEntries.isEmpty || !observed.reports.isEmpty
     guard !state.ingresses.isEmpty || hasRemains else { return }
     let planner = Planner(node: node, excerpt: pass.excerpt, mayTake: isSettled, votesAlone: votesAlone)
     let plan = plans.stableValue(for: planner, \.plan)

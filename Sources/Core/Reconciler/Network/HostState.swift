@@ -42,8 +42,8 @@ struct HostState: Sendable {
     repairs.removeAll { now - $1.last >= Self.memory }
     if isRepairing { unrepaired.removeAll { $0.kind == .network } }
     let due = unrepaired.filter { fault in
-      repairs[fault.message.encoded].map { now - $0.last >= Self.backoff.delay(afterFailures: $0.count) }
-        ?? true
+      guard let earlier = repairs[fault.message.encoded] else { return true }
+      return now - earlier.last >= Self.backoff.delay(afterFailures: earlier.count)
     }
     unrepaired.removeAll(where: due.contains)
     for fault in due {
@@ -64,10 +64,10 @@ struct HostState: Sendable {
     case .network, .ingress: return nil
     case .dockerRules: return facts.containers == nil ? nil : Problem(.dockerNetworkMissing, fault.message)
     case .dockerBridge:
-      let isUsed = facts.containers?.contains {
-        $0.condition == .running && facts.networkedTasks.contains($0.task)
-      }
-      return isUsed == true ? Problem(.dockerNetworkMissing, fault.message) : nil
+      // While the engine does not answer, no container is known to need the bridge.
+      guard let containers = facts.containers else { return nil }
+      let isUsed = containers.contains { $0.condition == .running && facts.networkedTasks.contains($0.task) }
+      return isUsed ? Problem(.dockerNetworkMissing, fault.message) : nil
     case .address: return Problem(.nodeAddressMissing, fault.message)
     case .unfit: return Problem(.hostUnfit, fault.message)
     }

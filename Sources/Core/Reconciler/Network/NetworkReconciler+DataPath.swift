@@ -5,7 +5,7 @@ extension NetworkReconciler {
   ///
   /// - Parameter others: the reports of the nodes that were heard recently.
   func dataPathTargets(_ state: State, others: [Report], _ facts: LocalFacts) -> DataPathTargets? {
-    guard state.network?.isActive == true, let plan = network.applied,
+    guard state.hasActiveNetwork, let plan = network.applied,
       plan.topology.settings == state.network?.settings
     else { return nil }
     let service = [plan.topology.serviceRange.probeServiceAddress]

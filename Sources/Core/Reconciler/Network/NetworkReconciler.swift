@@ -98,28 +98,39 @@ struct NetworkReconciler: Sendable {
     if plan != network.applied || network.needsRepair { desired.append(.network(plan)) }
   }
 
-  /// Of each attached task. Until this process has seen or heard otherwise a task counts as healthy: a restart must not
-  /// empty the names.
+  /// The health of each attached task. A task counts as healthy until this process has seen or heard otherwise, so that
+  /// service names still resolve after a restart of the process.
   private func health(_ state: State, others: [Report], _ facts: LocalFacts) -> [NetworkPlanner.Health] {
     guard let attachments = state.network?.attachments else { return [] }
-    let containers = facts.containers ?? facts.lastContainers
     var health: [NetworkPlanner.Health] = []
     for (task, attachment) in attachments {
       let host = attachment.node
-      let isDesired = state.tasks[task]?.isDone == false
+      let isDesired = if let known = state.tasks[task] { !known.isDone } else { false }
       if host == node {
-        let isHealthy =
-          containers?.contains { $0.task == task && $0.getsTraffic(avoiding: facts.avoidedTasks) } ?? true
-        health.append(!isHealthy ? .down : isDesired ? .healthy : .uncertain)
-      } else if isDesired, state.nodes[host]?.health == .ready,
-        network.reportedTasks[host]?.contains(where: { $0.task == task && $0.getsTraffic }) ?? true
-      {
+        health.append(Self.isObservedDown(task, facts) ? .down : isDesired ? .healthy : .uncertain)
+      } else if isDesired, state.nodes[host]?.health == .ready, !isReportedDown(task, on: host) {
         health.append(.healthy)
       } else {
         health.append(Self.mayServe(task, on: host, others: others) ? .uncertain : .down)
       }
     }
     return health
+  }
+
+  /// Whether the engine's last answer shows no container of this node's task that gets traffic.
+  ///
+  /// No task is down before the engine's first answer: containers outlive a restart of this process.
+  private static func isObservedDown(_ task: TaskID, _ facts: LocalFacts) -> Bool {
+    guard let containers = facts.containers ?? facts.lastContainers else { return false }
+    return !containers.contains { $0.task == task && $0.getsTraffic(avoiding: facts.avoidedTasks) }
+  }
+
+  /// Whether another node's last report shows that its task gets no traffic.
+  ///
+  /// No task is down before this process has heard its node. If the node has failed, the leader marks it as lost.
+  private func isReportedDown(_ task: TaskID, on host: String) -> Bool {
+    guard let tasks = network.reportedTasks[host] else { return false }
+    return !tasks.contains { $0.task == task && $0.getsTraffic }
   }
 
   /// A node's tasks serve on while its `tercetd` or its engine is down, and so do its stranded ones.
@@ -134,7 +145,7 @@ struct NetworkReconciler: Sendable {
   private mutating func diagnose(
     _ topology: NetworkPlan.Topology, _ state: State, others: [Report], at now: Instant
   ) -> String? {
-    guard state.nodes[node]?.description.runsBalancer == true else {
+    guard state.nodes.runsBalancer(node) else {
       return "service addresses need HAProxy; install it and add `haproxy` to tercetd.yaml"
     }
     var silent = SortedMap<String, Instant>()
@@ -158,7 +169,8 @@ struct NetworkReconciler: Sendable {
     var report = NetworkReport()
     report.settings = network.applied?.topology.settings
     (report.reached, report.dataPath) = (network.reached, network.dataPath)
-    (report.publicKey, report.isEncrypted) = (network.publicKey, network.applied?.isEncrypted == true)
+    report.publicKey = network.publicKey
+    if let applied = network.applied { report.isEncrypted = applied.isEncrypted }
     report.error = network.failure ?? network.problem.map { FailureText($0) }
     if let containers = facts.containers {
       report.unused = cluster.attachments.filter { task, attachment in

@@ -9,7 +9,7 @@ extension BalancingPlanner {
       return nil
     }
     let peers = network.nodes.compactMap { name, pool -> ServiceRouting.Peer? in
-      guard name != node, state.nodes[name]?.description.runsBalancer == true, !state.isRemovedNode(name)
+      guard name != node, state.nodes.runsBalancer(name), !state.isRemovedNode(name)
       else { return nil }
       return .init(
         name: name, gateway: pool.subnet.gateway.description,

@@ -5,7 +5,7 @@ import Raft
 
 extension ServiceReconciler {
   mutating func balance(_ excerpt: SharedExcerpt, with needed: Orphans, _ desired: inout [Action]) {
-    guard excerpt.state.nodes[node]?.description.runsBalancer == true, !attempts.isBusy(.balancer) else {
+    guard excerpt.state.nodes.runsBalancer(node), !attempts.isBusy(.balancer) else {
       return
     }
     let candidates = TrafficCandidates(containers: containers ?? [], avoided: unhealthy.avoided)
@@ -16,7 +16,7 @@ extension ServiceReconciler {
       orphansWithTraffic: serversWithTraffic(of: needed, excerpt.state))
     var next = balancings.stableValue(for: planner, \.balancing)
     keepFormerPorts(of: needed, in: &next, excerpt.state)
-    if containers == nil, excerpt.state.nodes[node]?.description.runsContainers == true {
+    if containers == nil, excerpt.state.nodes.runsContainers(node) {
       // The servers stay while the engine does not answer, but failovers and renewals still take effect.
       guard let balancing, let databases = next.routing?.databases else { return }
       let certificates = next.certificates

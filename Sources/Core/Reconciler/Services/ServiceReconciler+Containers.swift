@@ -133,7 +133,7 @@ extension ServiceReconciler {
       tasks: ownTasks(state), containers: containers ?? lastContainers ?? [], startedJobs: startedJobs,
       launchFailures: launchFailures, closedPorts: closedPorts.overdue,
       namesContainers: state.featureLevel >= .reportsContainers,
-      runsBalancer: state.nodes[node]?.description.runsBalancer == true,
+      runsBalancer: state.nodes.runsBalancer(node),
       attached: state.network?.attachments.keys ?? [], serving: balancer?.serving,
       tolerated: closedPorts.tolerated, listeningElsewhere: closedPorts.listeningElsewhere,
       unreachable: closedPorts.unreachable,

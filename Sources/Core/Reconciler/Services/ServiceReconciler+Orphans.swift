@@ -39,7 +39,7 @@ extension ServiceReconciler {
   /// Whether retained orphans must wait for the load balancer's first observation or outage. Its driver polls
   /// it from the start.
   func awaitsBalancer(_ state: State, at now: Instant) -> Bool {
-    guard !orphans.isEmpty, state.nodes[node]?.description.runsBalancer == true, balancing == nil,
+    guard !orphans.isEmpty, state.nodes.runsBalancer(node), balancing == nil,
       balancer == nil,
       !isUnavailable("balancer")
     else { return false }

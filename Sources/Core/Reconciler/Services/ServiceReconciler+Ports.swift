@@ -57,7 +57,7 @@ extension ServiceReconciler {
     var next = ClosedPorts()
     next.hasSeenBalancer = true
     let unfinished = state.services.filter {
-      $0.1.rollout?.isMoving == true || $0.1.rollout?.isPaused == true
+      $0.1.isUpdating || $0.1.rollout?.isPaused == true
     }
     notePredecessors(of: unfinished, in: &next, pass, state)
     for (name, service) in unfinished {

@@ -24,7 +24,7 @@ struct VolumeReconciler: ResourceReconciler {
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     guard state.storage.hasVolumeData || state.clusterBackup.isActive || applied != nil,
-      state.nodes[node]?.description.runsContainers == true
+      state.nodes.runsContainers(node)
     else {
       return
     }
@@ -38,9 +38,10 @@ struct VolumeReconciler: ResourceReconciler {
   private func hasEnded(_ services: [ServiceName], _ state: State, _ facts: LocalFacts) -> Bool {
     guard !services.isEmpty else { return true }
     guard let containers = facts.containers else { return false }
-    // The service of a removed task is not known any more.
-    let isLaunching = facts.launching.contains {
-      state.tasks[$0].map { services.contains($0.service) } ?? true
+    let isLaunching = facts.launching.contains { id in
+      // The service of a removed task is not known any more, so the task may belong to one of these services.
+      guard let task = state.tasks[id] else { return true }
+      return services.contains(task.service)
     }
     return !isLaunching
       && !containers.contains { container in
@@ -57,7 +58,7 @@ struct VolumeReconciler: ResourceReconciler {
   private var mismatches: [Problem] {
     sightings.compactMap { sighting in
       guard case .mismatch(let reason) = sighting.proof.verdict(on: sighting.mark),
-        applied?.watched.contains(sighting.proof) == true
+        let applied, applied.watched.contains(sighting.proof)
       else { return nil }
       return Problem(.volumeMismatch, FailureText(reason), subject: sighting.proof.source)
     }
@@ -83,7 +84,11 @@ struct VolumeReconciler: ResourceReconciler {
       guard let proof = volume.search(on: node), let seen = sightings.first(where: { $0.proof == proof })
       else { continue }
       var search = VolumeStepReport(id: volume.searchID)
-      search.outcome = BackupOutcome(volume.expected?.accepts(seen) == true ? .succeeded : .failed, "")
+      if let expected = volume.expected, expected.accepts(seen) {
+        search.outcome = BackupOutcome(.succeeded, "")
+      } else {
+        search.outcome = BackupOutcome(.failed, "")
+      }
       report.volumeSteps.append(search)
     }
     report.markedVolumes = sightings.compactMap(\.confirmation)

@@ -22,7 +22,11 @@ extension RandomValues {
     report.unheard = optional { $0.texts() }
     report.markedVolumes = list { $0.volumeConfirmation() }
     report.volumeSteps = list { $0.volumeStepReport() }
-    let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
+    let epoch = uint()
+    let request = uint()
+    let stop = PlannedStop.ID(
+      database: "db", epoch: epoch, cause: request == 0 ? .switchover : .restart(request: request),
+      isPrimary: bool())
     report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }
     report.holds.holds = list {
       var hold = HoldReport.Hold(

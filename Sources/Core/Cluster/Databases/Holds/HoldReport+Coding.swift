@@ -40,8 +40,22 @@ extension PlannedStop.ID: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &database)
     coder.field(2, &epoch)
-    coder.field(3, &request)
+    cause = PlannedStop.Cause(wireValue: coder.value(3, cause.wireValue))
     coder.field(4, &isPrimary)
     coder.skipUnknownFields()
+  }
+}
+
+extension PlannedStop.Cause {
+  /// On the wire, a restart is the ID of its request, and a switchover is 0.
+  fileprivate var wireValue: Index {
+    switch self {
+    case .switchover: 0
+    case .restart(let request): request
+    }
+  }
+
+  fileprivate init(wireValue: Index) {
+    self = wireValue == 0 ? .switchover : .restart(request: wireValue)
   }
 }

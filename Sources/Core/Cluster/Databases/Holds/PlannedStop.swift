@@ -6,19 +6,25 @@ public import Raft
 /// running requests have finished. Those may need new database connections, which are therefore held last.
 /// Nothing of this is in the log: a lost announcement or acknowledgement costs requests or time, never a commit.
 public struct PlannedStop: Hashable, Sendable {
+  /// The operation for which the server stops.
+  public enum Cause: Hashable, Sendable {
+    case switchover
+    /// `request` is the ID of the operator's `DatabaseRequest`: a log index, so never 0.
+    case restart(request: Index)
+  }
+
   public struct ID: Hashable, Sendable {
     public var database: String
     /// The database's epoch when the stop was planned.
     public var epoch: UInt64
-    /// The `DatabaseRequest` of a restart; 0 for a switchover.
-    public var request: Index
+    public var cause: Cause
     /// The stop of a secondary concerns only the clients of the replica address.
     public var isPrimary: Bool
 
-    public init(database: String, epoch: UInt64, request: Index = 0, isPrimary: Bool = true) {
+    public init(database: String, epoch: UInt64, cause: Cause = .switchover, isPrimary: Bool = true) {
       self.database = database
       self.epoch = epoch
-      self.request = request
+      self.cause = cause
       self.isPrimary = isPrimary
     }
   }
@@ -95,5 +101,5 @@ extension [HoldReport.Hold] {
 
 extension State {
   /// Whether planned stops are announced.
-  public var holdsRequests: Bool { featureLevel >= .holdsRequests && network?.isActive == true }
+  public var holdsRequests: Bool { featureLevel >= .holdsRequests && hasActiveNetwork }
 }

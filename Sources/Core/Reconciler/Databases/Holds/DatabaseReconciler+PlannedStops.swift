@@ -21,9 +21,10 @@ extension DatabaseReconciler {
   /// On a node that has lost the outside, a request may wait in vain for its visitor or for a remote service.
   private static let drainWithoutOutside = Duration.seconds(1)
 
-  /// Whether the server has to keep running for now.
+  /// Whether the server has to keep running for now. A server without a planned stop has no holds to wait for.
   func awaitsHolds(_ database: String) -> Bool {
-    plannedStops[database].map { $0.stop.phase != .stopping } ?? false
+    guard let progress = plannedStops[database] else { return false }
+    return progress.stop.phase != .stopping
   }
 
   mutating func planStops(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
@@ -44,7 +45,7 @@ extension DatabaseReconciler {
       var progress = self.progress(of: database, seen, at: pass.now)
       if let current = progress { progress = advance(current, seen, pass, state) }
       plannedStops[name] = progress
-      if progress?.stop.phase == .preparing, progress?.hasCheckpoint == false {
+      if let progress, progress.stop.phase == .preparing, !progress.hasCheckpoint {
         desired.append(.database(action(.maintain(.checkpoint), of: database, state)))
       } else if attempts.hasFailures {
         attempts.forgetFailures(of: MaintenanceStep.checkpoint.target(of: name))
@@ -58,14 +59,14 @@ extension DatabaseReconciler {
     let known = plannedStops[seen.database]
     guard var due = dueStop(of: database, seen) else {
       // A restart is announced until the server is back.
-      guard let known, known.stop.id.request != 0, known.stop.phase == .stopping, !seen.isOpen,
+      guard let known, case .restart = known.stop.id.cause, known.stop.phase == .stopping, !seen.isOpen,
         database.members.contains(node), known.stop.id.isPrimary == (database.primary == node),
         now - known.since < PlannedStop.holdLimit
       else { return nil }
       return known
     }
-    // A restart outlasts epochs.
-    if due.request != 0, let known { due.epoch = known.stop.id.epoch }
+    // A restart keeps its ID when the database's epoch changes, so that the nodes keep their holds.
+    if case .restart = due.cause, let known { due.epoch = known.stop.id.epoch }
     if known?.stop.id == due { return known }
     due.epoch = database.epoch
     guard !seen.isOutOfService else { return nil }
@@ -74,14 +75,14 @@ extension DatabaseReconciler {
 
   private func dueStop(of database: Database, _ seen: DatabaseObservation) -> PlannedStop.ID? {
     if case .switching(node, _) = database.mode {
-      return PlannedStop.ID(database: seen.database, epoch: database.epoch)
+      return PlannedStop.ID(database: seen.database, epoch: database.epoch, cause: .switchover)
     }
     guard let request = database.request, request.kind == .restart, request.nodes.first == node,
       request.id != seen.completedRequest, database.primary != nil
     else { return nil }
     return PlannedStop.ID(
-      database: seen.database, epoch: database.epoch, request: request.id, isPrimary: database.primary == node
-    )
+      database: seen.database, epoch: database.epoch, cause: .restart(request: request.id),
+      isPrimary: database.primary == node)
   }
 
   private mutating func advance(
@@ -103,17 +104,17 @@ extension DatabaseReconciler {
     reports.append((node, pass.facts.holds, pass.facts.outside))
     if progress.stop.phase == .closing {
       let isClosed = reports.allSatisfy { name, report, _ in
-        state.nodes[name]?.description.runsBalancer != true || report.hold(for: id)?.isClosed == true
+        !state.nodes.runsBalancer(name) || report.confirmsClosing(for: id)
       }
       return isClosed || elapsed >= PlannedStop.drainWithin + PlannedStop.closeWithin
         ? entering(.stopping) : progress
     }
     var obstacles: [String] = []
     var services: Set<ServiceName> = []
-    for (name, report, outside) in reports where state.nodes[name]?.description.runsBalancer == true {
+    for (name, report, outside) in reports where state.nodes.runsBalancer(name) {
       let hold = report.hold(for: id)
       services.formUnion(hold?.services ?? [])
-      if outside?.isReachable == false, elapsed >= Self.drainWithoutOutside { continue }
+      if let outside, !outside.isReachable, elapsed >= Self.drainWithoutOutside { continue }
       switch hold?.running {
       case 0?: break
       case let count?: obstacles.append("\(count) still ran on \(name)")
@@ -128,7 +129,7 @@ extension DatabaseReconciler {
     }
     guard obstacles.isEmpty || elapsed >= PlannedStop.drainWithin else { return progress }
     let names = services.sorted().map(\.description).joined(separator: ", ")
-    let operation = id.request == 0 ? "switchover" : "restart"
+    let operation = id.cause == .switchover ? "switchover" : "restart"
     if obstacles.isEmpty {
       if id.isPrimary { stopWarnings[id.database] = nil }
       if !services.isEmpty {
@@ -151,6 +152,16 @@ extension DatabaseReconciler {
       return entering(.stopping)
     }
     return StopProgress(stop: PlannedStop(id: id, phase: .closing), since: progress.since)
+  }
+}
+
+extension HoldReport {
+  /// Whether the node confirms that it holds new connections to the server.
+  ///
+  /// A node that reports no hold for the stop may still let connections pass, so the stop waits for it, up to a limit.
+  fileprivate func confirmsClosing(for stop: PlannedStop.ID) -> Bool {
+    guard let hold = hold(for: stop) else { return false }
+    return hold.isClosed
   }
 }
 

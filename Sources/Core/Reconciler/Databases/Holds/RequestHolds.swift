@@ -52,12 +52,13 @@ struct RequestHolds: Sendable {
   ) -> Bool {
     report.stops = stops
     guard !holds.isEmpty || !stops.isEmpty || pass.others.contains(where: { !$0.holds.stops.isEmpty }),
-      state.nodes[node]?.description.runsBalancer == true
+      state.nodes.runsBalancer(node)
     else { return false }
     for other in pass.others { follow(other.holds.stops, of: other.description.name, state, at: pass.now) }
     follow(stops, of: node, state, at: pass.now)
     for (name, hold) in holds {
-      if hold.stop.id.request == 0, state.databases[name]?.isBetweenPrimaries == true {
+      if hold.stop.id.cause == .switchover, let database = state.databases[name], database.isBetweenPrimaries
+      {
         holds.update(name) { $0.confirmedAt = pass.now }
       } else if pass.now - hold.confirmedAt >= Self.grace || isOver(hold, pass, state, balancing) {
         holds[name] = nil
@@ -86,19 +87,41 @@ struct RequestHolds: Sendable {
   private func isOver(_ hold: Hold, _ pass: Pass, _ state: State, _ balancing: Balancing?) -> Bool {
     let id = hold.stop.id
     guard let database = state.databases[id.database] else { return true }
-    func reportOf(_ name: String) -> Report? { pass.others.first { $0.description.name == name } }
-    guard id.request == 0 else {
-      let stops = hold.announcer == node ? report.stops : reportOf(hold.announcer)?.holds.stops
-      return stops?.contains { $0.id == id } == false
-    }
+    if case .restart = id.cause { return isWithdrawn(hold, pass) }
     guard database.hasCompleted(switchover: id), let primary = database.primary else { return false }
     // The change of the route also closes the idle connections to the old primary.
     if let route = route(of: database, state, balancing), route.epoch <= id.epoch || route.primary != primary
     {
       return false
     }
-    let servers = primary == node ? pass.facts.databases : reportOf(primary)?.databases
-    return servers?.contains { $0.database == id.database && $0.isOpen } ?? true
+    return !awaitsOpening(of: id.database, on: primary, pass)
+  }
+
+  /// Whether the announcer reports that its stop has ended.
+  ///
+  /// A silent announcer has withdrawn nothing: its server may still be down. The hold then ends after `grace`.
+  private func isWithdrawn(_ hold: Hold, _ pass: Pass) -> Bool {
+    let stops = hold.announcer == node ? report.stops : pass.report(of: hold.announcer)?.holds.stops
+    guard let stops else { return false }
+    return !stops.contains { $0.id == hold.stop.id }
+  }
+
+  /// Whether the primary's node reports, but shows no open server of the database yet.
+  ///
+  /// A silent node is not waited for, because the log already names it as the primary. If its server is not open after
+  /// all, released requests may fail, but no commit is lost.
+  private func awaitsOpening(of database: String, on primary: String, _ pass: Pass) -> Bool {
+    let servers = primary == node ? pass.facts.databases : pass.report(of: primary)?.databases
+    guard let servers else { return false }
+    return !servers.contains { $0.database == database && $0.isOpen }
+  }
+
+  /// The load balancer's observation, if it was made for this stop. Addresses are reused, so an observation for an
+  /// earlier stop says nothing. Without an observation no client is known, but the hold is not reported as in force
+  /// either, so the stop waits.
+  private func observation(for stop: PlannedStop.ID) -> HoldObservation? {
+    guard let observation, observation.plan.stops.contains(where: { $0.id == stop }) else { return nil }
+    return observation
   }
 
   private mutating func makePlan(_ pass: Pass, _ state: State, _ balancing: Balancing?) {
@@ -116,19 +139,18 @@ struct RequestHolds: Sendable {
       let database = databaseRoute?.name
       closed.append(
         hold.stop.phase == .draining ? nil : databaseRoute?.addresses(ofPrimary: id.isPrimary) ?? [])
-      // Addresses are reused, so an observation for an earlier stop says nothing.
-      let isRecent = observation?.plan.stops.contains { $0.id == id } == true
-      let clients = (isRecent ? observation?.clients ?? [] : []).filter {
+      let recent = observation(for: id)
+      let clients = (recent?.clients ?? []).filter {
         $0.database == database && (id.isPrimary || $0.usesReplica)
       }
       var users = hold.users
       for task in local {
-        let isLabelled = id.isPrimary && state.holdLabel(of: task.service) == true
+        let isLabelled = id.isPrimary && state.holdPolicy(of: task.service) == .always
         if isLabelled || clients.contains(where: { $0.address == task.address }) {
           users.insert(task.service)
         }
       }
-      users = users.filter { state.holdLabel(of: $0) != false }
+      users = users.filter { state.holdPolicy(of: $0) != .never }
       holds.update(name) { $0.users = users }
       // A request may enter on a node that has no task of its service.
       let held = users.union(pass.others.flatMap { $0.holds.hold(for: id)?.services ?? [] })
@@ -139,7 +161,7 @@ struct RequestHolds: Sendable {
         exempt.formUnion(attachments.filter { held.contains($0.service) }.map(\.address))
       }
       var own = HoldReport.Hold(stop: id, services: users.sorted(), running: nil)
-      let connected = isRecent ? observation?.connected ?? [] : []
+      let connected = recent?.connected ?? []
       own.partlyHeld = held.sorted().filter { service in
         users.contains(service) && state.bypassesBalancer(service)
           || routeNames(of: service, state, balancing).contains(where: connected.contains)
@@ -154,8 +176,9 @@ struct RequestHolds: Sendable {
         (report.holds[place].running, report.holds[place].isClosed) = (0, true)
       } else if let observation, observation.plan == next {
         report.holds[place].running = names.reduce(0) { $0 + (observation.running[$1] ?? 0) }
-        report.holds[place].isClosed =
-          closed[place]?.contains(where: observation.withNewSessions.contains) == false
+        if let addresses = closed[place] {
+          report.holds[place].isClosed = !addresses.contains(where: observation.withNewSessions.contains)
+        }
       }
     }
   }
@@ -201,20 +224,31 @@ extension Database {
 
   /// Whether the switchover has led to a primary: the new one, or the old one if it was abandoned.
   fileprivate func hasCompleted(switchover id: PlannedStop.ID) -> Bool {
-    id.request == 0 && epoch > id.epoch && primary != nil
+    id.cause == .switchover && epoch > id.epoch && primary != nil
   }
+}
+
+/// When a service's requests are held, by its label `tercet.hold`.
+private enum HoldPolicy {
+  /// For every stop of a primary, even if the service has no connection to it.
+  case always
+  case never
+  /// The service has no label. Its requests are held if one of its tasks is a client of the server.
+  case whenConnected
 }
 
 extension State {
   /// Whether clients connect to the service's tasks themselves.
   fileprivate func bypassesBalancer(_ service: ServiceName) -> Bool {
-    (services[service]?.specification).map {
-      $0.endpoint?.resolvesToTasks == true || $0.template.ports.contains { !$0.isProxied }
-    } ?? false
+    guard let specification = services[service]?.specification else { return false }
+    if let endpoint = specification.endpoint, endpoint.resolvesToTasks { return true }
+    return specification.template.ports.contains { !$0.isProxied }
   }
 
-  /// The value of `tercet.hold`; nil if the service has none.
-  fileprivate func holdLabel(of service: ServiceName) -> Bool? {
-    services[service]?.specification.labels[ServiceLabel.hold.rawValue].flatMap { Bool($0) }
+  fileprivate func holdPolicy(of service: ServiceName) -> HoldPolicy {
+    guard let label = services[service]?.specification.labels[ServiceLabel.hold.rawValue],
+      let isHeld = Bool(label)
+    else { return .whenConnected }
+    return isHeld ? .always : .never
   }
 }

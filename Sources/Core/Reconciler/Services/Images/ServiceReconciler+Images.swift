@@ -17,7 +17,7 @@ struct TrackedImage: Hashable, Sendable {
 
   /// An operator may remove or load an image at any time.
   func isCheckDue(at now: Instant) -> Bool {
-    checkedAt.map { now - $0 >= .seconds(search == nil ? 60 : 5) } ?? true
+    now.isDue(every: .seconds(search == nil ? 60 : 5), last: checkedAt)
   }
 
   /// A new login or a new update does not inherit an earlier result.
@@ -108,8 +108,11 @@ extension ServiceReconciler {
     -> ImageSearch.Options
   {
     let (image, key, nodes) = (need.image, need.image.key, pass.excerpt.state.nodes)
-    let senders = pass.others.filter {
-      $0.copiesImages && !$0.lacksEngine && nodes[$0.description.name]?.sendsImages(to: own) == true
+    let senders = pass.others.filter { report in
+      guard report.copiesImages, !report.lacksEngine, let sender = nodes[report.description.name] else {
+        return false
+      }
+      return sender.sendsImages(to: own)
     }
     let holders = senders.filter { $0.holds(image: key) }.map(\.description)
     // The deployed build is better than whatever a registry has under its name.
@@ -120,7 +123,7 @@ extension ServiceReconciler {
     let nearestFirst = holders.filter { $0.zone == own.zone } + holders.filter { $0.zone != own.zone }
     return ImageSearch.Options(
       pulls: isPulled ? pulls : [], copies: nearestFirst.map { image.from(.node($0.name)) },
-      hasSenders: !senders.isEmpty, isExpected: senders.contains { $0.pullingImages?.contains(key) == true })
+      hasSenders: !senders.isEmpty, isExpected: senders.contains { $0.isPulling(image: key) })
   }
 
   /// A launch never pulls, so that a task which is removed during a long pull has nothing under way.
@@ -128,7 +131,7 @@ extension ServiceReconciler {
     let key = launch.template.imageKey
     awaitingImages[launch.task.id] = key
     images.update(key) { ($0.isHeld, $0.checkedAt) = (false, now) }
-    guard images[key]?.search?.hasFailed == true else { return }
+    guard let search = images[key]?.search, search.hasFailed else { return }
     images.update(key) { $0.search = nil }
     attempts.forgetFailures(of: .image(key))
   }
@@ -168,6 +171,18 @@ extension ServiceReconciler {
       image.isHeld || image.failure != nil ? ImageReport(image: key, failure: image.failure) : nil
     }
     guard state.featureLevel >= .copiesImages else { return }
-    report.pullingImages = images.compactMap { key, image in image.search?.isPulling == true ? key : nil }
+    report.pullingImages = images.compactMap { key, image in
+      guard let search = image.search, search.isPulling else { return nil }
+      return key
+    }
+  }
+}
+
+extension Report {
+  /// Whether the node reports that it is pulling the image. A node that does not report its pulls is not waited for,
+  /// because it may never get the image.
+  fileprivate func isPulling(image key: String) -> Bool {
+    guard let pullingImages else { return false }
+    return pullingImages.contains(key)
   }
 }
