@@ -4,7 +4,7 @@
 
 public typealias NodeMap = SortedMap<String, Node>
 public typealias ServiceMap = SortedMap<ServiceName, ServiceState>
-public typealias TaskMap = SortedMap<TaskID, Task>
+public typealias TaskMap = SortedMap<TaskID, DesiredTask>
 public typealias JobMap = SortedMap<ServiceName, JobState>
 public typealias LocalVolumeMap = SortedMap<String, LocalVolume>
 public typealias VolumeMap = SortedMap<String, VolumeState>

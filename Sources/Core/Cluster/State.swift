@@ -115,10 +115,10 @@ extension PlanningState {
 }
 
 extension State {
-  public func tasks(of service: ServiceName) -> [Task] { tasks.of(service) }
+  public func tasks(of service: ServiceName) -> [DesiredTask] { tasks.of(service) }
 
   /// The tasks that a node should run, by identity.
-  public func tasks(on node: String) -> [Task] {
+  public func tasks(on node: String) -> [DesiredTask] {
     tasks.values.filter { $0.node == node }
   }
 
@@ -135,7 +135,7 @@ extension State {
 
 extension TaskMap {
   /// The tasks of a service, by slot, then identity.
-  func of(_ service: ServiceName) -> [Task] {
+  func of(_ service: ServiceName) -> [DesiredTask] {
     values.filter { $0.service == service }.sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
   }
 }

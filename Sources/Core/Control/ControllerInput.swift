@@ -72,7 +72,7 @@ public struct ControllerInput: Sendable {
   var engineless: [String] { index.engineless }
 
   /// See `TaskIndex.phase(of:)`.
-  func phase(of task: Task) -> TaskReport.Phase? { index.phase(of: task) }
+  func phase(of task: DesiredTask) -> TaskReport.Phase? { index.phase(of: task) }
 
   /// The copies on the nodes that were heard within `limit`.
   func copies(of database: Database, within limit: Duration) -> DatabaseCopies {

@@ -15,20 +15,20 @@ func withDeadline<Value: Sendable>(
 }
 
 func sleep(_ duration: Duration) async throws {
-  try await _Concurrency.Task.sleep(for: .nanoseconds(duration.nanoseconds))
+  try await Task.sleep(for: .nanoseconds(duration.nanoseconds))
 }
 
 /// Runs at most one operation per key; concurrent callers share its result. Otherwise the engine would create
 /// two networks with the same name, or pull an image twice.
 actor SingleFlight {
-  private var running: [String: _Concurrency.Task<Void, any Error>] = [:]
+  private var running: [String: Task<Void, any Error>] = [:]
 
   /// Waits for the operation under way, whatever its result.
   func join(_ key: String) async { _ = await running[key]?.result }
 
   func run(_ key: String, _ operation: @escaping @Sendable () async throws -> Void) async throws {
     if let task = running[key] { return try await task.value }
-    let task = _Concurrency.Task { try await operation() }
+    let task = Task { try await operation() }
     running[key] = task
     defer { running[key] = nil }
     try await task.value

@@ -23,7 +23,7 @@ extension DockerEngine {
     await archive.add(record)
     await archive.markEnded(record, container: details.id)
     // The task's replacement does not wait for the copy.
-    _Concurrency.Task { await self.archiveLog(of: details, task: record.task) }
+    Task { await self.archiveLog(of: details, task: record.task) }
   }
 
   /// Records a container that is about to be removed. A failure here must not keep it.

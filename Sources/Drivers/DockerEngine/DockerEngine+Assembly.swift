@@ -50,7 +50,7 @@ extension DockerEngine {
   private func remove(tag: String) async {
     let request = EngineRequest(
       .delete, "/images/\(percentEncoded(tag))", query: ["noprune": "1"], what: "remove the tag \(tag)")
-    await _Concurrency.Task { [client] in _ = try? await client.send(request) }.value
+    await Task { [client] in _ = try? await client.send(request) }.value
   }
 
   /// The image that has most of the layers; nil if no image has any.

@@ -59,7 +59,7 @@ extension DockerEngine {
   ///
   /// - Returns: its exit code.
   package func exec(
-    _ command: ExecCommand, in task: Task, started: (ExecProcess) async throws -> Void,
+    _ command: ExecCommand, in task: DesiredTask, started: (ExecProcess) async throws -> Void,
     output: (LogLine.Stream, ByteBuffer) async throws -> Void
   ) async throws -> Int {
     let what = "run a command in \(task.containerName)"

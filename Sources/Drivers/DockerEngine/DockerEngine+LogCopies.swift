@@ -27,7 +27,7 @@ extension DockerEngine {
       await archive.store(tail: lines, of: task)
       guard let first = lines.first else { return }
       let (opening, opened) = AsyncStream.makeStream(of: Void.self)
-      _Concurrency.Task {
+      Task {
         await self.copyLines(of: details, task: task, before: first, to: archive) { opened.finish() }
         opened.finish()
       }

@@ -29,7 +29,7 @@ extension DockerEngine {
     }
     oneOffSessions.withLock { _ = $0.remove(id) }
     // In a task of its own, because this one may be cancelled. After a failure the watch tries again.
-    await _Concurrency.Task { _ = try? await self.removeAbandonedOneOffs(only: id) }.value
+    await Task { _ = try? await self.removeAbandonedOneOffs(only: id) }.value
     secrets.remove(id)
     return try result.get()
   }

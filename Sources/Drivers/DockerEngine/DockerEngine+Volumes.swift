@@ -72,7 +72,7 @@ extension DockerEngine {
       throw DockerError.refused(
         what: "run a command in \(service)", status: 404, reason: "it does not run on this node")
     }
-    let task = Task(id: id, service: service, slot: slot, node: node, revision: 0, attempt: 0)
+    let task = DesiredTask(id: id, service: service, slot: slot, node: node, revision: 0, attempt: 0)
     var last: [UInt8] = []
     let code = try await exec(ExecCommand(arguments), in: task) { _ in
     } output: { _, bytes in

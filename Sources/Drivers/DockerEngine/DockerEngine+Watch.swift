@@ -21,12 +21,12 @@ extension DockerEngine {
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
     var failures = 0
     var lastReason: String?
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       let inventory = Inventory(engine: self)
       do {
         try await watch(inventory) { observation in report(observation) }
       } catch {
-        if _Concurrency.Task.isCancelled { return }
+        if Task.isCancelled { return }
         client.forgetVersion()
         engineLogging.withLock { $0 = nil }
         if await inventory.hasReported { (failures, lastReason) = (0, nil) }
@@ -173,7 +173,7 @@ actor Inventory {
       return try await engine.observe(summary.id, task: task, isFirstSight: seen[summary.id] == nil)
         .map { Seen(condition: summary.condition, observation: $0) }
     } catch {
-      try _Concurrency.Task.checkCancellation()
+      try Task.checkCancellation()
       // One container can hang, as when it starts on a lost network disk, while the engine answers for the
       // others.
       let known = seen[summary.id].flatMap { $0.condition == summary.condition ? $0.observation : nil }

@@ -96,7 +96,7 @@ actor TaskArchive {
   func hasStarted(_ task: TaskID) -> Bool { started[task] != nil }
 
   /// Returns when the mark is on disk.
-  func markStarted(_ task: Task, container: String) throws {
+  func markStarted(_ task: DesiredTask, container: String) throws {
     let text = "\(task.containerName) \(container)"
     do {
       try directory.create()
@@ -110,7 +110,7 @@ actor TaskArchive {
   /// A task of any kind stays ended when its container is pruned, or it would get past its restart limit.
   func markEnded(_ record: TaskRecord, container: String) {
     guard !hasStarted(record.task) else { return }
-    let task = Task(
+    let task = DesiredTask(
       id: record.task, service: record.name, slot: record.slot, node: "", revision: record.revision,
       attempt: 0)
     attempt { try markStarted(task, container: container) }

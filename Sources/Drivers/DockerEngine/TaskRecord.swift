@@ -30,7 +30,7 @@ package struct TaskRecord: Codable, Hashable, Sendable {
 
   package var name: ServiceName { ServiceName(stack: stack, service: service) }
 
-  init(_ task: Task, image: String) {
+  init(_ task: DesiredTask, image: String) {
     self.task = task.id
     (stack, service) = (task.service.stack, task.service.service)
     (slot, revision, self.image) = (task.slot, task.revision, image)
@@ -41,7 +41,7 @@ package struct TaskRecord: Codable, Hashable, Sendable {
     guard let id = Labels.taskID(details.label(Labels.task)), let stack = details.label(Labels.stack),
       let service = details.label(Labels.service), let slot = details.label(Labels.slot).flatMap({ Int($0) })
     else { return nil }
-    let task = Task(
+    let task = DesiredTask(
       id: id, service: ServiceName(stack: stack, service: service), slot: slot, node: "",
       revision: details.label(Labels.revision).flatMap { UInt64($0) } ?? 0, attempt: 0)
     // Without the digest of a pinned image.

@@ -72,7 +72,7 @@ public final class RequestHolder: Sendable {
     var applied: (plan: HoldPlan, version: Int, reloads: Reloads)?
     var last: HoldObservation?
     var hasFailed = false
-    while let plan, !_Concurrency.Task.isCancelled {
+    while let plan, !Task.isCancelled {
       do throws(LoadBalancerError) {
         let before = reloads.withLock { $0 }
         // A new worker has version 0.

@@ -112,7 +112,7 @@ public actor NodeNetwork {
   /// Probes the peers until cancelled.
   public func run(_ report: @Sendable (Observation) -> Void) async {
     var wasSettled = false
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       var isSettled = false
       if let topology = applied?.topology {
         if topology.encryption != .off {

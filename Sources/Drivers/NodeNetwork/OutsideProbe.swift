@@ -62,7 +62,7 @@ public struct OutsideProbe: Sendable {
     var last: Bool?
     repeat {
       let failures = await round(client)
-      guard !_Concurrency.Task.isCancelled else { break }
+      guard !Task.isCancelled else { break }
       let isReachable = failures == nil
       guard isReachable != last else { continue }
       last = isReachable

@@ -29,7 +29,7 @@ package actor HTTPCache {
   private var carriedThrough: Index = 0
   private var repeats: [Repeat] = []
   private var waitingBytes = 0
-  private var repeating: _Concurrency.Task<Void, Never>?
+  private var repeating: Task<Void, Never>?
 
   /// - Parameter delays: when each request is repeated.
   package init(
@@ -85,7 +85,7 @@ package actor HTTPCache {
   private func scheduleRepeats(of requests: [PurgeRequest]) {
     guard !requests.isEmpty, !isClosed else { return }
     for delay in delays { add(Repeat(requests: requests, due: .now + delay, after: carriedThrough)) }
-    if repeating == nil { repeating = _Concurrency.Task { await repeatUntilSettled() } }
+    if repeating == nil { repeating = Task { await repeatUntilSettled() } }
   }
 
   private func add(_ waiting: Repeat) {

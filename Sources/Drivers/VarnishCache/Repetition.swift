@@ -71,7 +71,7 @@ actor Repetition {
     if !hasRoom { flushInstead() }
     guard !isRunning else { return hasRoom }
     isRunning = true
-    _Concurrency.Task { await run() }
+    Task { await run() }
     return hasRoom
   }
 
@@ -96,7 +96,7 @@ actor Repetition {
 
   private func run() async {
     while let next = due.first {
-      try? await _Concurrency.Task.sleep(until: next.at, clock: .continuous)
+      try? await Task.sleep(until: next.at, clock: .continuous)
       guard let first = due.first, first.at <= .now else { continue }
       due.removeFirst()
       underWay = first

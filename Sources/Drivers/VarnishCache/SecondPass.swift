@@ -144,7 +144,7 @@ actor SecondPass {
 
   private func start(_ number: Int) {
     underWay[number] = [:]
-    _Concurrency.Task { await work(number) }
+    Task { await work(number) }
   }
 
   private func takeBatch(_ worker: Int) -> [PurgeRequest: Entry] {
@@ -249,7 +249,7 @@ actor SecondPass {
       // The last attempt comes soon after their deadline.
       let end = group.compactMap(\.value.deadline).max() ?? .now
       let targets = group.map(\.key)
-      _Concurrency.Task {
+      Task {
         await pause(for: min(delay, max(end - .now, Self.retries.first)))
         wake(targets, from: number)
       }

@@ -55,7 +55,7 @@ public final class VarnishCaches: Sendable {
       }
       return replaced + rest.values.map(\.cache)
     }
-    for cache in gone { _Concurrency.Task { await cache.close() } }
+    for cache in gone { Task { await cache.close() } }
     changed.yield()
   }
 
@@ -167,7 +167,7 @@ public final class VarnishCaches: Sendable {
   /// - Parameter report: gets each changed observation, or nil if unchanged, and returns whether to continue.
   private func watch(_ cache: any CacheDriver, _ report: (CacheObservation?) -> Bool) async {
     var last: CacheObservation?
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       let seen = await cache.observe()
       guard report(seen == last ? nil : seen) else { return }
       last = seen

@@ -184,7 +184,7 @@ struct VolumeBackup: Sendable {
       copy = try await body()
     } catch {
       // The first failure is the cause.
-      if !_Concurrency.Task.isCancelled { try? await workspace.runOwedCommand() }
+      if !Task.isCancelled { try? await workspace.runOwedCommand() }
       throw error
     }
     workspace.progress("running `after`")

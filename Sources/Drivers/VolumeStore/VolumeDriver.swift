@@ -12,7 +12,7 @@ internal import Support
 public actor VolumeDriver {
   private struct Running {
     let step: VolumeStep
-    let task: _Concurrency.Task<Void, Never>
+    let task: Task<Void, Never>
     var report: VolumeStepReport
     /// Tells a step from an earlier one with the same ID.
     let serial: Int
@@ -29,11 +29,11 @@ public actor VolumeDriver {
   private var running: [String: Running] = [:]
   private var serials = 0
   /// The last work that was queued on each storage.
-  private var queues: [String: _Concurrency.Task<Void, Never>] = [:]
+  private var queues: [String: Task<Void, Never>] = [:]
   /// The sessions that receive data, by storage.
-  private var sessions: [String: (step: String, task: _Concurrency.Task<Void, any Error>)] = [:]
+  private var sessions: [String: (step: String, task: Task<Void, any Error>)] = [:]
   /// Ends when earlier processes' programs and the files of ended runs are gone.
-  private var tidying: _Concurrency.Task<Void, Never>?
+  private var tidying: Task<Void, Never>?
   /// The pause between two looks at the marks.
   private let surveyPause = Pause()
   /// The sources whose marks are being read.
@@ -62,9 +62,9 @@ public actor VolumeDriver {
     observer = report
     if !running.isEmpty { publish() }
     var last: [VolumeSighting] = []
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       let watched = plan?.watched ?? []
-      for proof in watched where !_Concurrency.Task.isCancelled { await survey(proof) }
+      for proof in watched where !Task.isCancelled { await survey(proof) }
       let seen = watched.compactMap { sightings[$0] }
       sightings = Dictionary(seen.map { ($0.proof, $0) }) { first, _ in first }
       if seen != last { report(.volumeMarks(seen)) }
@@ -80,7 +80,7 @@ public actor VolumeDriver {
   private func survey(_ proof: VolumeProof) async {
     guard surveying.insert(proof.source).inserted else { return }
     let waiting = Pause()
-    _Concurrency.Task {
+    Task {
       // An engine that does not answer has a problem of its own.
       let sighting = try? await VolumeMarks(host: host).look(at: proof)
       sightings[proof] = sighting
@@ -95,7 +95,7 @@ public actor VolumeDriver {
     if plan == nil { Program.killOrphans(of: directory) }
     if plan?.watched != new.watched { surveyPause.end() }
     plan = new
-    var ending: [_Concurrency.Task<Void, Never>] = []
+    var ending: [Task<Void, Never>] = []
     for (id, known) in running where !new.steps.contains(where: { $0.id == id }) {
       known.task.cancel()
       running[id] = nil
@@ -113,7 +113,7 @@ public actor VolumeDriver {
       running[step.id] = Running(
         step: step, task: task, report: VolumeStepReport(id: step.id), serial: serial)
     }
-    tidying = _Concurrency.Task { [earlier = tidying, ending] in
+    tidying = Task { [earlier = tidying, ending] in
       for task in ending + [earlier].compactMap(\.self) { await task.value }
       await self.tidy()
     }
@@ -121,10 +121,10 @@ public actor VolumeDriver {
   }
 
   private func enqueue(on sources: [String], _ work: @escaping @Sendable () async -> Void)
-    -> _Concurrency.Task<Void, Never>
+    -> Task<Void, Never>
   {
     let earlier = sources.compactMap { queues[$0] }
-    let task = _Concurrency.Task {
+    let task = Task {
       for task in earlier { await task.value }
       await work()
     }
@@ -145,7 +145,7 @@ public actor VolumeDriver {
 
   private func workspace(for step: VolumeStep, _ serial: Int) -> Workspace {
     Workspace(root: directory, token: step.token, host: host, stallLimit: stallLimit) { text in
-      _Concurrency.Task { await self.note(step.id, serial, progress: text) }
+      Task { await self.note(step.id, serial, progress: text) }
     }
   }
 
@@ -159,7 +159,7 @@ public actor VolumeDriver {
       } catch {
         outcome = BackupOutcome((error as? VolumeError)?.verdict ?? .failed, "\(error)")
       }
-      guard !_Concurrency.Task.isCancelled else { return }
+      guard !Task.isCancelled else { return }
       let hasSucceeded = outcome.verdict == .succeeded
       if outcome != running[step.id]?.report.outcome {
         logger.log(
@@ -184,7 +184,7 @@ public actor VolumeDriver {
   )
     async throws -> BackupOutcome
   {
-    try _Concurrency.Task.checkCancellation()
+    try Task.checkCancellation()
     guard !step.token.contains("/") else { throw VolumeError("the step is invalid") }
     guard geteuid() == 0 else { throw VolumeError("tercetd must run as root to read and write volumes") }
     for path in step.boundPaths where try await blocking({ !FileManager.default.fileExists(atPath: path) }) {
@@ -274,12 +274,12 @@ public actor VolumeDriver {
     // The sender has given the earlier one up.
     sessions[transfer.source]?.task.cancel()
     let receiver = VolumeReceiver(workspace: workspace(for: found.step, found.serial))
-    let session = _Concurrency.Task { [earlier = queues[transfer.source]] in
+    let session = Task { [earlier = queues[transfer.source]] in
       await earlier?.value
       try await receiver.receive(storage, isLast: transfer.isLast, over: link)
     }
     sessions[transfer.source] = (found.step.id, session)
-    queues[transfer.source] = _Concurrency.Task { _ = await session.result }
+    queues[transfer.source] = Task { _ = await session.result }
     do {
       try await withTaskCancellationHandler {
         try await session.value

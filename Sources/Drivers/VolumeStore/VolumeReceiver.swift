@@ -33,7 +33,7 @@ struct VolumeReceiver: Sendable {
   }
 
   func receive(_ storage: Mount, isLast: Bool, over link: ByteLink) async throws {
-    try _Concurrency.Task.checkCancellation()
+    try Task.checkCancellation()
     let directory = try await workspace.directory(of: storage, creating: true)
     let configuration = "\(workspace.path)/rsyncd.conf"
     try await blocking {

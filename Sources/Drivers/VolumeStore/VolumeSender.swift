@@ -50,7 +50,7 @@ struct VolumeSender: Sendable {
         return true
       } catch {
         failures += 1
-        guard failures < Self.attempts, !_Concurrency.Task.isCancelled else {
+        guard failures < Self.attempts, !Task.isCancelled else {
           throw VolumeError("cannot copy to node \(node): \(error)")
         }
         return false

@@ -159,7 +159,7 @@ struct Workspace: Sendable {
         !($0 is VolumeError)
       }
     } catch {
-      if !_Concurrency.Task.isCancelled { try await write(nil, to: "after") }
+      if !Task.isCancelled { try await write(nil, to: "after") }
       throw error
     }
     try await write(nil, to: "after")

@@ -32,7 +32,7 @@ public final class DatabaseTunnel: Sendable {
       .childChannelInitializer { [self] channel in
         channel.eventLoop.makeCompletedFuture {
           let connection = try Connection(wrappingChannelSynchronously: channel)
-          _ = _Concurrency.Task { await self.serve(connection) }
+          _ = Task { await self.serve(connection) }
         }
       }.bind(unixDomainSocketPath: socket).get()
     defer { listener.close(promise: nil) }

@@ -76,7 +76,7 @@ extension OperatorClient {
     }()
     while let chunk = next, !upload.hasEnded.load(ordering: .relaxed) {
       await upload.chunks.send(chunk)
-      try _Concurrency.Task.checkCancellation()
+      try Task.checkCancellation()
       next = try await chunks.next()
     }
     upload.end()

@@ -74,7 +74,7 @@ extension OperatorClient {
           failures = count + 1
         }
         place.reopen()
-        try await _Concurrency.Task.sleep(for: Self.pause)
+        try await Task.sleep(for: Self.pause)
       }
     }
   }
@@ -125,7 +125,7 @@ extension OperatorClient {
         } catch {
           // The next connection resumes a broken stream.
         }
-        try await _Concurrency.Task.sleep(for: .milliseconds(100))
+        try await Task.sleep(for: .milliseconds(100))
       }
     }
   }

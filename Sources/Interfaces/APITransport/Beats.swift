@@ -21,5 +21,5 @@ extension AsyncSequence where Self: Sendable, Element: Sendable, Failure == any 
 /// Each tick comes one interval after the reader asks for it. `AsyncTimerSequence` would deliver the ticks
 /// that a slow or suspended reader has missed all at once, which looks like a long silence.
 package func beats(every interval: Swift.Duration) -> AsyncStream<Void> {
-  AsyncStream(unfolding: { try? await _Concurrency.Task.sleep(for: interval) })
+  AsyncStream(unfolding: { try? await Task.sleep(for: interval) })
 }

@@ -173,7 +173,7 @@ package final class Monitor: MonitoringGateway {
     var polledAt: ContinuousClock.Instant?
     var hasJustPolled = false
     var reported: [Problem] = []
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       let reader = ViewReader(await gateway.view())
       let isLeader = reader.isCurrent && reader.view.leadership.isLeader
       telemetry.learnSecrets(of: reader.state)

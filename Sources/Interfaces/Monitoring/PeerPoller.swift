@@ -78,7 +78,7 @@ actor PeerPoller {
         clients[peer] = try? OperatorClient(configuration)
       }
       if asking.insert(peer).inserted {
-        _Concurrency.Task {
+        Task {
           await ask(peer)
           asking.remove(peer)
         }

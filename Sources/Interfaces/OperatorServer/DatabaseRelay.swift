@@ -56,7 +56,7 @@ final class DatabaseRelay: Sendable {
   private func relay(_ request: RequestBody, _ response: inout any ResponseBodyWriter, _ server: Server)
     async throws
   {
-    let sending = _Concurrency.Task { try await forward(request, to: server.channel) }
+    let sending = Task { try await forward(request, to: server.channel) }
     var failure: (any Error)?
     do {
       try await server.executeThenClose { answers in

@@ -33,7 +33,7 @@ public protocol EngineGateway: Sendable {
   func endedTasks(in state: State, sinceMilliseconds: Int64?) async -> [EndedTask]
 
   /// Runs a command to its end. The next frame is read when `send` has returned.
-  func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async
+  func exec(_ request: ExecRequest, in task: DesiredTask, send: (ExecFrame) async -> Void) async
   /// Likewise, in a one-off container. Cancelling stops and removes it.
   func run(_ request: ExecRequest, as launch: TaskLaunch, send: (ExecFrame) async -> Void) async
   /// - Returns: false if the session has ended.

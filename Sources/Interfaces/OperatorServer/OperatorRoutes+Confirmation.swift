@@ -23,12 +23,12 @@ extension OperatorRoutes {
   /// manager's own request timeout.
   private func passesBarrierInTime() async -> Bool {
     let (results, continuation) = AsyncStream<Bool>.makeStream()
-    _Concurrency.Task { [gateway] in
+    Task { [gateway] in
       // Every failure means the same here: not confirmed.
       continuation.yield((try? await gateway.barrier()) != nil)
     }
-    let timer = _Concurrency.Task { [timeout = configuration.confirmationTimeout] in
-      try await _Concurrency.Task.sleep(for: timeout)
+    let timer = Task { [timeout = configuration.confirmationTimeout] in
+      try await Task.sleep(for: timeout)
       continuation.yield(false)
     }
     defer { timer.cancel() }

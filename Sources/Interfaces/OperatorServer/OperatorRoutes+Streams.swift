@@ -122,7 +122,7 @@ extension OperatorRoutes {
         try await writer.write(
           contentsOf: events.isEmpty ? [ServerSentEvent.keepAlive] : events.map(\.buffer))
         // Coalesces rapid changes: clients need the latest state, not every intermediate step.
-        try await _Concurrency.Task.sleep(for: configuration.eventInterval)
+        try await Task.sleep(for: configuration.eventInterval)
       }
     }
   }

@@ -103,7 +103,7 @@ public struct OperatorServer: ServiceLifecycle.Service {
     let gatekeeper = Gatekeeper(configuration, gateway: gateway)
     let contexts = ServerContexts(configuration.credentials, gatekeeper)
     _ = try contexts.current()
-    let watch = _Concurrency.Task { await gatekeeper.run(logger: logger) }
+    let watch = Task { await gatekeeper.run(logger: logger) }
     defer { watch.cancel() }
     // Hummingbird's `Application` would wake four threads each second, only to renew its date.
     let server = try HTTPServerBuilder { [http] in

@@ -92,7 +92,7 @@ extension ManagerGateway {
     _ purges: [Purge], for clients: Int, origin: String,
     done: @escaping @Sendable (Result<Void, GatewayError>) -> Void
   ) {
-    _Concurrency.Task {
+    Task {
       do throws(GatewayError) {
         try await purge(purges, origin: origin)
         done(.success(()))

@@ -263,7 +263,7 @@ final class EndpointHandler: ChannelDuplexHandler {
     let eventLoop = context.eventLoop
     let handler = NIOLoopBound(self, eventLoop: eventLoop)
     let request = EndpointRequest(method: head.method, target: head.uri, body: body)
-    _Concurrency.Task { [routes] in
+    Task { [routes] in
       let response =
         routes.isPurger ? await routes.purgerResponse(to: head) : await routes.response(to: request)
       eventLoop.execute {

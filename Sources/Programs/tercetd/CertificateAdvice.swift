@@ -36,7 +36,7 @@ struct CertificateAdvice: Sendable {
           let validity = try await ask(about: certificate, in: state)
           schedule[issued.serial] = (.now + validity, 0)
         } catch {
-          guard !_Concurrency.Task.isCancelled else { return }
+          guard !Task.isCancelled else { return }
           let failures = (schedule[issued.serial]?.failures ?? 0) + 1
           let asked = (error as? OrderFailure)?.rejection.retryAfterMilliseconds ?? 0
           let delay = max(Int64(Self.retryPolicy.delay(afterFailures: failures)), min(asked, 86_400_000))

@@ -28,16 +28,16 @@ struct CertificateOrdering: ServiceLifecycle.Service {
     lego.removeOrphans()
     await cancelWhenGracefulShutdown {
       let advice = CertificateAdvice(node: node, lego: lego, runtime: runtime, logger: logger)
-      let asking = _Concurrency.Task { await advice.run() }
-      let watching = _Concurrency.Task { await DomainWatch(node: node, runtime: runtime).run() }
+      let asking = Task { await advice.run() }
+      let watching = Task { await DomainWatch(node: node, runtime: runtime).run() }
       var orders = CertificateOrders(node: node)
-      var running: [UInt64: _Concurrency.Task<Void, Never>] = [:]
+      var running: [UInt64: Task<Void, Never>] = [:]
       repeat {
         let view = await runtime.view()
         guard view.isCurrent else { continue }
         let state = view.state
         for work in orders.take(from: state) {
-          running[work.order] = _Concurrency.Task { await carryOut(work, in: state) }
+          running[work.order] = Task { await carryOut(work, in: state) }
         }
         let open = state.certificates.values.compactMap { $0.order?.id }
         for id in running.keys where !open.contains(id) { running.removeValue(forKey: id)?.cancel() }
@@ -75,7 +75,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
       logger.info(
         "a certificate was issued", metadata: ["certificate": "\(name)", "serial": "\(bundle.leaf.serial)"])
     } catch {
-      guard !_Concurrency.Task.isCancelled else { return }
+      guard !Task.isCancelled else { return }
       result = .failure(of: work.order, error.rejection, at: state.featureLevel)
       logger.warning(
         "a certificate's order failed", metadata: ["certificate": "\(name)", "reason": "\(error)"])

@@ -26,7 +26,7 @@ struct Clean: AsyncParsableCommand {
     warn(await IngressDriver(guardProgram: nil, secret: [0], logger: logger).perform(noIngress))
     if let docker {
       let engine = DockerEngine(socket: docker, cluster: cluster, node: "", logger: logger)
-      let result = await _Concurrency.Task { try await engine.clean() }.result
+      let result = await Task { try await engine.clean() }.result
       try await engine.shutdown()
       if case .failure(let error) = result { throw DaemonFailure(disclosed("\(error)")) }
     }

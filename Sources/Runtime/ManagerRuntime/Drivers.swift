@@ -134,7 +134,7 @@ public struct Drivers: Sendable {
 
   private func watch(_ balancer: LoadBalancer, _ report: @escaping @Sendable (Observation) -> Void) async {
     var last: Observation?
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       let seen: Observation
       var isSettled = true
       do {

@@ -56,7 +56,7 @@ public struct EngineUpkeep: ServiceLifecycle.Service {
         try await engine.retainImages(images)
         lastFailure = nil
       } catch {
-        guard !_Concurrency.Task.isCancelled, lastFailure != "\(error)" else { continue }
+        guard !Task.isCancelled, lastFailure != "\(error)" else { continue }
         lastFailure = "\(error)"
         logger.warning("cannot protect images from pruning", metadata: ["error": "\(error)"])
       }

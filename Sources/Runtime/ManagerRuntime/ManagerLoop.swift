@@ -185,7 +185,7 @@ final class ManagerLoop<Core: NodeCore> {
 
   private func perform(_ id: Manager.ActionID, _ action: Action) {
     handlers.logger.debug("action \(id) begins", metadata: ["action": "\(action.summary)"])
-    _Concurrency.Task { [handlers, mailbox] in
+    Task { [handlers, mailbox] in
       let result = await handlers.drivers.perform(action)
       // Debug level only: the manager retries, and reports the failure when it changes.
       func debug(_ message: Logger.Message, _ reason: FailureText) {

@@ -3,7 +3,7 @@ internal import Synchronization
 /// A sleep between two polls that can be ended early.
 package final class Pause: Sendable {
   private struct Guarded {
-    var sleeping: _Concurrency.Task<Void, Never>?
+    var sleeping: Task<Void, Never>?
     /// It was ended before it began.
     var isOver = false
   }
@@ -14,10 +14,10 @@ package final class Pause: Sendable {
 
   /// Sleeps for a time, or until `end`, or not at all when that was called since the last sleep.
   package func sleep(for duration: Swift.Duration) async {
-    let sleep = guarded.withLock { guarded -> _Concurrency.Task<Void, Never>? in
+    let sleep = guarded.withLock { guarded -> Task<Void, Never>? in
       defer { guarded.isOver = false }
       guard !guarded.isOver else { return nil }
-      guarded.sleeping = _Concurrency.Task { try? await _Concurrency.Task.sleep(for: duration) }
+      guarded.sleeping = Task { try? await Task.sleep(for: duration) }
       return guarded.sleeping
     }
     guard let sleep else { return }

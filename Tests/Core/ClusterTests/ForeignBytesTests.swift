@@ -52,9 +52,9 @@ struct ForeignBytesTests {
 
   @Test("a missing required field is named")
   func missing() {
-    #expect(throws: malformed("a task's identity is missing")) { try Task(decoding: []) }
+    #expect(throws: malformed("a task's identity is missing")) { try DesiredTask(decoding: []) }
     #expect(throws: malformed("a task's service is missing")) {
-      try Task(decoding: bytes { $0.field(1, 1 as UInt64) })
+      try DesiredTask(decoding: bytes { $0.field(1, 1 as UInt64) })
     }
     #expect(throws: malformed("a service's template is missing")) { try Service(decoding: []) }
     #expect(throws: malformed("a service's mode is missing")) {

@@ -84,7 +84,7 @@ extension Golden {
       "0a480a016112017a1a0831302e302e302e31220b0a046469736b12037373642a056c696e75783206"
         + "7838365f363438014080d0acf30e4880808080205001580160016a01767203312e3010011801"),
     Golden(
-      Task(id: TaskID(300), service: web, slot: 1, node: "a", revision: 9, attempt: 2),
+      DesiredTask(id: TaskID(300), service: web, slot: 1, node: "a", revision: 9, attempt: 2),
       "08ac0212080a01731203776562180222016128093004"),
     Golden(
       serviceState,

@@ -17,7 +17,7 @@ struct ParserMutationTests {
       "{{.Service.Labels}}{{.Service.Labels.a}}",
     ]
     let labels = [Setting("a", String(repeating: "é", count: 1_000))]
-    let task = Task(
+    let task = DesiredTask(
       id: TaskID(300), service: ServiceName(stack: "shop", service: "web"), slot: 2, node: "a1", revision: 9,
       attempt: 0)
     try await Mutation.run(seeds: 3_000) {

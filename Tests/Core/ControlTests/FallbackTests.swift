@@ -14,7 +14,7 @@ struct FallbackTests {
 
   init() { scene.accept(.raise(.current)) }
 
-  private func image(of task: Task) -> String {
+  private func image(of task: DesiredTask) -> String {
     scene.state.services[task.service]?.template(of: task.revision)?.image ?? ""
   }
 

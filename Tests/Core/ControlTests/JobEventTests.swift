@@ -11,7 +11,7 @@ struct JobEventTests {
   private var record: JobState? { scene.state.jobs[Self.job] }
   private var runs: [JobRun] { record?.runs ?? [] }
   private var phases: [JobRun.Phase] { runs.map(\.phase) }
-  private var running: [Task] { scene.state.tasks(of: Self.job).filter { !$0.isDone } }
+  private var running: [DesiredTask] { scene.state.tasks(of: Self.job).filter { !$0.isDone } }
 
   init() { scene.accept(.raise(.runsJobsOnEvents)) }
 

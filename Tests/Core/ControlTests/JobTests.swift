@@ -8,7 +8,7 @@ struct JobTests {
   private var scene = Scene(nodes: ["a1", "b1"])
   private var runs: [JobRun] { scene.state.jobs[.web]?.runs ?? [] }
   private var phases: [JobRun.Phase] { runs.map(\.phase) }
-  private var running: [Task] { scene.tasks.filter { !$0.isDone } }
+  private var running: [DesiredTask] { scene.tasks.filter { !$0.isDone } }
 
   init() { scene.accept(.raise(.runsJobs)) }
 

@@ -179,10 +179,10 @@ struct Scene {
 
   // MARK: What is
 
-  var tasks: [Task] { state.tasks(of: .web) }
+  var tasks: [DesiredTask] { state.tasks(of: .web) }
   /// The nodes of the service's tasks, by slot.
   var places: [String] { tasks.map(\.node) }
-  func task(_ slot: Int) -> Task { tasks.last { $0.slot == slot }! }
+  func task(_ slot: Int) -> DesiredTask { tasks.last { $0.slot == slot }! }
   var rollout: Rollout.Phase? { state.services[.web]?.rollout?.phase }
   var revision: UInt64 { state.services[.web]?.revision ?? 0 }
 }

@@ -7,7 +7,7 @@ import Testing
 struct SingleStartTests {
   private var scene = Scene(nodes: ["a1", "b1"])
 
-  private mutating func start(_ mode: Service.Mode = .replicated(1)) -> [Task] {
+  private mutating func start(_ mode: Service.Mode = .replicated(1)) -> [DesiredTask] {
     scene.accept(.raise(.current), .deploy(mode) { $0.restart.condition = .none })
     scene.settle()
     return scene.tasks

@@ -23,11 +23,13 @@ struct UpdateCommandTests {
     }
   }
 
-  private func image(of task: Task) -> String {
+  private func image(of task: DesiredTask) -> String {
     scene.state.services[task.service]?.template(of: task.revision)?.image ?? ""
   }
 
-  private func running(_ job: ServiceName) -> [Task] { scene.state.tasks(of: job).filter { !$0.isDone } }
+  private func running(_ job: ServiceName) -> [DesiredTask] {
+    scene.state.tasks(of: job).filter { !$0.isDone }
+  }
   private func phases(_ job: ServiceName) -> [JobRun.Phase] { scene.state.jobs[job]?.runs.map(\.phase) ?? [] }
 
   /// Lets the controllers act second by second, while every task of the service serves. No decision may be refused.

@@ -157,7 +157,7 @@ struct VolumeTests {
     (files.template.mounts[0].source, files.template.mounts[0].target) = ("shop_files", "/files")
     var scene = Self.scene()
     scene.change(.services(web, files))
-    func tasks() -> [Task] { scene.state.tasks(of: .web) }
+    func tasks() -> [DesiredTask] { scene.state.tasks(of: .web) }
     let old = tasks()[0]
     web.template.mounts += files.template.mounts
     scene.change(.services(web, files))

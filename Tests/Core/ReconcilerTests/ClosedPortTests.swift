@@ -26,7 +26,7 @@ struct ClosedPortTests {
     try #require(outcome == .accepted, "\(intent.summary): \(outcome)")
   }
 
-  private mutating func deploy(_ image: String, slot: Int, on node: String) throws -> Task {
+  private mutating func deploy(_ image: String, slot: Int, on node: String) throws -> DesiredTask {
     var service = Service(name: "web", template: TaskTemplate(image: image), mode: .replicated(2))
     service.template.ports = [80, 90].map { Port(target: $0, published: 8_000 + $0) }
     try commit(.deploy(Stack(name: "shop", services: [service])))

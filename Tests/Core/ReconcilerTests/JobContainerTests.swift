@@ -8,7 +8,7 @@ import Testing
 struct JobContainerTests {
   private static let name = ServiceName(stack: "shop", service: "pack")
   private var subject: Subject
-  private let task: Task
+  private let task: DesiredTask
 
   init() throws {
     var node = Subject.described("a")

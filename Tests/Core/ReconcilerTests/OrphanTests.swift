@@ -38,7 +38,7 @@ struct OrphanTests {
   }
 
   /// Three tasks of the service run on node a, and serve.
-  private mutating func serve(_ change: (inout Service) -> Void = { _ in }) -> [Task] {
+  private mutating func serve(_ change: (inout Service) -> Void = { _ in }) -> [DesiredTask] {
     subject = Subject(managers: 3, node: node("a"))
     subject.commit(.register(node("a")), .register(node("b")), deployment(change))
     let tasks = assign(3, to: "a")
@@ -49,7 +49,9 @@ struct OrphanTests {
   }
 
   /// So many more tasks; returns them.
-  private mutating func assign(_ count: Int, to node: String, inPlaceOf old: [Task] = []) -> [Task] {
+  private mutating func assign(_ count: Int, to node: String, inPlaceOf old: [DesiredTask] = [])
+    -> [DesiredTask]
+  {
     let known = Set(subject.manager.state.tasks.keys)
     let revision = subject.manager.state.services[Self.web]!.revision
     subject.commit(
@@ -60,7 +62,7 @@ struct OrphanTests {
   }
 
   /// These run on node a, and nothing else does.
-  private mutating func see(_ tasks: [Task], starting: [Task] = []) {
+  private mutating func see(_ tasks: [DesiredTask], starting: [DesiredTask] = []) {
     seen.formUnion((tasks + starting).map(\.id))
     let containers = (tasks + starting).map { task in
       var container = ContainerObservation(
@@ -75,14 +77,14 @@ struct OrphanTests {
   }
 
   /// The load balancer finds that these are up.
-  private mutating func seeServing(_ tasks: [Task]) {
+  private mutating func seeServing(_ tasks: [DesiredTask]) {
     guard isBalanced else { return }
     subject.step(.observed(.balancer(BalancerObservation(serving: tasks.map { "\($0.id)_8080" }))))
   }
 
   /// Node b says for a second how these of its tasks are.
   private mutating func hear(
-    _ tasks: [Task], _ phase: TaskReport.Phase = .serving, sequence: UInt64 = 1
+    _ tasks: [DesiredTask], _ phase: TaskReport.Phase = .serving, sequence: UInt64 = 1
   ) {
     for half in 0...1 as ClosedRange<UInt64> {
       var report = Report(

@@ -20,7 +20,7 @@ struct ReconcilerTests {
   private var subject = Subject(managers: 3, node: Self.node)
 
   /// So many tasks on node a; returns them.
-  private mutating func place(_ count: Int) -> [Task] {
+  private mutating func place(_ count: Int) -> [DesiredTask] {
     let service = Service(
       name: "web", template: TaskTemplate(image: "shop:1"), mode: .replicated(count))
     subject.commit(.register(Self.node), .deploy(Stack(name: "shop", services: [service])))
@@ -33,7 +33,7 @@ struct ReconcilerTests {
   }
 
   private func container(
-    of task: Task, _ condition: ContainerObservation.Condition = .running
+    of task: DesiredTask, _ condition: ContainerObservation.Condition = .running
   ) -> ContainerObservation {
     ContainerObservation(
       task: task.id, name: task.containerName, container: "0", condition: condition, health: .unchecked)
@@ -68,7 +68,7 @@ struct ReconcilerTests {
     subject.commit(.raise(.current), .register(Self.node))
     var template = TaskTemplate(image: "shop:1")
     template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
-    var tasks: [Task] = []
+    var tasks: [DesiredTask] = []
     for name in ["old", "new"] {
       subject.commit(.deploy(Stack(name: "shop", services: [Service(name: name, template: template)])))
       let (service, state) = (ServiceName(stack: "shop", service: name), subject.manager.state)
@@ -135,7 +135,7 @@ struct ReconcilerTests {
     #expect(phase(of: task) == .serving)
   }
 
-  private func phase(of task: Task) -> TaskReport.Phase? {
+  private func phase(of task: DesiredTask) -> TaskReport.Phase? {
     subject.report?.tasks.first { $0.task == task.id }?.phase
   }
 
@@ -161,7 +161,7 @@ struct ReconcilerTests {
     #expect(actions.map(\.action) == [removal(of: task)])
   }
 
-  private func removal(of task: Task) -> Action {
+  private func removal(of task: DesiredTask) -> Action {
     .removeTask(
       task.id, containerName: task.containerName, stopGracePeriod: TaskTemplate(image: "").stopGracePeriod)
   }
@@ -345,7 +345,7 @@ struct ReconcilerTests {
   }
 
   /// Node a runs one task with these balanced ports, and the load balancer finds it up at the first of them.
-  private mutating func serve(at ports: [Int]) -> Task {
+  private mutating func serve(at ports: [Int]) -> DesiredTask {
     var node = Self.node
     node.runsBalancer = true
     subject = Subject(managers: 3, node: node)

@@ -65,7 +65,7 @@ extension RealContainers {
     let socket = directory.appending(path: "docker.sock").path
     let engine = DockerEngine(socket: socket, cluster: "c", node: "a", logger: Logger(label: "test"))
     let sightings = Sightings()
-    let watch = _Concurrency.Task { await engine.run { sightings.add($0) } }
+    let watch = Task { await engine.run { sightings.add($0) } }
     try await eventually("the absence is reported") { sightings.count > 0 }
     let missing =
       "Docker's socket \(socket) does not exist: start the engine, or correct the path in the configuration"

@@ -17,7 +17,7 @@ final class ArchiveTests {
   }
 
   private func record(_ id: Int, _ service: String = "web") -> TaskRecord {
-    let task = Cluster.Task(
+    let task = DesiredTask(
       id: TaskID(UInt64(id)), service: ServiceName(stack: "shop", service: service), slot: 1, node: "a",
       revision: 1,
       attempt: 0)

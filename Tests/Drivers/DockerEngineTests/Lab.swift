@@ -49,7 +49,7 @@ final class Lab: Sendable {
     template.command = ["/bin/sh", "-c", line]
     template.stopGracePeriod = .seconds(1)
     change(&template)
-    let task = Cluster.Task(
+    let task = DesiredTask(
       id: TaskID(id), service: ServiceName(stack: stack, service: service), slot: 1, node: "a", revision: 7,
       attempt: 0)
     return TaskLaunch(task: task, template: template, networks: ["\(stack)_default"], cluster: cluster)
@@ -88,7 +88,7 @@ final class Lab: Sendable {
 
   private func watching(_ engine: DockerEngine, _ body: (Sightings) async throws -> Void) async throws {
     let sightings = Sightings()
-    let watch = _Concurrency.Task { await engine.run { sightings.add($0) } }
+    let watch = Task { await engine.run { sightings.add($0) } }
     do { try await body(sightings) } catch {
       watch.cancel()
       await watch.value

@@ -82,7 +82,7 @@ extension RealContainers {
         try await eventually("it ended") { try await lab.details(launch).state.status == "exited" }
         var lines: [String] = []
         for try await line in lab.engine.logs(LogQuery(scope: .task(launch.task.id))) {
-          if lines.isEmpty { try await _Concurrency.Task.sleep(for: .milliseconds(300)) }
+          if lines.isEmpty { try await Task.sleep(for: .milliseconds(300)) }
           lines.append(line.text)
         }
         #expect(lines.first == (1...10000).map(String.init).joined(separator: ","))

@@ -156,7 +156,7 @@ struct PartsTests {
     template.sysctls = [Setting("net.core.somaxconn", "9")]
     template.logging = Logging(driver: "local", options: [Setting("max-size", "1m")])
     template.stopGracePeriod = .milliseconds(1500)
-    let task = Cluster.Task(
+    let task = DesiredTask(
       id: TaskID(36), service: ServiceName(stack: "s", service: "w"), slot: 2, node: "a", revision: 3,
       attempt: 0)
     let launch = TaskLaunch(task: task, template: template, networks: ["s_one", "s_two"], cluster: "c")

@@ -24,7 +24,7 @@ extension RealContainers {
         try await engine.retainImages([ImageRequest(EngineFixture.image, pin: nil)])
         try #require(try await holders() == 1)
         async let first: Void = engine.retainImages([])
-        try await _Concurrency.Task.sleep(for: .milliseconds(lead))
+        try await Task.sleep(for: .milliseconds(lead))
         try await engine.retainImages([])
         #expect(try await holders() == 0)
         try await first

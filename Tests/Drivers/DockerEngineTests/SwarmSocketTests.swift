@@ -13,7 +13,7 @@ import Testing
     template.mounts = ["/var/run/docker.sock", "/run//docker.sock", "/nonexistent/engine.sock", "/run"].map {
       Mount(kind: .bind, source: $0, target: $0)
     }
-    let task = Cluster.Task(
+    let task = DesiredTask(
       id: TaskID(1), service: ServiceName(stack: "s", service: "traefik"), slot: 1, node: "a", revision: 1,
       attempt: 0)
     var launch = TaskLaunch(task: task, template: template, networks: [], cluster: "c")

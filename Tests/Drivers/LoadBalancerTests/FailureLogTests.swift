@@ -16,7 +16,7 @@ struct FailureLogTests {
         self.all.withLock { $0.append(failure) }
       } during: {
         isListening.withLock { $0 = true }
-        try await _Concurrency.Task.sleep(for: .seconds(3_600))
+        try await Task.sleep(for: .seconds(3_600))
       }
     }
 

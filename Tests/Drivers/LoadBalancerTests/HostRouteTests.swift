@@ -222,7 +222,7 @@ struct HostRouteTests {
       let isDone = Atomic(false)
       async let statuses = {
         var statuses: [Substring] = []
-        while !isDone.load(ordering: .relaxed), !_Concurrency.Task.isCancelled {
+        while !isDone.load(ordering: .relaxed), !Task.isCancelled {
           statuses += try await output(of: command).split(separator: "\n")
         }
         return statuses

@@ -107,7 +107,7 @@ struct LoadBalancerTests {
         let hasLetGo = Mutex(false)
         group.addTask {
           // It would have returned by then.
-          try await _Concurrency.Task.sleep(for: .milliseconds(300))
+          try await Task.sleep(for: .milliseconds(300))
           hasLetGo.withLock { $0 = true }
           one.letGo()
         }

@@ -154,4 +154,4 @@ final class ProxyNode {
 }
 
 /// Stays idle for longer than any protocol detection and than the shortest configurable timeout.
-func idle() async throws { try await _Concurrency.Task.sleep(for: .milliseconds(1_500)) }
+func idle() async throws { try await Task.sleep(for: .milliseconds(1_500)) }

@@ -154,7 +154,7 @@ struct PublishedPortTests {
       try await nodes[0].publish([])
       await nodes[0].balancer.finishRequests(of: TaskID(1), within: .milliseconds(100))
       async let work: Void = {
-        try await _Concurrency.Task.sleep(for: .seconds(12))
+        try await Task.sleep(for: .seconds(12))
         task.release()
       }()
       await nodes[0].balancer.finishRequests(of: TaskID(1), within: .seconds(60))
@@ -231,7 +231,7 @@ struct PublishedPortTests {
     try await HAProxy.inDirectory {
       await $0.balancer().finishRequests(of: TaskID(1), within: .seconds(3_600))
     }
-    #expect(!_Concurrency.Task.isCancelled, "only the test's time limit has ended it")
+    #expect(!Task.isCancelled, "only the test's time limit has ended it")
   }
 
   @Test("timeouts end a slow request but no idle TCP session, and the access log omits the query")

@@ -15,13 +15,13 @@ struct RequestHolderTests {
 
     private let holder: RequestHolder
     private let latest: Latest
-    let task: _Concurrency.Task<Void, Never>
+    let task: Task<Void, Never>
 
     init(_ node: ProxyNode) {
       let (holder, latest) = (node.balancer.holder, Latest())
       self.holder = holder
       self.latest = latest
-      task = _Concurrency.Task { await holder.run { seen in latest.seen.withLock { $0 = seen } } }
+      task = Task { await holder.run { seen in latest.seen.withLock { $0 = seen } } }
     }
 
     deinit { task.cancel() }

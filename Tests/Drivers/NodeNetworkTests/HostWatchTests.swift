@@ -150,7 +150,7 @@ struct HostWatchTests {
       probe.configure([
         .init(node: "b", address: "10.0.0.2", port: 7444), .init(node: "c", address: "10.0.0.2", port: 1),
       ])
-      let running = _Concurrency.Task { await probe.run { found in latest.value.withLock { $0 = found } } }
+      let running = Task { await probe.run { found in latest.value.withLock { $0 = found } } }
       defer { running.cancel() }
       try await eventually("a fault") { latest.value.withLock { $0 != nil } }
       let found = latest.value.withLock { $0 ?? [] }

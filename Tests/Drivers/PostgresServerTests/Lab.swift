@@ -246,5 +246,3 @@ let quiet: Logger = {
   logger.logLevel = getenv("TEST_LOG") == nil ? .critical : .info
   return logger
 }()
-/// The language's own; Cluster has a type of this name.
-typealias Task = _Concurrency.Task

@@ -29,7 +29,7 @@ struct ContainedCacheTests {
     try await Varnish.run { varnish, _ in
       let caches = Self.caches(secretFile: varnish.secretFile)
       let reports = Reports()
-      let watching = _Concurrency.Task { await caches.run { reports.take($0) } }
+      let watching = Task { await caches.run { reports.take($0) } }
       let endpoint = CacheEndpoint(
         cache: "shop_varnish.1.a", host: "127.0.0.1", port: varnish.commandLinePort)
       caches.set([endpoint])
@@ -59,7 +59,7 @@ struct ContainedCacheTests {
     try await Varnish.run { varnish, _ in
       let caches = Self.caches(secretFile: varnish.secretFile)
       let reports = Reports()
-      let watching = _Concurrency.Task { await caches.run { reports.take($0) } }
+      let watching = Task { await caches.run { reports.take($0) } }
       let name = "shop_varnish.1.a"
       // One server by two addresses stands for two.
       let (old, new) = ("127.0.0.1", "localhost")

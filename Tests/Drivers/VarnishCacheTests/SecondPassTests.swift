@@ -73,7 +73,7 @@ struct SecondPassTests {
       try await eventually("nothing is kept") {
         // One counts now and then only.
         let another = varnish.client()
-        defer { _Concurrency.Task { await another.close() } }
+        defer { Task { await another.close() } }
         return await another.observe().counts?.objects == 0
       }
       await cache.close()

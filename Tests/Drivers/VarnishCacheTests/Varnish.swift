@@ -184,6 +184,6 @@ final class RunningProcess: Sendable {
   func end() async {
     if process.isRunning { kill(process.processIdentifier, SIGKILL) }
     // In a task of its own, because that of a test which took too long is cancelled.
-    _ = await _Concurrency.Task { try await eventually("the process ends") { !process.isRunning } }.result
+    _ = await Task { try await eventually("the process ends") { !process.isRunning } }.result
   }
 }

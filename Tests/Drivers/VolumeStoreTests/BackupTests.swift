@@ -129,7 +129,7 @@ struct BackupTests {
         var template = TaskTemplate(image: "web")
         template.mounts = [Node.storage]
         let service = ServiceName(stack: "shop", service: "web")
-        let task = Task(id: TaskID(1), service: service, slot: 0, node: "a", revision: 1, attempt: 0)
+        let task = DesiredTask(id: TaskID(1), service: service, slot: 0, node: "a", revision: 1, attempt: 0)
         job.check = TaskLaunch(task: task, template: template, networks: ["none"], cluster: "c1")
         return try await node.perform(.restore(job), token: job.run.token)
       }
@@ -250,12 +250,12 @@ struct BackupTests {
       try node.shell("echo 1 > file")
       try await withThrowingDiscardingTaskGroup { group in
         group.addTask {
-          while !_Concurrency.Task.isCancelled {
+          while !Task.isCancelled {
             let paths = (1...200).map { "\(node.data)/d\($0)" }
             for path in paths { mkdir(path, 0o700) }
             for path in paths { (_, _) = (rmdir(path), symlink("file", path)) }
             for path in paths { unlink(path) }
-            await _Concurrency.Task.yield()
+            await Task.yield()
           }
         }
         defer { group.cancelAll() }

@@ -38,7 +38,7 @@ struct MarkTests {
       let driver = VolumeDriver(
         directory: node.root + "/other", host: node.host, logger: Logger(label: "marks"))
       let seen = Mutex((marks: [VolumeMark](), hasEnded: false))
-      let running = _Concurrency.Task {
+      let running = Task {
         await driver.run {
           if case .volumeMarks(let new) = $0 { seen.withLock { $0.marks = new.map(\.mark) } }
         }

@@ -69,7 +69,7 @@ final class Node: Sendable {
     for path in [node.data, node.repository] {
       try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     }
-    let observing = _Concurrency.Task {
+    let observing = Task {
       await node.driver.run { if case .volumes(let seen) = $0 { node.reports.withLock { $0 = seen } } }
     }
     defer { observing.cancel() }

@@ -71,7 +71,7 @@ struct DatabaseTunnelTests {
     try await Self.withTunnel(greeting: "v\0\0\0\u{4}" + Self.challenge) { socket in
       var connections: [RawConnection] = []
       for _ in 0..<12 { connections.append(try await Self.logIn(socket)) }
-      try await _Concurrency.Task.sleep(for: .seconds(6))
+      try await Task.sleep(for: .seconds(6))
       for (number, connection) in connections.enumerated() {
         let text = String(repeating: "\(number) ", count: 100_000)
         await connection.send(text)

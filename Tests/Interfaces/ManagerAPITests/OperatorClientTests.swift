@@ -267,7 +267,7 @@ struct OperatorClientTests {
           try await eventually { manager.watchers > 0 }
           // These entries do not change the report.
           for _ in 1...2 { manager.decide(.activate(node: "a")) }
-          try await _Concurrency.Task.sleep(for: .seconds(60))
+          try await Task.sleep(for: .seconds(60))
           return []
         }
         defer { group.cancelAll() }
@@ -365,7 +365,7 @@ struct OperatorClientTests {
     } _: { port, shutDown async throws in
       try await Self.using(try cluster.client([("a", port)])) { client async throws in
         let seen = Seen()
-        let reader = _Concurrency.Task {
+        let reader = Task {
           for try await line in client.logs(
             of: Self.web, at: client.managers[0], tail: 3, sinceMilliseconds: nil, follows: true)
           {
@@ -413,9 +413,9 @@ struct OperatorClientTests {
         {
           read += 1
           // Longer than a manager may be silent.
-          if read == 1 { try await _Concurrency.Task.sleep(for: .seconds(6)) }
+          if read == 1 { try await Task.sleep(for: .seconds(6)) }
           guard read == count else { continue }
-          try await _Concurrency.Task.sleep(for: .seconds(6))
+          try await Task.sleep(for: .seconds(6))
           manager.release()
         }
         #expect(read == count)

@@ -72,7 +72,7 @@ struct PurgerServerTests {
   func blocked() async throws {
     try "a file".write(toFile: path, atomically: false, encoding: .utf8)
     try await serve { () async throws in
-      try await _Concurrency.Task.sleep(for: .milliseconds(500))
+      try await Task.sleep(for: .milliseconds(500))
       #expect(try String(contentsOfFile: path, encoding: .utf8) == "a file")
       unlink(path)
       #expect(try await status("GET /healthz") == 200)

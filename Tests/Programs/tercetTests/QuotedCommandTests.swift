@@ -69,7 +69,7 @@ struct QuotedCommandTests {
     for words in inline.union(Quoted.commands(in: text)) {
       if let message = error(words) { found.append(message) }
       // Parsing is slow in a debug build, and other tests' servers need the threads.
-      await _Concurrency.Task.yield()
+      await Task.yield()
     }
     return found.sorted()
   }

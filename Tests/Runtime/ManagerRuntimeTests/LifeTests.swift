@@ -17,7 +17,7 @@ extension Suites {
         await managers.stop(2)
         await managers.stop(3)
         // Without a majority nothing is answered, so that the shutdown meets requests old and new.
-        let waiting = _Concurrency.Task {
+        let waiting = Task {
           await GatewayError.thrown { try await runtime.barrier() }
         }
         let answers = Answers()

@@ -120,7 +120,7 @@ extension Suites {
       try await Managers.run { managers in
         let runtime = try await managers[1]
         let changes = await runtime.changes()
-        let watching = _Concurrency.Task {
+        let watching = Task {
           var hasSeen = false
           for await _ in changes where !hasSeen {
             hasSeen = await !runtime.view().records(from: "operator/elsewhere").isEmpty

@@ -17,8 +17,8 @@ struct PauseTests {
   func race() async throws {
     let pause = Pause()
     for round in 0..<1_000 {
-      let sleeping = _Concurrency.Task { await pause.sleep(for: .seconds(60)) }
-      for _ in 0..<round % 10 { await _Concurrency.Task.yield() }
+      let sleeping = Task { await pause.sleep(for: .seconds(60)) }
+      for _ in 0..<round % 10 { await Task.yield() }
       pause.end()
       try #require(await ContinuousClock().measure { await sleeping.value } < .seconds(30))
     }
@@ -27,7 +27,7 @@ struct PauseTests {
   @Test("it ends with the task that sleeps")
   func cancellation() async {
     let pause = Pause()
-    let sleeping = _Concurrency.Task { await pause.sleep(for: .seconds(60)) }
+    let sleeping = Task { await pause.sleep(for: .seconds(60)) }
     sleeping.cancel()
     #expect(await ContinuousClock().measure { await sleeping.value } < .seconds(30))
   }

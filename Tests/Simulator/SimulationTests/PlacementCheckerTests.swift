@@ -17,7 +17,7 @@ struct PlacementCheckerTests {
   private var simulation = Self.settled
   private let state: State
   /// The tasks on the first machine.
-  private let tasks: [Cluster.Task]
+  private let tasks: [DesiredTask]
 
   init() throws {
     try #require(Self.settled.violation == nil)

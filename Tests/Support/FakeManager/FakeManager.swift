@@ -212,7 +212,7 @@ public final class FakeManager: ManagerGateway {
     return AsyncThrowingStream { continuation in
       for line in lines { continuation.yield(line) }
       guard !follows else { return }
-      _Concurrency.Task {
+      Task {
         await waitWhileHeld()
         continuation.finish()
       }

@@ -136,7 +136,7 @@ extension TaskTemplate {
   /// Filled in for an imaginary task of the service.
   fileprivate func filledForSample(of service: ServiceName, labels: [Setting]) -> TaskTemplate {
     filled(
-      for: Task(id: TaskID(1), service: service, slot: 1, node: "node", revision: 1, attempt: 0),
+      for: DesiredTask(id: TaskID(1), service: service, slot: 1, node: "node", revision: 1, attempt: 0),
       on: NodeDescription(name: "node", zone: "zone", address: "0.0.0.0"), serviceLabels: labels)
   }
 }

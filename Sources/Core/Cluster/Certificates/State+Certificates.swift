@@ -1,6 +1,6 @@
 extension State {
   /// The tasks of a service that may run with an earlier pair. A job's next run gets the new one by itself.
-  public func tasks(of name: ServiceName, predating certificate: CertificateState) -> [Task] {
+  public func tasks(of name: ServiceName, predating certificate: CertificateState) -> [DesiredTask] {
     isJob(name) ? [] : tasks(of: name).filter { !$0.isDone && $0.id.placedAt < certificate.replacedAt }
   }
 

@@ -51,7 +51,7 @@ extension State {
   }
 
   /// Whether a task must stay on its drained node, because the visitors of an ingress still come there.
-  public func isNeededByVisitors(_ task: Task) -> Bool {
+  public func isNeededByVisitors(_ task: DesiredTask) -> Bool {
     guard !ingresses.isEmpty,
       nodes[task.node].map({ $0.availability == .drained && $0.health == .ready }) == true
     else { return false }

@@ -76,7 +76,7 @@ public struct JobRun: Hashable, Sendable {
   }
 }
 
-/// One container of a run. The record outlives the `Task`, which is kept for a while for the container's logs.
+/// One container of a run. The record outlives the `DesiredTask`, which is kept for a while for the container's logs.
 public struct JobTask: Hashable, Sendable {
   public enum Phase: UInt64, Hashable, Sendable {
     case running = 0

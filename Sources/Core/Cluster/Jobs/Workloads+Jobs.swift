@@ -36,12 +36,12 @@ extension ServiceState {
 
 extension Workloads {
   /// The run that a task belongs to; nil for the task of an ordinary service.
-  public func run(of task: Task) -> JobRun? {
+  public func run(of task: DesiredTask) -> JobRun? {
     jobs[task.service]?.runs.last { $0.tasks.contains { $0.id == task.id } }
   }
 
   /// Whether a later run of the task's job has started. A node that learns of such a task late must not start it.
-  public func isSuperseded(_ task: Task) -> Bool {
+  public func isSuperseded(_ task: DesiredTask) -> Bool {
     guard let own = run(of: task), let runs = jobs[task.service]?.runs else { return false }
     return runs.contains { $0.number > own.number && !$0.tasks.isEmpty && $0.trigger != .newNode }
   }

@@ -22,7 +22,7 @@ struct NameTable: Sendable {
 
   /// A task, which is found by its container name and its `hostname`.
   struct Host: Equatable, Sendable {
-    var task: Task
+    var task: DesiredTask
     var attachment: NetworkAttachment
     var hostname: String?
   }

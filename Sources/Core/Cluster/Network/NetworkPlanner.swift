@@ -222,7 +222,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     }
   }
 
-  private func hostname(of task: Task) -> String? {
+  private func hostname(of task: DesiredTask) -> String? {
     guard let template = template(of: task.id), template.hostname != nil,
       let host = state.nodes[task.node]
     else { return nil }

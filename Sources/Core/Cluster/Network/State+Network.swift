@@ -147,7 +147,7 @@ extension State {
   }
 
   /// Gives a new task its address. `addressShortage` has been checked.
-  mutating func attach(_ task: Task, to own: [String]) {
+  mutating func attach(_ task: DesiredTask, to own: [String]) {
     guard var network, network.isActive, var pool = network.nodes[task.node] else { return }
     guard let address = pool.next(besides: network.attachments.values.lazy.map(\.address)) else {
       preconditionFailure("a task is assigned only to a node with a free address")
@@ -163,7 +163,7 @@ extension State {
     self.network = network
   }
 
-  func networks(of task: Task) -> [String] {
+  func networks(of task: DesiredTask) -> [String] {
     services[task.service]?.template(of: task.revision)?.networks(inStack: task.service.stack) ?? []
   }
 }

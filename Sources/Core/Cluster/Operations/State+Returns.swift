@@ -18,7 +18,7 @@ extension State {
   }
 
   /// Ends tasks that are to start again later.
-  mutating func vacate(where isStopped: (Task) -> Bool) {
+  mutating func vacate(where isStopped: (DesiredTask) -> Bool) {
     for task in tasks.values where !task.isDone && isStopped(task) {
       tasks[task.id] = nil
       recordVacancy(of: task)
@@ -26,7 +26,7 @@ extension State {
   }
 
   /// Each new task uses up one return, and a stop-first rollout earns one with each slot that it empties.
-  mutating func recordVacancies(removed: [Task], added: [Assignment]) {
+  mutating func recordVacancies(removed: [DesiredTask], added: [Assignment]) {
     for task in added {
       vacatedNodes.update(task.service) {
         if !$0.nodes.isEmpty { $0.nodes.remove(at: $0.nodes.firstIndex(of: task.node) ?? 0) }
@@ -42,7 +42,7 @@ extension State {
   }
 
   /// A drain ends the tasks of a global service, and waits for those of a job.
-  private mutating func recordVacancy(of task: Task) {
+  private mutating func recordVacancy(of task: DesiredTask) {
     guard featureLevel >= .listsOperations, let service = services[task.service], !service.isJob,
       service.specification.mode != .global
     else { return }

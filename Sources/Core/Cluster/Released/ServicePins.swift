@@ -18,7 +18,7 @@ struct ServicePins: VolumePins {
   /// The tasks on known nodes that mount a local volume, by slot and then by age.
   ///
   /// - Parameter own: the service's tasks.
-  func tasksWithData(of name: ServiceName, among own: [Task]) -> [Task] {
+  func tasksWithData(of name: ServiceName, among own: [DesiredTask]) -> [DesiredTask] {
     let revisions = services[name]?.revisions.filter { $0.template.hasLocalVolumes }.map(\.number) ?? []
     return own.filter { revisions.contains($0.revision) && nodes.has($0.node) }
       .sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }

@@ -75,7 +75,7 @@ extension Storage {
     case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .raise, .rollBack: break
     default: return
     }
-    var users = SortedMap<ServiceName, [Task]>()
+    var users = SortedMap<ServiceName, [DesiredTask]>()
     for (name, service) in services where service.hasLocalVolumes { users[name] = [] }
     for (name, record) in volumeRecords where record.unusedSince == nil && !users.has(name) {
       volumeRecords.update(name) { $0.unusedSince = log.index }
@@ -91,7 +91,8 @@ extension Storage {
     trimVolumeRecords()
   }
 
-  private func currentRecord(of name: ServiceName, _ service: ServiceState, tasks own: [Task]) -> VolumeRecord
+  private func currentRecord(of name: ServiceName, _ service: ServiceState, tasks own: [DesiredTask])
+    -> VolumeRecord
   {
     var record = volumeRecords[name] ?? VolumeRecord(service: name)
     (record.volumes, record.unusedSince) = (service.localVolumes, nil)

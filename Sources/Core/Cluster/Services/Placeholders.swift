@@ -30,7 +30,7 @@ enum Placeholder: String, CaseIterable, Sendable {
     TextTemplate.mayHaveActions(text) && TextTemplate(text).prints([.serviceID, .serviceName])
   }
 
-  func value(for task: Task, on node: NodeDescription) -> String {
+  func value(for task: DesiredTask, on node: NodeDescription) -> String {
     switch self {
     case .nodeHostname, .nodeID: node.name
     case .nodeAddress: node.address
@@ -47,12 +47,12 @@ enum Placeholder: String, CaseIterable, Sendable {
 
 /// The values that a template can refer to.
 struct TemplateContext: TemplateFields {
-  let task: Task
+  let task: DesiredTask
   let node: NodeDescription
   /// `.Service.Labels`: `deploy.labels`, and the two that `docker stack deploy` adds.
   let labels: TemplateValue.Map
 
-  init(task: Task, node: NodeDescription, image: String, serviceLabels: [Setting]) {
+  init(task: DesiredTask, node: NodeDescription, image: String, serviceLabels: [Setting]) {
     self.task = task
     self.node = node
     let added = [
@@ -74,7 +74,7 @@ struct TemplateContext: TemplateFields {
   /// An imaginary task, for checking templates before any task is placed.
   static func sample(image: String, serviceLabels: [Setting]) -> TemplateContext {
     let name = String(repeating: "x", count: 63)
-    let task = Task(
+    let task = DesiredTask(
       id: TaskID(.max), service: ServiceName(stack: name, service: name), slot: 1, node: name, revision: 1,
       attempt: 0)
     return TemplateContext(
@@ -103,7 +103,8 @@ extension TaskTemplate {
   ///
   /// Docker does not expand labels, and they often hold templates for other programs. So only plain placeholders are
   /// replaced there.
-  public func filled(for task: Task, on node: NodeDescription, serviceLabels: [Setting] = []) -> TaskTemplate
+  public func filled(for task: DesiredTask, on node: NodeDescription, serviceLabels: [Setting] = [])
+    -> TaskTemplate
   {
     var filled = self
     var context: TemplateContext?

@@ -2,14 +2,16 @@ public import Raft
 
 // MARK: One-off containers
 
-extension Task {
+extension DesiredTask {
   /// Whether it is one of `State.oneOffs`.
   public var isOneOff: Bool { slot == 0 }
 }
 
 extension State {
   /// The one-off container that the entry at this index added; nil once it has ended.
-  public func oneOff(placedAt index: Index) -> Task? { oneOffs.values.first { $0.id.placedAt == index } }
+  public func oneOff(placedAt index: Index) -> DesiredTask? {
+    oneOffs.values.first { $0.id.placedAt == index }
+  }
 
   /// The nodes that can run a one-off container of a service, the best first: active ones, then those that have
   /// the service's data, then those that have its image for a task.
@@ -56,7 +58,7 @@ extension State {
     case .run(let name, let node):
       if let reason = oneOffRefusal(of: name, on: node) { return .refused(reason: reason) }
       let revision = services[name]?.revision ?? 0
-      let task = Task(id: id, service: name, slot: 0, node: node, revision: revision, attempt: 0)
+      let task = DesiredTask(id: id, service: name, slot: 0, node: node, revision: revision, attempt: 0)
       oneOffs[id] = task
       attach(task, to: services[name]?.specification.template.networks(inStack: name.stack) ?? [])
       storage.recordCommand(of: name, on: node)
@@ -66,7 +68,7 @@ extension State {
       if let reason = oneOffRefusal(on: node) { return .refused(reason: reason) }
       // No service has such a name. The stack decides whose `db` the container sees.
       let name = ServiceName(stack: owner(ofNetwork: first) ?? "", service: "docker run")
-      let task = Task(id: id, service: name, slot: 0, node: node, revision: 0, attempt: 0)
+      let task = DesiredTask(id: id, service: name, slot: 0, node: node, revision: 0, attempt: 0)
       oneOffs[id] = task
       attach(task, to: networks)
     case .end(let ids):

@@ -210,7 +210,7 @@ extension State {
     for task in remove { tasks[task] = nil }
     for (ordinal, assignment) in add.enumerated() {
       let id = log.taskID(ordinal)
-      let task = Task(
+      let task = DesiredTask(
         id: id, service: assignment.service, slot: assignment.slot, node: assignment.node,
         revision: assignment.revision, attempt: assignment.attempt)
       tasks[id] = task

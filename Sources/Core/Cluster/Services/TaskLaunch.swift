@@ -1,6 +1,6 @@
 /// A container to create and start, with its networks and volumes. Any of these may exist already.
 public struct TaskLaunch: Hashable, Sendable {
-  public var task: Task
+  public var task: DesiredTask
   /// With all placeholders filled in.
   public var template: TaskTemplate
   /// For the image's registry.
@@ -24,7 +24,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var volumes: [VolumeProof] = []
 
   public init(
-    task: Task, template: TaskTemplate, networks: [String], cluster: String, network: TaskInterface? = nil
+    task: DesiredTask, template: TaskTemplate, networks: [String], cluster: String,
+    network: TaskInterface? = nil
   ) {
     self.network = network
     self.task = task
@@ -43,7 +44,7 @@ extension State {
   public func startsOnce(_ name: ServiceName) -> Bool { services[name]?.startsOnce == true }
 
   /// Nil if the task's revision or node is unknown.
-  public func launch(of task: Task, cluster: String) -> TaskLaunch? {
+  public func launch(of task: DesiredTask, cluster: String) -> TaskLaunch? {
     guard var template = services[task.service]?.template(of: task.revision),
       let node = nodes[task.node]?.description
     else { return nil }
@@ -75,7 +76,7 @@ extension State {
   }
 
   /// A task's environment. A job on events also learns its run's trigger and the present holder of the ingress.
-  public func environment(_ own: [Setting], of task: Task) -> [Setting] {
+  public func environment(_ own: [Setting], of task: DesiredTask) -> [Setting] {
     guard let job = services[task.service]?.specification.job, job.hasEvents else { return own }
     var added = SortedMap<String, String>()
     added["TERCET_JOB_TRIGGER"] = workloads.run(of: task).map { "\($0.trigger)" }

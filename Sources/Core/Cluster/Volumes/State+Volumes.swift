@@ -118,7 +118,7 @@ extension State {
   /// Places a task's volumes as its assignment will, for a scheduler that goes on to the services that share them.
   public mutating func assume(_ task: Assignment) {
     let id = TaskID(max(tasks.keys.last?.rawValue ?? 0, appliedIndex << 20) + 1)
-    tasks[id] = Task(
+    tasks[id] = DesiredTask(
       id: id, service: task.service, slot: task.slot, node: task.node, revision: task.revision, attempt: 0)
     storage.locateVolumes()
   }

@@ -149,7 +149,7 @@ extension State {
     // The entry that began the run placed no task, so the ID is free.
     let id = TaskID(placedAt: run.id, recoveries: recoveries, ordinal: 0)
     job.check = launch(
-      of: Task(id: id, service: name, slot: 0, node: run.node, revision: revision, attempt: 0),
+      of: DesiredTask(id: id, service: name, slot: 0, node: run.node, revision: revision, attempt: 0),
       cluster: cluster)
     job.check?.networks = ["none"]
     job.check?.volumes = []

@@ -9,7 +9,7 @@ public struct WorkerProjection: Sendable {
   private let full: State
   private let shared: State
   /// Looked up only, never iterated.
-  private let tasksByNode: [String: [Task]]
+  private let tasksByNode: [String: [DesiredTask]]
   /// The services whose update waits until the nodes have the new image.
   private let awaitingImages: [ServiceName]
   private let routedHosts: [RoutedHost]

@@ -42,7 +42,7 @@ struct FailingPlacements: Hashable, Sendable {
     }
   }
 
-  private mutating func record(_ task: Task, _ message: FailureText, at now: Instant) {
+  private mutating func record(_ task: DesiredTask, _ message: FailureText, at now: Instant) {
     let known = streaks.firstIndex {
       ($0.service, $0.revision, $0.node) == (task.service, task.revision, task.node)
     }

@@ -94,11 +94,11 @@ extension ServicePlan {
     return nil
   }
 
-  func portDiagnosis(of task: Task) -> String? {
+  func portDiagnosis(of task: DesiredTask) -> String? {
     report(of: task).flatMap { PortDiagnosis(of: [(task.revision, $0)], in: service).text() }
   }
 
-  func report(of task: Task) -> TaskReport? {
+  func report(of task: DesiredTask) -> TaskReport? {
     input.reports[task.node]?.tasks.first { $0.task == task.id }
   }
 

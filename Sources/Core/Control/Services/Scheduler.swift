@@ -76,7 +76,7 @@ struct Scheduler {
   }
 
   /// Takes a task out of the count: it is to be replaced.
-  mutating func release(_ task: Task) {
+  mutating func release(_ task: DesiredTask) {
     guard !task.isDone else { return }
     placed.remove(task.service, on: task.node)
   }

@@ -80,7 +80,7 @@ struct ServicePlan: ~Copyable {
   /// Whether this pass leaves the service's tasks as they are.
   var isQuiet: Bool { remove.isEmpty && add.isEmpty && events.isEmpty }
 
-  mutating func drop(_ task: Task) {
+  mutating func drop(_ task: DesiredTask) {
     remove.append(task.id)
     scheduler.release(task)
   }

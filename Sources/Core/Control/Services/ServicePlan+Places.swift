@@ -175,7 +175,7 @@ extension ServicePlan {
   private mutating func settle(
     _ entry: Place.Entry, in place: Place, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
-    var task: Task { entry.task }
+    var task: DesiredTask { entry.task }
     switch entry.standing {
     case .good, .finished, .abandoned, .outdated:
       break
@@ -221,7 +221,7 @@ extension ServicePlan {
     service.specification.restart.condition == .none && !service.specification.isServer
   }
 
-  private func hasNewRevision(for task: Task) -> Bool {
+  private func hasNewRevision(for task: DesiredTask) -> Bool {
     task.revision != service.revision && service.rollout?.isPaused != true
   }
 
@@ -289,7 +289,7 @@ extension ServicePlan {
 
   /// Repeated failures may be the node's fault, such as a full disk, so other nodes are preferred for a
   /// while.
-  private mutating func noteSetback(of task: Task) {
+  private mutating func noteSetback(of task: DesiredTask) {
     if task.attempt >= 2 { avoid(task.node) }
   }
 
@@ -298,7 +298,9 @@ extension ServicePlan {
   }
 
   /// Delays the retry of a failed takeover, which could otherwise loop without pause.
-  private func mayMoveAgain(after task: Task, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
+  private func mayMoveAgain(after task: DesiredTask, _ timers: inout Timers, _ pass: inout ControllerPass)
+    -> Bool
+  {
     let pause =
       service.isUpdating ? service.specification.restart.delay : settings.rebalanceAfter
     return timers.hasHeld(.failed(task.id), for: pause, &pass)
@@ -306,7 +308,7 @@ extension ServicePlan {
 
   /// The revision of a replacement task. During a running or paused rollout, a crashed or lost task keeps its
   /// revision, so that failures do not speed the rollout up. With a fallback, only a task that serves keeps it.
-  func revision(inPlaceOf task: Task) -> UInt64 {
+  func revision(inPlaceOf task: DesiredTask) -> UInt64 {
     if let fallback, input.index.phase(of: task) != .serving { return fallback }
     return switch service.rollout?.phase {
     case .updating?, .paused?: service.template(of: task.revision) == nil ? service.revision : task.revision
@@ -345,13 +347,13 @@ extension ServicePlan {
   }
 
   /// The first replacement is immediate, further ones wait for the policy's delay.
-  private func mayRestart(_ task: Task, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
+  private func mayRestart(_ task: DesiredTask, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
     let delay = task.attempt == 0 ? Duration.zero : service.specification.restart.delay
     return timers.hasHeld(.failed(task.id), for: delay, &pass)
   }
 
   /// Counted when it is replaced, so that each failure counts once.
-  private mutating func countFailure(of task: Task, _ message: FailureText) {
+  private mutating func countFailure(of task: DesiredTask, _ message: FailureText) {
     guard task.revision == service.revision, let rollout = service.rollout, rollout.isMoving else { return }
     // A task from before the update says nothing about its rollback. One power cut would start and pause that.
     if case .rollingBack = rollout.phase, task.id.placedAt < rollout.from { return }

@@ -59,7 +59,7 @@ extension ServicePlan {
   }
 
   /// The node on which a replacement can start while the task still runs; nil if the task has to stop first.
-  private func nodeForReplacement(beside task: Task, in place: Place, revision: UInt64) -> String? {
+  private func nodeForReplacement(beside task: DesiredTask, in place: Place, revision: UInt64) -> String? {
     let isOutdated = task.revision != service.revision && service.rollout?.isPaused != true
     guard service.mayRunTwice, survey.pinnedNode == nil, !isOutdated || policy.order == .startFirst,
       let host = input.state.nodes[task.node]

@@ -41,7 +41,7 @@ final class ServiceSurvey: Sendable {
 struct Place {
   /// A class, so that the many loops over a service's tasks copy nothing.
   final class Entry: Sendable {
-    let task: Task
+    let task: DesiredTask
     /// Among the service's tasks.
     let position: Int
     let phase: TaskReport.Phase?
@@ -49,7 +49,9 @@ struct Place {
     /// It has failed only its health check, which it passed before.
     let mayRecover: Bool
 
-    init(_ task: Task, at position: Int, phase: TaskReport.Phase?, standing: Standing, wasHealthy: Bool) {
+    init(
+      _ task: DesiredTask, at position: Int, phase: TaskReport.Phase?, standing: Standing, wasHealthy: Bool
+    ) {
       (self.task, self.position, self.phase, self.standing) = (task, position, phase, standing)
       mayRecover = wasHealthy && phase == .unhealthy && standing.isFailed
     }

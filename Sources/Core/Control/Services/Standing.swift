@@ -43,7 +43,7 @@ enum Standing: Hashable {
 
 extension TaskIndex {
   /// - Parameter pinned: see `VolumePins.pinnedNode(of:)`.
-  func standing(of task: Task, in service: ServiceState, pinnedTo pinned: String?) -> Standing {
+  func standing(of task: DesiredTask, in service: ServiceState, pinnedTo pinned: String?) -> Standing {
     // A done task does not depend on its node's health.
     if task.isDone, service.specification.isOver(succeeded: !task.hasFailed) {
       guard task.revision == service.revision else { return .outdated }
@@ -84,7 +84,7 @@ extension TaskIndex {
 }
 
 extension ControllerInput {
-  func standing(of task: Task, in service: ServiceState) -> Standing {
+  func standing(of task: DesiredTask, in service: ServiceState) -> Standing {
     index.standing(
       of: task, in: service, pinnedTo: state.pins.pinnedNode(of: task.service, revision: service.revision))
   }

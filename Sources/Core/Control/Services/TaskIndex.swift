@@ -41,11 +41,11 @@ final class TaskIndex: Sendable {
   }
 
   /// By slot, then identity.
-  func tasks(of service: ServiceName) -> [Task] { layout.tasksByService[service] ?? [] }
+  func tasks(of service: ServiceName) -> [DesiredTask] { layout.tasksByService[service] ?? [] }
 
   /// A task's last reported phase; nil if its node has not reported it. A done task stays ended. The message
   /// omits the container's output, because decisions quote it in the log.
-  func phase(of task: Task) -> TaskReport.Phase? {
+  func phase(of task: DesiredTask) -> TaskReport.Phase? {
     if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
     let phase = layout.positions[task.id].flatMap { phases[$0] }
     guard case .ended(let succeeded, let message)? = phase else { return phase }

@@ -4,7 +4,7 @@ import Cluster
 final class TaskLayout: Sendable {
   /// Everything that a layout is derived from. Parts that no entry has touched compare in constant time.
   struct Sources: Equatable, Sendable {
-    var tasks: [Task] = []
+    var tasks: [DesiredTask] = []
     var services = SortedMap<ServiceName, ServiceState>()
     var nodes = SortedMap<String, Node>()
     var attachments: [NetworkAttachment] = []
@@ -15,11 +15,11 @@ final class TaskLayout: Sendable {
   let services: SortedMap<ServiceName, ServiceState>
   let nodes: SortedMap<String, Node>
   /// By identity.
-  let tasks: [Task]
+  let tasks: [DesiredTask]
   /// Each task's position in `tasks`.
   let positions: SortedMap<TaskID, Int>
   /// By slot, then identity.
-  let tasksByService: SortedMap<ServiceName, [Task]>
+  let tasksByService: SortedMap<ServiceName, [DesiredTask]>
   /// The zones with a node that takes tasks.
   let zones: [String]
   let placements: Placements
@@ -27,7 +27,7 @@ final class TaskLayout: Sendable {
   init(_ sources: Sources) {
     (services, nodes, tasks) = (sources.services, sources.nodes, sources.tasks)
     var positions = SortedMap<TaskID, Int>()
-    var tasksByService = SortedMap<ServiceName, [Task]>()
+    var tasksByService = SortedMap<ServiceName, [DesiredTask]>()
     for (position, task) in sources.tasks.enumerated() {
       positions[task.id] = position
       tasksByService[task.service, default: []].append(task)

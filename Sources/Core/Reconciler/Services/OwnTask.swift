@@ -5,7 +5,7 @@ import Raft
 ///
 /// It is equal only to itself.
 final class OwnTask: Equatable, Sendable {
-  let task: Task
+  let task: DesiredTask
   private let service: ServiceState?
   let containerName: String
   /// Nil if its revision is unknown.
@@ -21,7 +21,7 @@ final class OwnTask: Equatable, Sendable {
   var id: TaskID { task.id }
   var balancedPorts: [Port] { service?.balancedPorts(of: task.revision) ?? [] }
 
-  private init(_ task: Task, of service: ServiceState?) {
+  private init(_ task: DesiredTask, of service: ServiceState?) {
     self.task = task
     self.service = service
     startsOnce = !task.isDone && service?.startsOnce == true
@@ -39,7 +39,7 @@ final class OwnTask: Equatable, Sendable {
   struct Source: Equatable, Sendable {
     let node: String
     let services: SortedMap<ServiceName, ServiceState>
-    let tasks: SortedMap<TaskID, Task>
+    let tasks: SortedMap<TaskID, DesiredTask>
 
     /// By identity.
     ///

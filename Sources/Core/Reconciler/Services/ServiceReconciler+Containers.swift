@@ -43,7 +43,9 @@ extension ServiceReconciler {
     forgetTasks(besides: tasks, containers)
   }
 
-  private func mayLaunch(_ task: Task, among tasks: [OwnTask], _ state: State, _ facts: LocalFacts) -> Bool {
+  private func mayLaunch(_ task: DesiredTask, among tasks: [OwnTask], _ state: State, _ facts: LocalFacts)
+    -> Bool
+  {
     guard !awaitsNetwork(task.id, state, facts),
       let template = state.services[task.service]?.template(of: task.revision),
       !state.secrets.awaitsCertificate(template), !state.storage.mountsStaleCopy(template, on: node),
@@ -81,7 +83,7 @@ extension ServiceReconciler {
   ///
   /// One of several replicas waits only for its own slot: retained orphans serve until enough successors do,
   /// and `orphansNeeded` leaves a slot free for those.
-  private func awaitsPredecessor(of task: Task, _ tasks: [OwnTask], _ state: State) -> Bool {
+  private func awaitsPredecessor(of task: DesiredTask, _ tasks: [OwnTask], _ state: State) -> Bool {
     guard state.services[task.service]?.replacement.order == .stopFirst else { return false }
     let isSingle = state.services[task.service]?.specification.isSingle == true
     return hasOrphan(of: task.service, inSlot: isSingle ? nil : task.slot, tasks)
@@ -116,7 +118,7 @@ extension ServiceReconciler {
   }
 
   /// A container that was just started counts as running until the engine reports it.
-  mutating func noteLaunched(_ task: Task) {
+  mutating func noteLaunched(_ task: DesiredTask) {
     guard containers?.contains(where: { $0.task == task.id && $0.condition != .created }) == false else {
       return
     }

@@ -19,7 +19,7 @@ extension ServiceReconciler {
   /// must not be created again. The driver remembers across restarts the containers that it started with
   /// `TaskLaunch.startsOnce`; this covers those that it did not.
   mutating func holdsBack(
-    job task: Task, _ containers: [ContainerObservation], _ state: State, at now: Instant
+    job task: DesiredTask, _ containers: [ContainerObservation], _ state: State, at now: Instant
   )
     -> Bool
   {

@@ -86,7 +86,7 @@ extension ServiceReconciler {
 
   /// The number of unfilled places beyond those that an update may leave empty. For a global service each
   /// node counts only its own place, even while it is marked lost.
-  private func emptyPlaces(of service: ServiceState, besides working: [Task], _ state: State) -> Int {
+  private func emptyPlaces(of service: ServiceState, besides working: [DesiredTask], _ state: State) -> Int {
     if service.specification.mode == .global {
       guard let own = state.nodes[node], own.availability == .active,
         own.satisfies(service.specification.placement.constraints), service.replacement.replaceable == 0

@@ -198,7 +198,7 @@ public actor IngressDriver {
   /// Observes, announces and keeps the guard running, until cancelled.
   public func run(_ report: @Sendable (Observation) -> Void) async {
     var last = IngressObservation()
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       let status = record.claims.isEmpty ? nil : IngressGuard.status(in: directory)
       if status == nil, !record.claims.isEmpty { await launcher?.startUnlessRunning() }
       if status != nil, hasLease { await launcher?.replaceIfOutdated() }

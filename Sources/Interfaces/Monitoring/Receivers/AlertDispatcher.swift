@@ -22,7 +22,7 @@ actor AlertDispatcher {
   private var health: [Kind: ReceiverHealth] = [:]
   private var counters: [Kind: Instruments.Destination] = [:]
   /// One for each receiver with a message under way, so that a slow receiver delays no other.
-  private var deliveries: [Kind: _Concurrency.Task<Void, Never>] = [:]
+  private var deliveries: [Kind: Task<Void, Never>] = [:]
   /// This manager's measurements, followed by its peers'.
   private var nodes: [NodeMonitoring] = []
 
@@ -85,7 +85,7 @@ actor AlertDispatcher {
       if hasQuorum, !isSender(to: kind) {
         health[kind]?.handOver()
       } else {
-        deliveries[kind] = _Concurrency.Task {
+        deliveries[kind] = Task {
           while await sendNext(to: kind) {}
           deliveries[kind] = nil
         }
@@ -141,7 +141,7 @@ actor AlertDispatcher {
 
   /// Returns false if no message is due.
   private func sendNext(to kind: Kind) async -> Bool {
-    guard !_Concurrency.Task.isCancelled, let receiver = receivers[kind],
+    guard !Task.isCancelled, let receiver = receivers[kind],
       health[kind]?.isDue(at: .now) == true
     else { return false }
     if kind == .heartbeat {
@@ -171,7 +171,7 @@ actor AlertDispatcher {
     let began = ContinuousClock.now
     var (result, delay) = await receiver.send(
       notice, from: telemetry.node, by: sender, authorityFile: telemetry.receivers.authorityFile)
-    guard !_Concurrency.Task.isCancelled else { return result }
+    guard !Task.isCancelled else { return result }
     counters[kind]?.record(since: began, hasFailed: result != .accepted)
     if let reason = result.failure {
       warning.tell("cannot send to the \(kind.rawValue) receiver: \(reason)")

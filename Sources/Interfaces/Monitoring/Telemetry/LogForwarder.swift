@@ -9,7 +9,7 @@ actor LogForwarder {
   /// Lines from before were forwarded by the manager's earlier process, or are not forwarded.
   private let startNanoseconds = wallClock() * 1_000_000
   /// By container; an entry stays until its container is removed.
-  private var readers: [String: _Concurrency.Task<Void, Never>] = [:]
+  private var readers: [String: Task<Void, Never>] = [:]
   private var running: Set<String> = []
 
   init(engine: DockerEngine, telemetry: Telemetry) { (self.engine, self.telemetry) = (engine, telemetry) }
@@ -20,13 +20,13 @@ actor LogForwarder {
     readers = readers.filter { id, _ in containers.contains { $0.container == id } }
     for container in containers where container.condition != .created && readers[container.container] == nil {
       guard let task = state.tasks[container.task] else { continue }
-      readers[container.container] = _Concurrency.Task { await read(task, container: container.container) }
+      readers[container.container] = Task { await read(task, container: container.container) }
     }
   }
 
   func stop() { for reader in readers.values { reader.cancel() } }
 
-  private nonisolated func read(_ task: Cluster.Task, container: String) async {
+  private nonisolated func read(_ task: DesiredTask, container: String) async {
     let resource = OTLP.resource(telemetry.attributes(of: task))
     // The container keeps its secrets when the cluster has replaced or removed them.
     let atStart = telemetry.redactor
@@ -51,6 +51,6 @@ actor LogForwarder {
       }
       failures += 1
       await pause(for: retryDelay(afterFailures: failures))
-    } while await running.contains(container) && !_Concurrency.Task.isCancelled
+    } while await running.contains(container) && !Task.isCancelled
   }
 }

@@ -93,7 +93,7 @@ package final class Telemetry: Sendable {
   func add(logRecord: [UInt8], of resource: [UInt8]) { queues?.logs.add(logRecord, of: resource) }
 
   /// The attributes of a task's telemetry, for its logs and its own `OTEL_RESOURCE_ATTRIBUTES`.
-  func attributes(of task: Cluster.Task) -> [(String, String)] {
+  func attributes(of task: DesiredTask) -> [(String, String)] {
     [
       ("service.name", task.service.service), ("service.namespace", task.service.stack),
       ("service.instance.id", task.id.description), ("tercet.slot", String(task.slot)),

@@ -16,7 +16,7 @@ actor Prober {
   }
 
   private struct Running {
-    var task: _Concurrency.Task<Void, Never>
+    var task: Task<Void, Never>
     var result: NodeMonitoring.Probe?
     /// The last heartbeat; nil before the first.
     var heartbeat: (at: ContinuousClock.Instant, isUp: Bool)?
@@ -53,7 +53,7 @@ actor Prober {
     }
     for key in running.keys where !keys.contains(key) { running.removeValue(forKey: key)?.task.cancel() }
     for key in keys where running[key] == nil {
-      running[key] = Running(task: _Concurrency.Task { await probe(key) })
+      running[key] = Running(task: Task { await probe(key) })
     }
   }
 
@@ -71,7 +71,7 @@ actor Prober {
     var hasFailed = false
     let startedAt = ContinuousClock.now
     result.isNew = true
-    while !_Concurrency.Task.isCancelled {
+    while !Task.isCancelled {
       let began = ContinuousClock.now
       let isRestricted = isRestricted(key, label: check.url)
       let failure = await sender.probe(
@@ -115,7 +115,7 @@ actor Prober {
         continue
       }
       running[key]?.isPushing = true
-      _Concurrency.Task { await push(url, for: key) }
+      Task { await push(url, for: key) }
     }
   }
 

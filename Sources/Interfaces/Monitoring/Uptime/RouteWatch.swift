@@ -21,7 +21,7 @@ actor RouteWatch {
   private let gateway: any ManagerGateway
   /// The address at which HAProxy takes visitors.
   private let address: String
-  private var loops: [ServiceName: _Concurrency.Task<Void, Never>] = [:]
+  private var loops: [ServiceName: Task<Void, Never>] = [:]
   /// By service and URL.
   private var probes: [ServiceName: [String: NodeMonitoring.Probe]] = [:]
   private var refreshing: Set<String> = []
@@ -38,7 +38,7 @@ actor RouteWatch {
       loops.removeValue(forKey: name)?.cancel()
       probes[name] = nil
     }
-    for name in routed where loops[name] == nil { loops[name] = _Concurrency.Task { await watch(name) } }
+    for name in routed where loops[name] == nil { loops[name] = Task { await watch(name) } }
   }
 
   func stop() { for loop in loops.values { loop.cancel() } }
@@ -98,7 +98,7 @@ actor RouteWatch {
   private func record(
     _ target: Target, of name: ServiceName, failure: String?, isNew: Bool = false, latency: Duration = .zero
   ) {
-    guard !_Concurrency.Task.isCancelled, loops[name] != nil else { return }
+    guard !Task.isCancelled, loops[name] != nil else { return }
     var probe = NodeMonitoring.Probe(service: name.description, name: target.name, url: target.url)
     (probe.isRoute, probe.failure, probe.isNew) = (true, failure, isNew)
     if failure == nil { probe.latencyMilliseconds = Int(latency / .milliseconds(1)) }

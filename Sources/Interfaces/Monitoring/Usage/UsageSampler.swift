@@ -28,7 +28,7 @@ actor UsageSampler {
   private var ailing: [String: (task: TaskID, failure: NodeMonitoring.TaskFailure)] = [:]
   private var failures: [(at: ContinuousClock.Instant, failure: NodeMonitoring.TaskFailure)] = []
   /// Callers within half a second share one sample.
-  private var sample: (at: ContinuousClock.Instant, usage: _Concurrency.Task<NodeUsage, Never>)?
+  private var sample: (at: ContinuousClock.Instant, usage: Task<NodeUsage, Never>)?
 
   init(node: MonitoredNode, gateway: any ManagerGateway, engine: DockerEngine?, balancer: LoadBalancer?) {
     (self.node, self.gateway, self.engine, self.balancer) = (node, gateway, engine, balancer)
@@ -97,7 +97,7 @@ actor UsageSampler {
 
   /// HAProxy's counts begin again at each reload, so they are read regularly and added up here.
   func run() async {
-    while balancer != nil, !_Concurrency.Task.isCancelled {
+    while balancer != nil, !Task.isCancelled {
       await readTraffic(await gateway.view().state)
       let length = NodeUsage.Interval.milliseconds
       // Just before the end of each interval.
@@ -172,7 +172,7 @@ actor UsageSampler {
 
   func usage(historySince since: Int64?) async -> NodeUsage {
     if sample.map({ .now - $0.at > .milliseconds(500) }) ?? true {
-      sample = (.now, _Concurrency.Task { await takeSample() })
+      sample = (.now, Task { await takeSample() })
     }
     var usage = await sample?.usage.value ?? NodeUsage(node: node.name, zone: node.zone)
     usage.history = history.filter { $0.startMilliseconds >= since ?? .max }

@@ -281,7 +281,7 @@ struct ProblemCauses {
   }
 
   /// The lost node whose task this one replaces: its last report has the slot, and the task was placed soon after.
-  private func predecessor(of task: Task) -> String? {
+  private func predecessor(of task: DesiredTask) -> String? {
     guard task.attempt == 0, let placed = reader.placedMilliseconds(task.id) else { return nil }
     let slot = "\(task.service.stack)_\(task.service.service).\(task.slot)."
     return reader.view.reports.first { received in

@@ -26,7 +26,7 @@ extension ViewReader {
 
   /// Whether a task is ready: it gets traffic, or it is healthy and no traffic can be routed to it, or it was
   /// meant to run to completion and did.
-  func isReady(_ task: Task, _ service: ServiceState) -> Bool {
+  func isReady(_ task: DesiredTask, _ service: ServiceState) -> Bool {
     if task.isDone { return !task.hasFailed && service.specification.isOver(succeeded: true) }
     guard let report = report(of: task.id) else { return false }
     switch report.phase {
@@ -37,7 +37,7 @@ extension ViewReader {
     }
   }
 
-  private func awaitsTraffic(_ task: Task, _ service: ServiceState) -> Bool {
+  private func awaitsTraffic(_ task: DesiredTask, _ service: ServiceState) -> Bool {
     let isBalanced =
       !service.balancedPorts(of: task.revision).isEmpty
       || state.network?.attachments.has(task.id) == true

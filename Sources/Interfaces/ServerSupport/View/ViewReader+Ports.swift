@@ -17,14 +17,14 @@ extension ViewReader {
   }
 
   /// Nil unless the task has a closed port, or listens elsewhere.
-  func closedPortMessage(of task: Task) -> String? {
+  func closedPortMessage(of task: DesiredTask) -> String? {
     guard let report = report(of: task.id), !report.closedPorts.isEmpty || !report.strayListeners.isEmpty
     else { return nil }
     return portDiagnosis(of: [task])?.text()
   }
 
   /// - Parameter tasks: of one service.
-  private func portDiagnosis(of tasks: [Task]) -> PortDiagnosis? {
+  private func portDiagnosis(of tasks: [DesiredTask]) -> PortDiagnosis? {
     guard let first = tasks.first, let service = state.services[first.service] else { return nil }
     return PortDiagnosis(
       of: tasks.compactMap { task in report(of: task.id).map { (task.revision, $0) } }, in: service)

@@ -39,7 +39,7 @@ extension ViewReader {
     return status
   }
 
-  private func status(of task: Task, _ service: ServiceState) -> TaskStatus {
+  private func status(of task: DesiredTask, _ service: ServiceState) -> TaskStatus {
     let (phase, message) = phase(of: task)
     var status = TaskStatus(
       id: task.id.description, service: task.service.description, slot: task.slot, node: task.node,
@@ -51,7 +51,7 @@ extension ViewReader {
     return status
   }
 
-  private func isStuck(_ task: Task, in phase: TaskStatus.Phase, _ service: ServiceState) -> Bool {
+  private func isStuck(_ task: DesiredTask, in phase: TaskStatus.Phase, _ service: ServiceState) -> Bool {
     guard phase == .failed || phase == .unhealthy && report(of: task.id)?.wasHealthy == false else {
       return phase == .healthy && report(of: task.id)?.listensElsewhere == true
     }
@@ -62,7 +62,7 @@ extension ViewReader {
     return !service.isJob && (service.specification.isOver(succeeded: false) || isAtLimit && !mayReturn)
   }
 
-  private func phase(of task: Task) -> (TaskStatus.Phase, message: String?) {
+  private func phase(of task: DesiredTask) -> (TaskStatus.Phase, message: String?) {
     guard freshReport(of: task.node) != nil else {
       return (task.hasFailed ? .failed : task.isDone ? .completed : .unknown, nil)
     }

@@ -97,8 +97,8 @@ struct VisitorOutlook {
     .map(\.name)
   }
 
-  private var hostPortTasks: [Task] {
-    reader.state.services.flatMap { name, service -> [Task] in
+  private var hostPortTasks: [DesiredTask] {
+    reader.state.services.flatMap { name, service -> [DesiredTask] in
       let specification = service.specification
       let hasHostPort =
         specification.job == nil && specification.template.ports.contains { $0.mode != .balanced }

@@ -58,7 +58,7 @@ extension SwarmView {
   func logRequest(_ text: String, in collection: Route.Collection, _ request: APIRequest) throws(APIError)
     -> LogRequest
   {
-    var only: Cluster.Task?
+    var only: DesiredTask?
     let name: ServiceName
     if collection == .tasks {
       let found = try task(text)

@@ -89,7 +89,7 @@ extension SwarmView {
     return result
   }
 
-  func attachments(of task: Task) -> [JSON] {
+  func attachments(of task: DesiredTask) -> [JSON] {
     guard let network = state.network, let attachment = network.attachments[task.id] else { return [] }
     return attachment.networks.map { name in
       let specification: JSON = ["Name": name, "Labels": labels(ofNetwork: name), "Scope": "swarm"]

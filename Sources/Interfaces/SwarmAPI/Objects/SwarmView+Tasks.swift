@@ -11,7 +11,7 @@ extension SwarmView {
     "desired-state", "id", "label", "name", "node", "runtime", "service", "_up-to-date",
   ]
 
-  func task(_ text: String) throws(APIError) -> Task {
+  func task(_ text: String) throws(APIError) -> DesiredTask {
     try find(text, in: .tasks, state.tasks.values) { ($0.id.description, $0.containerName) }
   }
 
@@ -78,7 +78,7 @@ extension SwarmView {
     return result["TaskTemplate"] ?? [:]
   }
 
-  private func document(_ task: Task, of service: NamedService, specification: JSON) -> JSON {
+  private func document(_ task: DesiredTask, of service: NamedService, specification: JSON) -> JSON {
     let status = status(of: task)
     let run = state.workloads.run(of: task)
     let ports = service.state.ports(of: task.revision).filter { $0.mode == .host }.map(\.swarmDocument)
@@ -116,7 +116,7 @@ extension SwarmView {
 
   /// Containers outlive their manager, so a task keeps its last reported state, however old, until the log says
   /// that its node is lost.
-  func status(of task: Task) -> (state: TaskState, error: FailureText?) {
+  func status(of task: DesiredTask) -> (state: TaskState, error: FailureText?) {
     let report = self.report(on: task.node)
     let seen = report?.tasks.first { $0.task == task.id }
     switch seen?.phase {
@@ -137,7 +137,7 @@ extension SwarmView {
 }
 
 extension SwarmView {
-  fileprivate func desiredState(of task: Task) -> String {
+  fileprivate func desiredState(of task: DesiredTask) -> String {
     if state.isJob(task.service) { return task.hasFailed ? "shutdown" : "complete" }
     return task.isDone ? "shutdown" : "running"
   }

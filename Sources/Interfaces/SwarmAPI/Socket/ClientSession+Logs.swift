@@ -44,7 +44,7 @@ extension ClientSession {
     head.headers.add(name: "Transfer-Encoding", value: "chunked")
     head.headers.add(name: "Connection", value: "close")
     try await client.write(head.bytes)
-    let copying = _Concurrency.Task {
+    let copying = Task {
       defer { client.close() }
       let failures = await copy(logs, through: gateway)
       if !failures.isEmpty {

@@ -31,7 +31,7 @@ struct ClientSession: Sendable {
     } catch {
       // The client or the engine has closed its connection.
     }
-    if !_Concurrency.Task.isCancelled { await end(deployment) }
+    if !Task.isCancelled { await end(deployment) }
   }
 
   /// Sends an error and closes the connection.

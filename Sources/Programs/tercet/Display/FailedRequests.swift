@@ -40,7 +40,7 @@ struct FailedRequests {
             attempts = error == nil ? 0 : attempts + 1
             // As with a followed log, only a node that has answered before gets time to restart.
             if let error, query.from == nil || attempts == 10 {
-              if !_Concurrency.Task.isCancelled { Self.report(error, at: node.name) }
+              if !Task.isCancelled { Self.report(error, at: node.name) }
               return
             }
           } while await pause(for: .seconds(1))

@@ -146,9 +146,9 @@ struct LogPrinter {
 
   /// Prints lines in order of arrival. Returns when all streams have ended.
   private func showAsTheyCome() async {
-    let follower = _Concurrency.Task { await followEndings() }
+    let follower = Task { await followEndings() }
     defer { follower.cancel() }
-    let requests = _Concurrency.Task { await failedRequests?.follow { StandardError.line($0.text) } }
+    let requests = Task { await failedRequests?.follow { StandardError.line($0.text) } }
     defer { requests.cancel() }
     await withTaskGroup(of: Void.self) { group in
       for manager in managers {

@@ -35,7 +35,7 @@ final class ImagePush: Sendable {
   private let engines: EngineNodes
   private let progress: PushProgress
   /// Guards the one `docker save`, which starts when the first node needs it.
-  private let saving = Mutex<_Concurrency.Task<SavedImage, any Error>?>(nil)
+  private let saving = Mutex<Task<SavedImage, any Error>?>(nil)
 
   private var client: OperatorClient { engines.client }
 
@@ -96,7 +96,7 @@ final class ImagePush: Sendable {
 
   private func saved() async throws -> SavedImage {
     let task = saving.withLock { [image] task in
-      let started = task ?? _Concurrency.Task { try await SavedImage(image) }
+      let started = task ?? Task { try await SavedImage(image) }
       task = started
       return started
     }

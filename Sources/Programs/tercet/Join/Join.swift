@@ -163,7 +163,7 @@ struct Join: AsyncParsableCommand {
           reasons.append("\(manager.address): \(error.reasons)")
         }
       }
-      try await _Concurrency.Task.sleep(for: .milliseconds(500))
+      try await Task.sleep(for: .milliseconds(500))
     }
     throw CommandFailure(
       .error,

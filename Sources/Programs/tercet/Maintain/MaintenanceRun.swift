@@ -69,7 +69,7 @@ struct MaintenanceRun {
       }
       StandardError.line("tercet: warning: \(reason)")
     }
-    try await _Concurrency.Task.sleep(for: settle.duration)
+    try await Task.sleep(for: settle.duration)
   }
 
   private func checkOthers(besides node: String) async throws {

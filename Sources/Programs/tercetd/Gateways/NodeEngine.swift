@@ -156,7 +156,7 @@ final class NodeEngine: EngineGateway {
 
   // MARK: Exec
 
-  func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async {
+  func exec(_ request: ExecRequest, in task: DesiredTask, send: (ExecFrame) async -> Void) async {
     await attend(request, in: .running(task), send: send)
   }
 
@@ -170,7 +170,7 @@ final class NodeEngine: EngineGateway {
   }
 
   private enum Container {
-    case running(Task)
+    case running(DesiredTask)
     case oneOff(TaskLaunch)
   }
 

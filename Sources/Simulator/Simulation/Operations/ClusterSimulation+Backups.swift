@@ -166,7 +166,7 @@ extension ClusterSimulation {
     return lacking.map { "volume \($0.name) has no backup" }
   }
 
-  mutating func checkFreshBackup(before task: Task) {
+  mutating func checkFreshBackup(before task: DesiredTask) {
     guard let (database, since) = operations.backupFirst, task.id.placedAt > since,
       let run = newestState?.workloads.run(of: task)
     else { return }

@@ -23,7 +23,7 @@ struct OperationLedger: Sendable {
   var effects: Set<Effect> = []
   var completed: [ClusterOperation.Kind: Int] = [:]
   /// The tasks whose containers were started, and those that have passed a health check.
-  var launched: [Task] = []
+  var launched: [DesiredTask] = []
   var healthy: Set<TaskID> = []
   /// By token, where the two halves of restores have ended.
   var databasePoints: [String: RestorePoint] = [:]
@@ -31,7 +31,7 @@ struct OperationLedger: Sendable {
   var conversions: [DataLine] = []
   var upgrades: [CommittedUpgrade] = []
   /// The log's tasks as last seen.
-  var tasks = SortedMap<TaskID, Task>()
+  var tasks = SortedMap<TaskID, DesiredTask>()
   /// The services that operations have stopped, and since when nothing has kept each from getting a task.
   var stopped = SmallMap<ServiceName, Instant>()
   /// The feature level at each service's last stop. Looked up only.

@@ -18,7 +18,7 @@ extension ExampleStack {
 
 extension ClusterSimulation {
   /// An engine starts a task of the job. One in eight outlasts the period, and one in four fails.
-  mutating func beginCronTask(_ task: Task, on index: Int) {
+  mutating func beginCronTask(_ task: DesiredTask, on index: Int) {
     guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
     let earlier = cron.task(dueWith: task.id)
     if let text = cron.start(task.id) {

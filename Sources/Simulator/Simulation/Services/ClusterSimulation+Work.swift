@@ -4,7 +4,7 @@ import Raft
 /// The containers of the service `work` that have succeeded, for `Invariant.workDoneOnce`.
 struct WorkLedger: Sendable {
   struct Success: Sendable {
-    let task: Task
+    let task: DesiredTask
     let machine: Int
     /// Since when one leader could have heard of it without a break.
     var audibleSince: Instant
@@ -38,7 +38,7 @@ extension ClusterSimulation {
   }
 
   /// An engine is about to start a container for the work.
-  private mutating func checkWork(_ task: Task, on index: Int) {
+  private mutating func checkWork(_ task: DesiredTask, on index: Int) {
     let engine = machines[index].containers
     guard !engine.has(task.id) else { return }
     let isKnownAsDone = work.successes.contains { success in
@@ -53,7 +53,7 @@ extension ClusterSimulation {
   }
 
   /// A task of the work begins; one in four will fail.
-  mutating func beginWork(_ task: Task, on index: Int) {
+  mutating func beginWork(_ task: DesiredTask, on index: Int) {
     checkWork(task, on: index)
     let draw = chance.draw(.work, task.id.rawValue)
     schedule(

@@ -57,7 +57,7 @@ struct VolumeHost: Sendable {
 
 /// A container with volumes.
 struct VolumeUser: Sendable {
-  let task: Task
+  let task: DesiredTask
   let machine: Int
   let mounts: [Mount]
   let placedAt: Instant
@@ -107,7 +107,7 @@ struct VolumeModel: Sendable {
   var checkedFrom = FeatureLevel.pinsVolumes
   var isChecked = false
   /// The log's tasks as last seen, and when each appeared.
-  var tasks: SortedMap<TaskID, Task>?
+  var tasks: SortedMap<TaskID, DesiredTask>?
   var placements: [TaskID: Instant] = [:]
   /// The requests that give data up if the log accepts them.
   var pending: [(request: RequestID, intent: Intent)] = []

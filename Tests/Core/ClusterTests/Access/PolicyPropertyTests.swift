@@ -155,7 +155,7 @@ private struct Game {
     reach.formUnion(service.template.networks(inStack: stack).map { "network \($0)" })
     reach.formUnion((service.template.secrets ?? []).map { "secret \($0.id.name)" })
     for slot in 1...2 {
-      let task = Task(id: TaskID(9), service: name, slot: slot, node: "a", revision: 1, attempt: 0)
+      let task = DesiredTask(id: TaskID(9), service: name, slot: slot, node: "a", revision: 1, attempt: 0)
       for mount in service.template.filled(for: task, on: described("a"), serviceLabels: service.labels)
         .mounts
       {

@@ -35,7 +35,7 @@ struct PlaceholderLimitTests {
 
   @Test("a task of such an entry gets its values whole, as far as a process can take them")
   func launch() {
-    let task = Task(id: TaskID(1), service: shopWeb, slot: 1, node: "a", revision: 1, attempt: 0)
+    let task = DesiredTask(id: TaskID(1), service: shopWeb, slot: 1, node: "a", revision: 1, attempt: 0)
     func bytes(times: Int) -> Int {
       let template = stack("{{.Service.Labels.a}}", times: times).services[0].template
       return template.filled(for: task, on: described("a"), serviceLabels: labels).environment[0].value.utf8

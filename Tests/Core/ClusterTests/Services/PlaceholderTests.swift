@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Placeholders")
 struct PlaceholderTests {
-  private let task = Task(
+  private let task = DesiredTask(
     id: TaskID(300), service: ServiceName(stack: "shop", service: "web"), slot: 2, node: "a1", revision: 9,
     attempt: 0)
   private let node = NodeDescription(name: "a1", zone: "a", address: "10.0.0.1")

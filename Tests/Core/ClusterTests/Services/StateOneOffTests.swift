@@ -14,7 +14,7 @@ struct StateOneOffTests {
       .network(.activate(settings)))
   }
 
-  private mutating func add(_ change: OneOffChange) throws -> Task {
+  private mutating func add(_ change: OneOffChange) throws -> DesiredTask {
     replica.accept(.oneOff(change))
     return try #require(replica.state.oneOff(placedAt: replica.state.appliedIndex))
   }

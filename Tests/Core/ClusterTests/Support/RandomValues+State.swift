@@ -3,8 +3,8 @@ import Raft
 import WireFormat
 
 extension RandomValues {
-  mutating func task() -> Task {
-    var task = Task(
+  mutating func task() -> DesiredTask {
+    var task = DesiredTask(
       id: taskID(), service: serviceName(), slot: int(), node: name(), revision: uint(), attempt: int())
     task.isDone = bool()
     task.hasFailed = bool()

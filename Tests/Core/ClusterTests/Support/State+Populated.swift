@@ -25,7 +25,7 @@ extension State {
   }()
 
   /// The one task of `shopWeb`. It is a cache, and pinned to node `a`.
-  var webTask: Task { tasks(of: shopWeb)[0] }
+  var webTask: DesiredTask { tasks(of: shopWeb)[0] }
 }
 
 extension Replica {

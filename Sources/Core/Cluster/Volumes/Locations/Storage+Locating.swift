@@ -85,20 +85,20 @@ extension Storage {
 
   /// Each service's tasks on known nodes, by slot and then by age. Its update commands and one-off containers follow, in
   /// the entry that places them: its first task must find the data that they write. Looked up only, never iterated.
-  private var placedTasks: [ServiceName: [Task]] {
+  private var placedTasks: [ServiceName: [DesiredTask]] {
     let all = (tasks.values + oneOffs.values).filter { nodes.has($0.node) }
     let own = all.filter { !isCommand($0) }.sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
     let commands = all.filter { isCommand($0) && $0.id.placedAt >= log.index }
     return Dictionary(grouping: own + commands) { services.updatedService(of: $0.service) ?? $0.service }
   }
 
-  private func isCommand(_ task: Task) -> Bool {
+  private func isCommand(_ task: DesiredTask) -> Bool {
     task.isOneOff || services.updatedService(of: task.service) != nil
   }
 
   // MARK: Homes
 
-  private mutating func locate(_ name: String, ofSingle writer: ServiceName, tasks: [Task]) {
+  private mutating func locate(_ name: String, ofSingle writer: ServiceName, tasks: [DesiredTask]) {
     let homes = pins.homeNodes(ofVolume: name, for: writer)
     let hosts = tasks.map(\.node)
     guard
@@ -127,7 +127,7 @@ extension Storage {
     return preferred.first(where: candidates.contains) ?? candidates.first
   }
 
-  private mutating func locate(_ name: String, ofReplicas writer: ServiceName, tasks: [Task]) {
+  private mutating func locate(_ name: String, ofReplicas writer: ServiceName, tasks: [DesiredTask]) {
     guard let service = services[writer]?.specification, service.mode != .global,
       var volume = localVolumes[name],
       let first = tasks.first
@@ -160,7 +160,9 @@ extension Storage {
   }
 
   /// Plans a new volume on the node of a service that mounts it, if that fits all of them. Returns whether it did.
-  private mutating func planHome(of name: String, for users: Users, _ placed: [ServiceName: [Task]]) -> Bool {
+  private mutating func planHome(of name: String, for users: Users, _ placed: [ServiceName: [DesiredTask]])
+    -> Bool
+  {
     guard users.hasSingleWriter, localVolumes[name]?.homes.isEmpty == true else { return false }
     let hosts = users.followers.compactMap { placed[$0]?.last { !$0.isDone }?.node }
     let candidates = users.followers.compactMap { pins.pinnedNode(of: $0) } + hosts

@@ -13,7 +13,7 @@ enum ForegroundProgram {
   static func run(_ arguments: [String], environment: [String: String]) async throws -> Int32 {
     let signals = EndingSignals.watch()
     let child = try start(arguments, environment.map { "\($0.key)=\($0.value)" })
-    let forwarding = _Concurrency.Task {
+    let forwarding = Task {
       // The terminal sends Ctrl-C to the child too.
       for await number in signals where number != SIGINT || !hasTerminal { kill(child, number) }
     }

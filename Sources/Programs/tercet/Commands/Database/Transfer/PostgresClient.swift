@@ -29,7 +29,7 @@ struct PostgresClient: Sendable {
     let version = found.servers.first { $0.node == found.primary }?.version
     try await DatabaseRoute.open(to: found, on: node, client: client) { route in
       let signals = EndingSignals.watch()
-      let ending = _Concurrency.Task { for await number in signals { await route.end(after: number) } }
+      let ending = Task { for await number in signals { await route.end(after: number) } }
       do {
         try await body(PostgresClient(route, version: version, binaries: binaries))
       } catch {

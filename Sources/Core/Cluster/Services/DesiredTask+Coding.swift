@@ -1,6 +1,6 @@
 public import WireFormat
 
-extension Task: WireRecord {
+extension DesiredTask: WireRecord {
   public static let blank = Self(id: TaskID(0), service: .blank, slot: 0, node: "", revision: 0, attempt: 0)
 
   public mutating func describe(to coder: inout WireCoder) {

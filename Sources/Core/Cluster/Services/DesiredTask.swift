@@ -1,7 +1,7 @@
 /// A desired task: one slot of a service, on one node, at one revision. A task that is no longer desired is
 /// not in the state. Its node stops and removes the container, unless the node was unreachable when that was
 /// decided and too few other tasks serve.
-public struct Task: Hashable, Sendable {
+public struct DesiredTask: Hashable, Sendable {
   public var id: TaskID
   public var service: ServiceName
   /// 1 and up; for a global service always 1 on its node.
