@@ -87,7 +87,8 @@ struct RegularExpressionReader {
     if skip("?") {
       item.least = 0
     } else if skip("*") {
-      (item.least, item.most) = (0, nil)
+      item.least = 0
+      item.most = nil
     } else if skip("+") {
       item.most = nil
     } else if skip("{") {
@@ -116,7 +117,8 @@ struct RegularExpressionReader {
     if let most, least > most {
       throw Flaw(place: start + 1, reason: "the numbers of repeats are the wrong way round")
     }
-    (item.least, item.most) = (least, most)
+    item.least = least
+    item.most = most
   }
 
   /// At most five digits.
@@ -185,7 +187,11 @@ struct RegularExpressionReader {
     guard skip(")") else { throw Flaw(place: start + 1, reason: "this ( is not closed") }
     part.size = limited(part.size + 12)
     part.isAssertion = isLookaround
-    if isLookaround { (part.first, part.canBeEmpty, part.isAnchored) = (.all, true, false) }
+    if isLookaround {
+      part.first = .all
+      part.canBeEmpty = true
+      part.isAnchored = false
+    }
     return part
   }
 }

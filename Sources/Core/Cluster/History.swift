@@ -65,8 +65,12 @@ extension State {
   /// and change less often than the rest.
   package var stableParts: State {
     var copy = self
-    (copy.history.intents, copy.history.purges, copy.requests) = ([], [], RequestLedger())
-    (copy.appliedIndex, copy.purges, copy.caches) = (0, PurgeQueue(), SortedMap())
+    copy.history.intents = []
+    copy.history.purges = []
+    copy.requests = RequestLedger()
+    copy.appliedIndex = 0
+    copy.purges = PurgeQueue()
+    copy.caches = SortedMap()
     copy.services = SortedMap()
     return copy
   }

@@ -23,7 +23,10 @@ struct IntentRule {
     needs level: @escaping @autoclosure () -> FeatureLevel,
     apply: @escaping (inout State, Proposal) -> Outcome
   ) {
-    (self.summary, self.scope, self.level, self.apply) = (summary, scope, level, apply)
+    self.summary = summary
+    self.scope = scope
+    self.level = level
+    self.apply = apply
   }
 }
 

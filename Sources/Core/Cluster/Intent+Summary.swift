@@ -9,7 +9,9 @@ extension Intent {
   public static let maximumSummaryLength = 200
 
   static func summary(of purges: [Purge]) -> String {
-    var (addresses, bans, keys) = (0, 0, 0)
+    var addresses = 0
+    var bans = 0
+    var keys = 0
     for purge in purges {
       switch purge {
       case .address: addresses += 1

@@ -19,7 +19,8 @@ public struct TaskID: Hashable, Comparable, Codable, Sendable, CustomStringConve
   /// In base 36. It is part of every container's name, and `String(_:radix:)` takes ten times as long.
   public var description: String {
     String(unsafeUninitializedCapacity: 13) { digits in
-      var (rest, count) = (rawValue, 0)
+      var rest = rawValue
+      var count = 0
       repeat {
         let digit = UInt8(rest % 36)
         digits[count] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10

@@ -35,7 +35,8 @@ extension Report: WireRecord {
     coder.field(5, &databases, memo: &memos.databases)
     coder.field(130, &acknowledged)
     coder.field(6, &caches, memo: &memos.caches)
-    var (messages, tags) = (problems.map(\.message), problems.tags)
+    var messages = problems.map(\.message)
+    var tags = problems.tags
     coder.field(7, &messages, memo: &memos.messages)
     coder.field(8, &process)
     coder.field(9, &images, memo: &memos.images)
@@ -71,7 +72,8 @@ extension ImageReport: WireRecord {
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &image)
-    let (isThere, message) = (coder.value(2, isThere), coder.value(3, failure ?? ""))
+    let isThere = coder.value(2, isThere)
+    let message = coder.value(3, failure ?? "")
     failure = isThere ? nil : message
     coder.skipUnknownFields()
   }

@@ -20,7 +20,11 @@ extension State {
 
   public internal(set) var workloads: Workloads {
     get { Workloads(services: services, jobs: jobs, tasks: tasks, log: log, ingresses: ingresses) }
-    set { (services, jobs, tasks) = (newValue.services, newValue.jobs, newValue.tasks) }
+    set {
+      services = newValue.services
+      jobs = newValue.jobs
+      tasks = newValue.tasks
+    }
   }
 
   public internal(set) var storage: Storage {
@@ -31,8 +35,10 @@ extension State {
         oneOffs: oneOffs, heldStacks: heldStacks, vacatedNodes: vacatedNodes, batches: batches)
     }
     set {
-      (volumes, localVolumes) = (newValue.volumes, newValue.localVolumes)
-      (volumeRecords, volumeMoves) = (newValue.volumeRecords, newValue.volumeMoves)
+      volumes = newValue.volumes
+      localVolumes = newValue.localVolumes
+      volumeRecords = newValue.volumeRecords
+      volumeMoves = newValue.volumeMoves
       staleCopies = newValue.staleCopies
     }
   }
@@ -43,7 +49,10 @@ extension State {
         databases: databases, removedDatabases: removedDatabases, log: log, nodes: nodes, services: services,
         volumes: volumes, heldStacks: heldStacks)
     }
-    set { (databases, removedDatabases) = (newValue.databases, newValue.removedDatabases) }
+    set {
+      databases = newValue.databases
+      removedDatabases = newValue.removedDatabases
+    }
   }
 
   public var ports: PublishedPorts {
@@ -53,7 +62,11 @@ extension State {
 
   public internal(set) var tls: Certificates {
     get { Certificates(certificates: certificates, secrets: secrets, services: services, log: log) }
-    set { (certificates, secrets, services) = (newValue.certificates, newValue.secrets, newValue.services) }
+    set {
+      certificates = newValue.certificates
+      secrets = newValue.secrets
+      services = newValue.services
+    }
   }
 }
 

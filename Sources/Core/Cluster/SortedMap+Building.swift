@@ -16,7 +16,8 @@ extension SortedMap {
   @inlinable
   public func mapValues<Other>(_ transform: (Value) -> Other) -> SortedMap<Key, Other> {
     var result = SortedMap<Key, Other>()
-    (result.storedKeys, result.storedValues) = (storedKeys, storedValues.map(transform))
+    result.storedKeys = storedKeys
+    result.storedValues = storedValues.map(transform)
     return result
   }
 }

@@ -14,7 +14,8 @@ extension State {
     after proposal: Proposal, _ outcome: Outcome, since oldObjects: Objects?, _ oldRoutes: Certificates?,
     _ oldExport: ExportedParts?
   ) {
-    let (intent, time) = (proposal.intent, proposal.wallClockMilliseconds)
+    let intent = proposal.intent
+    let time = proposal.wallClockMilliseconds
     // Access records what the intent itself has declared.
     if !outcome.isRefused, featureLevel >= .recordsStackVolumes { recordStacks(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersWithheldSecrets { recordWithheldSecrets(after: intent) }

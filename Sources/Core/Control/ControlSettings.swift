@@ -57,7 +57,8 @@ public struct ControlSettings: Hashable, Sendable {
   /// Adapts a node's configured settings, which suit the shortest tolerance, to that of the cluster.
   public func tolerating(_ tolerance: Tolerance) -> ControlSettings {
     var result = self
-    (result.tolerance, result.suspectAfter) = (tolerance, databaseFailoverAfter)
+    result.tolerance = tolerance
+    result.suspectAfter = databaseFailoverAfter
     if !overridesNodeLost { result.nodeLostAfter = max(nodeLostAfter, tolerance.nodeLostAfter) }
     if !overridesFailover { result.databaseFailoverAfter = max(databaseFailoverAfter, tolerance.duration) }
     return result

@@ -33,7 +33,8 @@ public struct Controllers: Hashable, Sendable {
   var taskCache = TaskCache()
 
   public init(settings: ControlSettings = ControlSettings()) {
-    (configured, self.settings) = (settings, settings)
+    configured = settings
+    self.settings = settings
   }
 
   /// The intents that move the cluster towards the desired state, in the order to propose them; empty if

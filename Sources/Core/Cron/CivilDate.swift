@@ -10,7 +10,11 @@ struct CivilDate: Hashable {
   var month: Int64
   var day: Int64
 
-  init(year: Int64, month: Int64, day: Int64) { (self.year, self.month, self.day) = (year, month, day) }
+  init(year: Int64, month: Int64, day: Int64) {
+    self.year = year
+    self.month = month
+    self.day = day
+  }
 
   init(day number: Int64) {
     let (era, dayOfEra) = (number + 719_468).quotientAndRemainder(dividingBy: 146_097)

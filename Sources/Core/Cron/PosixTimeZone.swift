@@ -65,7 +65,8 @@ struct PosixTimeZone: Hashable, Sendable {
         if moment > time {
           period.end = min(period.end, moment)
         } else if moment >= period.start {
-          (period.start, period.offset) = (moment, offset)
+          period.start = moment
+          period.offset = offset
         }
       }
     }

@@ -6,7 +6,8 @@ extension Schedule: WireRecord {
   public static let blank = try! Self("@daily")
 
   public mutating func describe(to coder: inout WireCoder) {
-    var (expression, zone) = (expression, zone)
+    var expression = expression
+    var zone = zone
     coder.field(1, &expression)
     coder.field(2, &zone, unless: .utc)
     guard coder.isReading else { return }
@@ -18,7 +19,8 @@ extension TimeZoneRules: WireRecord {
   public static let blank = utc
 
   public mutating func describe(to coder: inout WireCoder) {
-    let (name, rule) = (coder.value(1, name), coder.value(2, ruleText))
+    let name = coder.value(1, name)
+    let rule = coder.value(2, ruleText)
     let shifts = coder.alternating(3, 4, exceptions.map { ($0.until, $0.offset) })
     guard coder.isReading else { return }
     let zone = Self(name: name, rule: rule, exceptions: shifts.map(Exception.init))

@@ -71,7 +71,8 @@ struct CronFields: Hashable, Sendable {
     months = try Field("month", 1...12, "jan feb mar apr may jun jul aug sep oct nov dec").parse(words[4])
       .bits
     let weekday = try Field("day of the week", 0...6, "sun mon tue wed thu fri sat").parse(words[5])
-    (days, weekdays) = (day.bits, weekday.bits)
+    days = day.bits
+    weekdays = weekday.bits
     matchesEitherDay = !day.isWildcard && !weekday.isWildcard
     hasFixedTime = !words[1...2].contains { $0.hasPrefix("*") || $0.hasPrefix("?") }
     guard first(from: 0) != nil else {
@@ -118,7 +119,9 @@ struct CronFields: Hashable, Sendable {
     let names: [Substring]
 
     init(_ name: String, _ range: ClosedRange<Int>, _ names: String = "") {
-      (self.name, self.range, self.names) = (name, range, names.split(separator: " "))
+      self.name = name
+      self.range = range
+      self.names = names.split(separator: " ")
     }
 
     /// A list of `*`, `?`, `N` or `N-M`, each with an optional `/STEP`. `*/2` does not count as a wildcard.
@@ -131,7 +134,8 @@ struct CronFields: Hashable, Sendable {
         guard let step = parts.count == 2 ? Int(parts[1]) : 1, step > 0 else {
           throw ScheduleError("the step in the \(name) `\(item)` is not a positive number")
         }
-        var (low, high) = (range.lowerBound, range.upperBound)
+        var low = range.lowerBound
+        var high = range.upperBound
         if parts[0] == "*" || parts[0] == "?" {
           if step == 1 { result.isWildcard = true }
         } else {

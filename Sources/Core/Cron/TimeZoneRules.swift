@@ -24,7 +24,10 @@ public struct TimeZoneRules: Hashable, Sendable {
   public static let utc = TimeZoneRules()
 
   private init() {
-    (name, exceptions, ruleText, rule) = ("UTC", [], "UTC0", PosixTimeZone(standardOffset: 0))
+    name = "UTC"
+    exceptions = []
+    ruleText = "UTC0"
+    rule = PosixTimeZone(standardOffset: 0)
   }
 
   /// A zone that follows a POSIX `TZ` value; nil if that is malformed.
@@ -35,7 +38,10 @@ public struct TimeZoneRules: Hashable, Sendable {
       exceptions.allSatisfy({ (1...Schedule.endOfTime).contains($0.until) && $0.offset.magnitude < 100_000 }),
       zip(exceptions, exceptions.dropFirst()).allSatisfy({ $0.until < $1.until })
     else { return nil }
-    (self.name, self.exceptions, ruleText, self.rule) = (name, exceptions, text, rule)
+    self.name = name
+    self.exceptions = exceptions
+    ruleText = text
+    self.rule = rule
   }
 
   /// Seconds east of UTC at a Unix time.
@@ -82,7 +88,8 @@ extension TimeZoneRules {
     var exceptions: [Exception] = []
     var offset = number(at: types, 4)
     for change in 0..<new.changes {
-      let (time, type) = (number(at: times + 8 * change, 8), Int(bytes[indices + change]))
+      let time = number(at: times + 8 * change, 8)
+      let type = Int(bytes[indices + change])
       guard type < new.types, time <= Schedule.endOfTime else { return nil }
       if time > Self.horizon { exceptions.append(Exception(until: time, offset: offset)) }
       offset = number(at: types + 6 * type, 4)

@@ -113,7 +113,9 @@ extension Manager {
 
   /// Why the introduction is rejected; nil if it is plausible.
   private func doubt(_ introduction: Introduction, from peer: NodeID) -> String? {
-    let (member, theirs, own) = (introduction.member, introduction.applied, appliedPosition)
+    let member = introduction.member
+    let theirs = introduction.applied
+    let own = appliedPosition
     if let diagnostic = member.diagnostic { return diagnostic }
     if member.node != peer { return "it speaks of \(member.node)" }
     if state.managers.removed.contains(peer) { return "it was removed" }

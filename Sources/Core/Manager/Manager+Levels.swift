@@ -57,7 +57,8 @@ extension Manager {
       levels.filter { isMeant($0.level) }.map { manager($0.id)?.name ?? "\($0.id)" }.joined(
         separator: " and ")
     }
-    let (older, silent) = (names { $0.map { $0 < newest } ?? false }, names { $0 == nil })
+    let older = names { $0.map { $0 < newest } ?? false }
+    let silent = names { $0 == nil }
     let reasons = [
       older.isEmpty ? nil : "an older version runs on \(older): upgrade it",
       silent.isEmpty ? nil : "not heard: \(silent): start, replace or remove it",

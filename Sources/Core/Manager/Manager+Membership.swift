@@ -18,7 +18,8 @@ extension Manager {
 
   /// Rebuilds the roster from the configuration, the log's joins and removals, and introductions.
   mutating func adoptRoster(into effects: inout [Effect]) {
-    let (joined, removed) = (state.managers.joined, state.managers.removed)
+    let joined = state.managers.joined
+    let removed = state.managers.removed
     let introduced = managers.acquaintances.introduced
     managers.acquaintances.introduced.removeAll { id, _ in joined[id] != nil || removed.contains(id) }
     let founders = configuration.managers.filter { !removed.contains($0.id) && joined[$0.id] == nil }
@@ -31,10 +32,12 @@ extension Manager {
     else { return }
     // A removed node counts as lost at once.
     for peer in others where removed.contains(peer.id) && !latest.contains(where: { $0.name == peer.name }) {
-      (reporting.reports[peer.name], contact.heard[peer.name]) = (nil, nil)
+      reporting.reports[peer.name] = nil
+      contact.heard[peer.name] = nil
     }
     for (id, worker) in managers.workers where !state.access.workers.has(id) {
-      (reporting.reports[worker.name], contact.heard[worker.name]) = (nil, nil)
+      reporting.reports[worker.name] = nil
+      contact.heard[worker.name] = nil
     }
     managers.workers = state.access.workers
     managers.roster = latest

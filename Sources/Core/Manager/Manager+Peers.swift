@@ -84,7 +84,8 @@ extension Manager {
     _ commands: [[UInt8]], from peer: NodeID, at now: Instant, into effects: inout [Effect]
   ) {
     // Keep unreadable proposals out of the log: no manager could apply them.
-    let (longest, level) = (configuration.raft.maximumCommandBytes, configuration.featureLevel)
+    let longest = configuration.raft.maximumCommandBytes
+    let level = configuration.featureLevel
     let proposals = commands.map { command -> Proposal? in
       guard command.count <= longest, let proposal = try? Proposal(decoding: command),
         proposal.hasPossibleTime, proposal.intent.understoodFrom <= level
@@ -115,7 +116,8 @@ extension Manager {
       let isOlder = report.sequence <= known.sequence && report.process == known.process
       if isOlder { return }
       if !known.saysTheSame(as: report, butForCaches: true) {
-        (changes.isViewNew, changes.hasChanges) = (true, true)
+        changes.isViewNew = true
+        changes.hasChanges = true
         if known.holds != report.holds { changes.needsPass = true }
       } else if known.caches != report.caches {
         // Cache positions need no extra pass: the controllers commit them periodically.

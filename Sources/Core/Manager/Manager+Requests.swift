@@ -157,11 +157,13 @@ extension Manager {
       append(commands, of: due, at: now, into: &effects)
       return
     }
-    var (frame, bytes): ([[UInt8]], Int) = ([], 0)
+    var frame: [[UInt8]] = []
+    var bytes = 0
     for command in commands {
       if !frame.isEmpty, bytes + command.count > Self.broughtBytes {
         effects.append(.send(to: leader, PeerMessage.propose(frame).encoded()))
-        (frame, bytes) = ([], 0)
+        frame = []
+        bytes = 0
       }
       frame.append(command)
       bytes += command.count

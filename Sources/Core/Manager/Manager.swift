@@ -73,7 +73,8 @@ public struct Manager: Sendable {
       return
     }
     if case .wallClock(let milliseconds) = input {
-      (wallClockMilliseconds, wallClockReadAt) = (milliseconds, now)
+      wallClockMilliseconds = milliseconds
+      wallClockReadAt = now
       return
     }
     if let reason = managers.acquaintances.refusal {

@@ -70,7 +70,8 @@ package struct Log: Hashable, Sendable {
   /// Where to compact so that the entries up to `index` that stay are at most so many, with at most so many bytes.
   func end(before index: Index, leaving entries: Int, bytes: Int) -> Index {
     var end = index
-    var (entriesLeft, bytesLeft) = (entries, bytes)
+    var entriesLeft = entries
+    var bytesLeft = bytes
     while end > base.index, entriesLeft > 0 {
       bytesLeft -= self.entries[slot(end)].byteCount
       guard bytesLeft >= 0 else { break }

@@ -64,7 +64,8 @@ extension Raft {
     leading.members[slot].changeTransfer { transfer in
       transfer.offset = Int(count)
       transfer.mayRepeat = false
-      (transfer.heartbeats, transfer.patience) = (0, 1)
+      transfer.heartbeats = 0
+      transfer.patience = 1
     }
     sendChunk(to: slot)
   }

@@ -54,7 +54,10 @@ struct RevertWatch: Hashable, Sendable {
 
   /// For exhaustive search: while it is off, the store at the last start must not tell two nodes apart.
   mutating func forgetStart() {
-    if !isOn { (own, storedCommit) = (Watermark(), 0) }
+    if !isOn {
+      own = Watermark()
+      storedCommit = 0
+    }
   }
 
   mutating func noteIssued(_ write: Write) {

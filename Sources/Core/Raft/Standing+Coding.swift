@@ -21,7 +21,8 @@ extension Watermarks: WireRecord {
   package mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &generation)
     coder.field(2, &isReverted)
-    let (members, values) = (coder.value(3, others.members), coder.value(4, others.values))
+    let members = coder.value(3, others.members)
+    let values = coder.value(4, others.values)
     guard coder.isReading else { return }
     coder.require(members.count == values.count, "a member without its watermark")
     for (member, value) in zip(members, values) { others[member] = value }

@@ -77,7 +77,8 @@ package struct Reconciler: Sendable {
     volumes.run(pass, state, into: &batch)
     runDatabases(&pass, state, into: &batch)
     caches.run(pass, state, into: &batch)
-    (nextID, nextPass) = (batch.nextID, batch.nextPass)
+    nextID = batch.nextID
+    nextPass = batch.nextPass
     return batch.actions
   }
 
@@ -86,10 +87,12 @@ package struct Reconciler: Sendable {
 
   /// A planned stop waits for this node's own hold, and that follows the stop.
   private mutating func runDatabases(_ pass: inout Pass, _ state: State, into batch: inout ActionBatch) {
-    let (plan, report) = (holds.plan, holds.report)
+    let plan = holds.plan
+    let report = holds.report
     let balancing = pass.facts.isBalancerDown ? nil : pass.facts.balancing
     holds.update(pass, state, stops: report.stops, balancing: balancing)
-    (pass.facts.holds, pass.facts.outside) = (holds.report, outside)
+    pass.facts.holds = holds.report
+    pass.facts.outside = outside
     databases.run(pass, state, into: &batch)
     holds.revise(pass, state, stops: databases.plannedStops.values.map(\.stop), balancing: balancing)
     if holds.plan != plan || holds.report != report { hasHoldNews = true }
@@ -100,7 +103,10 @@ package struct Reconciler: Sendable {
   /// the report and the driver settings are due at once.
   package mutating func takeHoldNews() -> [ClusterEvent]? {
     guard hasHoldNews else { return nil }
-    defer { (hasHoldNews, databases.events) = (false, []) }
+    defer {
+      hasHoldNews = false
+      databases.events = []
+    }
     return databases.events
   }
 
@@ -108,7 +114,9 @@ package struct Reconciler: Sendable {
   package mutating func takeEvents() -> [ClusterEvent] {
     let events = network.network.host.events + databases.fenceEvents + ingress.fenceEvents
     if !events.isEmpty {
-      (network.network.host.events, databases.fenceEvents, ingress.fenceEvents) = ([], [], [])
+      network.network.host.events = []
+      databases.fenceEvents = []
+      ingress.fenceEvents = []
     }
     return events
   }
@@ -119,7 +127,8 @@ package struct Reconciler: Sendable {
     caches.purge(state, at: now, &desired)
     var batch = ActionBatch(nextID: nextID, nextPass: nextPass)
     caches.start(desired, at: now, into: &batch)
-    (nextID, nextPass) = (batch.nextID, batch.nextPass)
+    nextID = batch.nextID
+    nextPass = batch.nextPass
     return batch.actions
   }
 

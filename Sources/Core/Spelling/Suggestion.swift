@@ -22,7 +22,8 @@ package enum Suggestion {
         }
         row.append(best)
       }
-      (beforeLast, last) = (last, row)
+      beforeLast = last
+      last = row
     }
     return last[right.count]
   }

@@ -28,7 +28,9 @@ struct TemplateAction {
   init?(_ bytes: [UInt8], at start: Int) {
     guard bytes[start...].starts(with: "{{".utf8) else { return nil }
     if scan(bytes[(start + 2)...].prefix(Self.maximumBytes)) { return }
-    (tokens, trimsBefore, trimsAfter) = (nil, false, false)
+    tokens = nil
+    trimsBefore = false
+    trimsAfter = false
     for index in (start + 1)..<bytes.count {
       if bytes[index...].starts(with: "{{".utf8) { return nil }
       if bytes[index...].starts(with: "}}".utf8) {
@@ -44,15 +46,20 @@ struct TemplateAction {
     var rest = bytes
     var found: [TemplateToken] = []
     var hasComment = false
-    if rest.starts(with: "- ".utf8) { (trimsBefore, rest) = (true, rest.dropFirst(2)) }
+    if rest.starts(with: "- ".utf8) {
+      trimsBefore = true
+      rest = rest.dropFirst(2)
+    }
     while let byte = rest.first {
       trimsAfter = rest.starts(with: " -}}".utf8)
       if trimsAfter || rest.starts(with: "}}".utf8) {
-        (tokens, end) = (found, rest.startIndex + (trimsAfter ? 4 : 2))
+        tokens = found
+        end = rest.startIndex + (trimsAfter ? 4 : 2)
         return found.isEmpty == hasComment
       } else if rest.starts(with: "/*".utf8) {
         guard let close = rest.dropFirst(2).firstRange(of: "*/".utf8) else { return false }
-        (hasComment, rest) = (true, rest[close.upperBound...])
+        hasComment = true
+        rest = rest[close.upperBound...]
       } else if Self.isSpace(byte) {
         rest.removeFirst()
       } else {

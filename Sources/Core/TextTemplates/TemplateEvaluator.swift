@@ -159,7 +159,9 @@ struct TemplateEvaluator {
 
   /// `%s`, `%v`, `%d` and `%%`, with a width (`%02s`) or a precision (`%.8s`).
   private static func formatted(_ format: String, _ arguments: [TemplateValue]) -> String? {
-    var (rest, arguments, result) = (Substring(format), arguments[...], "")
+    var rest = Substring(format)
+    var arguments = arguments[...]
+    var result = ""
     while let character = rest.popFirst() {
       guard character == "%" else {
         result.append(character)

@@ -23,7 +23,8 @@ public struct TextTemplate {
 
   public init(_ text: String) {
     let bytes = Array(text.utf8)
-    var (start, index) = (0, 0)
+    var start = 0
+    var index = 0
     while index < bytes.count {
       guard bytes[index] == UInt8(ascii: "{"), let action = TemplateAction(bytes, at: index) else {
         index += 1
@@ -72,7 +73,8 @@ public struct TextTemplate {
       text: String, failures: [String]
     )
   {
-    var (text, failures) = ("", [String]())
+    var text = ""
+    var failures = [String]()
     var branches: [Branch] = []
     var inactive = 0
     func value(_ tokens: ArraySlice<TemplateToken>) -> TemplateValue? {

@@ -63,7 +63,10 @@ struct FieldIndex: Sendable {
     (record.repeated &>> number) & 1 != 0 && fields[cursor...].contains { $0.number == number }
   }
 
-  mutating func skipUnread() { (record.present, record.unread) = (0, 0) }
+  mutating func skipUnread() {
+    record.present = 0
+    record.unread = 0
+  }
 
   mutating func refuse(_ error: WireError) {
     if flaw == nil { flaw = (error, enclosing.count) }

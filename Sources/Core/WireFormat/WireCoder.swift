@@ -142,7 +142,8 @@ extension WireCoder {
   public mutating func version(_ version: UInt64, of what: StaticString) {
     guard isReading else { return writer.field(1, version) }
     guard nextUnread == 1 else { return fail(.malformed("\(what)'s format version is missing")) }
-    var (cursor, damage) = (0, error.take())
+    var cursor = 0
+    var damage = error.take()
     if find(1, from: &cursor), let found = UInt64.readValue(from: &self), found != version {
       damage = .unsupportedVersion(found)
     }
@@ -170,7 +171,8 @@ extension WireCoder {
   /// Refuses the data at once.
   public mutating func fail(_ error: WireError) {
     if self.error == nil { self.error = error }
-    (readsAhead, reader.pending) = (false, 0)
+    readsAhead = false
+    reader.pending = 0
   }
 
   /// Whether the record has fields that the description has not asked for so far.
@@ -202,7 +204,8 @@ extension WireCoder {
   mutating func readLast<Value>(_ number: Int, _ body: (inout WireReader) throws(WireError) -> Value)
     -> Value?
   {
-    var (value, cursor) = (nil as Value?, 0)
+    var value = nil as Value?
+    var cursor = 0
     while find(number, from: &cursor) { value = read(body) }
     return value
   }
@@ -290,7 +293,9 @@ extension WireCoder {
       return true
     }
     guard index == nil else { throw error }
-    (self.error, reader, index) = (nil, source, FieldIndex())
+    self.error = nil
+    reader = source
+    index = FieldIndex()
     reader.pending = 0
     indexRecord()
     return false

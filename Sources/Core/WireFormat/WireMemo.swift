@@ -49,7 +49,8 @@ extension WireCoder {
       value = last
       return
     }
-    let (start, tag) = (reader.position, reader.pending)
+    let start = reader.position
+    let tag = reader.pending
     describe(&self, &value)
     if keepRead(from: start, after: tag, in: &memo.span) { memo.value = value }
   }

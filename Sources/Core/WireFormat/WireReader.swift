@@ -73,7 +73,8 @@ public struct WireReader: Sendable {
   public mutating func nested() throws(WireError) -> WireReader {
     let range = try delimited()
     var inner = self
-    (inner.position, inner.limit) = (range.lowerBound, range.upperBound)
+    inner.position = range.lowerBound
+    inner.limit = range.upperBound
     return inner
   }
 
@@ -107,7 +108,8 @@ public struct WireReader: Sendable {
 
   /// Returns to a field, whose value must be read next.
   mutating func move(to field: Field) {
-    (position, pending) = (field.position, field.tag)
+    position = field.position
+    pending = field.tag
   }
 
   /// Makes the next field the pending one, if there is one. False, with no change, unless its tag is one valid byte.
@@ -115,7 +117,8 @@ public struct WireReader: Sendable {
     guard position < limit else { return true }
     let byte = Int(bytes[position])
     guard Self.isShortTag(byte) else { return false }
-    (pending, position) = (byte, position + 1)
+    pending = byte
+    position = position + 1
     return true
   }
 
@@ -128,7 +131,8 @@ public struct WireReader: Sendable {
     guard pending == span.tags.before, span.tags.after == 0 ? end == limit : end <= limit,
       bytes.span.extracting(position..<end).bytes.hasSameBytes(as: span.bytes.span.bytes)
     else { return false }
-    (pending, position) = (span.tags.after, end)
+    pending = span.tags.after
+    position = end
     return true
   }
 
@@ -140,7 +144,8 @@ public struct WireReader: Sendable {
   /// Goes on inside the pending field, up to a new `limit`.
   mutating func enter() throws(WireError) {
     let range = try delimited()
-    (position, limit) = (range.lowerBound, range.upperBound)
+    position = range.lowerBound
+    limit = range.upperBound
   }
 
   mutating func skipRest() { position = limit }
@@ -148,7 +153,9 @@ public struct WireReader: Sendable {
   /// A bare varint, without a tag.
   public mutating func varint() throws(WireError) -> UInt64 {
     guard position < limit else { throw .truncated }
-    var (value, shift, next) = (UInt64(bytes[position]), 7 as UInt64, position + 1)
+    var value = UInt64(bytes[position])
+    var shift = 7 as UInt64
+    var next = position + 1
     // Most tags, lengths and values take one byte.
     if value < 0x80 {
       position = next

@@ -55,7 +55,8 @@ extension WireValue {
   }
 
   public static func readElements(field number: Int, from coder: inout WireCoder) -> [Self] {
-    var (elements, cursor) = ([Self](), 0)
+    var elements = [Self]()
+    var cursor = 0
     while coder.find(number, from: &cursor) {
       guard let element = readValue(from: &coder) else { break }
       elements.append(element)

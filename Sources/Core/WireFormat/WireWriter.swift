@@ -163,7 +163,8 @@ public struct WireWriter: ~Copyable {
 
   /// Writes a varint, for which there must be room, and returns its end.
   private func put(_ value: UInt64, at start: Int) -> Int {
-    var (rest, position) = (value, start)
+    var rest = value
+    var position = start
     let storage = storage
     while rest >= 0x80 {
       storage[position] = UInt8(truncatingIfNeeded: rest) | 0x80

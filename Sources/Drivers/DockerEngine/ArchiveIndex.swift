@@ -53,7 +53,8 @@ struct ArchiveIndex {
     }
     guard bytes > limit else { return nil }
     // One long log does not displace the results and the last lines of the recent tasks.
-    let (tasks, recent) = (tasksOfLargestService(by: \.bytes), recent)
+    let tasks = tasksOfLargestService(by: \.bytes)
+    let recent = recent
     let entry = tasks.first { !$0.segments.isEmpty || !recent.contains($0.record.task) } ?? tasks.first
     return entry.map { $0.segments.isEmpty ? .task($0.record.task) : .oldestSegment(of: $0.record.task) }
   }

@@ -42,7 +42,8 @@ extension DockerEngine {
 
   func archiveFailure(of launch: TaskLaunch, _ message: FailureText) async {
     var record = TaskRecord(launch.task, image: launch.template.image)
-    (record.message, record.endedMilliseconds) = (message.encoded, Self.wallClockMilliseconds)
+    record.message = message.encoded
+    record.endedMilliseconds = Self.wallClockMilliseconds
     await archive?.add(record)
   }
 
@@ -54,7 +55,8 @@ extension DockerEngine {
   ) -> TaskRecord? {
     guard case .exited(let code, let isOutOfMemory, let message) = condition, var record = TaskRecord(details)
     else { return nil }
-    (record.exitCode, record.isOutOfMemory) = (code, isOutOfMemory)
+    record.exitCode = code
+    record.isOutOfMemory = isOutOfMemory
     record.endedMilliseconds =
       details.state.finishedAt.flatMap { Timestamp.milliseconds($0) } ?? Self.wallClockMilliseconds
     // The engine calls every exited container unhealthy, and checks go on while it stops.

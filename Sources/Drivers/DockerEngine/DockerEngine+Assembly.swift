@@ -30,7 +30,8 @@ extension DockerEngine {
     }
     do {
       let loaded = try await importArchive(assembly, holding: incoming, what: "load the image \(name)")
-      let (target, isNew) = (ImageName(name), !before.contains(loaded.id))
+      let target = ImageName(name)
+      let isNew = !before.contains(loaded.id)
       let request = EngineRequest(
         .post, "/images/\(percentEncoded(loaded.id))/tag",
         query: ["repo": target.repository, "tag": target.tag ?? "latest"], what: "name the image \(name)")

@@ -36,7 +36,8 @@ extension DockerEngine {
   }
 
   private func ensureBridge(_ interface: TaskInterface) async throws {
-    let (name, settings) = (Self.clusterNetwork, "\(interface.subnet) mtu \(interface.mtu)")
+    let name = Self.clusterNetwork
+    let settings = "\(interface.subnet) mtu \(interface.mtu)"
     if let present = try await network(named: name) {
       guard present.labels[Self.settingsLabel] != settings else { return }
       let request = EngineRequest(.delete, "/networks/\(present.id)", what: "replace the network \(name)")

@@ -50,7 +50,8 @@ extension DockerEngine {
   private func defaultLogging(probingWith image: String) async throws -> LoggingBody? {
     if let known = engineLogging.withLock({ $0 }) { return known }
     try await flights.run("log settings") { [self] in
-      let (name, what) = ("tercet-log-probe-\(cluster)-\(node)", "read the engine's log settings")
+      let name = "tercet-log-probe-\(cluster)-\(node)"
+      let what = "read the engine's log settings"
       let path = "/containers/\(percentEncoded(name))"
       let remove = EngineRequest(.delete, path, query: ["v": "true"], what: what)
       // A process that was killed may have left it.

@@ -16,7 +16,9 @@ package struct ImageOriginal: Sendable {
   package let isTagged: Bool
 
   package init(identity: String, fingerprint: String?, isTagged: Bool) {
-    (self.identity, self.fingerprint, self.isTagged) = (identity, fingerprint, isTagged)
+    self.identity = identity
+    self.fingerprint = fingerprint
+    self.isTagged = isTagged
   }
 }
 

@@ -77,7 +77,9 @@ private struct SegmentWriter {
   private var bytes: [UInt8] = []
 
   init(task: TaskID, archive: TaskArchive, pulse: Pulse, didBegin: @escaping @Sendable () -> Void) {
-    (self.archive, self.pulse, self.didBegin) = (archive, pulse, didBegin)
+    self.archive = archive
+    self.pulse = pulse
+    self.didBegin = didBegin
     segment = LogSegment(task: task, number: 0)
   }
 

@@ -102,13 +102,16 @@ extension ContainerBody {
     self.init(launch)
     let service = launch.task.service
     labels = Labels.ofOneOff(launch.task.id, cluster: launch.cluster)
-    (labels[Labels.stack], labels[Labels.service]) = (service.stack, service.service)
+    labels[Labels.stack] = service.stack
+    labels[Labels.service] = service.service
     if !exec.arguments.isEmpty { command = exec.arguments }
     let names = exec.environment.map { String($0.prefix { $0 != "=" }) + "=" }
     environment = environment.filter { line in !names.contains { line.hasPrefix($0) } } + exec.environment
     if let name = exec.user { user = name }
     if let directory = exec.workingDirectory { workingDirectory = directory }
-    (hasTerminal, keepsInputOpen, closesInput) = (exec.hasTerminal, exec.hasInput, exec.hasInput)
+    hasTerminal = exec.hasTerminal
+    keepsInputOpen = exec.hasInput
+    closesInput = exec.hasInput
   }
 }
 

@@ -20,7 +20,8 @@ extension DockerEngine {
     try await waitUntil(every: .milliseconds(20)) { !isRetaining.exchange(true, ordering: .acquiring) }
     defer { isRetaining.store(false, ordering: .releasing) }
     hasNewImages.withLock { $0 = false }
-    let (images, requests) = (try await allImages(), Set(requests))
+    let images = try await allImages()
+    let requests = Set(requests)
     let entries = await ledger.entries
     let retained = images.filter { image in
       requests.contains { image.serves($0, on: node, entries[image.id]) }

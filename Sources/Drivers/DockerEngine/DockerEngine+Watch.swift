@@ -29,7 +29,10 @@ extension DockerEngine {
         if Task.isCancelled { return }
         client.forgetVersion()
         engineLogging.withLock { $0 = nil }
-        if await inventory.hasReported { (failures, lastReason) = (0, nil) }
+        if await inventory.hasReported {
+          failures = 0
+          lastReason = nil
+        }
         let reason = "\(error)"
         if reason != lastReason {
           logger.warning("cannot observe containers", metadata: ["reason": "\(reason)"])
@@ -126,8 +129,10 @@ actor Inventory {
 
   /// Empty when nothing changed since the last time.
   func refreshed() async throws -> [Observation] {
-    let (stale, all) = (staleContainers, isAllStale)
-    (staleContainers, isAllStale) = ([], false)
+    let stale = staleContainers
+    let all = isAllStale
+    staleContainers = []
+    isAllStale = false
     var next: [String: Seen] = [:]
     var unknown: [(ContainerSummary, TaskID)] = []
     // Read before the listing: a task is marked after its container was created, so one that the listing lacks
@@ -163,7 +168,8 @@ actor Inventory {
     var changes: [Observation] = []
     if oneOffs != reportedOneOffs { changes.append(.oneOffs(oneOffs)) }
     if observations != reported { changes.append(.containers(observations)) }
-    (reported, reportedOneOffs) = (observations, oneOffs)
+    reported = observations
+    reportedOneOffs = oneOffs
     return changes
   }
 

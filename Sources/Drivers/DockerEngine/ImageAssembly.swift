@@ -81,7 +81,8 @@ private struct RenamedFiles<Chunks: AsyncIteratorProtocol> where Chunks.Element 
   private var padding: [UInt8] = []
 
   init(_ chunks: Chunks, prefix: String) {
-    (self.chunks, self.prefix) = (chunks, prefix)
+    self.chunks = chunks
+    self.prefix = prefix
   }
 
   func name(of path: String) -> String? { archive[path].map(name(of:)) }

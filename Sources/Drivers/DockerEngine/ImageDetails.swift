@@ -38,7 +38,8 @@ package struct ImageDetails: Decodable, Sendable {
     let id = try container.decode(String.self, forKey: .id)
     // The containerd store lists a pull by digest among the tags, as `repository:tag@digest`.
     let listed = try names(.tags)
-    let (tagged, pulled) = (listed.filter { $0.digest == nil }, listed.filter { $0.digest != nil })
+    let tagged = listed.filter { $0.digest == nil }
+    let pulled = listed.filter { $0.digest != nil }
     let digested = try names(.digests)
     let proven = digested.filter { name in
       name.digest != id || !tagged.contains { $0.repository == name.repository }
@@ -52,7 +53,8 @@ package struct ImageDetails: Decodable, Sendable {
     registryDigests = Set((proven + pulled).map(\.canonical)).sorted()
     bytes = try container.decodeIfPresent(Int64.self, forKey: .bytes) ?? 0
     let content = try ImageFingerprint(from: decoder)
-    (fingerprint, layers) = (content.value, content.layers)
+    fingerprint = content.value
+    layers = content.layers
     platform = HostPlatforms.name(
       system: try container.decodeIfPresent(String.self, forKey: .system),
       architecture: try container.decodeIfPresent(String.self, forKey: .architecture))

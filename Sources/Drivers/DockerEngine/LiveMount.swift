@@ -42,7 +42,8 @@ struct LiveMount: Sendable {
     let mount = try Self.check(tercet_clone_mount(source), "bind \(source)")
     defer { close(mount) }
     try Self.check(tercet_enter_mount_namespace(namespace), "enter its mount namespace")
-    var (current, mounted) = (stat(), stat())
+    var current = stat()
+    var mounted = stat()
     try Self.check(fstat(mount, &current), "inspect \(source)")
     try Self.check(stat(target, &mounted), "inspect \(target)")
     if (current.st_dev, current.st_ino) != (mounted.st_dev, mounted.st_ino) {

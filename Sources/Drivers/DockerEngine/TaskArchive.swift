@@ -28,7 +28,9 @@ actor TaskArchive {
 
   init(directory path: String, secret: String, budgetBytes: Int, logger: Logger) {
     let directory = SealedDirectory(path, secret: secret, purpose: "tercet ended tasks")
-    var (index, started, onceHealthy) = (ArchiveIndex(), [TaskID: String](), Set<TaskID>())
+    var index = ArchiveIndex()
+    var started = [TaskID: String]()
+    var onceHealthy = Set<TaskID>()
     var segments: [LogSegment] = []
     // Sorted, so that a record is read before its tail.
     for name in directory.names.sorted() {
@@ -123,7 +125,8 @@ actor TaskArchive {
   /// How each marked task is reported if its container is gone.
   var lastObservations: [ContainerObservation] {
     started.map { task, text in
-      let (words, record) = (text.split(separator: " ").map(String.init), index.entries[task]?.record)
+      let words = text.split(separator: " ").map(String.init)
+      let record = index.entries[task]?.record
       let condition = ContainerObservation.Condition.exited(
         code: record?.exitCode ?? -1, outOfMemory: record?.isOutOfMemory ?? false,
         message: record.map { FailureText($0.message ?? "exit code \($0.exitCode ?? -1)") }
@@ -238,7 +241,8 @@ actor TaskArchive {
   nonisolated func read(_ task: TaskID, _ span: LogSpan, _ deliver: (LogLines.Line) async throws -> Void)
     async throws
   {
-    let (count, since) = (span.tail ?? .max, span.sinceNanoseconds ?? .min)
+    let count = span.tail ?? .max
+    let since = span.sinceNanoseconds ?? .min
     let tail = LogLines.Line.all(storedIn: try await directory.read("\(task).log") ?? [])
     if count > tail.count, since <= tail.first?.nanoseconds ?? .max {
       try await waitUntil(every: .milliseconds(100)) { await !copies.contains(task) }

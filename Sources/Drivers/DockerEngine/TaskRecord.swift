@@ -32,8 +32,11 @@ package struct TaskRecord: Codable, Hashable, Sendable {
 
   init(_ task: DesiredTask, image: String) {
     self.task = task.id
-    (stack, service) = (task.service.stack, task.service.service)
-    (slot, revision, self.image) = (task.slot, task.revision, image)
+    stack = task.service.stack
+    service = task.service.service
+    slot = task.slot
+    revision = task.revision
+    self.image = image
   }
 
   /// Nil if the container lacks Tercet's labels.

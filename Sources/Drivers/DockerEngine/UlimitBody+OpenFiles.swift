@@ -8,7 +8,8 @@ extension UlimitBody {
   /// systemd's default hard limit, if this machine grants it. In a system container no process may raise its limit, and
   /// a container that asked for more would not start.
   private static let openFileLimit: Int64 = {
-    let (resource, desired) = (__rlimit_resource_t(RLIMIT_NOFILE.rawValue), rlim_t(524_288))
+    let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+    let desired = rlim_t(524_288)
     var own = rlimit()
     getrlimit(resource, &own)
     var raised = rlimit(rlim_cur: own.rlim_cur, rlim_max: max(desired, own.rlim_max))

@@ -119,7 +119,8 @@ struct Issuer: Sendable {
   private func send(_ method: HTTPMethod, _ url: String, _ body: Data? = nil) async throws -> Response {
     guard url.hasPrefix("https://") else { throw OrderFailure("the issuer names a URL without https") }
     var request = HTTPClientRequest(url: url)
-    (request.method, request.headers) = (method, ["user-agent": "tercet"])
+    request.method = method
+    request.headers = ["user-agent": "tercet"]
     if let body {
       request.headers.add(name: "content-type", value: "application/jose+json")
       request.body = .bytes(Array(body))

@@ -21,7 +21,8 @@ package struct Lego: Sendable {
 
   /// - Parameter environment: the daemon's, for `PATH` and the proxy variables.
   package init(directory: String, environment: [String: String] = ProcessInfo.processInfo.environment) {
-    (self.directory, searchPath) = (directory, environment["PATH"] ?? "")
+    self.directory = directory
+    searchPath = environment["PATH"] ?? ""
     proxy = OutboundProxy.settings(in: environment)
   }
 

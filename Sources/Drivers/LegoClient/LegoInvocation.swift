@@ -44,8 +44,10 @@ struct LegoInvocation: Sendable {
       guard let found = content(id) else { throw OrderFailure("\(id) does not exist") }
       return found
     }
-    (self.version, self.directory) = (version, directory)
-    (email, domains) = (specification.email, certificate.orderedDomains)
+    self.version = version
+    self.directory = directory
+    email = specification.email
+    domains = certificate.orderedDomains
     let server = String(CertificateRules.server(ofDirectory: directory).map { $0 == ":" ? "_" : $0 })
     account = email.isEmpty ? "nobody@tercet.invalid" : email
     accountFile = "accounts/\(server)/\(account)/account.json"

@@ -63,7 +63,8 @@ extension LoadBalancer {
     for (worker, rows) in [(worker, current)] + (try await master.oldWorkers()) {
       for row in rows where row.isBusy && row.name.hasPrefix("\(task)_") {
         if !row.isLastServer(among: current) {
-          (isDrained, aloneSince) = (false, .now())
+          isDrained = false
+          aloneSince = .now()
         } else if .now() < aloneSince + Self.successorPatience {
           isDrained = false
         } else if row.isTCP {

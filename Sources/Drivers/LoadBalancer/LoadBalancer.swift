@@ -70,7 +70,8 @@ public actor LoadBalancer {
       blocked = balancing.certificates.map { .init(name: $0.name, reason: "another program has port 443") }
       // The tasks still serve the visitors of other nodes.
       for index in rest.frontends.indices {
-        (rest.frontends[index].routes, rest.frontends[index].standbyRoutes) = ([], [])
+        rest.frontends[index].routes = []
+        rest.frontends[index].standbyRoutes = []
       }
     }
     if !taken.gateway.isEmpty { rest.routing = nil }

@@ -38,7 +38,9 @@ public actor NodeNetwork {
     if let bindAddress { plan?.topology.local.address = bindAddress }
     isChanging = true
     defer {
-      (isChanging, revision, requirements) = (false, revision + 1, nil)
+      isChanging = false
+      revision = revision + 1
+      requirements = nil
       packetSizes.configure(applied?.topology)
     }
     do throws(NetworkError) {

@@ -96,7 +96,8 @@ extension PacketFilter {
   }
 
   private var portAnswer: [String] {
-    let (port, reset) = ("ct original ip daddr . tcp sport", "tcp flags & rst == rst")
+    let port = "ct original ip daddr . tcp sport"
+    let reset = "tcp flags & rst == rst"
     var rules = [
       "meta l4proto != tcp drop",
       // Ends the task's half-open connection when it repeats its SYN-ACK.

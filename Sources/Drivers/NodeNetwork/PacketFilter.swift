@@ -83,7 +83,8 @@ struct PacketFilter {
   }
 
   private var input: [String] {
-    let (port, peerPorts) = (topology.settings.port, ClusterNetwork.peerPorts)
+    let port = topology.settings.port
+    let peerPorts = ClusterNetwork.peerPorts
     // Within the range, only the resolver and the service addresses are translated to the node.
     let isolated = ["ct status & dnat == 0", "ct original ip daddr != \(topology.range)"].flatMap(isolation)
     // WireGuard cannot be bound to one of a node's addresses, and knows its peers by their keys. Its messages begin with

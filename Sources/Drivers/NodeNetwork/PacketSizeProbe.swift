@@ -19,7 +19,9 @@ public final class PacketSizeProbe: Sendable {
     var overhead = 0
 
     public init(node: String, address: String, port: Int) {
-      (self.node, self.address, self.port) = (node, address, port)
+      self.node = node
+      self.address = address
+      self.port = port
     }
   }
 
@@ -60,7 +62,8 @@ public final class PacketSizeProbe: Sendable {
   /// Probes until cancelled, and reports each change. A limit counts once two rounds have found it.
   public func run(_ report: @Sendable ([Problem]) -> Void) async {
     var limits: [Target: (bytes: Int, isConfirmed: Bool)] = [:]
-    var (round, last) = (0, [Problem]())
+    var round = 0
+    var last = [Problem]()
     while await nextTick(of: interval) {
       let all = targets.withLock { $0.direct + $0.tunnelled }
       limits = limits.filter { all.contains($0.key) }
@@ -102,7 +105,8 @@ public final class PacketSizeProbe: Sendable {
     else {
       return nil
     }
-    var (passing, guesses) = (smallest, expected.map { [$0 + 1, $0] } ?? [])
+    var passing = smallest
+    var guesses = expected.map { [$0 + 1, $0] } ?? []
     while failing - passing > 1 {
       let size =
         guesses.popLast().flatMap { $0 > passing && $0 < failing ? $0 : nil } ?? (passing + failing) / 2
@@ -171,7 +175,8 @@ extension Descriptor {
   fileprivate func option<Value: FixedWidthInteger & BitwiseCopyable>(_ name: Int32, as type: Value.Type)
     -> Value?
   {
-    var (value, length) = (Value.zero, socklen_t(MemoryLayout<Value>.size))
+    var value = Value.zero
+    var length = socklen_t(MemoryLayout<Value>.size)
     return getsockopt(number, Int32(IPPROTO_TCP), name, &value, &length) == 0 ? value : nil
   }
 }

@@ -23,7 +23,8 @@ struct Tunnel {
   private var mtu: Int { topology.settings.mtu - (wireGuard == nil ? 0 : 10) }
 
   var requirements: [HostRequirement] {
-    let (device, local) = (Self.device, topology.local)
+    let device = Self.device
+    let local = topology.local
     let own: [HostRequirement] = [
       .link(device, mtu: mtu, mac: wireGuard == nil ? Self.mac(of: local) : nil),
       .address(IPPrefix(local.subnet.gateway), device: device), .route(topology.range, device: device),
@@ -84,7 +85,8 @@ struct Tunnel {
   }
 
   private func commands(mac present: String?) -> [String] {
-    let (device, gateway) = (Self.device, topology.local.subnet.gateway)
+    let device = Self.device
+    let gateway = topology.local.subnet.gateway
     // Setting a MAC address flushes the neighbours, even if it is the same.
     let mac =
       wireGuard == nil && Self.mac(of: topology.local) != present

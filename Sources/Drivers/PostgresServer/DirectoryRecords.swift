@@ -11,7 +11,8 @@ struct DirectoryRecords {
   init(_ directory: DatabaseDirectory, server: ServerProcess?) {
     files = FileStates([directory.path, directory.requestFile, directory.data + "/PG_VERSION"])
     self.server = server
-    (completedRequest, keptCommits) = (directory.completedRequest, directory.keptCommits)
+    completedRequest = directory.completedRequest
+    keptCommits = directory.keptCommits
     maintenance = directory.maintenance
   }
 

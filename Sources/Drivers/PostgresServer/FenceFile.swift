@@ -4,7 +4,8 @@ internal import Glibc
 enum FenceFile {
   static let name = "tercet.fence"
   // Of equal length: overwriting in place needs no free space. `postgres` is rejected in any case.
-  private static let (closed, open) = ("all     \n", "postgres\n")
+  private static let closed = "all     \n"
+  private static let open = "postgres\n"
 
   static func isClosed(in data: String) -> Bool { DurableFile.text(data + "/" + name) == closed }
 

@@ -122,7 +122,10 @@ actor HealthProbe {
       let free = Directory.freeBytes(of: directory.data) ?? Directory.freeBytes(of: directory.path)
       results.withLock { $0.isDiskFull = free.map { $0 < Self.minimumFreeBytes } ?? false }
       if let isOutOfConnections = probe() {
-        results.withLock { ($0.pendingTicks, $0.isOutOfConnections) = (nil, isOutOfConnections) }
+        results.withLock {
+          $0.pendingTicks = nil
+          $0.isOutOfConnections = isOutOfConnections
+        }
       }
       if let server = results.withLock({ $0.server?.identity }), server != glibcReadFor {
         let version = await MachineAudit.glibc()
@@ -139,9 +142,13 @@ actor HealthProbe {
       return false
     }
     if results.withLock({ $0.server?.identity }) != server.identity {
-      (opening, probes) = (nil, 0)
+      opening = nil
+      probes = 0
       results.withLock {
-        ($0.server, $0.fault, $0.audit, $0.retention) = (server, nil, [], [])
+        $0.server = server
+        $0.fault = nil
+        $0.audit = []
+        $0.retention = []
         $0.isProbed = false
       }
     }
@@ -201,10 +208,14 @@ actor HealthProbe {
     var isPrimary = true
     do {
       isPrimary = try !connection.query(Self.commit, within: .seconds(3_600)).isEmpty
-      results.withLock { ($0.fault, $0.pendingTicks) = (nil, nil) }
+      results.withLock {
+        $0.fault = nil
+        $0.pendingTicks = nil
+      }
     } catch PostgresError.queryFailed(Self.outOfTransactionIDs, _) where writesToDisk() {
       results.withLock {
-        ($0.fault, $0.pendingTicks) = ((Wraparound.refusal, Self.failuresUntilReported), nil)
+        $0.fault = (Wraparound.refusal, Self.failuresUntilReported)
+        $0.pendingTicks = nil
       }
     }
     defer { probes += 1 }

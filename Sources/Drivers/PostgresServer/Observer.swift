@@ -143,9 +143,13 @@ actor Observer {
     ) -> DatabaseObservation {
       var seen = DatabaseObservation(database: database, data: data, server: server, epoch: epoch)
       let records = currentRecords(under: sign.server)
-      (seen.completedRequest, seen.maintenance) = (records.completedRequest, records.maintenance)
+      seen.completedRequest = records.completedRequest
+      seen.maintenance = records.maintenance
       seen.maintenance.installed = installed
-      if data != .absent { (seen.warnings, seen.findings) = (warnings(records), settingsRecord.corrections) }
+      if data != .absent {
+        seen.warnings = warnings(records)
+        seen.findings = settingsRecord.corrections
+      }
       return seen
     }
     var streamsFrom: DatabaseAction.Upstream?
@@ -193,7 +197,8 @@ actor Observer {
     // A smart shutdown (`pg_ctl stop -m smart`) would wait for this connection too.
     connection = nil
     endClients(of: server)
-    (silence, replay) = (StandbySilence(), ReplayWatch())
+    silence = StandbySilence()
+    replay = ReplayWatch()
     let writer: StoredData.Writer =
       server.status == "stopping" ? .stopping : server.status == "starting" ? .starting : .running
     let data = DatabaseObservation.Data.present(try await stored.contents(writtenBy: writer).0)

@@ -97,7 +97,8 @@ actor ParameterTrial {
 
   /// The scratch server's error if it does not start or accept a client; nil if it does both.
   private func failure(with parameters: [Setting], _ tools: Tools) async throws -> String? {
-    let (data, log) = (directory.trial, directory.trial + "/trial.log")
+    let data = directory.trial
+    let log = directory.trial + "/trial.log"
     let settings = ServerSettings(
       role: .primary(synchronousStandby: nil), address: "127.0.0.1", port: 5432, directory: directory,
       usesTLS: false,

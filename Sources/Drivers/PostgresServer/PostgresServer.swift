@@ -325,7 +325,9 @@ public final class PostgresServer: Sendable {
   /// Runs the probes. Their findings are reported even while the observer waits for a stalled disk.
   private func probe(_ database: String) async {
     let watched = watched(database)
-    let (health, upstream, observer) = (watched.health, watched.upstream, watched.observer)
+    let health = watched.health
+    let upstream = watched.upstream
+    let observer = watched.observer
     await withDiscardingTaskGroup { group in
       group.addTask { await health.run() }
       group.addTask {
@@ -383,7 +385,8 @@ public final class PostgresServer: Sendable {
       else { return }
       // An overtaken observation would look like data that went back in time.
       if let latest, latest.number < watched.number { return }
-      (watched.seen, watched.number) = (observation, latest?.number ?? watched.number)
+      watched.seen = observation
+      watched.number = latest?.number ?? watched.number
       observation.responsiveness = watched.health.responsiveness
       observation.findings += watched.health.findings
       observation.awaitsProbe = observation.primary != nil && watched.health.awaitsResult

@@ -68,7 +68,8 @@ public struct PrimaryGuard {
     guard !FenceFile.isClosed(in: data), case let left = quietUntil - Self.now, left > .zero else {
       return nil
     }
-    (connection, proof) = (nil, (nil, 0))
+    connection = nil
+    proof = (nil, 0)
     return .nanoseconds(left.nanoseconds)
   }
 

@@ -45,9 +45,11 @@ extension DatabaseObservation {
     copy.backup?.confirmedSegment = nil
     copy.backup?.spooledSegments = 0
     if var primary {
-      (primary.position, primary.standbySilence) = (LSN(0), primary.standbySilence.map { _ in .zero })
+      primary.position = LSN(0)
+      primary.standbySilence = primary.standbySilence.map { _ in .zero }
       for index in primary.standbys.indices {
-        (primary.standbys[index].flushed, primary.standbys[index].replayed) = (LSN(0), nil)
+        primary.standbys[index].flushed = LSN(0)
+        primary.standbys[index].replayed = nil
       }
       copy.primary = primary
     }

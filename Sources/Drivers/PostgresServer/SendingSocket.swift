@@ -60,7 +60,9 @@ extension SendingSocket {
       bytes.storeBytes(of: UInt32(bytes.count), as: UInt32.self)
       bytes.storeBytes(of: messageType, toByteOffset: 4, as: UInt16.self)
       bytes.storeBytes(of: dumpRequest, toByteOffset: 6, as: UInt16.self)
-      (bytes[16], bytes[17], bytes[18]) = (UInt8(family), UInt8(IPPROTO_TCP), 1 << (infoAttribute - 1))
+      bytes[16] = UInt8(family)
+      bytes[17] = UInt8(IPPROTO_TCP)
+      bytes[18] = 1 << (infoAttribute - 1)
       bytes.storeBytes(of: 1 << TCP_ESTABLISHED | 1 << TCP_CLOSE_WAIT, toByteOffset: 20, as: UInt32.self)
       bytes.storeBytes(of: port.bigEndian, toByteOffset: 24, as: UInt16.self)
     }

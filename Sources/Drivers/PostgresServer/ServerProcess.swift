@@ -85,7 +85,8 @@ package struct ServerProcess: Hashable, Sendable {
   /// working directory may be on a dead network mount, where `stat` blocks. A zombie has no working directory
   /// and does not count.
   private static func works(_ pid: pid_t, in directory: String) -> Bool {
-    var (own, other) = (stat(), stat())
+    var own = stat()
+    var other = stat()
     guard stat("/proc/\(pid)/cwd", &own) == 0, stat(directory, &other) == 0 else { return false }
     return own.st_dev == other.st_dev && own.st_ino == other.st_ino
   }

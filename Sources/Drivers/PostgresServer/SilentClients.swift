@@ -21,14 +21,17 @@ struct SilentClients {
   mutating func overdue(among sockets: [SendingSocket], at now: ContinuousClock.Instant)
     -> [SendingSocket.Peer: Duration]
   {
-    let (known, sinceLastLook) = (clients, now - (lastLook ?? now))
-    (clients, lastLook) = ([:], now)
+    let known = clients
+    let sinceLastLook = now - (lastLook ?? now)
+    clients = [:]
+    lastLook = now
     var overdue: [SendingSocket.Peer: Duration] = [:]
     for socket in sockets {
       var client =
         known[socket.peer] ?? Client(segments: socket.segments, heardAt: now - socket.sinceAcknowledgement)
       if client.segments != socket.segments {
-        (client.segments, client.heardAt) = (socket.segments, now)
+        client.segments = socket.segments
+        client.heardAt = now
         // A keepalive counts as a segment, but not as an acknowledgement.
         if socket.sinceAcknowledgement > sinceLastLook + .milliseconds(100) {
           client.keepaliveInterval = client.lastKeepalive.map {

@@ -21,7 +21,8 @@ struct StandbySilence {
     let isServed =
       follower.map { $0.flushed >= primary.position || state.standbyReplyTime != lastReply } ?? false
     if standby != name || isServed { servedAt = now }
-    (standby, lastReply) = (name, state.standbyReplyTime)
+    standby = name
+    lastReply = state.standbyReplyTime
     return now - servedAt >= Self.threshold ? now - servedAt : nil
   }
 }

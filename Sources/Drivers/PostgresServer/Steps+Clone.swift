@@ -152,6 +152,7 @@ package struct CopyProgress: Hashable, Sendable {
   package init?(_ line: String) {
     let numbers = line.split { !$0.isNumber }.compactMap { UInt64($0) }
     guard line.contains(" kB ("), numbers.count > 1 else { return nil }
-    (doneBytes, totalBytes) = (numbers[0] * 1024, numbers[1] * 1024)
+    doneBytes = numbers[0] * 1024
+    totalBytes = numbers[1] * 1024
   }
 }

@@ -84,11 +84,13 @@ extension Steps {
     // The checksums of the last copies tell a renewal from an edit.
     let record = directory.path + "/certificates"
     let copied = DurableFile.text(record)?.split(separator: "\n").map(String.init)
-    var (hasChanged, checksums) = (false, "")
+    var hasChanged = false
+    var checksums = ""
     for (source, name) in [
       (tls.authority, "authority.pem"), (tls.certificate, "certificate.pem"), (tls.key, "key.pem"),
     ] {
-      let (bytes, path) = (try DurableFile.read(source), directory.tls + "/" + name)
+      let bytes = try DurableFile.read(source)
+      let path = directory.tls + "/" + name
       let present = try? DurableFile.read(path)
       checksums += checksum(of: bytes) + "\n"
       guard present != bytes else { continue }

@@ -62,7 +62,8 @@ extension Steps {
       _ = try connection.query("ALTER ROLE \(replicationRole) LOGIN REPLICATION CONNECTION LIMIT -1")
       report(correction: "allowed the role \(replicationRole) to log in and replicate again; do not alter it")
     }
-    let (count, wasGranted) = (row?[1].flatMap { Int($0) } ?? 0, row?[3] == "t")
+    let count = row?[1].flatMap { Int($0) } ?? 0
+    let wasGranted = row?[3] == "t"
     guard count < rewinding.count || row?[2] != "t" || !wasGranted else { return }
     // Those that PUBLIC has by default may be revoked later.
     _ = try connection.query(

@@ -91,7 +91,8 @@ extension Steps {
       throw PostgresError.timeout("the primary has made no checkpoint since its promotion")
     }
     guard let fork = forkPosition(of: control.timeline, history: history) else { return nil }
-    let (bytes, timeline) = (control.walSegmentBytes, control.timeline)
+    let bytes = control.walSegmentBytes
+    let timeline = control.timeline
     let first = segmentName(fork.rawValue / bytes, timeline: timeline, bytes: bytes).dropFirst(8)
     let kept = try connection.query(
       "SELECT max(name) FROM pg_ls_dir('pg_wal', true, false) AS name WHERE substr(name, 9) = '\(first)'")

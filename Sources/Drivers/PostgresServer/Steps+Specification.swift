@@ -34,7 +34,8 @@ extension Steps {
     _ action: DatabaseAction, _ upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
     try check(standbyName: upstream.standbyName)
-    (settingsRecord.password, hasUnknownPassword) = (nil, false)
+    settingsRecord.password = nil
+    hasUnknownPassword = false
     guard let server = try await startedStandby() else {
       throw PostgresError.notRunning(database: database)
     }
@@ -86,12 +87,14 @@ extension Steps {
 
   /// Sets each password once per process, unless the server has it already.
   func setPassword(_ specification: DatabaseSpecification, _ connection: Connection) throws {
-    let (password, earlier) = (RolePassword(specification), settingsRecord.password)
+    let password = RolePassword(specification)
+    let earlier = settingsRecord.password
     guard earlier != password else { return }
     if try !password.matches(password.storedVerifier(connection)) {
       let isOperators = earlier == nil && !hasUnknownPassword
       // The change may take effect even if its response is lost.
-      (settingsRecord.password, hasUnknownPassword) = (nil, !isOperators)
+      settingsRecord.password = nil
+      hasUnknownPassword = !isOperators
       try password.set(connection)
       if isOperators {
         report(
@@ -101,6 +104,7 @@ extension Steps {
         )
       }
     }
-    (settingsRecord.password, hasUnknownPassword) = (password, false)
+    settingsRecord.password = password
+    hasUnknownPassword = false
   }
 }

@@ -54,7 +54,8 @@ extension Steps {
   func follow(_ action: DatabaseAction, _ upstream: DatabaseAction.Upstream, _ tools: Tools) async throws {
     try check(standbyName: upstream.standbyName)
     // A standby's password is replicated from the primary, and may change there.
-    (settingsRecord.password, hasUnknownPassword) = (nil, false)
+    settingsRecord.password = nil
+    hasUnknownPassword = false
     settingsRecord.setup = nil
     let control = try await identifiedData(action, tools)
     let role = ServerSettings.Role.standby(upstream: upstream)
@@ -210,7 +211,8 @@ extension Steps {
   private func makeData(_ action: DatabaseAction, _ tools: Tools) async throws {
     let target = directory.initializing
     // An earlier attempt's data is discarded, and its password with it.
-    (settingsRecord.password, hasUnknownPassword) = (nil, true)
+    settingsRecord.password = nil
+    hasUnknownPassword = true
     try ServerProcess.kill(allIn: target)
     try Directory.remove(target)
     try Directory.make(target, mode: 0o700, owner: tools.owner)

@@ -98,11 +98,14 @@ actor Steps {
       try ServerProcess.kill(allIn: directory.path + "/" + part)
     }
     guard Directory.exists(directory.path) else { return }
-    let (parent, prefix) = (configuration.dataDirectory, ".removed-\(database)-")
+    let parent = configuration.dataDirectory
+    let prefix = ".removed-\(database)-"
     let name = prefix + timestamp()
     let target = parent + "/" + name
     try Directory.move(directory.path, to: target)
-    (settingsRecord.password, rejected, unsavedEpoch) = (nil, nil, 0)
+    settingsRecord.password = nil
+    rejected = nil
+    unsavedEpoch = 0
     settingsRecord.setup = nil
     logger.notice("database \(database): removed; its data is in \(target)")
     guard supersedingCopies else { return }

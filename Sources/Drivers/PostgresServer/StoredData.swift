@@ -47,7 +47,8 @@ actor StoredData {
     let isOld = scan?.run.endedAt.map { .now - $0 >= Self.rescanAfter } ?? false
     if isFinal {
       if scan?.isFinal != true || scan?.run.control != state || isOld && scan?.run.position == nil {
-        (scan, end) = ((WALScan(of: directory.data, data, state, tools), true), nil)
+        scan = (WALScan(of: directory.data, data, state, tools), true)
+        end = nil
       }
       if let run = scan?.run { isComplete = try await run.wait(atMost: Self.patience) }
     }

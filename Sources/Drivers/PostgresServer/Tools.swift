@@ -65,7 +65,8 @@ package struct Tools: Sendable {
     program.user = owner.map { ($0.user, $0.group) }
     program.isBackground = isBackground
     // A server must outlive this process.
-    (program.isDetached, program.teardown) = (true, .terminate(grace: .seconds(2)))
+    program.isDetached = true
+    program.teardown = .terminate(grace: .seconds(2))
     if tool != "pg_ctl", Self.dropsProtection { program.outOfMemoryScore = Self.outOfMemoryScore }
     return program
   }

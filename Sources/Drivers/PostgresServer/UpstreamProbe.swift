@@ -54,7 +54,8 @@ actor UpstreamProbe {
           open = (target, connection)
           _ = try connection.query("IDENTIFY_SYSTEM", within: patience)
         } catch {
-          (open, isFailure) = (nil, true)
+          open = nil
+          isFailure = true
         }
       }
       if hasFailed.exchange(isFailure, ordering: .relaxed) != isFailure { changed() }

@@ -84,7 +84,9 @@ actor SecondPass {
       var entry = pending[target] ?? Entry(previous: previous)
       let isQueued = pending[target] != nil && entry.rest == nil
       // A new purge resets the deadline and the backoff.
-      (entry.deadline, entry.pause, entry.rest) = (nil, Self.retries.first, nil)
+      entry.deadline = nil
+      entry.pause = Self.retries.first
+      entry.rest = nil
       if !isQueued { entry.isSlow = entry.isSlow || isUnderWay(target) }
       pending[target] = entry
       if !isQueued { enqueue(target, entry) }
@@ -96,7 +98,9 @@ actor SecondPass {
 
   func close() async {
     closings += 1
-    (pending, fresh, slow) = ([:], [], [])
+    pending = [:]
+    fresh = []
+    slow = []
     for number in underWay.keys { underWay[number] = [:] }
     await closeIdle()
   }

@@ -10,7 +10,10 @@ struct BackupDestination: Sendable {
   private(set) var warning: String?
   private let workspace: Workspace
 
-  init(_ restic: Restic, _ workspace: Workspace) { (self.restic, self.workspace) = (restic, workspace) }
+  init(_ restic: Restic, _ workspace: Workspace) {
+    self.restic = restic
+    self.workspace = workspace
+  }
 
   /// Reads the whole repository, and begins the next one if it is damaged.
   mutating func verify() async throws {

@@ -16,7 +16,12 @@ struct EntryStatus: Sendable {
   init?(of name: UnsafePointer<CChar>, in directory: Int32) {
     var status = tercet_entry_status()
     guard tercet_get_entry_status(directory, name, &status) == 0 else { return nil }
-    (inode, size, birthTime, changeTime) = (status.inode, status.size, status.birth_time, status.change_time)
-    (isDirectory, isFile, isProtected) = (status.is_directory, status.is_file, status.is_protected)
+    inode = status.inode
+    size = status.size
+    birthTime = status.birth_time
+    changeTime = status.change_time
+    isDirectory = status.is_directory
+    isFile = status.is_file
+    isProtected = status.is_protected
   }
 }

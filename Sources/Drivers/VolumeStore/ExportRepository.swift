@@ -34,7 +34,8 @@ public struct ExportRepository: Sendable {
   func fetch(label: String?, from catalog: VolumeCatalog) async throws -> (
     backup: VolumeCatalog.Backup, json: [UInt8]
   ) {
-    let (exports, location) = (catalog.exports, restic.settings.location)
+    let exports = catalog.exports
+    let location = restic.settings.location
     func choice(among others: some Sequence<VolumeCatalog.Export>) -> String {
       let labels = others.suffix(3).reversed().map(\.record.label)
       return labels.isEmpty
@@ -110,7 +111,8 @@ extension VolumeCatalog {
         let number = snapshot["number"].flatMap({ UInt64($0) })
       else { return nil }
       var backup = backup
-      (backup.repository, backup.bytes) = (snapshot.repository, snapshot["bytes"].flatMap { UInt64($0) } ?? 0)
+      backup.repository = snapshot.repository
+      backup.bytes = snapshot["bytes"].flatMap { UInt64($0) } ?? 0
       var record = ExportRecord(
         label: backup.label, cluster: backup.cluster ?? "", history: backup.history,
         position: ExportPosition(epoch: epoch, number: number), token: backup.copy,

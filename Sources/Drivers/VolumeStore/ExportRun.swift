@@ -20,7 +20,9 @@ struct ExportRun: Sendable {
   private var restic: Restic { repository.restic }
 
   init(_ job: ExportJob, _ source: any ExportSource, _ workspace: Workspace) throws {
-    (self.job, self.source, self.workspace) = (job, source, workspace)
+    self.job = job
+    self.source = source
+    self.workspace = workspace
     repository = try ExportRepository(job.settings, root: workspace.root)
   }
 
@@ -101,7 +103,8 @@ struct ExportRun: Sendable {
   /// would save half an export if this process died.
   private func save(_ record: ExportRecord, in restic: Restic) async throws {
     workspace.progress("storing the export")
-    let (json, file) = (try await source.export(for: job), ExportRepository.fileName)
+    let json = try await source.export(for: job)
+    let file = ExportRepository.fileName
     let script = """
       mount -t tmpfs -o mode=700 tercet-export "$1" && cd "$1" && shift && umask 077 && cat > \(file) &&
       [ "$(wc -c < \(file))" -eq \(json.count) ] && exec "$@"

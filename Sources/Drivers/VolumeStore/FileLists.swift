@@ -14,7 +14,8 @@ package final class FileLists: Sendable {
 
   /// Empties the lists of an earlier pass.
   package init(in directory: String) throws {
-    (dense, sparse) = (directory + "/dense", directory + "/sparse")
+    dense = directory + "/dense"
+    sparse = directory + "/sparse"
     for list in [dense, sparse] { try Data().write(to: URL(fileURLWithPath: list)) }
   }
 

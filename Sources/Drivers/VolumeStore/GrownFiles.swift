@@ -42,7 +42,8 @@ struct GrownFiles: Sendable {
       guard fields.count == 3, let size = UInt64(fields[0]), let modified = Double(fields[1]) else {
         continue
       }
-      let (name, path) = (fields[2], directory + fields[2].dropFirst())
+      let name = fields[2]
+      let path = directory + fields[2].dropFirst()
       // The time reveals a file that was renamed or deleted before the pass ended.
       guard names?.contains(name) != false || modified >= Double(startedSeconds),
         try await blocking({ try Self.byte(at: size - 1, of: path) }) == 0,

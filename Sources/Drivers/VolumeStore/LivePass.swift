@@ -82,7 +82,8 @@ struct LivePass: Sendable {
 extension [Int] {
   /// A binary search.
   fileprivate func sortedContains(_ value: Int) -> Bool {
-    var (low, high) = (0, count)
+    var low = 0
+    var high = count
     while low < high {
       let middle = (low + high) / 2
       if self[middle] < value { low = middle + 1 } else { high = middle }

@@ -13,7 +13,9 @@ extension Program {
     self.init(
       command, environment: ["LC_ALL": "C", "PATH": Self.systemPath, Self.ownerVariable: owner], in: "/")
     // The OOM killer takes it before the services' tasks. restic removes its lock on SIGINT.
-    (outOfMemoryScore, isDetached, teardown) = (600, true, .interruptGroup(grace: .seconds(3)))
+    outOfMemoryScore = 600
+    isDetached = true
+    teardown = .interruptGroup(grace: .seconds(3))
   }
 
   /// The path of a program that Debian has in a package of the same name.

@@ -144,7 +144,9 @@ struct Restic: Sendable {
         throw VolumeError(
           "the directory \(settings.repository) does not exist on this node; create or mount it")
       }
-      var (catalog, exists, failure) = (VolumeCatalog(), false, VolumeError?.none)
+      var catalog = VolumeCatalog()
+      var exists = false
+      var failure = VolumeError?.none
       for number in 1...Self.mostRepositories {
         do {
           guard try await repository(number).list(into: &catalog) else { break }
@@ -305,7 +307,9 @@ struct Restic: Sendable {
     _ directory: String, arguments: [String], isBackground: Bool,
     progress: @escaping @Sendable (String) -> Void
   ) async throws -> (summary: Message, vanished: Set<String>) {
-    let (watch, trace, began) = (Watch(), StackTrace(), Date())
+    let watch = Watch()
+    let trace = StackTrace()
+    let began = Date()
     let lines = Lines { line in
       guard let message = try? JSONDecoder().decode(Message.self, from: Data(line.utf8)) else { return }
       if let fraction = message.fraction {

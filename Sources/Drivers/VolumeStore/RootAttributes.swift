@@ -19,7 +19,10 @@ struct RootAttributes: Sendable {
 
   init(of path: String) throws {
     guard let status = DataDirectory.status(of: path) else { throw VolumeError("\(path) is gone") }
-    (user, group, mode, extended) = (status.user, status.group, status.mode, [])
+    user = status.user
+    group = status.group
+    mode = status.mode
+    extended = []
     var buffer = [UInt8](repeating: 0, count: Self.mostBytes)
     let listed = tercet_list_attributes(path, &buffer, Int32(Self.mostBytes))
     if listed < 0, errno != ENOTSUP { try require(listed, "read the attributes of \(path)") }
@@ -47,7 +50,9 @@ struct RootAttributes: Sendable {
     guard numbers.count == 3, let user = uid_t(numbers[0]), let group = gid_t(numbers[1]),
       let mode = mode_t(numbers[2], radix: 8)
     else { return nil }
-    (self.user, self.group, self.mode) = (user, group, mode)
+    self.user = user
+    self.group = group
+    self.mode = mode
     guard let list = snapshot["attributes"] else { return }
     extended = []
     for item in list.split(separator: ":") {

@@ -61,7 +61,8 @@ struct Salvage: Sendable {
         }
       }
     ).subtracting(["/"])
-    var (lost, inodes) = (Set<String>(), Set<UInt64>())
+    var lost = Set<String>()
+    var inodes = Set<UInt64>()
     for report in reports {
       guard
         let path = Self.possiblePaths(in: report).last(where: { present[$0] != nil || absent.contains($0) })

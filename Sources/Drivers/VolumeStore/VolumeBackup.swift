@@ -41,12 +41,16 @@ struct VolumeBackup: Sendable {
     /// A note of the previous release has seven fields.
     init?(note: [String]?) {
       guard let note, note.count >= 7, let started = Int64(note[1]) else { return nil }
-      (id, startedMilliseconds, hasFiles) = (note[0], started, note[2] == "true")
-      (bytes, addedBytes, files, fileStorages) = (
-        UInt64(note[3]) ?? 0, UInt64(note[4]) ?? 0, note[5], note[6]
-      )
+      id = note[0]
+      startedMilliseconds = started
+      hasFiles = note[2] == "true"
+      bytes = UInt64(note[3]) ?? 0
+      addedBytes = UInt64(note[4]) ?? 0
+      files = note[5]
+      fileStorages = note[6]
       repository = note.dropFirst(7).first.flatMap { Int($0) } ?? 1
-      (findings.canBeParent, warnings) = (note.dropFirst(8).first == "true", Array(note.dropFirst(9)))
+      findings.canBeParent = note.dropFirst(8).first == "true"
+      warnings = Array(note.dropFirst(9))
     }
   }
 
@@ -57,7 +61,10 @@ struct VolumeBackup: Sendable {
     guard let history = job.run.specification.backup?.stanza else {
       throw VolumeError("the run has no history")
     }
-    (self.job, self.storage, self.workspace, self.history) = (job, storage, workspace, history)
+    self.job = job
+    self.storage = storage
+    self.workspace = workspace
+    self.history = history
     restic = try Restic(
       job.run.specification, stack: job.stack, root: workspace.root, stallLimit: workspace.stallLimit)
   }
@@ -240,7 +247,8 @@ struct VolumeBackup: Sendable {
       (try RootAttributes(of: path), directory.hidesMappedWrites)
     }
     let parent = earlier?.findings.canBeParent == true && !hidesWrites ? earlier : nil
-    (copy.repository, copy.warnings) = (restic.number, [root.warning].compactMap(\.self))
+    copy.repository = restic.number
+    copy.warnings = [root.warning].compactMap(\.self)
     let live = isLive ? try await LivePass(beginningIn: path, workspace) : nil
     var vanished = Set<String>()
     try await blocking { [copied = copy.startedMilliseconds] in
@@ -271,7 +279,8 @@ struct VolumeBackup: Sendable {
       // restic refuses a snapshot without content.
       try await workspace.write([], to: "empty")
       let snapshot = try await save("empty", of: workspace.path, after: nil, ["empty"])
-      (copy.files, copy.bytes) = (snapshot, 0)
+      copy.files = snapshot
+      copy.bytes = 0
       return copy
     }
     let storages = try await fileStorages(in: path)
@@ -352,7 +361,8 @@ struct VolumeBackup: Sendable {
     var notes = [
       "backup \(VolumeCatalog.label(at: copy.startedMilliseconds)) of \(sizeText(copy.bytes)), \(sizeText(copy.addedBytes)) new"
     ]
-    var (hasExpiredFormer, warnings) = (false, copy.warnings.map { FailureText($0) })
+    var hasExpiredFormer = false
+    var warnings = copy.warnings.map { FailureText($0) }
     do {
       // A volume without files ages no backup out.
       let expiry =
@@ -375,9 +385,8 @@ struct VolumeBackup: Sendable {
       notes.append(cleanUp(of: spent))
     }
     var outcome = BackupOutcome(.succeeded, FailureText(notes.joined(separator: "; ")))
-    (outcome.label, outcome.hasExpiredFormer) = (
-      VolumeCatalog.label(at: copy.startedMilliseconds), hasExpiredFormer
-    )
+    outcome.label = VolumeCatalog.label(at: copy.startedMilliseconds)
+    outcome.hasExpiredFormer = hasExpiredFormer
     let gap: FailureText? = copy.findings.gap.map {
       "backup \(backup.label) may lack files after \(Self.mostPasses) passes: \($0). Use `stop: true` or `not_during`"
     }

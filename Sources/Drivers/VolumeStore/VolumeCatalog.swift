@@ -76,7 +76,8 @@ public struct VolumeCatalog: Sendable {
     }
     for place in found.indices { found[place].repository = repository }
     unreadable += ids.map { ($0, repository) }
-    (current, backups) = (repository, [])
+    current = repository
+    backups = []
     // Of two snapshots of one pass, the later one has more tags.
     snapshots = (snapshots + found).sorted {
       ($0.startedMilliseconds, $1.tags?.count ?? 0) < ($1.startedMilliseconds, $0.tags?.count ?? 0)

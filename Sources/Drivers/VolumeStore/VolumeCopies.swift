@@ -30,7 +30,8 @@ public struct VolumeCopies: Sendable {
   ///   - plan: the node's present work. A step that is repeated reads from its kept directory how far it has come.
   ///   - mounted: the host paths that services mount. An operator may have pointed one at a kept directory.
   public init(host: any VolumeHost, plan: VolumePlan, mounted: [String]) {
-    (self.host, self.mounted) = (host, mounted)
+    self.host = host
+    self.mounted = mounted
     tokens = Set(plan.tokens + plan.steps.map(\.token))
   }
 
@@ -50,7 +51,8 @@ public struct VolumeCopies: Sendable {
   public func mark(of copy: Copy, for proof: VolumeProof) async throws -> VolumeMark {
     var proof = proof
     // Only a home writes marks.
-    (proof.source, proof.isHome) = (copy.path, false)
+    proof.source = copy.path
+    proof.isHome = false
     return try await VolumeMarks(host: host).look(at: proof).mark
   }
 

@@ -11,7 +11,9 @@ struct VolumeRestore: Sendable {
   private let restic: Restic
 
   init(_ job: VolumeJob, _ storage: Mount, _ workspace: Workspace) throws {
-    (self.job, self.storage, self.workspace) = (job, storage, workspace)
+    self.job = job
+    self.storage = storage
+    self.workspace = workspace
     let cached = try Restic(
       job.run.specification, stack: job.stack, root: workspace.root, stallLimit: workspace.stallLimit)
     // A drill proves what a new machine could restore. A restore takes any help.
@@ -89,7 +91,8 @@ struct VolumeRestore: Sendable {
 
   /// Why a later backup than the chosen one may have fitted the request; nil if none would have.
   private func loss(after backup: VolumeCatalog.Backup, in catalog: VolumeCatalog) -> String? {
-    let (request, location) = (job.run.request, restic.settings.location)
+    let request = job.run.request
+    let location = restic.settings.location
     guard request.label == nil else { return nil }
     let unreadable = catalog.unreadableSnapshots(after: backup).first
     if let last = job.lastLabel, request.targetMilliseconds == nil,
@@ -123,7 +126,8 @@ struct VolumeRestore: Sendable {
     let activity = "restoring backup \(backup.label) of \(sizeText(backup.bytes))"
     workspace.progress(activity)
     var restored: [String] = []
-    let (salvages, options) = (job.run.request.salvages, isSparse ? ["--sparse"] : [])
+    let salvages = job.run.request.salvages
+    let options = isSparse ? ["--sparse"] : []
     let lost = Mutex(Set<String>())
     for part in parts {
       guard let snapshot = catalog.snapshot(part, of: backup) else {
@@ -199,7 +203,8 @@ struct VolumeRestore: Sendable {
     guard var launch = job.check else {
       throw VolumeError("the stack has no service for the command `check`")
     }
-    (launch.template.entrypoint, launch.template.command) = ([program], Array(procedure.check.dropFirst()))
+    launch.template.entrypoint = [program]
+    launch.template.command = Array(procedure.check.dropFirst())
     launch.template.mounts = launch.template.mounts.map {
       $0.kind == .temporary ? $0 : Mount(kind: .bind, source: directory.incoming, target: $0.target)
     }

@@ -120,7 +120,8 @@ extension OperatorClient {
       _ read: @escaping @Sendable () async -> [UInt8]?, _ write: @escaping @Sendable ([UInt8]) async -> Void
     ) async throws -> Void
   ) async throws {
-    let (outgoing, incoming) = (AsyncChannel<ByteBuffer>(), AsyncChannel<[UInt8]>())
+    let outgoing = AsyncChannel<ByteBuffer>()
+    let incoming = AsyncChannel<[UInt8]>()
     defer { outgoing.finish() }
     let parameters = Self.query([
       ("token", query.token), ("source", query.source), ("last", query.isLast ? "1" : nil),
@@ -227,7 +228,10 @@ extension OperatorClient {
     _ path: String, _ body: HTTPClientRequest.Body?, at manager: Manager, within limit: TimeAmount
   ) async throws -> HTTPClientResponse.Body {
     var request = request(Question(path), to: manager)
-    if let body { (request.method, request.body) = (.POST, body) }
+    if let body {
+      request.method = .POST
+      request.body = body
+    }
     var reason = ""
     for round in rounds {
       let response: HTTPClientResponse

@@ -14,7 +14,8 @@ extension OperatorClient {
     ///   - milliseconds: since 1970.
     ///   - message: the error of each request from then on.
     public init(milliseconds: Int64, message: String) {
-      (self.milliseconds, self.message) = (milliseconds, message)
+      self.milliseconds = milliseconds
+      self.message = message
     }
 
     public var hasPassed: Bool { Date(milliseconds: milliseconds) < Date() }

@@ -50,7 +50,8 @@ extension OperatorClient {
 
   /// - Parameter since: the history begins at this time, in milliseconds since 1970; nil for none.
   package func usage(historySince since: Int64? = nil) async -> NodeAnswers<NodeUsage> {
-    let (path, known) = ("/v1/usage" + Self.query([("since", since.map(String.init))]), nodes)
+    let path = "/v1/usage" + Self.query([("since", since.map(String.init))])
+    let known = nodes
     let first: NodeAnswers<NodeUsage> = await ask(known, path, within: .seconds(3))
     // The managers' answers may have listed more nodes.
     let rest: NodeAnswers<NodeUsage> = await ask(

@@ -77,7 +77,10 @@ actor Routes {
     }
   }
 
-  func noteDirectAnswer() { (hasAnswer, hasDirectAnswer) = (true, true) }
+  func noteDirectAnswer() {
+    hasAnswer = true
+    hasDirectAnswer = true
+  }
 
   /// The next request looks for a route again.
   func noteFailure(of node: NodeEndpoint) {
@@ -100,8 +103,10 @@ actor Routes {
       defer { group.cancelAll() }
       group.addTask { await Self.tryDirectly(probe) }
       group.addTask { await Self.timer(isExpected ? .zero : Self.headStart) }
-      var (left, running) = (candidates[...], 1)
-      var (direct, failure) = ("", String?.none)
+      var left = candidates[...]
+      var running = 1
+      var direct = ""
+      var failure = String?.none
       while running > 0, let event = await group.next() {
         switch event {
         case .found(let tunnel):

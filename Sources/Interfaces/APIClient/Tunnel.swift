@@ -28,7 +28,8 @@ final class Tunnel: Sendable {
         }
       }
     }
-    (self.node, self.socket) = (node, socket)
+    self.node = node
+    self.socket = socket
     client = HTTPClient(configuration: http)
     http.timeout.read = nil
     streamClient = HTTPClient(configuration: http)

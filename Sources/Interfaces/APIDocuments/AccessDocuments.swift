@@ -47,7 +47,8 @@ public struct AccessList: Hashable, Codable, Sendable {
 
   package init(_ access: Access, caller: String) {
     self.caller = caller
-    (issuesCertificates, certificateSeconds) = (access.authorityKey != nil, access.certificateSeconds)
+    issuesCertificates = access.authorityKey != nil
+    certificateSeconds = access.certificateSeconds
     let listed = Dictionary(grouping: access.keys, by: \.name)
     operators = Set(access.operators.keys).union(listed.keys).sorted().map {
       Operator($0, listed: listed[$0] ?? [], in: access)
@@ -94,7 +95,10 @@ public struct TokenRequest: Hashable, Codable, Sendable {
   public static let possibleKeySeconds = 1...3_650 * 86_400
 
   public init(_ kind: TokenText.Kind, seconds: Int, name: String? = nil, grant: Grant? = nil) {
-    (self.kind, self.seconds, self.name, self.grant) = (kind, seconds, name, grant)
+    self.kind = kind
+    self.seconds = seconds
+    self.name = name
+    self.grant = grant
   }
 }
 
@@ -106,7 +110,9 @@ public struct TokenReply: Hashable, Codable, Sendable {
   public var keyExpiresMilliseconds: Int64?
 
   package init(token: String, id: String, expiresMilliseconds: Int64) {
-    (self.token, self.id, self.expiresMilliseconds) = (token, id, expiresMilliseconds)
+    self.token = token
+    self.id = id
+    self.expiresMilliseconds = expiresMilliseconds
   }
 }
 
@@ -124,7 +130,10 @@ public struct TokenText: Hashable, Sendable, CustomStringConvertible {
   public var secret: String
 
   package init(kind: Kind, managers: [NodeEndpoint], pin: String, secret: String) {
-    (self.kind, self.managers, self.pin, self.secret) = (kind, managers, pin, secret)
+    self.kind = kind
+    self.managers = managers
+    self.pin = pin
+    self.secret = secret
   }
 
   public init?(_ text: String) {
@@ -171,7 +180,10 @@ public struct JoinRequest: Hashable, Codable, Sendable {
     public var postgresKey: String?
 
     public init(name: String, zone: String, address: String, postgresKey: String?) {
-      (self.name, self.zone, self.address, self.postgresKey) = (name, zone, address, postgresKey)
+      self.name = name
+      self.zone = zone
+      self.address = address
+      self.postgresKey = postgresKey
     }
   }
 
@@ -183,7 +195,10 @@ public struct JoinRequest: Hashable, Codable, Sendable {
   public var renews: String?
 
   public init(secret: String, key: String, node: Node?, renews: String? = nil) {
-    (self.secret, self.key, self.node, self.renews) = (secret, key, node, renews)
+    self.secret = secret
+    self.key = key
+    self.node = node
+    self.renews = renews
   }
 }
 
@@ -198,9 +213,11 @@ public struct JoinReply: Hashable, Codable, Sendable {
   public var managers: [ManagerMember]
 
   package init(cluster: String, name: String, id: UInt64?, certificate: String, managers: [ManagerMember]) {
-    (self.cluster, self.name, self.id, self.certificate, self.managers) = (
-      cluster, name, id, certificate, managers
-    )
+    self.cluster = cluster
+    self.name = name
+    self.id = id
+    self.certificate = certificate
+    self.managers = managers
   }
 }
 
@@ -227,7 +244,8 @@ public struct RenewalRequest: Hashable, Codable, Sendable {
   public var address: String?
 
   package init(certificate: String? = nil, address: String?) {
-    (self.certificate, self.address) = (certificate, address)
+    self.certificate = certificate
+    self.address = address
   }
 }
 

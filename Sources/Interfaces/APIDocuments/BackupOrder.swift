@@ -60,18 +60,26 @@ public struct BackupOrder: Hashable, Codable, Sendable {
       return .inherit((owners ?? []).map { BackupOwner(cluster: $0.cluster, stanzas: $0.stanzas) })
     case .create:
       request = BackupRequest(.backup)
-      (request.isFull, request.startsOver) = (full == true, startOver == true)
+      request.isFull = full == true
+      request.startsOver = startOver == true
     case .verify:
       request = BackupRequest(.drill)
-      (request.label, request.history) = (label, history)
+      request.label = label
+      request.history = history
     case .restore, .restoreInPlace, .copy:
       request = BackupRequest(.restore)
-      (request.label, request.history, request.node) = (label, history, node)
-      (request.targetMilliseconds, request.stopsAtBackup) = (toMilliseconds, toBackup == true)
-      (request.salvages, request.isJoint, request.abandonsData) = (
-        salvage == true, joint == true, abandonData == true
-      )
-      if action == .restore { (request.copy, request.port) = (database.namesVolume ? "" : copy, port) }
+      request.label = label
+      request.history = history
+      request.node = node
+      request.targetMilliseconds = toMilliseconds
+      request.stopsAtBackup = toBackup == true
+      request.salvages = salvage == true
+      request.isJoint = joint == true
+      request.abandonsData = abandonData == true
+      if action == .restore {
+        request.copy = database.namesVolume ? "" : copy
+        request.port = port
+      }
       if action == .copy {
         request.source = CopySource(database: source ?? "", repository: repository, script: sql ?? "")
       }
@@ -87,5 +95,8 @@ public struct BackupHistories: Hashable, Codable, Sendable {
   /// Newest first. The cluster may have begun others since.
   public var stanzas: [String]
 
-  package init(_ owner: BackupOwner) { (cluster, stanzas) = (owner.cluster, owner.stanzas) }
+  package init(_ owner: BackupOwner) {
+    cluster = owner.cluster
+    stanzas = owner.stanzas
+  }
 }

@@ -55,10 +55,12 @@ public struct BatchStatus: Hashable, Codable, Sendable {
     func status(of step: DataBatch.Step) -> Step {
       Step(id: step.id, subject: step.subject, summary: step.summary)
     }
-    (id, kind, subjects, warnings) = (
-      batch.id, batch.goal.kind, batch.goal.subjects, batch.warnings.map(\.encoded)
-    )
-    (finished, step) = (batch.finished.map(status), batch.step.map(status))
+    id = batch.id
+    kind = batch.goal.kind
+    subjects = batch.goal.subjects
+    warnings = batch.warnings.map(\.encoded)
+    finished = batch.finished.map(status)
+    step = batch.step.map(status)
     if case .recover(let stacks) = batch.goal {
       let data =
         state.databases.map { ($0, $1.stack, $1.backups) } + state.volumes.map { ($0, $1.stack, $1.backups) }
@@ -71,7 +73,9 @@ public struct BatchStatus: Hashable, Codable, Sendable {
     guard succeeded == nil, step == nil else { return }
     switch state.next(in: batch) {
     case .wait(let reason): message = reason
-    case .blocked(let reason): (message, blocked) = (reason, true)
+    case .blocked(let reason):
+      message = reason
+      blocked = true
     case .begin, .fail, .finish: break
     }
   }

@@ -42,6 +42,8 @@ public struct CertificateStatus: Hashable, Codable, Sendable {
   public var hosts: [String]?
 
   package init(name: String, state: Phase, domains: [String]) {
-    (self.name, self.state, self.domains) = (name, state, domains)
+    self.name = name
+    self.state = state
+    self.domains = domains
   }
 }

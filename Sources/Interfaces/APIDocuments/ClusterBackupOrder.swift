@@ -16,7 +16,9 @@ public struct ClusterBackupOrder: Hashable, Codable, Sendable {
   public var startOver: Bool?
 
   public init(_ action: Action, settings: BackupSettings? = nil, continues: String? = nil) {
-    (self.action, self.settings, self.continues) = (action, settings, continues)
+    self.action = action
+    self.settings = settings
+    self.continues = continues
   }
 
   var change: ClusterBackupChange {

@@ -10,7 +10,8 @@ public struct ClusterExport: Hashable, Codable, Sendable {
     public var values: [Setting]
 
     package init(_ settings: ClusterSettings) {
-      (toleranceMilliseconds, values) = (UInt32(settings.tolerance.duration.milliseconds), settings.values)
+      toleranceMilliseconds = UInt32(settings.tolerance.duration.milliseconds)
+      values = settings.values
     }
 
     package var tolerance: Tolerance { Tolerance(.milliseconds(Int(toleranceMilliseconds))) }
@@ -77,7 +78,9 @@ public struct ClusterExport: Hashable, Codable, Sendable {
     var outline = ClusterExport(
       appliedIndex: appliedIndex, network: nil, stacks: stacks.map { Stack(name: $0.name) }, secrets: names,
       earlierSecrets: [])
-    (outline.sealed, outline.histories, outline.omissions) = (sealed, histories, omissions)
+    outline.sealed = sealed
+    outline.histories = histories
+    outline.omissions = omissions
     outline.receipt = receipt
     return outline
   }

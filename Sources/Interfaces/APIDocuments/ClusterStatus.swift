@@ -106,7 +106,10 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
     /// The cost of losing a machine, for people; missing with three voters or more.
     public var warning: String?
 
-    package init(voters: Int, warning: String?) { (self.voters, self.warning) = (voters, warning) }
+    package init(voters: Int, warning: String?) {
+      self.voters = voters
+      self.warning = warning
+    }
   }
 
   public struct Leader: Hashable, Codable, Sendable {

@@ -22,7 +22,10 @@ public struct DataPathStatus: Hashable, Codable, Sendable {
     public var remedy: String
 
     package init(step: Step, targets: [String]? = nil, message: String, remedy: String) {
-      (self.step, self.targets, self.message, self.remedy) = (step, targets, message, remedy)
+      self.step = step
+      self.targets = targets
+      self.message = message
+      self.remedy = remedy
     }
   }
 
@@ -30,5 +33,8 @@ public struct DataPathStatus: Hashable, Codable, Sendable {
   public var passed: [String]
   public var faults: [Fault]
 
-  package init(passed: [String], faults: [Fault]) { (self.passed, self.faults) = (passed, faults) }
+  package init(passed: [String], faults: [Fault]) {
+    self.passed = passed
+    self.faults = faults
+  }
 }

@@ -91,7 +91,10 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     /// The reason why it cannot, with the remedy; missing while it proceeds.
     public var obstacle: String?
 
-    package init(nodes: [String], obstacle: String? = nil) { (self.nodes, self.obstacle) = (nodes, obstacle) }
+    package init(nodes: [String], obstacle: String? = nil) {
+      self.nodes = nodes
+      self.obstacle = obstacle
+    }
   }
 
   public struct ParameterChange: Hashable, Codable, Sendable {

@@ -7,7 +7,10 @@ public struct DueRestart: Hashable, Codable, Sendable {
   /// The paths of its replaced executable and libraries.
   public var files: [String]
 
-  package init(program: String, files: [String]) { (self.program, self.files) = (program, files) }
+  package init(program: String, files: [String]) {
+    self.program = program
+    self.files = files
+  }
 }
 
 /// `POST /v1/restarts`: a drained node has restarted the programs that were due. Property names are the JSON keys.

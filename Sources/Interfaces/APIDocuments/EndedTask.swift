@@ -64,7 +64,8 @@ public struct EndedTask: Hashable, Codable, Sendable {
   /// For an operator who may not read the stack's logs.
   public var withoutOutput: EndedTask {
     var task = self
-    (task.message, task.healthCheck) = (message.map(ContainerObservation.withoutOutput), nil)
+    task.message = message.map(ContainerObservation.withoutOutput)
+    task.healthCheck = nil
     return task
   }
 

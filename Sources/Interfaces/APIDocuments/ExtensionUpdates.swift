@@ -8,7 +8,10 @@ public struct ExtensionUpdates: Hashable, Codable, Sendable {
     public var failure: String?
 
     package init(name: String, from: String, to: String, failure: String?) {
-      (self.name, self.from, self.to, self.failure) = (name, from, to, failure)
+      self.name = name
+      self.from = from
+      self.to = to
+      self.failure = failure
     }
   }
 

@@ -11,7 +11,9 @@ public struct FailedRequestPage: Hashable, Codable, Sendable {
     public var from: Int?
 
     public init(tail: Int? = nil, sinceMilliseconds: Int64? = nil, from: Int? = nil) {
-      (self.tail, self.sinceMilliseconds, self.from) = (tail, sinceMilliseconds, from)
+      self.tail = tail
+      self.sinceMilliseconds = sinceMilliseconds
+      self.from = from
     }
   }
 
@@ -58,7 +60,9 @@ public struct FailedRequest: Hashable, Codable, Sendable {
   public var omitted = 0
 
   public init(wallClockMilliseconds: Int64, node: String, cause: Cause, message: String) {
-    (self.wallClockMilliseconds, self.node) = (wallClockMilliseconds, node)
-    (self.cause, self.message) = (cause, message)
+    self.wallClockMilliseconds = wallClockMilliseconds
+    self.node = node
+    self.cause = cause
+    self.message = message
   }
 }

@@ -28,7 +28,10 @@ package enum HostProgram: String, CaseIterable, Sendable {
       _ title: String, _ duty: Duty, _ feature: String, _ packages: [String], command: String? = nil,
       tested: (String, String)? = nil
     ) {
-      (self.title, self.duty, self.feature, self.packages) = (title, duty, feature, packages)
+      self.title = title
+      self.duty = duty
+      self.feature = feature
+      self.packages = packages
       self.command = command
       self.tested = tested.map { (oldest: $0.0, newest: $0.1) }
     }

@@ -167,7 +167,9 @@ public struct ImageOffer: Hashable, Codable, Sendable {
   public var isTagged: Bool
 
   public init(identity: String, fingerprint: String?, isTagged: Bool) {
-    (self.identity, self.fingerprint, self.isTagged) = (identity, fingerprint, isTagged)
+    self.identity = identity
+    self.fingerprint = fingerprint
+    self.isTagged = isTagged
   }
 }
 
@@ -182,7 +184,10 @@ public struct MissingImage: Hashable, Codable, Sendable {
   public var failure: String?
 
   public init(node: String, image: String, isFormer: Bool, failure: String?) {
-    (self.node, self.image, self.isFormer, self.failure) = (node, image, isFormer, failure)
+    self.node = node
+    self.image = image
+    self.isFormer = isFormer
+    self.failure = failure
   }
 
   public func message(for service: String) -> String {

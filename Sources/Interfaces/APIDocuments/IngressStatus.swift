@@ -29,7 +29,10 @@ public struct IngressStatus: Hashable, Codable, Sendable {
   public var conflicts: [Conflict]?
 
   package init(stack: String, addresses: [String], holder: String?, generation: UInt64) {
-    (self.stack, self.addresses, self.holder, self.generation) = (stack, addresses, holder, generation)
+    self.stack = stack
+    self.addresses = addresses
+    self.holder = holder
+    self.generation = generation
   }
 
   public struct Node: Hashable, Codable, Sendable {
@@ -37,7 +40,10 @@ public struct IngressStatus: Hashable, Codable, Sendable {
     /// For people: why it is not fit to hold the ingress. Missing if it is.
     public var obstacle: String?
 
-    package init(name: String, obstacle: String?) { (self.name, self.obstacle) = (name, obstacle) }
+    package init(name: String, obstacle: String?) {
+      self.name = name
+      self.obstacle = obstacle
+    }
   }
 
   public struct Conflict: Hashable, Codable, Sendable {
@@ -47,7 +53,8 @@ public struct IngressStatus: Hashable, Codable, Sendable {
     public var hardwareAddress: String
 
     package init(address: String, hardwareAddress: String) {
-      (self.address, self.hardwareAddress) = (address, hardwareAddress)
+      self.address = address
+      self.hardwareAddress = hardwareAddress
     }
 
     public var summary: String { "\(address) is in use by another machine, \(hardwareAddress)" }

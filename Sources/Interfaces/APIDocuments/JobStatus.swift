@@ -113,16 +113,25 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
     package init(
       id: String, slot: Int, node: String, attempt: Int, state: State, message: String?, hasLogs: Bool
     ) {
-      (self.id, self.slot, self.node, self.attempt) = (id, slot, node, attempt)
-      (self.state, self.message, self.hasLogs) = (state, message, hasLogs)
+      self.id = id
+      self.slot = slot
+      self.node = node
+      self.attempt = attempt
+      self.state = state
+      self.message = message
+      self.hasLogs = hasLogs
     }
   }
 
   package init(
     run: Int, trigger: Trigger, state: State, dueMilliseconds: Int64, lastDueMilliseconds: Int64, count: Int
   ) {
-    (self.run, self.trigger, self.state, self.count) = (run, trigger, state, count)
-    (self.dueMilliseconds, self.lastDueMilliseconds) = (dueMilliseconds, lastDueMilliseconds)
+    self.run = run
+    self.trigger = trigger
+    self.state = state
+    self.count = count
+    self.dueMilliseconds = dueMilliseconds
+    self.lastDueMilliseconds = lastDueMilliseconds
   }
 
   public var isActive: Bool { state == .waiting || state == .running }

@@ -12,7 +12,10 @@ public struct NodeEndpoint: Hashable, Codable, Sendable {
   public static let workersHeader = "tercet-workers"
 
   public init(name: String, zone: String, address: String, port: Int) {
-    (self.name, self.zone, self.address, self.port) = (name, zone, address, port)
+    self.name = name
+    self.zone = zone
+    self.address = address
+    self.port = port
   }
 
   /// Reads `NAME ZONE ADDRESS PORT`.

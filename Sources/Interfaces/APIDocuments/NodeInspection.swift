@@ -36,7 +36,9 @@ public struct NodeInspection: Hashable, Codable, Sendable {
     public var version: String?
 
     package init(_ program: HostProgram, isInstalled: Bool, version: String? = nil) {
-      (name, self.isInstalled, self.version) = (program.rawValue, isInstalled, version)
+      name = program.rawValue
+      self.isInstalled = isInstalled
+      self.version = version
     }
   }
 
@@ -62,11 +64,15 @@ public struct NodeInspection: Hashable, Codable, Sendable {
     public var mtu: Int?
 
     package init(node: String, address: String, neededMTU: Int) {
-      (self.node, self.address, self.neededMTU) = (node, address, neededMTU)
+      self.node = node
+      self.address = address
+      self.neededMTU = neededMTU
     }
   }
 
   package init(node: String, version: String, boot: String) {
-    (self.node, self.version, self.boot) = (node, version, boot)
+    self.node = node
+    self.version = version
+    self.boot = boot
   }
 }

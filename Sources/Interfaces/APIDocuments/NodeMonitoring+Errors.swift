@@ -11,7 +11,8 @@ extension [NodeMonitoring] {
     let all = flatMap { $0.responses ?? [] }.filter { $0.service == service }
     guard let newest = all.map(\.ageMilliseconds).min() else { return nil }
     let recent = all.filter { $0.ageMilliseconds &- newest <= Self.outdatedMilliseconds }
-    let (errors, count) = (recent.map(\.errors).reduce(0, &+), recent.map(\.count).reduce(0, &+))
+    let errors = recent.map(\.errors).reduce(0, &+)
+    let count = recent.map(\.count).reduce(0, &+)
     guard errors >= Self.minimumErrors, errors > count / 2 else { return nil }
     return "\(errors) of its last \(count) responses were errors (5xx)"
   }

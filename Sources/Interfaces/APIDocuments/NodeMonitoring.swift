@@ -23,7 +23,10 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   /// The managers that have told this one that they cannot start.
   public var refusedStores: [RefusedStore]?
 
-  package init(node: String, zone: String) { (self.node, self.zone) = (node, zone) }
+  package init(node: String, zone: String) {
+    self.node = node
+    self.zone = zone
+  }
 
   /// The latest result of one uptime check from this node.
   public struct Probe: Hashable, Codable, Sendable {
@@ -44,7 +47,9 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     public var certificateExpiresMilliseconds: Int64?
 
     package init(service: String, name: String, url: String) {
-      (self.service, self.name, self.url) = (service, name, url)
+      self.service = service
+      self.name = name
+      self.url = url
     }
   }
 
@@ -58,9 +63,10 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     public var ageMilliseconds: Int64
 
     package init(service: String, count: UInt64, errors: UInt64, ageMilliseconds: Int64) {
-      (self.service, self.count, self.errors, self.ageMilliseconds) = (
-        service, count, errors, ageMilliseconds
-      )
+      self.service = service
+      self.count = count
+      self.errors = errors
+      self.ageMilliseconds = ageMilliseconds
     }
   }
 
@@ -83,7 +89,9 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     public var ageMilliseconds: Int64 = 0
 
     package init(service: String, slot: Int, revision: UInt64) {
-      (self.service, self.slot, self.revision) = (service, slot, revision)
+      self.service = service
+      self.slot = slot
+      self.revision = revision
     }
   }
 
@@ -94,7 +102,9 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     public var sizeBytes: UInt64
 
     package init(use: String, freeBytes: UInt64, sizeBytes: UInt64) {
-      (self.use, self.freeBytes, self.sizeBytes) = (use, freeBytes, sizeBytes)
+      self.use = use
+      self.freeBytes = freeBytes
+      self.sizeBytes = sizeBytes
     }
   }
 }
@@ -123,7 +133,10 @@ public struct Alert: Hashable, Codable, Sendable {
   public var revision: UInt64?
 
   package init(id: String, key: String, kind: String, summary: String, startedMilliseconds: Int64) {
-    (self.id, self.key, self.kind, self.summary) = (id, key, kind, summary)
+    self.id = id
+    self.key = key
+    self.kind = kind
+    self.summary = summary
     self.startedMilliseconds = startedMilliseconds
   }
 }

@@ -11,7 +11,10 @@ public struct NodeUsage: Hashable, Codable, Sendable {
   /// Intervals with requests, from the last 15 minutes; oldest first.
   public var history: [Interval] = []
 
-  package init(node: String, zone: String) { (self.node, self.zone) = (node, zone) }
+  package init(node: String, zone: String) {
+    self.node = node
+    self.zone = zone
+  }
 
   public struct Task: Hashable, Codable, Sendable {
     public var id: String
@@ -27,7 +30,9 @@ public struct NodeUsage: Hashable, Codable, Sendable {
     public var memoryLimitBytes: Int64?
 
     package init(id: String, service: String, slot: Int) {
-      (self.id, self.service, self.slot) = (id, service, slot)
+      self.id = id
+      self.service = service
+      self.slot = slot
     }
   }
 
@@ -61,7 +66,8 @@ public struct NodeUsage: Hashable, Codable, Sendable {
     public var responseMilliseconds = 0
 
     package init(service: String, startMilliseconds: Int64) {
-      (self.service, self.startMilliseconds) = (service, startMilliseconds)
+      self.service = service
+      self.startMilliseconds = startMilliseconds
     }
   }
 }

@@ -23,11 +23,17 @@ public struct OperationStatus: Hashable, Codable, Sendable {
   public var cancellable: Bool
 
   package init(_ operation: ClusterOperation) {
-    (id, kind, subject) = ("\(operation.id)", operation.kind.rawValue, operation.subject)
-    (summary, phase, claims) = (operation.id.summary, operation.phase, operation.claims.map(\.description))
-    (nodes, owner) = (operation.nodes, operation.owner)
+    id = "\(operation.id)"
+    kind = operation.kind.rawValue
+    subject = operation.subject
+    summary = operation.id.summary
+    phase = operation.phase
+    claims = operation.claims.map(\.description)
+    nodes = operation.nodes
+    owner = operation.owner
     remainingSeconds = operation.deadline.map { $0.remaining.milliseconds / 1_000 }
-    (stopsServices, occupiesNodes) = (operation.stopsServices, operation.kind.occupiesNodes)
+    stopsServices = operation.stopsServices
+    occupiesNodes = operation.kind.occupiesNodes
     cancellable = operation.isCancellable
   }
 
@@ -46,7 +52,9 @@ public struct OperationList: Hashable, Codable, Sendable {
     public var message: String
 
     package init(id: String, succeeded: Bool?, message: String) {
-      (self.id, self.succeeded, self.message) = (id, succeeded, message)
+      self.id = id
+      self.succeeded = succeeded
+      self.message = message
     }
   }
 
@@ -57,7 +65,8 @@ public struct OperationList: Hashable, Codable, Sendable {
   public var ended: Ended?
 
   package init(appliedIndex: UInt64, operations: [OperationStatus]) {
-    (self.appliedIndex, self.operations) = (appliedIndex, operations)
+    self.appliedIndex = appliedIndex
+    self.operations = operations
   }
 }
 
@@ -69,6 +78,7 @@ public struct OperationCancellation: Hashable, Sendable {
   /// Nil if that kind cannot be cancelled.
   public init?(_ id: ClusterOperation.ID) {
     guard let intent = id.cancellation else { return nil }
-    (self.id, self.intent) = (id, intent)
+    self.id = id
+    self.intent = intent
   }
 }

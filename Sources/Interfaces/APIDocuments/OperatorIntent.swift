@@ -127,7 +127,9 @@ public enum OperatorIntent: Hashable, Sendable {
     public var key: String?
 
     public init(name: String, grant: Grant, key: String?) {
-      (self.name, self.grant, self.key) = (name, grant, key)
+      self.name = name
+      self.grant = grant
+      self.key = key
     }
   }
 

@@ -17,7 +17,12 @@ public struct ProblemDetail: Hashable, Codable, Sendable {
   public var severity: ProblemSeverity?
 
   package init(_ problem: Problem, cause: Int?, nextStep: String) {
-    (code, message, subject, node) = (problem.code, problem.message.encoded, problem.subject, problem.node)
-    (self.cause, self.nextStep, severity) = (cause, nextStep, problem.code.severity)
+    code = problem.code
+    message = problem.message.encoded
+    subject = problem.subject
+    node = problem.node
+    self.cause = cause
+    self.nextStep = nextStep
+    severity = problem.code.severity
   }
 }

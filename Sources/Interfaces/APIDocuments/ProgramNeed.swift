@@ -10,7 +10,9 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
   public var minimumVersion: String?
 
   package init(_ program: HostProgram, from minimumVersion: String? = nil, for feature: String) {
-    (self.program, self.feature, self.minimumVersion) = (program.rawValue, feature, minimumVersion)
+    self.program = program.rawValue
+    self.feature = feature
+    self.minimumVersion = minimumVersion
   }
 
   /// A stack's needs in one zone, or in any for nil. Each node with Docker may have to restore a volume, and each

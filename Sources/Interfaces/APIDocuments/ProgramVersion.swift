@@ -23,7 +23,8 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
     self.init(program, error: "its answer has no version number")
     guard parts.contains(where: { Int($0) != nil }) else { return }
     let found = parts.joined(separator: ".")
-    (error, version) = (nil, found)
+    error = nil
+    version = found
     isTested = program.row.tested.map { !Self.precedes(found, $0.oldest) && !Self.precedes($0.newest, found) }
   }
 

@@ -38,9 +38,10 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
     func texts(_ key: CodingKeys) throws -> [String] {
       try container.decodeIfPresent([String].self, forKey: key) ?? []
     }
-    (urls, bans, keys, softKeys) = (
-      try texts(.urls), try texts(.bans), try texts(.keys), try texts(.softKeys)
-    )
+    urls = try texts(.urls)
+    bans = try texts(.bans)
+    keys = try texts(.keys)
+    softKeys = try texts(.softKeys)
   }
 
   public func encode(to encoder: any Encoder) throws {

@@ -9,6 +9,8 @@ public struct Recoverability: Hashable, Codable, Sendable {
   public var missing: [String]
 
   package init(complete: Bool, summary: String, missing: [String]) {
-    (self.complete, self.summary, self.missing) = (complete, summary, missing)
+    self.complete = complete
+    self.summary = summary
+    self.missing = missing
   }
 }

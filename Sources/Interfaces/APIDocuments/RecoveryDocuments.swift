@@ -32,7 +32,8 @@ public struct ExportQuery: Hashable, Codable, Sendable {
   public var label: String?
 
   public init(repository: BackupSettings, label: String?) {
-    (self.repository, self.label) = (repository, label)
+    self.repository = repository
+    self.label = label
   }
 }
 
@@ -41,7 +42,8 @@ public struct FetchedExport: Hashable, Codable, Sendable {
   public var export: ClusterExport
 
   package init(backup: BackupList.Backup, export: ClusterExport) {
-    (self.backup, self.export) = (backup, export)
+    self.backup = backup
+    self.export = export
   }
 }
 
@@ -52,7 +54,8 @@ public struct ExportReceipt: Hashable, Codable, Sendable {
   public var digests: [String: String]
 
   package init(createdMilliseconds: Int64, digests: [String: String]) {
-    (self.createdMilliseconds, self.digests) = (createdMilliseconds, digests)
+    self.createdMilliseconds = createdMilliseconds
+    self.digests = digests
   }
 }
 

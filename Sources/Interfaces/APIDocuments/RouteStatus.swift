@@ -27,7 +27,10 @@ public struct RouteStatus: Hashable, Codable, Sendable {
     /// The new service has the route, and the nodes are following.
     public var switched: Bool
 
-    package init(from: String, switched: Bool) { (self.from, self.switched) = (from, switched) }
+    package init(from: String, switched: Bool) {
+      self.from = from
+      self.switched = switched
+    }
   }
 
   public var url: String
@@ -56,7 +59,10 @@ public struct RouteStatus: Hashable, Codable, Sendable {
   public var allowedNetworks: [String]?
 
   package init(_ route: HostRoute, service: String) {
-    (url, host, self.service, port) = (route.url, route.host, service, route.port)
+    url = route.url
+    host = route.host
+    self.service = service
+    port = route.port
   }
 
   /// Why browsers refuse the site; nil if no reason is known.

@@ -29,7 +29,10 @@ public struct SecretList: Hashable, Codable, Sendable {
     public var id: SecretID { SecretID(kind, name) }
 
     package init(_ secret: StoredSecret, in state: State) {
-      (kind, name, version, stack) = (secret.id.kind, secret.id.name, secret.current, secret.stack)
+      kind = secret.id.kind
+      name = secret.id.name
+      version = secret.current
+      stack = secret.stack
       bytes = secret.content(of: secret.current)?.bytes.count ?? 0
       updatedMilliseconds = secret.updatedMilliseconds
       services = state.services.using(secret.id).map(\.description)

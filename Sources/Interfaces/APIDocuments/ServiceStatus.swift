@@ -200,11 +200,16 @@ extension RolloutStatus {
     switch rollout.phase {
     case .updating: phase = .updating
     case .completed: phase = .completed
-    case .paused(let why): (phase, reason) = (.paused, why.encoded)
+    case .paused(let why):
+      phase = .paused
+      reason = why.encoded
     case .rollingBack(let cause):
-      (phase, reason) = (.rollingBack, cause.description)
+      phase = .rollingBack
+      reason = cause.description
       if cause == .requested { requested = true }
-    case .rolledBack(let why): (phase, reason) = (.rolledBack, why.encoded)
+    case .rolledBack(let why):
+      phase = .rolledBack
+      reason = why.encoded
     }
     // Earlier releases recorded a container's output in the reason.
     reason = reason.map(ContainerObservation.withoutOutput)

@@ -10,7 +10,8 @@ public struct SettingsStatus: Hashable, Codable, Sendable {
   public var values: [String: String] = [:]
 
   package init(_ settings: ClusterSettings, showsHosts: Bool) {
-    (tolerance, toleranceInForce) = ("\(settings.tolerance)", "\(settings.toleranceInForce)")
+    tolerance = "\(settings.tolerance)"
+    toleranceInForce = "\(settings.toleranceInForce)"
     for name in SettingName.allCases {
       values[name.rawValue] = settings[name].map { name.masked($0, showsHost: showsHosts) }
     }
@@ -36,7 +37,9 @@ public struct NodeSetting: Hashable, Codable, Sendable {
   public var source: Source
 
   package init(name: String, value: String, source: Source) {
-    (self.name, self.value, self.source) = (name, value, source)
+    self.name = name
+    self.value = value
+    self.source = source
   }
 
   /// Nil if neither the file nor the cluster has a value.
@@ -63,6 +66,8 @@ public struct ReceiverTest: Hashable, Codable, Sendable {
   public var failure: String?
 
   package init(manager: String, receiver: String, failure: String?) {
-    (self.manager, self.receiver, self.failure) = (manager, receiver, failure)
+    self.manager = manager
+    self.receiver = receiver
+    self.failure = failure
   }
 }

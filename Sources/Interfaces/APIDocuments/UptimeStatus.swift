@@ -36,7 +36,9 @@ public struct UptimeStatus: Hashable, Codable, Sendable {
   }
 
   private init(_ results: [(zone: String, probe: NodeMonitoring.Probe)]) {
-    (service, name, url) = (results[0].probe.service, results[0].probe.name, results[0].probe.url)
+    service = results[0].probe.service
+    name = results[0].probe.name
+    url = results[0].probe.url
     certificateExpiresMilliseconds = results.compactMap(\.probe.certificateExpiresMilliseconds).min()
     zones = Dictionary(grouping: results, by: \.zone).map { zone, results in
       let best = (results.first { $0.probe.failure == nil } ?? results[0]).probe

@@ -26,6 +26,8 @@ public struct VisitorStatus: Hashable, Codable, Sendable {
   public var nodes: [String]
 
   package init(_ state: State, _ summary: String, nodes: [String] = []) {
-    (self.state, self.summary, self.nodes) = (state, summary, nodes)
+    self.state = state
+    self.summary = summary
+    self.nodes = nodes
   }
 }

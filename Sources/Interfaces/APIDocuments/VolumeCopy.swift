@@ -34,7 +34,10 @@ public struct VolumeCopy: Hashable, Codable, Sendable {
   public var doubt: String?
 
   package init(source: String, node: String, kind: Kind, path: String?) {
-    (self.source, self.node, self.kind, self.path) = (source, node, kind, path)
+    self.source = source
+    self.node = node
+    self.kind = kind
+    self.path = path
   }
 }
 
@@ -52,5 +55,8 @@ public struct CopyDeletion: Hashable, Codable, Sendable {
   public var source: String
   public var path: String
 
-  public init(source: String, path: String) { (self.source, self.path) = (source, path) }
+  public init(source: String, path: String) {
+    self.source = source
+    self.path = path
+  }
 }

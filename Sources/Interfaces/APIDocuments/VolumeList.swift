@@ -26,7 +26,10 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
     /// Only in `tercet volume ls --json`, which asks each node.
     public var copies: [VolumeCopy]?
 
-    package init(name: String, source: String) { (self.name, self.source) = (name, source) }
+    package init(name: String, source: String) {
+      self.name = name
+      self.source = source
+    }
   }
 
   public var appliedIndex: UInt64
@@ -41,7 +44,10 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
   package init(
     appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, unconfirmedMilliseconds: Int, volumes: [Volume]
   ) {
-    (self.appliedIndex, self.answeredBy, self.isCurrent) = (appliedIndex, answeredBy, isCurrent)
-    (self.unconfirmedMilliseconds, self.volumes) = (unconfirmedMilliseconds, volumes)
+    self.appliedIndex = appliedIndex
+    self.answeredBy = answeredBy
+    self.isCurrent = isCurrent
+    self.unconfirmedMilliseconds = unconfirmedMilliseconds
+    self.volumes = volumes
   }
 }

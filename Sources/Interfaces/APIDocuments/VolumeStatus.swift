@@ -51,7 +51,9 @@ public struct VolumeObstacle: Hashable, Codable, Sendable {
   public var failedTaskIndex: UInt64?
 
   package init(code: ProblemCode, message: String, failedTaskIndex: UInt64? = nil) {
-    (self.code, self.message, self.failedTaskIndex) = (code, message, failedTaskIndex)
+    self.code = code
+    self.message = message
+    self.failedTaskIndex = failedTaskIndex
   }
 }
 
@@ -123,7 +125,10 @@ public struct AcceptOrder: Hashable, Codable, Sendable {
   /// Missing for the volume's own node.
   public var node: String?
 
-  public init(source: String, node: String? = nil) { (self.source, self.node) = (source, node) }
+  public init(source: String, node: String? = nil) {
+    self.source = source
+    self.node = node
+  }
 }
 
 /// The query of `POST /v1/volumes/receive`, whose request and response are the two directions of an rsync session.

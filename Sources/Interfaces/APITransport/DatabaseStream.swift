@@ -9,7 +9,8 @@ package enum DatabaseStream {
   package static let keepAlive = ByteBuffer(integer: UInt16(0))
 
   package static func frames(of bytes: ByteBuffer) -> ByteBuffer {
-    var (rest, frames) = (bytes, ByteBuffer())
+    var rest = bytes
+    var frames = ByteBuffer()
     while rest.readableBytes > 0, let part = rest.readSlice(length: min(rest.readableBytes, Int(UInt16.max)))
     {
       frames.writeInteger(UInt16(part.readableBytes))

@@ -9,7 +9,8 @@ package enum ServedCertificate {
     host: String, port: Int, refuses: @Sendable (SocketAddress?) -> Bool = { _ in false }
   ) async -> Int64? {
     var tls = TLSConfiguration.makeClientConfiguration()
-    (tls.certificateVerification, tls.trustRoots) = (.noHostnameVerification, .certificates([]))
+    tls.certificateVerification = .noHostnameVerification
+    tls.trustRoots = .certificates([])
     guard let context = try? NIOSSLContext(configuration: tls) else { return nil }
     let name = (try? SocketAddress(ipAddress: host, port: port)) == nil ? host : nil
     let (ends, continuation) = AsyncStream.makeStream(of: Int64.self)

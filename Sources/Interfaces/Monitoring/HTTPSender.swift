@@ -50,7 +50,10 @@ struct HTTPSender: Sendable {
   ) async -> Delivery {
     var request = HTTPClientRequest(url: url)
     request.headers = HTTPHeaders(headers + [("user-agent", "tercet")])
-    if let body { (request.method, request.body) = (.POST, .bytes(body)) }
+    if let body {
+      request.method = .POST
+      request.body = .bytes(body)
+    }
     do {
       return try await withDeadline(.seconds(10)) { [request] in
         let client = try await self.client(for: url, isRestricted: isRestricted)

@@ -47,7 +47,10 @@ package final class Monitor: MonitoringGateway {
     _ telemetry: Telemetry, gateway: any ManagerGateway, engine: DockerEngine?, balancer: LoadBalancer?,
     logger: Logger, reportReceivers: @escaping @Sendable ([Problem]) -> Void
   ) {
-    (self.telemetry, self.gateway, self.engine, self.logger) = (telemetry, gateway, engine, logger)
+    self.telemetry = telemetry
+    self.gateway = gateway
+    self.engine = engine
+    self.logger = logger
     let node = telemetry.node
     sender = HTTPSender(authorityFile: telemetry.receivers.authorityFile)
     sampler = UsageSampler(node: node, gateway: gateway, engine: engine, balancer: balancer)
@@ -58,7 +61,8 @@ package final class Monitor: MonitoringGateway {
     alerter = Alerter(telemetry: telemetry, logger: logger)
     dispatcher = AlertDispatcher(
       telemetry: telemetry, alerter: alerter, peers: peers, sender: sender, logger: logger)
-    (self.reportReceivers, fileReceivers) = (reportReceivers, telemetry.receivers.names)
+    self.reportReceivers = reportReceivers
+    fileReceivers = telemetry.receivers.names
     let forwardsLogs = telemetry.receivers.collector?.forwardsContainerLogs == true
     forwarder = engine.flatMap { forwardsLogs ? LogForwarder(engine: $0, telemetry: telemetry) : nil }
     telemetry.registry.addCollector { [self] in
@@ -125,13 +129,15 @@ package final class Monitor: MonitoringGateway {
 
   private func monitoring(_ reader: ViewReader) async -> NodeMonitoring {
     var own = NodeMonitoring(node: telemetry.node.name, zone: telemetry.node.zone)
-    (own.hasQuorum, own.disks, own.certificateExpiresMilliseconds) = (
-      reader.isCurrent, disks.disks, certificateExpiry
-    )
+    own.hasQuorum = reader.isCurrent
+    own.disks = disks.disks
+    own.certificateExpiresMilliseconds = certificateExpiry
     own.authorityExpiresMilliseconds = authorityExpiry
     own.isLeader = reader.view.leadership.isLeader
     own.fileReceivers = reader.view.isWorker ? nil : fileReceivers
-    (own.probes, own.failures, own.alerts) = await (prober.results, sampler.recentFailures, alerter.alerts)
+    own.probes = await prober.results
+    own.failures = await sampler.recentFailures
+    own.alerts = await alerter.alerts
     own.probes += await routes?.results ?? []
     own.responses = await sampler.responses
     own.refusedStores = refusedStores.withLock { $0.values.map(\.notice) }

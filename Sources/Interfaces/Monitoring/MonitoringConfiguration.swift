@@ -51,10 +51,13 @@ package struct SentryDSN: Equatable, Sendable {
       let key = url.percentEncodedUser,
       !key.isEmpty, let slash = url.path.lastIndex(of: "/"), url.path[slash...].count > 1, url.query == nil
     else { return nil }
-    (url.user, url.password) = (nil, nil)
+    url.user = nil
+    url.password = nil
     url.path = "\(url.path[..<slash])/api\(url.path[slash...])/envelope/"
     guard let envelopeURL = url.string, isHTTPURL(envelopeURL) else { return nil }
-    (self.text, self.key, self.envelopeURL) = (text, key, envelopeURL)
+    self.text = text
+    self.key = key
+    self.envelopeURL = envelopeURL
   }
 }
 
@@ -73,7 +76,10 @@ package struct MonitoredNode: Sendable {
     name: String, zone: String, client: OperatorClient.Configuration,
     directories: [(use: String, path: String)]
   ) {
-    (self.name, self.zone, self.client, self.directories) = (name, zone, client, directories)
+    self.name = name
+    self.zone = zone
+    self.client = client
+    self.directories = directories
     certificatePEM = { client.certificatePEM }
   }
 

@@ -34,11 +34,17 @@ actor PeerPoller {
         aged.failures[index].ageMilliseconds += Int64((.now - at) / .milliseconds(1))
       }
       if .now - at > Self.freshFor { aged.hasQuorum = false }
-      if .now - at > Self.measuredFor { (aged.probes, aged.responses, aged.refusedStores) = ([], nil, nil) }
+      if .now - at > Self.measuredFor {
+        aged.probes = []
+        aged.responses = nil
+        aged.refusedStores = nil
+      }
       // Workers do not count for the labels' uptime checks, the managers or alerts.
       if workers.contains(document.node) {
         aged.probes.removeAll { $0.isRoute != true }
-        (aged.refusedStores, aged.hasQuorum, aged.alerts) = (nil, false, [])
+        aged.refusedStores = nil
+        aged.hasQuorum = false
+        aged.alerts = []
       }
       return aged
     }.sorted { $0.node < $1.node }
@@ -57,7 +63,10 @@ actor PeerPoller {
   ) {
     let names = managers + workers.map(\.name)
     self.workers = Set(workers.map(\.name))
-    if certificatePEM != node.certificatePEM() { (certificatePEM, clients) = (node.certificatePEM(), [:]) }
+    if certificatePEM != node.certificatePEM() {
+      certificatePEM = node.certificatePEM()
+      clients = [:]
+    }
     let known =
       (joined + workers).map {
         OperatorClient.Manager(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
@@ -72,7 +81,8 @@ actor PeerPoller {
     for peer in peers {
       if clients[peer] == nil {
         var configuration = node.client
-        (configuration.managers, configuration.connectTimeouts) = ([peer], [.seconds(2)])
+        configuration.managers = [peer]
+        configuration.connectTimeouts = [.seconds(2)]
         configuration.certificatePEM = certificatePEM
         // The daemon has checked these credentials at its start.
         clients[peer] = try? OperatorClient(configuration)

@@ -22,7 +22,8 @@ final class DatabaseRelay: Sendable {
   private static let linger = TimeAmount.seconds(2)
 
   init(from client: any Channel, to address: SocketAddress) {
-    (self.client, self.address) = (client, address)
+    self.client = client
+    self.address = address
   }
 
   /// Returns when either side has ended. The client's connection takes no further request.

@@ -33,7 +33,8 @@ final class Gatekeeper: Sendable {
   private let guarded = Mutex(Guarded())
 
   init(_ configuration: OperatorServer.Configuration, gateway: any ManagerGateway) {
-    (self.configuration, self.gateway) = (configuration, gateway)
+    self.configuration = configuration
+    self.gateway = gateway
     let saved = configuration.accessFile.flatMap(FileManager.default.contents(atPath:))
     guarded.withLock { $0.remembered = saved.flatMap { try? Access(decoding: Array($0)) } }
   }
@@ -51,16 +52,16 @@ final class Gatekeeper: Sendable {
     guard let presented else { return }
     let (identity, certificate): (PeerIdentity, CertificateDetails)
     do throws(AuthorityError) {
-      (identity, certificate) = (
-        try PeerIdentity(certificateDER: presented), try CertificateDetails(der: presented)
-      )
+      identity = try PeerIdentity(certificateDER: presented)
+      certificate = try CertificateDetails(der: presented)
     } catch {
       throw APIFailure.forbidden(error.description)
     }
     context.origin = identity.origin
     let view = await gateway.view()
     let caller = try caller(identity, certificate, in: view)
-    (context.caller, context.isStale) = (caller, !view.isConfirmed)
+    context.caller = caller
+    context.isStale = !view.isConfirmed
     context.lacksAccessList =
       !view.isCurrent && view.state.appliedIndex == 0 && guarded.withLock { $0.remembered == nil }
     if caller.grant != nil { await configuration.keys?.note(certificate, of: identity.name, in: view) }

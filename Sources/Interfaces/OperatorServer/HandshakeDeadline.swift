@@ -17,7 +17,10 @@ final class HandshakeDeadline: ChannelInboundHandler, RemovableChannelHandler {
 
   private static let joinLimit = TimeAmount.seconds(10)
 
-  init(_ limit: TimeAmount, anonymous: StreamLimit) { (self.limit, self.anonymous) = (limit, anonymous) }
+  init(_ limit: TimeAmount, anonymous: StreamLimit) {
+    self.limit = limit
+    self.anonymous = anonymous
+  }
 
   func handlerAdded(context: ChannelHandlerContext) {
     timer = context.eventLoop.assumeIsolated().scheduleTask(in: limit) { context.close(promise: nil) }

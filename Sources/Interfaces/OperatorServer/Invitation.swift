@@ -45,7 +45,8 @@ extension OperatorRoutes {
     guard let file = configuration.accessFile else { return }
     let invitation = Invitation(secret: secret, in: URL(filePath: file).deletingLastPathComponent().path)
     guard let (name, expiry) = invitation.read() else { return }
-    let (view, hash) = (await gateway.view(), fingerprint(of: secret))
+    let view = await gateway.view()
+    let hash = fingerprint(of: secret)
     guard !view.isWorker, !view.state.access.tokens.has(hash) else { return invitation.remove() }
     // A role belongs to all certificates of a name.
     if let record = view.state.access.operators[name], !record.isRevoked, record.grant != .admin {

@@ -22,7 +22,8 @@ public final class KeyRecorder: ServiceLifecycle.Service {
     of: OperatorKey.self, bufferingPolicy: .bufferingOldest(Access.maximumKeys))
 
   public init(gateway: any ManagerGateway, authorityPEM: String, logger: Logger) {
-    (self.gateway, self.logger) = (gateway, logger)
+    self.gateway = gateway
+    self.logger = logger
     authorityExpiry = try? CertificateDetails(pem: authorityPEM).expiry
   }
 

@@ -100,7 +100,8 @@ extension OperatorRoutes {
     try await gateway.barrier()
     try await registerInvitation(withSecret: order.secret)
     let before = await reader()
-    let (hash, node) = (fingerprint(of: order.secret), order.node)
+    let hash = fingerprint(of: order.secret)
+    let node = order.node
     let parts = [order.key, node?.name, node?.zone, node?.address, node?.postgresKey]
     let whole = fingerprint(of: JSON.text(parts))
     // Checked here too, so that nobody without a valid token writes to the log.
@@ -203,7 +204,8 @@ extension OperatorRoutes {
   @Sendable private func getMembership(_ request: Request, _ context: OperatorContext) async throws
     -> Response
   {
-    let (identity, view) = (try context.requireCaller().identity, await gateway.view())
+    let identity = try context.requireCaller().identity
+    let view = await gateway.view()
     var isMember = view.state.nodes[identity.name]?.health == .ready
     if case .manager(_, let id, _) = identity {
       isMember = isMember && view.managers.contains { $0.id == NodeID(id) && ($0.isVoter || $0.isSpare) }
@@ -222,7 +224,8 @@ extension OperatorRoutes {
   @Sendable private func renewCertificate(_ request: Request, _ context: OperatorContext) async throws
     -> Response
   {
-    let (caller, access) = (try context.requireCaller(), await gateway.view().state.access)
+    let caller = try context.requireCaller()
+    let access = await gateway.view().state.access
     guard case .worker(_, let id, _) = caller.identity, let worker = access.workers[NodeID(id)] else {
       throw APIFailure.forbidden("the cluster does not know this worker; join it again")
     }
@@ -250,7 +253,8 @@ extension OperatorRoutes {
   @Sendable private func renewForNode(_ request: Request, _ context: OperatorContext) async throws -> Response
   {
     let order = try await body(RenewalRequest.self, of: request, atMost: 16 << 10)
-    let (old, state) = (order.certificate ?? "", await gateway.view().state)
+    let old = order.certificate ?? ""
+    let state = await gateway.view().state
     let authority = try authority(key: state.access.authorityKey)
     var validity = Validity.postgres
     if PostgresIdentity(certificatePEM: old) == nil {

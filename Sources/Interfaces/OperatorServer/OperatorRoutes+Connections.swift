@@ -25,14 +25,16 @@ extension OperatorRoutes {
 
   @Sendable private func connect(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let database = try await authorizedDatabase(context)
-    let (name, node) = (database.specification.name, await gateway.view().node)
+    let name = database.specification.name
+    let node = await gateway.view().node
     // The port in the stack file proves nothing: another program may listen there.
     guard database.members.contains(node), let server = await gateway.listener(ofDatabase: name) else {
       throw GatewayError.unavailable(reason: "it runs no server of database \(name); see `tercet db status`")
     }
     let relay = DatabaseRelay(
       from: context.channel, to: try SocketAddress(ipAddress: server.address, port: server.port))
-    let (origin, body) = (context.origin, request.body)
+    let origin = context.origin
+    let body = request.body
     context.logger.info(
       "an operator connects to a database", metadata: ["origin": "\(origin)", "database": "\(name)"])
     var response = try stream(contentType: "application/octet-stream") { writer in

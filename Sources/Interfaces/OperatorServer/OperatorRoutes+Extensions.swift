@@ -10,7 +10,8 @@ extension OperatorRoutes {
   /// An update changes only the database's content, so it bypasses the log as an import does.
   @Sendable func extensionUpdates(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let database = try await authorizedDatabase(context)
-    let (name, applies) = (database.specification.name, request.method == .post)
+    let name = database.specification.name
+    let applies = request.method == .post
     guard await gateway.view().node == database.primary else {
       throw GatewayError.unavailable(
         reason: "it is not the primary of database \(name); see `tercet db status`")

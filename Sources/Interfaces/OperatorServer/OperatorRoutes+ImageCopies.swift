@@ -17,14 +17,16 @@ extension OperatorRoutes {
   }
 
   @Sendable private func offerImage(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let (image, engine) = (try await requestedImage(request, context), try requireEngine())
+    let image = try await requestedImage(request, context)
+    let engine = try requireEngine()
     return try await answer { try await engine.offer(of: image) }
   }
 
   /// The frames keep the connection alive while the engine prepares the archive, and mark its proper end.
   @Sendable private func exportImage(_ request: Request, _ context: OperatorContext) async throws -> Response
   {
-    let (image, engine) = (try await requestedImage(request, context), try requireEngine())
+    let image = try await requestedImage(request, context)
+    let engine = try requireEngine()
     let origin = context.origin
     context.logger.info("a node copies an image", metadata: ["origin": "\(origin)", "image": "\(image.key)"])
     return try execStream { frames in

@@ -18,7 +18,8 @@ extension OperatorRoutes {
     // Checked concurrently: each repository may take seconds.
     try await withThrowingTaskGroup(of: Void.self) { [gateway] group in
       for (name, database) in after.databases {
-        let (specification, known) = (database.specification, before.databases[name])
+        let specification = database.specification
+        let known = before.databases[name]
         group.addTask {
           try await Self.check(
             specification.backup, of: "database \(name)", replacing: known?.specification.backup,
@@ -28,7 +29,8 @@ extension OperatorRoutes {
         }
       }
       for (name, volume) in after.volumes {
-        let (specification, known) = (after.secrets.effectiveSpecification(of: volume), before.volumes[name])
+        let specification = after.secrets.effectiveSpecification(of: volume)
+        let known = before.volumes[name]
         let old = known.flatMap { before.secrets.effectiveSpecification(of: $0).backup }
         group.addTask {
           try await Self.check(

@@ -10,7 +10,8 @@ import ServerSupport
 
 extension OperatorRoutes {
   @Sendable func getEndedTasks(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let (engine, chosen) = (try requireEngine(), request.parameter("stack"))
+    let engine = try requireEngine()
+    let chosen = request.parameter("stack")
     let state = await gateway.view().state
     let since = try request.number("since", as: Int64.self)
     let tasks = await engine.endedTasks(in: state, sinceMilliseconds: since).compactMap {

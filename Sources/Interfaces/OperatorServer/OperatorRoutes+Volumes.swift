@@ -83,7 +83,8 @@ extension OperatorRoutes {
     let query = TransferQuery(token: token, source: source, isLast: request.flag("last"))
     let body = request.body
     return try stream(contentType: "application/octet-stream") { [gateway] writer in
-      let (incoming, outgoing) = (AsyncChannel<[UInt8]>(), AsyncChannel<[UInt8]>())
+      let incoming = AsyncChannel<[UInt8]>()
+      let outgoing = AsyncChannel<[UInt8]>()
       async let reading: Void = {
         defer { incoming.finish() }
         for try await chunk in body { await incoming.send(Array(buffer: chunk)) }

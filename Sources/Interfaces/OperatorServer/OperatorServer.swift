@@ -138,7 +138,8 @@ public struct OperatorServer: ServiceLifecycle.Service {
 
   /// The present time as HTTP writes it (RFC 9110, section 5.6.7). The process keeps the C locale.
   private static var date: String {
-    var (now, parts) = (time(nil), tm())
+    var now = time(nil)
+    var parts = tm()
     gmtime_r(&now, &parts)
     return String(unsafeUninitializedCapacity: 32) { text in
       text.withMemoryRebound(to: CChar.self) {
@@ -161,7 +162,8 @@ public struct OperatorServer: ServiceLifecycle.Service {
   }
 
   private var http: HTTP1Channel.Configuration {
-    let (notice, anonymous) = (RareNotice(logger), StreamLimit(16))
+    let notice = RareNotice(logger)
+    let anonymous = StreamLimit(16)
     return .init(
       additionalChannelHandlers: [
         HandshakeDeadline(configuration.handshakeTimeout, anonymous: anonymous),

@@ -58,7 +58,10 @@ struct QuoteFilter: Sendable {
     let bytes = Array(buffer: json)
     var result = ByteBuffer()
     // The last quotation mark, and the end of the bytes that `result` has.
-    var (index, start, done, isCandidate) = (0, 0, 0, false)
+    var index = 0
+    var start = 0
+    var done = 0
+    var isCandidate = false
     while index < bytes.count {
       switch bytes[index] {
       case UInt8(ascii: "\\"): index += 1
@@ -67,7 +70,8 @@ struct QuoteFilter: Sendable {
         let text = try JSON.decode(String.self, from: bytes[start...index])
         result.writeBytes(bytes[done..<start])
         result.writeString(JSON.text(form(of: FailureText(text), in: state)))
-        (done, isCandidate) = (index + 1, false)
+        done = index + 1
+        isCandidate = false
       case UInt8(ascii: "\""): start = index
       default: break
       }

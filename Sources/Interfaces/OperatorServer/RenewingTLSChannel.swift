@@ -28,11 +28,13 @@ final class ServerContexts: Sendable {
   private let cached = Mutex<(credentials: Credentials, admitsAnonymous: Bool, context: NIOSSLContext)?>(nil)
 
   init(_ credentials: CredentialStore, _ gatekeeper: Gatekeeper) {
-    (self.credentials, self.gatekeeper) = (credentials, gatekeeper)
+    self.credentials = credentials
+    self.gatekeeper = gatekeeper
   }
 
   func current() throws -> NIOSSLContext {
-    let (own, admitsAnonymous) = (credentials.current, gatekeeper.issuesCertificates)
+    let own = credentials.current
+    let admitsAnonymous = gatekeeper.issuesCertificates
     if let known = cached.withLock({ $0 }), known.credentials == own, known.admitsAnonymous == admitsAnonymous
     {
       return known.context

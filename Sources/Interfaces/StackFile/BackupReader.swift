@@ -90,10 +90,10 @@ enum BackupReader {
       return nil
     }
     guard var location = value.nonEmptyText().map(BackupSettings.Location.init) else { return nil }
-    (location.endpoint, location.region) = (record["endpoint"]?.text(), record["region"]?.nonEmptyText())
-    (location.usesPathStyle, location.authorityFile) = (
-      record["path_style"]?.bool(), record["ca_file"]?.nonEmptyText()
-    )
+    location.endpoint = record["endpoint"]?.text()
+    location.region = record["region"]?.nonEmptyText()
+    location.usesPathStyle = record["path_style"]?.bool()
+    location.authorityFile = record["ca_file"]?.nonEmptyText()
     return location
   }
 

@@ -6,7 +6,8 @@ enum EnvironmentReader {
   /// Sorted by name. As in Docker, each stack file's `env_file` and `environment` are resolved before the files are
   /// merged.
   static func read(_ record: Record) -> [Setting] {
-    let (files, own) = (record["env_file"]?.layers ?? [], record["environment"]?.layers ?? [])
+    let files = record["env_file"]?.layers ?? []
+    let own = record["environment"]?.layers ?? []
     var values: [String: String] = [:]
     for index in Set((files + own).map(\.reading.fileIndex)).sorted() {
       let environment = own.first { $0.reading.fileIndex == index }
@@ -20,7 +21,8 @@ enum EnvironmentReader {
     -> [String: String]
   {
     guard let place = environment ?? files else { return [:] }
-    let (variables, inserted) = (place.reading.surroundings.variables, place.countedVariables())
+    let variables = place.reading.surroundings.variables
+    let inserted = place.countedVariables()
     var values: [String: String] = [:]
     for file in files.map(Self.files) ?? [] {
       for setting in read(file.path, isRequired: file.isRequired) { values[setting.name] = setting.value }
@@ -98,7 +100,8 @@ enum EnvironmentReader {
       file.error("the file `\(path)` is not UTF-8 text", remedy: "save it as UTF-8")
       return []
     }
-    let (lines, variables) = (TextFile.lines(of: text), file.countedVariables(after: bytes.count))
+    let lines = TextFile.lines(of: text)
+    let variables = file.countedVariables(after: bytes.count)
     return lines.enumerated().compactMap { number, line in
       let line = line.drop(while: \.isWhitespace)
       guard !line.isEmpty, !line.hasPrefix("#") else { return nil }

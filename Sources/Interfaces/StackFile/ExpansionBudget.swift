@@ -25,7 +25,10 @@ final class ExpansionBudget {
     ExpansionBudget(limit: SecretMap.maximumSecretBytes, subject: "the secrets and configs up to here")
   }
 
-  private init(limit: Int, subject: String) { (self.limit, self.subject) = (limit, subject) }
+  private init(limit: Int, subject: String) {
+    self.limit = limit
+    self.subject = subject
+  }
 
   /// Records that an element stands for this many bytes. An element that is read again counts once.
   ///

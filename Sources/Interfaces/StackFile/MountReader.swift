@@ -116,7 +116,8 @@ struct MountReader {
       return nil
     case (.bind, let source?):
       guard let path = absolute(source, at: element) else { return nil }
-      (mount.kind, mount.source) = (.bind, path)
+      mount.kind = .bind
+      mount.source = path
     case (.volume, nil):
       if request.isReadOnly {
         element.error("an anonymous volume cannot be read-only", remedy: "name a volume")
@@ -124,8 +125,10 @@ struct MountReader {
       mount.kind = .volume(driverOptions: [])
     case (.volume, let name?):
       guard let volume = volume(name, at: element) else { return nil }
-      (mount.kind, mount.source) = (.volume(driverOptions: volume.driverOptions), volume.fullName)
-      (options.driver, options.labels) = (volume.options.driver, volume.options.labels)
+      mount.kind = .volume(driverOptions: volume.driverOptions)
+      mount.source = volume.fullName
+      options.driver = volume.options.driver
+      options.labels = volume.options.labels
     }
     mount.options = options == MountOptions() ? nil : options
     return mount

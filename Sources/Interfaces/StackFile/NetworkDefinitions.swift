@@ -25,7 +25,8 @@ struct NetworkDefinitions {
       fullNames[field.key] = name
       if isInternal { internalNames.insert(name) }
     }
-    (self.fullNames, self.internalNames) = (fullNames, internalNames)
+    self.fullNames = fullNames
+    self.internalNames = internalNames
     defaultName = fullNames["default"] ?? "\(stackName)_default"
   }
 

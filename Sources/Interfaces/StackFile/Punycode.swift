@@ -23,31 +23,42 @@ enum Punycode {
     var output = points.filter { $0 < 128 }.map { UInt8($0) }
     let basic = output.count
     if basic > 0 { output.append(UInt8(ascii: "-")) }
-    var (next, delta, bias, handled) = (128, 0, 72, basic)
+    var next = 128
+    var delta = 0
+    var bias = 72
+    var handled = basic
     for point in Set(points).sorted() where point >= 128 {
       delta += (point - next) * (handled + 1)
       for other in points {
         if other < point { delta += 1 }
         guard other == point else { continue }
-        var (rest, position) = (delta, 36)
+        var rest = delta
+        var position = 36
         while case let threshold = min(max(position - bias, 1), 26), rest >= threshold {
           let (quotient, remainder) = (rest - threshold).quotientAndRemainder(dividingBy: 36 - threshold)
           output.append(digits[threshold + remainder])
-          (rest, position) = (quotient, position + 36)
+          rest = quotient
+          position = position + 36
         }
         output.append(digits[rest])
         bias = adaptedBias(delta / (handled == basic ? 700 : 2), count: handled + 1)
-        (delta, handled) = (0, handled + 1)
+        delta = 0
+        handled = handled + 1
       }
-      (delta, next) = (delta + 1, point + 1)
+      delta = delta + 1
+      next = point + 1
     }
     return String(decoding: output, as: UTF8.self)
   }
 
   /// Section 6.1.
   private static func adaptedBias(_ damped: Int, count: Int) -> Int {
-    var (delta, bias) = (damped + damped / count, 0)
-    while delta > 455 { (delta, bias) = (delta / 35, bias + 36) }
+    var delta = damped + damped / count
+    var bias = 0
+    while delta > 455 {
+      delta = delta / 35
+      bias = bias + 36
+    }
     return bias + 36 * delta / (delta + 38)
   }
 }

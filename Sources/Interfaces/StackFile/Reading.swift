@@ -78,7 +78,8 @@ private final class DiagnosticList {
     counts[diagnostic.severity] = count + 1
     if count == Self.maximum {
       isClosed = diagnostic.severity == .error
-      (diagnostic.path, diagnostic.remedy) = ("", nil)
+      diagnostic.path = ""
+      diagnostic.remedy = nil
       diagnostic.message = "there are more than \(Self.maximum) \(diagnostic.severity.rawValue)s"
     }
     entries.append((file, diagnostic))

@@ -58,7 +58,8 @@ struct RouteReader {
     guard let colon = item.lastIndex(of: ":"), let port = Int(item[colon...].dropFirst()) else {
       return refuse("write HOST[/PATH]:PORT with the container's port last, such as www.example.org/api:8080")
     }
-    let (host, path) = (item[..<colon].prefix { $0 != "/" }, String(item[..<colon].drop { $0 != "/" }))
+    let host = item[..<colon].prefix { $0 != "/" }
+    let path = String(item[..<colon].drop { $0 != "/" })
     if host.count(where: { $0 == ":" }) == 1 {
       return refuse("name only the container's port, and separate routes by commas; visitors use port 443")
     }

@@ -14,7 +14,8 @@ struct ShellWords {
       if scalar == quote {
         quote = nil
       } else if quote == nil, scalar == "\"" || scalar == "'" {
-        (quote, word) = (scalar, word ?? "")
+        quote = scalar
+        word = word ?? ""
       } else if quote == nil, " \t\r\n".unicodeScalars.contains(scalar) {
         if let word { words.append(word) }
         word = nil

@@ -28,7 +28,8 @@ extension StackFile {
     throws(StackFileError) -> (Stack, [Diagnostic])
   {
     var surroundings = Surroundings(readFile: readFile)
-    (surroundings.isWholeStack, surroundings.fillsVariables) = (false, false)
+    surroundings.isWholeStack = false
+    surroundings.fillsVariables = false
     let reading = Reading(fileName: "", surroundings: surroundings)
     let stack = StackReader(stackName: stackName, reading: reading).read(root.element(in: reading)).stack
     if reading.hasErrors { throw StackFileError(diagnostics: reading.sortedDiagnostics) }

@@ -5,7 +5,8 @@ enum SwarmInterpolation {
   /// Nil if Docker would refuse the text.
   static func expand(_ text: String, variables: (String) -> String?) -> String? {
     guard text.utf8.contains(UInt8(ascii: "$")) else { return text }
-    var (rest, result) = (text.unicodeScalars[...], "")
+    var rest = text.unicodeScalars[...]
+    var result = ""
     while let scalar = rest.popFirst() {
       if scalar != "$" || rest.first == "$" {
         if scalar == "$" { rest.removeFirst() }

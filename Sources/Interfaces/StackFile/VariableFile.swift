@@ -86,7 +86,8 @@ public enum VariableFile {
   {
     let escapes: [Character: String] =
       quote == "'" ? ["'": "'"] : ["\"": "\"", "\\": "\\", "$": "$$", "n": "\n", "r": "\r", "t": "\t"]
-    var (rest, value) = (start, "")
+    var rest = start
+    var value = ""
     while rest.first != quote {
       guard let character = rest.popFirst() else {
         guard let next = lines.popFirst() else {

@@ -26,7 +26,8 @@ enum VolumeBackupReader {
   )
     -> VolumeSpecification?
   {
-    let (field, definition) = (declaration.field, declaration.record)
+    let field = declaration.field
+    let definition = declaration.record
     let isDisposable = definition["x-disposable"]?.bool() ?? false
     guard isDisposable || definition.keyElement("x-backup") != nil, field.checkName() else { return nil }
     var volume = VolumeSpecification(name: field.key, source: declaration.source, backup: nil)
@@ -42,7 +43,8 @@ enum VolumeBackupReader {
     guard let record = Record(element, keys),
       let settings = BackupReader.read(record, in: element, secrets: secrets, isForDatabase: false)
     else { return nil }
-    (volume.backup, volume.procedure) = (settings, procedure(record, in: stack))
+    volume.backup = settings
+    volume.procedure = procedure(record, in: stack)
     if let reason = volume.diagnostic, !element.reading.hasErrors { key.error(reason) }
     checkWriters(of: volume, in: stack, record, at: key)
     return volume

@@ -7,7 +7,8 @@ enum YAMLNumber {
     if isNegative || digits.first == "+" { digits.removeFirst() }
     var radix = digits.first == "0" ? 8 : 10
     if let prefixed = ["0x": 16, "0o": 8, "0b": 2][String(digits.prefix(2))] {
-      (radix, digits) = (prefixed, digits.dropFirst(2))
+      radix = prefixed
+      digits = digits.dropFirst(2)
     }
     guard digits.first?.isHexDigit == true, let magnitude = UInt64(digits, radix: radix),
       !isNegative || magnitude <= 1 << 63

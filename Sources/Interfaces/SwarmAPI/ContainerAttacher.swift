@@ -76,7 +76,8 @@ struct ContainerRequest {
   }
 
   func body(on interface: TaskInterface, labels: [String: String]) -> JSON {
-    let (host, bridge) = (body["HostConfig"] ?? .null, DockerEngine.clusterNetwork)
+    let host = body["HostConfig"] ?? .null
+    let bridge = DockerEngine.clusterNetwork
     let servers: [JSON] = [.string("\(interface.subnet.gateway)")] + Self.list(host["Dns"])
     // With any `ndots` option, Docker's resolver forwards no name without a dot. Other options replace the node's.
     let own = Self.list(host["DnsOptions"]).filter {
@@ -96,7 +97,8 @@ struct ContainerRequest {
   /// Leaves out Docker's resolver, which answers first with any `hostname` on the bridge, also another stack's.
   /// Empty for a container with resolver settings of its own.
   private var resolverMount: [JSON] {
-    let (host, file) = (body["HostConfig"] ?? .null, "/etc/resolv.conf")
+    let host = body["HostConfig"] ?? .null
+    let file = "/etc/resolv.conf"
     let bound = Self.list(host["Binds"]).compactMap { bind -> JSON? in
       guard case .string(let text) = bind else { return nil }
       return text.split(separator: ":").dropFirst().first.map { JSON.string(String($0)) }

@@ -47,7 +47,8 @@ enum Route: Equatable {
   private init(_ request: APIRequest, in collection: Collection) {
     let path = request.path
     let action: String? = path.count == 3 ? path[2] : nil
-    let (isPost, isDelete) = (request.method == "POST", request.method == "DELETE")
+    let isPost = request.method == "POST"
+    let isDelete = request.method == "DELETE"
     self =
       switch collection {
       case _ where request.isRead && path.count == 1: .list(collection)

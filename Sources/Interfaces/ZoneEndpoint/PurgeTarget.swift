@@ -22,7 +22,8 @@ package enum PurgeTarget {
   ) throws(Refusal) -> [Purge] {
     // The decoder replaces invalid UTF-8 with U+FFFD, so the wrong URL would be purged.
     guard !target.holdsReplacement, host?.holdsReplacement != true else { throw .undecodable }
-    var (authority, path) = (host, target)
+    var authority = host
+    var path = target
     if target.utf8.first != UInt8(ascii: "/") {
       guard let absolute = absolute(target) else { throw .notAnAddress }
       (authority, path) = absolute

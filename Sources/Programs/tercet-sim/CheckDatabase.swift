@@ -62,10 +62,18 @@ struct CheckDatabase: AsyncParsableCommand {
   /// The bounds of a single search; nil for the series.
   private var bounds: DatabaseSearchBounds? {
     var bounds = DatabaseSearchBounds()
-    (bounds.budget.commits, bounds.budget.crashes, bounds.budget.kills) = (commits, crashes, kills)
-    (bounds.budget.cuts, bounds.budget.reverts, bounds.budget.switchovers) = (cuts, reverts, switchovers)
-    (bounds.budget.remedies, bounds.budget.failures, bounds.budget.delays) = (remedies, failures, delays)
-    (bounds.relaxes, bounds.triesEveryOrder, bounds.hasShortJumps) = (!neverRelax, everyOrder, shortJumps)
+    bounds.budget.commits = commits
+    bounds.budget.crashes = crashes
+    bounds.budget.kills = kills
+    bounds.budget.cuts = cuts
+    bounds.budget.reverts = reverts
+    bounds.budget.switchovers = switchovers
+    bounds.budget.remedies = remedies
+    bounds.budget.failures = failures
+    bounds.budget.delays = delays
+    bounds.relaxes = !neverRelax
+    bounds.triesEveryOrder = everyOrder
+    bounds.hasShortJumps = shortJumps
     return bounds == DatabaseSearchBounds() ? nil : bounds
   }
 

@@ -93,7 +93,8 @@ enum InFlight {
 
   private static func write(_ number: UInt64) {
     withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-      var (rest, place) = (number, 20)
+      var rest = number
+      var place = 20
       repeat {
         place -= 1
         digits[place] = UInt8(ascii: "0") + UInt8(rest % 10)

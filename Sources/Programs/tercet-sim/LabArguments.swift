@@ -64,7 +64,9 @@ struct LabArguments: ParsableArguments {
     var options = LabOptions(source: source.path, programs: programs.path, output: output ?? "lab-runs") {
       Interruption.number != nil
     }
-    (options.isPlone, options.keepsAll, options.afterSetUp) = (plone, keep, afterSetup)
+    options.isPlone = plone
+    options.keepsAll = keep
+    options.afterSetUp = afterSetup
     return options
   }
 }

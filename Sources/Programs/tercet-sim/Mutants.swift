@@ -109,7 +109,9 @@ extension Mutants {
     var survives = false
     var killed = 0
     let start = ContinuousClock.now
-    let (limit, matrix, scenarios) = ("\(limit)", matrix, scenarios)
+    let limit = "\(limit)"
+    let matrix = matrix
+    let scenarios = scenarios
     await SeedRunner.each(from: 0, to: UInt64(bugs.count), jobs: jobs, for: nil, again: nil) { number in
       let bug = bugs[Int(number)]
       var arguments = [

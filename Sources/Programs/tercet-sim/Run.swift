@@ -62,7 +62,8 @@ struct Run: AsyncParsableCommand {
   mutating func run() async throws {
     guard !list else { return try listForLab() }
     guard !lab else { return try await runOnLab() }
-    let (seeds, jobs) = (seeds ?? 1, jobs ?? SeedRunner.processors)
+    let seeds = seeds ?? 1
+    let jobs = jobs ?? SeedRunner.processors
     var tally = Tally()
     // All files are read first: an error in the last one must not wait for an hour of runs.
     let scenarios = try files.map { (path: $0, scenario: try Scenario.read($0)) }

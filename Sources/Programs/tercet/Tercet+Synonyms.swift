@@ -26,7 +26,8 @@ extension Tercet {
     while let word = rest.first {
       let names = subcommand(word) == nil ? commandSynonyms[word] ?? [word] : [word]
       guard let next = subcommand(names[0]) else { break }
-      (command, rest) = (next, names.dropFirst() + rest.dropFirst())
+      command = next
+      rest = names.dropFirst() + rest.dropFirst()
       resolved.append(names[0])
     }
     while let word = rest.first, word != "--" {

@@ -75,7 +75,8 @@ struct Tercet: AsyncParsableCommand {
 
   /// Help and version go to standard output, and errors to standard error.
   private static func end(with error: any Error) -> Never {
-    let (text, code) = (fullMessage(for: error), exitCode(for: error))
+    let text = fullMessage(for: error)
+    let code = exitCode(for: error)
     if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }
     // ArgumentParser lets a value's type give no reason for a refusal.
     if code == .validationFailure, text.contains("<time>'") { output.diagnostic(TimeArgument.help) }

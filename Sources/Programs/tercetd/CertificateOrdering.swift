@@ -18,7 +18,9 @@ struct CertificateOrdering: ServiceLifecycle.Service {
   private let logger: Logger
 
   init(configuration: DaemonConfiguration, runtime: ManagerRuntime, logger: Logger) {
-    (node, self.runtime, self.logger) = (configuration.name, runtime, logger)
+    node = configuration.name
+    self.runtime = runtime
+    self.logger = logger
     // In memory, unless the daemon may not write there.
     let parent = geteuid() == 0 ? "/run" : configuration.dataDirectory
     lego = Lego(directory: "\(parent)/tercet-orders-\(configuration.cluster)-\(configuration.name)")

@@ -31,7 +31,8 @@ struct CertificateRenewal: ServiceLifecycle.Service {
       repeat {
         let view = await runtime.view()
         if view.state.access.certificateSeconds != lifetime {
-          (lifetime, notBefore) = (view.state.access.certificateSeconds, .now)
+          lifetime = view.state.access.certificateSeconds
+          notBefore = .now
         }
         if parsed?.pem != store.current.certificatePEM {
           parsed = try? (store.current.certificatePEM, CertificateDetails(pem: store.current.certificatePEM))
@@ -82,7 +83,8 @@ struct CertificateRenewal: ServiceLifecycle.Service {
   private func renew(_ details: CertificateDetails, _ view: ClusterView, unsaved: inout String?) async throws
     -> Bool
   {
-    let (access, old) = (view.state.access, store.current)
+    let access = view.state.access
+    let old = store.current
     let key = access.authorityKey ?? (view.isCurrent ? nil : runtime.unappliedAuthorityKey)
     guard view.isWorker || key != nil, !view.state.managers.removed.contains(configuration.id)
     else {

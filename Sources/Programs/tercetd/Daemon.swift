@@ -65,7 +65,8 @@ struct Daemon: AsyncParsableCommand {
 
   /// Help and version go to standard output, errors to standard error.
   private static func end(with error: any Error) -> Never {
-    let (text, code) = (fullMessage(for: error), exitCode(for: error))
+    let text = fullMessage(for: error)
+    let code = exitCode(for: error)
     if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }
     Foundation.exit(code.rawValue)
   }
@@ -85,7 +86,8 @@ struct Daemon: AsyncParsableCommand {
     }
     let level = configuration.logLevel
     let registry = MetricsRegistry()
-    let (store, systemd) = (CredentialStore(configuration.credentials), Systemd())
+    let store = CredentialStore(configuration.credentials)
+    let systemd = Systemd()
     let telemetry = Telemetry(
       configuration.monitoring, node: configuration.monitoredNode(store), registry: registry)
     LoggingSystem.bootstrap { label in
@@ -219,7 +221,8 @@ struct Daemon: AsyncParsableCommand {
     do {
       try await ServiceGroup(configuration: whole).run()
     } catch let error as IOError where [EADDRINUSE, EADDRNOTAVAIL, EACCES].contains(error.errnoCode) {
-      let (operators, zoneEndpoint) = (configuration.operators, configuration.zoneEndpoint)
+      let operators = configuration.operators
+      let zoneEndpoint = configuration.zoneEndpoint
       let reason = String(cString: strerror(error.errnoCode))
       throw DaemonFailure(
         "cannot listen for operators at \(operators.host):\(operators.port) or for the zone endpoint at "

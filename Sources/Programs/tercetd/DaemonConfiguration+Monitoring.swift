@@ -48,7 +48,8 @@ extension Receivers.Collector {
     forwardsContainerLogs = section.choice("containerLogs", [("yes", true), ("no", false)], default: true)
     metricsIntervalSeconds = section.integer("metricsIntervalSeconds", in: 1...3_600, default: 30)
     for (index, text) in section.texts("headers").enumerated() {
-      let (name, value) = (text.prefix { $0 != "=" }, text.drop { $0 != "=" }.dropFirst())
+      let name = text.prefix { $0 != "=" }
+      let value = text.drop { $0 != "=" }.dropFirst()
       guard !name.isEmpty,
         name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }),
         !value.isEmpty, value.utf8.allSatisfy({ (32..<127).contains($0) })

@@ -56,8 +56,10 @@ extension DaemonConfiguration {
     var configuration = OperatorServer.Configuration(
       host: operators.host, port: operators.port, cluster: cluster, authorityPEM: credentials.authorityPEM,
       certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM)
-    (configuration.credentials, configuration.isWorker) = (inspector.store, isWorker)
-    (configuration.managers, configuration.accessFile) = (managers, "\(dataDirectory)/access")
+    configuration.credentials = inspector.store
+    configuration.isWorker = isWorker
+    configuration.managers = managers
+    configuration.accessFile = "\(dataDirectory)/access"
     configuration.keys = keys
     configuration.exportReceiptFile = "\(dataDirectory)/export-\(cluster)"
     configuration.inspect = { await inspector.inspect(probes: $0, programs: $1) }

@@ -7,7 +7,10 @@ extension DaemonConfiguration {
   /// The settings that this node uses, from its file or from the cluster.
   func settings(beside cluster: ClusterSettings) -> [NodeSetting] {
     var file: [SettingName: String] = [:]
-    if !isWorker { (file[.webhook], file[.sentry]) = (monitoring.webhook, monitoring.sentry?.text) }
+    if !isWorker {
+      file[.webhook] = monitoring.webhook
+      file[.sentry] = monitoring.sentry?.text
+    }
     file[.accessLog] = haproxy?.accessLog
     file[.trustedProxies] = haproxy?.trustedProxies.map { $0.isEmpty ? "none" : $0.joined(separator: ",") }
     var settings = SettingName.allCases.compactMap { NodeSetting($0, file: file[$0], cluster: cluster[$0]) }

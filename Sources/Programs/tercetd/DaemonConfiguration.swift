@@ -254,7 +254,8 @@ extension DaemonConfiguration {
     guard zoneEndpoint.has("purge") else { return (allowed, nil) }
     let purgers = networks(zoneEndpoint, "purge")
     if let outside = purgers.firstOutside(allowed) {
-      let (purgeKey, allowKey) = (zoneEndpoint.name("purge"), zoneEndpoint.name("allow"))
+      let purgeKey = zoneEndpoint.name("purge")
+      let allowKey = zoneEndpoint.name("allow")
       zoneEndpoint.report("purge", "\(purgeKey): \(outside) is not within \(allowKey); add it there")
     }
     return (allowed, purgers)
@@ -344,7 +345,8 @@ extension DaemonConfiguration {
   private static func varnish(_ root: Section) -> Varnish? {
     guard let section = root.section("varnish") else { return nil }
     section.expect(["name", "cli", "secret", "http", "work"])
-    let (cli, http) = (section.endpoint("cli"), section.endpoint("http"))
+    let cli = section.endpoint("cli")
+    let http = section.endpoint("http")
     return Varnish(
       name: readName(section, "name"), commandLine: Listener(host: cli.host, port: cli.port),
       secret: section.text("secret"), http: Listener(host: http.host, port: http.port),
@@ -422,10 +424,8 @@ extension DaemonConfiguration {
         "timings.databaseFailoverMilliseconds must be at least three heartbeats, \(3 * heartbeat.milliseconds)"
       )
     }
-    let (minimum, maximum) = (
-      milliseconds("electionMinimumMilliseconds", standard.electionTimeout.lowerBound),
-      milliseconds("electionMaximumMilliseconds", standard.electionTimeout.upperBound)
-    )
+    let minimum = milliseconds("electionMinimumMilliseconds", standard.electionTimeout.lowerBound)
+    let maximum = milliseconds("electionMaximumMilliseconds", standard.electionTimeout.upperBound)
     guard minimum < maximum else {
       section.report(
         "electionMaximumMilliseconds", "timings.electionMaximumMilliseconds must be above the minimum")

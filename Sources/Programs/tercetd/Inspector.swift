@@ -80,7 +80,8 @@ struct Inspector: Sendable {
     // Clients warn of every listed program whose version is unknown or untested.
     let unused = Set([HostProgram.lego, .restic].map(\.rawValue)).subtracting(needs.map(\.program))
     result.programs = versions.filter { !unused.contains($0.name) }
-    (result.helpers, result.needs) = (helpers, needs)
+    result.helpers = helpers
+    result.needs = needs
     result.restartsDue = processes.dueRestarts
   }
 
@@ -152,7 +153,8 @@ struct Inspector: Sendable {
     if await pings(node.address, size: mtu) {
       link.mtu = mtu
     } else if await pings(node.address, size: 576) {
-      var (passing, failing) = (576, mtu)
+      var passing = 576
+      var failing = mtu
       while failing - passing > 1 {
         let middle = (passing + failing) / 2
         if await pings(node.address, size: middle) { passing = middle } else { failing = middle }

@@ -18,7 +18,8 @@ struct LinkUpkeep: ServiceLifecycle.Service {
   let logger: Logger
 
   func run() async throws {
-    let (probe, dropped) = (runtime.drivers.network?.packetSizes ?? PacketSizeProbe(), Findings())
+    let probe = runtime.drivers.network?.packetSizes ?? PacketSizeProbe()
+    let dropped = Findings()
     await cancelWhenGracefulShutdown {
       await withDiscardingTaskGroup { group in
         group.addTask { await probe.run { found in dropped.problems.withLock { $0 = found } } }
@@ -34,7 +35,8 @@ struct LinkUpkeep: ServiceLifecycle.Service {
   private func follow(_ probe: PacketSizeProbe, _ dropped: Findings) async {
     let notice = RareNotice(logger)
     var managers = configuration.rememberedManagers
-    var (saved, faults) = (managers, [Problem]())
+    var saved = managers
+    var faults = [Problem]()
     var alternatives: [NodeID: [String]] = [:]
     repeat {
       let view = await runtime.view()

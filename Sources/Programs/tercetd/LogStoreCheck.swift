@@ -17,7 +17,8 @@ struct LogStoreCheck {
   /// - Returns: why the store was not checked, unless there is none or its manager runs.
   /// - Throws: `DaemonFailure` if the manager would refuse the store.
   func verify() throws -> String? {
-    let (directory, files) = (configuration.dataDirectory, FileManager.default)
+    let directory = configuration.dataDirectory
+    let files = FileManager.default
     guard !configuration.isWorker, files.fileExists(atPath: directory) else { return nil }
     let identity = StoreIdentity(cluster: configuration.cluster, node: configuration.id)
     let copy = files.temporaryDirectory.appending(path: "tercet-check-\(UUID())").path

@@ -36,7 +36,8 @@ struct ShutdownDrain: ServiceLifecycle.Service {
     let start = ContinuousClock.now
     var lastBusy = start
     while await pause(for: .milliseconds(200)) {
-      let (view, now) = (await runtime.view(), ContinuousClock.now)
+      let view = await runtime.view()
+      let now = ContinuousClock.now
       let status = DrainStatus(view.drainInput(of: view.node))
       let isDrained = status.phase != .notDrained
       // The machine goes down anyway, so only work that is leaving is worth the wait.

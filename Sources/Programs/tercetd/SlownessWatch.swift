@@ -34,7 +34,8 @@ struct SlownessWatch: ServiceLifecycle.Service {
   }
 
   private func watch() async {
-    var (rules, reported) = (SlownessRules(), [Problem]())
+    var rules = SlownessRules()
+    var reported = [Problem]()
     var due = ContinuousClock.now + SlownessRules.interval
     while await pause(for: due - .now) {
       var round = SlownessRules.Round(delay: due.duration(to: .now))

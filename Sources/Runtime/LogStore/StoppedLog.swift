@@ -17,7 +17,8 @@ public final class StoppedLog {
     do {
       let opened = try LogFile.open(
         directory: directory, identity: identity, founding: Membership(voters: []), key: key)
-      (log, restored) = (opened.log, opened.restored)
+      log = opened.log
+      restored = opened.restored
     } catch {
       throw LogStoreError(error, file: file)
     }
@@ -29,7 +30,8 @@ public final class StoppedLog {
   public static func verify(
     directory: String, copyingTo scratch: String, identity: StoreIdentity, key: (any StoreKey)? = nil
   ) throws(LogStoreError) {
-    let (files, copy) = (LogDirectory(directory), LogDirectory(scratch))
+    let files = LogDirectory(directory)
+    let copy = LogDirectory(scratch)
     func copyFiles() throws {
       for part in [\LogDirectory.acknowledged, \.database, \.writeAheadLog]
       where files.exists(files[keyPath: part]) {

@@ -39,7 +39,10 @@ final class WriteQueue: Sendable {
   func takeAll() -> (writes: [Write], encrypts: Bool)? {
     while true {
       let (writes, encrypts, isClosed) = state.withLock { state in
-        defer { (state.waiting, state.wantsEncryption) = ([], false) }
+        defer {
+          state.waiting = []
+          state.wantsEncryption = false
+        }
         return (state.waiting, state.wantsEncryption, state.isClosed)
       }
       if !writes.isEmpty || encrypts { return (writes, encrypts) }

@@ -51,7 +51,8 @@ public struct EngineUpkeep: ServiceLifecycle.Service {
       await engine.forgetEndedTasks(besides: view.state.services.keys)
       let images = view.state.services.retainedImages.map(\.image)
       guard images != retained || engine.needsRetention || ContinuousClock.now >= nextRepair else { continue }
-      (retained, nextRepair) = (images, ContinuousClock.now + Self.repairInterval)
+      retained = images
+      nextRepair = ContinuousClock.now + Self.repairInterval
       do {
         try await engine.retainImages(images)
         lastFailure = nil

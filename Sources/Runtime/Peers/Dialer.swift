@@ -64,7 +64,8 @@ final class Dialer: LinkOwner {
   /// Takes over a member's new description; a new address or disk is dialed anew.
   func update(_ member: Peers.Member) {
     guard member != self.member else { return }
-    (self.member, host) = (member, member.host)
+    self.member = member
+    host = member.host
     abandon(because: .moved)
     failures = 0
     dialNow()
@@ -95,7 +96,9 @@ final class Dialer: LinkOwner {
     guard case .greeting(let current) = state, current === link else { return }
     let watch = StallWatch(link, mailbox: mailbox, eventLoop: board.eventLoop) { self.stallChanged() }
     state = .open(link, watch, since: .now())
-    (lastLogged, certificateFault, probe) = (nil, nil, nil)
+    lastLogged = nil
+    certificateFault = nil
+    probe = nil
     mailbox.opened(by: hello)
     board.connected(member, hello: hello, remote: link.remote)
     drain()
@@ -196,7 +199,8 @@ final class Dialer: LinkOwner {
     guard readsCertificate else {
       return try NIOSSLClientHandler(context: board.tls.client, serverHostname: nil)
     }
-    (readsCertificate, nextReading) = (false, .now() + .seconds(10))
+    readsCertificate = false
+    nextReading = .now() + .seconds(10)
     let own = NIOLoopBound(self, eventLoop: board.eventLoop)
     return try NIOSSLClientHandler(
       context: board.tls.client, serverHostname: nil,

@@ -20,7 +20,9 @@ final class HealProbe {
 
   /// - Parameter connected: takes the first connection. The probe has stopped by then.
   init(_ address: SocketAddress, board: Switchboard, connected: @escaping (any Channel) -> Void) {
-    (self.address, self.board, self.connected) = (address, board, connected)
+    self.address = address
+    self.board = board
+    self.connected = connected
   }
 
   func start(atOnce: Bool) {

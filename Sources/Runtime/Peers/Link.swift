@@ -228,7 +228,8 @@ final class Link: ChannelInboundHandler {
 
   private func deliverBatch() {
     guard !batch.isEmpty, failure == nil else { return }
-    let (frames, bytes) = (batch, batchBytes)
+    let frames = batch
+    let bytes = batchBytes
     batch = []
     batchBytes = 0
     owner.received(frames, bytes: bytes, on: self)

@@ -93,7 +93,8 @@ final class Mailbox: Sendable {
       state.queue.setBounds(whenOpen)
       state.flow = .active
       state.connection = (hello, .now())
-      (state.lastFailure, state.rejection) = (nil, nil)
+      state.lastFailure = nil
+      state.rejection = nil
     }
   }
 

@@ -8,7 +8,8 @@ struct PacketCounter {
 
   /// Returns the packets that no earlier call has returned.
   mutating func newPackets(in state: SendingState) -> PacketCounts {
-    let (before, confirmed) = (counted, confirmedPackets(by: state))
+    let before = counted
+    let confirmed = confirmedPackets(by: state)
     previous = state
     counted = PacketCounts(sent: confirmed.sent, lost: max(confirmed.lost, before.lost))
     let sent = UInt32(truncatingIfNeeded: counted.sent &- before.sent)

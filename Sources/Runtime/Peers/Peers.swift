@@ -92,7 +92,8 @@ public final class Peers: Sendable {
     guard let mailbox = directory.withLock({ $0.mailboxes[node] }) else { return }
     let needsWakeUp: Bool
     if let oversized = frames.first(where: { $0.count > limits.frameBytes }) {
-      let (board, bytes) = (board, oversized.count)
+      let board = board
+      let bytes = oversized.count
       eventLoop.execute { board.value.logOversized(bytes: bytes, to: node) }
       needsWakeUp = mailbox.append(frames.filter { $0.count <= limits.frameBytes })
     } else {

@@ -18,8 +18,13 @@ extension SendingState {
   init(_ info: TCPInfo) {
     func word(at offset: Int) -> UInt64 { UInt64(info[offset / 4]) }
     let (timeouts, probes) = withUnsafeBytes(of: info[0]) { ($0[2], $0[3]) }
-    let (unacknowledged, retransmitting, retransmitted) = (word(at: 24), word(at: 36), word(at: 100))
-    let (unsentBytes, sent, duplicates, window) = (word(at: 144), word(at: 156), word(at: 216), word(at: 228))
+    let unacknowledged = word(at: 24)
+    let retransmitting = word(at: 36)
+    let retransmitted = word(at: 100)
+    let unsentBytes = word(at: 144)
+    let sent = word(at: 156)
+    let duplicates = word(at: 216)
+    let window = word(at: 228)
     isIdle = unacknowledged == 0 && unsentBytes == 0
     // Without a route, or behind a local firewall, the data stays unsent and the probe timer backs off instead.
     isStalled = window > 0 && (timeouts > 0 || probes > 0 && unsentBytes > 0)

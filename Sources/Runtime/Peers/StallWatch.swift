@@ -18,7 +18,10 @@ final class StallWatch {
 
   /// - Parameter changed: called when `isStalled` has changed.
   init(_ link: Link, mailbox: Mailbox, eventLoop: any EventLoop, changed: @escaping () -> Void) {
-    (self.link, self.mailbox, self.eventLoop, self.changed) = (link, mailbox, eventLoop, changed)
+    self.link = link
+    self.mailbox = mailbox
+    self.eventLoop = eventLoop
+    self.changed = changed
   }
 
   func noteSent() { schedule(in: Self.interval) }

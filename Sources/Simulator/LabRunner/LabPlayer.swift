@@ -129,7 +129,12 @@ package final class LabPlayer {
 
   /// Removes the lab; returns why that failed.
   package func close() -> Finding? {
-    defer { (lab, plone, growth, labBegan) = (nil, nil, Growth(), nil) }
+    defer {
+      lab = nil
+      plone = nil
+      growth = Growth()
+      labBegan = nil
+    }
     do { try lab?.remove() } catch { return error }
     return nil
   }
@@ -143,7 +148,8 @@ package final class LabPlayer {
     let workload: any Workload
     if options.isPlone {
       let site = if let plone { plone } else { try PloneWorkload(deployingOn: lab) }
-      (plone, workload) = (site, site)
+      plone = site
+      workload = site
     } else {
       let shop = ShopWorkload(layout: lab.layout, scenario: scenario)
       if scenario.start == .settled { try shop.install(on: lab) }

@@ -107,7 +107,8 @@ extension LabRun {
 
   var checks: ClientChecks {
     var history = clients.history.withLock { $0 }
-    (history.disturbances, history.tasks) = (faults.disturbances, taskEvents)
+    history.disturbances = faults.disturbances
+    history.tasks = taskEvents
     history.log = observer.read { $0.log }
     var limits = workload.limits
     let database = workload.stack(clients.desired.withLock { $0.release }).databases.first
@@ -140,7 +141,8 @@ extension LabRun {
 
   func checkCronJob() -> [Finding] {
     guard let overlap = scenario.cron, scenario.start == .settled else { return [] }
-    let (events, now) = (cronEvents, Int64(Date().timeIntervalSince1970))
+    let events = cronEvents
+    let now = Int64(Date().timeIntervalSince1970)
     guard let records = goals.jobRecords() else {
       return [Finding(.jobRuns, "the job's history cannot be read")]
     }

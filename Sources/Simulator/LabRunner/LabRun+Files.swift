@@ -54,7 +54,8 @@ extension LabRun {
       return read
     }
     clients.history.withLock { history in
-      (history.files, history.volumeGroups) = (writes, shop.volumeGroups)
+      history.files = writes
+      history.volumeGroups = shop.volumeGroups
       history.reads += reads
     }
     return directories == nil ? [Finding(.convergence, "no manager lists the volumes")] : []

@@ -27,7 +27,13 @@ extension LabRun {
   private func requests(for operation: Simulation.Operation) -> [Request] {
     switch operation {
     case .deploy(let image, let order, _):
-      return [clients.deployment { ($0.image, $0.order, $0.isMisconfigured) = (image, order, false) }]
+      return [
+        clients.deployment {
+          $0.image = image
+          $0.order = order
+          $0.isMisconfigured = false
+        }
+      ]
     case .scale(let replicas): return [clients.scaling(to: replicas)]
     case .promote: return [clients.promotion]
     case .tolerance(let time): return [Request(.setTolerance(milliseconds: UInt32(time.milliseconds)))]
@@ -91,8 +97,12 @@ extension LabRun {
       point = order.toMilliseconds.map(observer.time)
     case .restoreBeside:
       let port = workload.logins.first { $0.name == order.copy }?.port
-      (order.action, order.port) = (.restore, port)
-    case .copy: (order.action, order.database, order.source) = (.copy, ExampleStack.staging, name)
+      order.action = .restore
+      order.port = port
+    case .copy:
+      order.action = .copy
+      order.database = ExampleStack.staging
+      order.source = name
     // `protect` is a part of the set-up, and the others are refused before the run.
     default: return nil
     }
@@ -141,7 +151,8 @@ extension LabRun {
     let volumes = goals.currentStatus()?.volumes ?? []
     guard let volume = volumes.first(where: { $0.name == order.database }) else { return nil }
     var order = order
-    (order.node, order.abandonData) = (order.node ?? volume.spareNode, true)
+    order.node = order.node ?? volume.spareNode
+    order.abandonData = true
     let others = volumes.filter { $0.stack == volume.stack && $0 != volume && $0.backup != nil }.map(\.name)
     let group = (workload as? ShopWorkload)?.volumeGroups.values.first { $0.contains(volume.name) } ?? []
     var request = Request(.batch(.restore(first: order, others: others)))

@@ -27,9 +27,11 @@ final class LabRun {
     _ scenario: Scenario, seed: UInt64, lab: Lab, workload: any Workload,
     progress: @escaping (Trace.Line) -> Void
   ) throws(Finding) {
-    (self.scenario, self.seed, self.lab, self.workload, self.progress) = (
-      scenario, seed, lab, workload, progress
-    )
+    self.scenario = scenario
+    self.seed = seed
+    self.lab = lab
+    self.workload = workload
+    self.progress = progress
     goals = Goals(layout: lab.layout, workload: workload, isCancelled: lab.options.isInterrupted)
     let release = Release(
       replicas: lab.options.isPlone ? 2 : scenario.replicas,
@@ -124,11 +126,11 @@ final class LabRun {
     var outcome = LabOutcome()
     outcome.availability = observer.read { state in
       var availability = state.availability
-      (availability.failovers, availability.switchovers) = (
-        state.counters[.failovers], state.counters[.switchovers]
-      )
+      availability.failovers = state.counters[.failovers]
+      availability.switchovers = state.counters[.switchovers]
       let roles = state.databases[workload.login.name]
-      (availability.mode, availability.primary) = (roles?.mode, roles?.primary?.index)
+      availability.mode = roles?.mode
+      availability.primary = roles?.primary?.index
       return availability
     }
     if hasConverged { findings += awaitFreshPages() }
@@ -147,8 +149,10 @@ final class LabRun {
     let checks = checks
     outcome.findings = checks.findings + observer.read { $0.findings } + findings
     for finding in outcome.findings { observer.note(.violation(finding.description), in: nil) }
-    (outcome.history, outcome.summary) = (checks.history, summary(checks))
-    (outcome.lines, outcome.seconds) = (observer.read { $0.lines }, observer.now)
+    outcome.history = checks.history
+    outcome.summary = summary(checks)
+    outcome.lines = observer.read { $0.lines }
+    outcome.seconds = observer.now
     return outcome
   }
 

@@ -33,7 +33,8 @@ extension Scenario {
   /// The first backups come before all faults. A real one is slow, and a restore would end it and find nothing.
   /// Each later step therefore counts from the one before.
   private var stepsForLab: [Step] {
-    var (protections, backups): ([Incident], [Incident]) = ([], [])
+    var protections: [Incident] = []
+    var backups: [Incident] = []
     for incident in steps.flatMap(\.incidents) where !(protections + backups).contains(incident) {
       guard case .operate(let operation, _) = incident else { continue }
       switch operation {

@@ -17,7 +17,8 @@ package struct StoreModel: Equatable {
     let snapshot = (write.snapshot ?? restored.snapshot).position.index
     let end = min(last, write.removeFrom.map { $0 - 1 } ?? last)
     base = max(base, write.compactThrough ?? 0, snapshot > end ? snapshot : 0)
-    (write.compactThrough, write.commit) = (base, max(write.commit, snapshot))
+    write.compactThrough = base
+    write.commit = max(write.commit, snapshot)
     restored.apply(write)
   }
 }

@@ -55,7 +55,8 @@ package final class GuardLauncher: Sendable {
   }
 
   private func isOutdated(_ process: pid_t) -> Bool {
-    var (running, installed) = (stat(), stat())
+    var running = stat()
+    var installed = stat()
     guard stat("/proc/\(process)/exe", &running) == 0, stat(program, &installed) == 0 else { return false }
     return (running.st_dev, running.st_ino) != (installed.st_dev, installed.st_ino)
       || !ReplacedFiles.of(process).isEmpty

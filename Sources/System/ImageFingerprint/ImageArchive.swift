@@ -21,7 +21,9 @@ package struct ImageArchive {
     }
 
     package init(configuration: String, layers: [String], tags: [String]? = nil) {
-      (self.configuration, self.layers, self.tags) = (configuration, layers, tags)
+      self.configuration = configuration
+      self.layers = layers
+      self.tags = tags
     }
 
     /// The manifest as an archive's last file, with the trailer.

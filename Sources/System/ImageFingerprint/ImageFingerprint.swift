@@ -16,7 +16,8 @@ package struct ImageFingerprint: Decodable, Sendable {
 
   package init(from decoder: any Decoder) throws {
     guard var build = try? Build(from: decoder), !build.root.layers.isEmpty else {
-      (value, layers) = (nil, [])
+      value = nil
+      layers = []
       return
     }
     layers = build.root.layers

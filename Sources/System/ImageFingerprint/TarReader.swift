@@ -28,7 +28,8 @@ struct TarReader {
   var isComplete: Bool { if case .trailer = section { true } else { false } }
 
   mutating func read(_ chunk: [UInt8]) throws(Tar.Malformed) -> [Event] {
-    var (rest, events) = (chunk[...], [Event]())
+    var rest = chunk[...]
+    var events = [Event]()
     while !rest.isEmpty, !isComplete {
       let part = rest.prefix(Int(clamping: remaining))
       rest = rest[part.endIndex...]
@@ -52,9 +53,14 @@ struct TarReader {
       // Each line is `LENGTH KEY=VALUE`.
       let records = Self.text(collected[...]).split(separator: "\n").map { $0.drop { $0 != " " } }
       nextSize = records.last { $0.hasPrefix(" size=") }.flatMap { Int64($0.trimmingPrefix(" size=")) }
-      (section, remaining) = (.padding, Int64(Tar.padding(after: size).count))
-    case .content(let size): (section, remaining) = (.padding, Int64(Tar.padding(after: size).count))
-    case .padding, .trailer: (section, remaining) = (.header, Int64(Tar.blockSize))
+      section = .padding
+      remaining = Int64(Tar.padding(after: size).count)
+    case .content(let size):
+      section = .padding
+      remaining = Int64(Tar.padding(after: size).count)
+    case .padding, .trailer:
+      section = .header
+      remaining = Int64(Tar.blockSize)
     }
     return nil
   }
@@ -68,13 +74,16 @@ struct TarReader {
       let size = nextSize ?? Self.number(header[Tar.Field.size]), size >= 0
     else { throw Tar.Malformed("it has no tar header at byte \(offset - Int64(Tar.blockSize))") }
     let name = Self.text(header[Tar.Field.name])
-    (nextSize, remaining) = (nil, Int64(Tar.blockSize))
+    nextSize = nil
+    remaining = Int64(Tar.blockSize)
     switch Unicode.Scalar(header[Tar.Field.type]) {
     case "0":
-      (section, remaining) = (.content(size: size), size)
+      section = .content(size: size)
+      remaining = size
       return .file(name: name, offset: offset, size: size)
     case "x" where size <= Self.maximumAttributeBytes:
-      (section, remaining) = (.attributes(size: size), size)
+      section = .attributes(size: size)
+      remaining = size
       return nil
     case "2": return .link(name: name, target: Self.text(header[Tar.Field.linkTarget]))
     case "5": return nil

@@ -10,10 +10,15 @@ extension Program {
     package let error: String
 
     init(_ status: TerminationStatus, output: [UInt8] = [], error: String) {
-      (self.output, self.error) = (output, error)
+      self.output = output
+      self.error = error
       switch status {
-      case .exited(let status): (code, wasKilled) = (status, false)
-      case .signaled(let signal): (code, wasKilled) = (128 + signal, true)
+      case .exited(let status):
+        code = status
+        wasKilled = false
+      case .signaled(let signal):
+        code = 128 + signal
+        wasKilled = true
       }
     }
 

@@ -31,8 +31,10 @@ package struct Program: Sendable {
 
   /// - Parameter environment: all of its variables. With nil it has this process's, and those that are set later.
   package init(_ command: [String], environment: [String: String]? = nil, in directory: String? = nil) {
-    (self.command, self.directory) = (command, directory)
-    (self.environment, inheritsEnvironment) = (environment ?? [:], environment == nil)
+    self.command = command
+    self.directory = directory
+    self.environment = environment ?? [:]
+    inheritsEnvironment = environment == nil
   }
 
   /// Looks in the absolute directories of a search path, by default `PATH`, and then in those of `fallback`.

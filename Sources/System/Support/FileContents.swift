@@ -6,7 +6,8 @@ package func bytes(ofFile path: String) -> [UInt8]? {
   let file = open(path, O_RDONLY | O_CLOEXEC)
   guard file >= 0 else { return nil }
   defer { close(file) }
-  var (bytes, chunk) = ([UInt8](), [UInt8](repeating: 0, count: 4_096))
+  var bytes = [UInt8]()
+  var chunk = [UInt8](repeating: 0, count: 4_096)
   while case let count = read(file, &chunk, 4_096), count != 0 {
     if count > 0 {
       bytes += chunk[..<count]

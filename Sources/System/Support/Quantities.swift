@@ -9,7 +9,8 @@ package func sizeText(_ bytes: UInt64) -> String {
 
 /// Such as `2026-01-31 23:59:59.123+00`, as Postgres and `tercet backup restore --to` read it.
 package func utcText(milliseconds: Int64) -> String {
-  var (seconds, parts) = (time_t(milliseconds / 1_000), tm())
+  var seconds = time_t(milliseconds / 1_000)
+  var parts = tm()
   gmtime_r(&seconds, &parts)
   func digits(_ number: Int32, _ count: Int = 2) -> String {
     String(repeating: "0", count: max(0, count - String(number).count)) + String(number)

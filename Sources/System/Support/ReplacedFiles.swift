@@ -12,7 +12,8 @@ package enum ReplacedFiles {
   /// - Parameter maps: a file in the format of proc_pid_maps(5).
   package static func read(maps: String) -> [String] {
     guard let file = fopen(maps, "re") else { return [] }
-    var (line, capacity) = (UnsafeMutablePointer<CChar>?.none, 0)
+    var line = UnsafeMutablePointer<CChar>?.none
+    var capacity = 0
     defer {
       free(line)
       fclose(file)

@@ -81,7 +81,8 @@ struct CodingTests {
   @Test("memos change neither the bytes of a report nor the result of reading any bytes")
   func memos() throws {
     var generator = SplitMix64(seed: 3)
-    var (written, read) = (Report.Memos(), Report.Memos())
+    var written = Report.Memos()
+    var read = Report.Memos()
     var report = Report.blank
     for seed in 0..<60 as Range<UInt64> {
       var random = RandomValues(seed: seed, style: seed.isMultiple(of: 4) ? .full : .any)
@@ -91,14 +92,19 @@ struct CodingTests {
       case 1: report.sequence = other.sequence
       case 2: report.tasks = Array(report.tasks.dropLast())
       case 3: report.databases += other.databases
-      case 4: (report.caches, report.network) = ([], other.network)
-      default: (report.description, report.problems) = (other.description, other.problems)
+      case 4:
+        report.caches = []
+        report.network = other.network
+      default:
+        report.description = other.description
+        report.problems = other.problems
       }
       let bytes = WireCoder.encode { report.describe(to: &$0, memos: &written) }
       #expect(bytes == report.encoded(), "seed \(seed)")
       let cut = Array(bytes.prefix(.random(in: 0..<bytes.count, using: &generator)))
       for input in [bytes, bytes, mutated(bytes, &generator), bytes, cut, bytes] {
-        var (plain, remembered) = (Report.blank, Report.blank)
+        var plain = Report.blank
+        var remembered = Report.blank
         let isRead = WireCoder.readInOrder(input) { remembered.describe(to: &$0, memos: &read) }
         #expect(isRead == WireCoder.readInOrder(input) { plain.describe(to: &$0) }, "from \(input)")
         #expect(isRead || input != bytes, "seed \(seed)")

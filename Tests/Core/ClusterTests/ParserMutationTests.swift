@@ -24,7 +24,8 @@ struct ParserMutationTests {
       $0.mutate(oneOf: corpus, words: "{{ }} {{end}} {{else}} (print |len %255s .Service.Labels")
     } check: { bytes in
       var template = TaskTemplate(image: "i")
-      (template.hostname, template.labels) = (bytes.text, [Setting("l", bytes.text)])
+      template.hostname = bytes.text
+      template.labels = [Setting("l", bytes.text)]
       let node = NodeDescription(name: "a1", zone: "a", address: "10.0.0.1")
       let filled = template.filled(for: task, on: node, serviceLabels: labels).hostname ?? ""
       let check = template.checkPlaceholders(serviceLabels: labels)

@@ -95,7 +95,8 @@ struct AvailabilityTests {
   @Test("of tasks that serve equally, one that has to move goes first, then one of an old revision")
   func downPreference() {
     var scene = serving(4, on: ["a1", "a2", "b1", "b2"])
-    let (moving, old) = (scene.task(1), scene.task(2))
+    let moving = scene.task(1)
+    let old = scene.task(2)
     scene.accept(update("web:2", 4, UpdatePolicy(failureAction: .pause, order: .startFirst)))
     for slot in 3...4 {
       let task = scene.task(slot)
@@ -119,7 +120,8 @@ struct AvailabilityTests {
   func unknownIsNotIdle(phase: TaskReport.Phase?) {
     var scene = serving(3, Self.stopFirst)
     scene.accept(update("web:2", 3, Self.stopFirst))
-    let (first, unknown) = (scene.task(1), scene.task(2))
+    let first = scene.task(1)
+    let unknown = scene.task(2)
     #expect(scene.act().removed == [first.id])
     scene.phases[unknown.id] = phase
     #expect(scene.act().removed == [])

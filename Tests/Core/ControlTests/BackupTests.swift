@@ -74,7 +74,10 @@ struct BackupTests {
   mutating func provenBackup(isReleased: Bool) throws {
     begin(BackupRequest(.drill))
     var passed = BackupOutcome(.succeeded, "backup 20260101-020000F restored and checked")
-    if !isReleased { (passed.message, passed.label) = ("other words", "20260101-020000F") }
+    if !isReleased {
+      passed.message = "other words"
+      passed.label = "20260101-020000F"
+    }
     scene.accept(.backup("db", .finish(run: scene.database.backups.run?.id ?? 0, passed)))
     begin(BackupRequest(.drill))
     finish(.damaged)

@@ -147,7 +147,8 @@ struct DatabaseTests {
   @Test("the loss of the only copy's data is named, with the restore")
   func dataGone() {
     var scene = scene([Self.initializing, Self.solo, Self.syncing])
-    (scene.databases["a"], scene.databases["b"]) = (Self.absent, Self.absent)
+    scene.databases["a"] = Self.absent
+    scene.databases["b"] = Self.absent
     scene.act()
     scene.act(after: .seconds(5))
     #expect(
@@ -440,7 +441,8 @@ struct DatabaseTests {
       let waited = (0..<60).first { second in !scene.act(after: .seconds(min(second, 1))).modes.isEmpty }
       #expect(waited == hold)
       let name = Database.standbyName(node: "b", epoch: epoch + 2)
-      (scene.databases["a"], scene.databases["b"]) = (primary(name), standby(name))
+      scene.databases["a"] = primary(name)
+      scene.databases["b"] = standby(name)
       #expect(scene.act().modes == [Self.sync])
     }
     #expect(scene.reconcile() == [])

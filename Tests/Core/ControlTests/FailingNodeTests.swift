@@ -56,7 +56,8 @@ struct FailingNodeTests {
     for node in scene.state.nodes.keys { scene.images[node] = [ImageReport(image: "web:2", failure: nil)] }
     for _ in 0..<30 where scene.rollout != .paused(reason: "the disk is full") {
       for task in scene.tasks where task.revision == scene.revision {
-        (scene.phases[task.id], scene.refusedImages[task.node]) = (Self.full, ["web:2"])
+        scene.phases[task.id] = Self.full
+        scene.refusedImages[task.node] = ["web:2"]
       }
       scene.act(after: .milliseconds(500))
     }

@@ -5,7 +5,8 @@ import Testing
 
 @Suite("An address that is added to an ingress")
 struct IngressProbeTests {
-  private static let (first, added) = ("203.0.113.10", "203.0.113.11")
+  private static let first = "203.0.113.10"
+  private static let added = "203.0.113.11"
   private var scene = Scene(nodes: ["a1", "b1"]) { $0.runsBalancer = true }
 
   private var ingress: IngressState? { scene.state.ingresses["shop"] }
@@ -29,7 +30,8 @@ struct IngressProbeTests {
     for _ in 0..<seconds * 4 {
       for node in scene.state.nodes.keys {
         var report = IngressReport(stack: "shop", generation: ingress?.generation ?? 0)
-        (report.isSettled, report.isHeld) = (true, ingress?.holder == node)
+        report.isSettled = true
+        report.isHeld = ingress?.holder == node
         change(node, &report)
         scene.ingresses[node] = report
       }

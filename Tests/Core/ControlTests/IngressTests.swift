@@ -23,7 +23,8 @@ struct IngressControllerTests {
     for _ in 0..<seconds * 4 {
       for node in scene.state.nodes.keys {
         var report = IngressReport(stack: "shop", generation: ingress?.generation ?? 0)
-        (report.isSettled, report.isHeld) = (true, ingress?.holder == node)
+        report.isSettled = true
+        report.isHeld = ingress?.holder == node
         change(node, &report)
         scene.ingresses[node] = report
       }
@@ -34,7 +35,12 @@ struct IngressControllerTests {
 
   @Test("no node takes an address that another machine has as its own")
   mutating func inUse() {
-    run(seconds: 3) { if $0 == "b1" { ($1.isInUse, $1.obstacle) = (true, "in use") } }
+    run(seconds: 3) {
+      if $0 == "b1" {
+        $1.isInUse = true
+        $1.obstacle = "in use"
+      }
+    }
     #expect(ingress?.holder == nil)
     run(seconds: 2)
     #expect(ingress?.holder == "a1")
@@ -116,7 +122,10 @@ struct IngressControllerTests {
   mutating func handover() {
     run(seconds: 2)
     scene.accept(.ingress("shop", .move(to: "a2")))
-    run(seconds: 29) { ($1.hasConnections, $1.nextHops) = (true, ["10.0.0.1; flush ruleset"]) }
+    run(seconds: 29) {
+      $1.hasConnections = true
+      $1.nextHops = ["10.0.0.1; flush ruleset"]
+    }
     #expect(ingress?.holder == "a2" && ingress?.handover == .init(node: "a1", nextHops: [""]))
     run(seconds: 2) { $1.hasConnections = true }
     #expect(ingress?.handover == nil)

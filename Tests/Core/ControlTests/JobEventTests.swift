@@ -77,7 +77,8 @@ struct JobEventTests {
     scene.silence("a1")
     pass(1)
     #expect(runs.isEmpty && record?.awaitedServices == ["web"])
-    (scene.controllers, scene.leadingSince) = (Controllers(), scene.now)
+    scene.controllers = Controllers()
+    scene.leadingSince = scene.now
     pass(0)
     #expect(runs.isEmpty, "a new leader does not take the old report for a return")
     scene.speak("a1")

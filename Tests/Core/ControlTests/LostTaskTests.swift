@@ -38,7 +38,8 @@ struct LostTaskTests {
 
   @Test("the original is removed when the replacement serves and nobody reaches its node")
   mutating func staysAway() {
-    (scene.reached["b1"], scene.unheard["b1"]) = ([], ["a1"])
+    scene.reached["b1"] = []
+    scene.unheard["b1"] = ["a1"]
     scene.phases[replacement] = .serving
     #expect(scene.act() == [.assign(remove: [original], add: [])])
   }

@@ -7,7 +7,8 @@ import Testing
 struct OutsideTests {
   private func scene(a: Bool?, b: Bool?, relaxAfter: Duration = .seconds(5)) -> Scene {
     var scene = Scene.replicated { $0.relaxAfter = relaxAfter }
-    (scene.outside["a"], scene.outside["b"]) = (a, b)
+    scene.outside["a"] = a
+    scene.outside["b"] = b
     return scene
   }
 
@@ -37,7 +38,8 @@ struct OutsideTests {
 
     scene.take(.promoting(primary: "b", from: "a"), .solo(primary: "b"))
     scene.replicate(from: "b", to: "a")
-    (scene.outside["a"], scene.outside["b"]) = (true, true)
+    scene.outside["a"] = true
+    scene.outside["b"] = true
     #expect(scene.reconcile().modes == [])
     scene.outside["b"] = false
     #expect(scene.reconcile().modes == [])

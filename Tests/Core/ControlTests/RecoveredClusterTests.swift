@@ -49,7 +49,8 @@ struct RecoveredClusterTests {
   ) {
     var search = VolumeStepReport(id: state.volumes["shop/files"]?.searchID ?? "")
     search.outcome = BackupOutcome(verdict, "")
-    (scene.databases["a"], scene.volumeSteps) = (seen, [search])
+    scene.databases["a"] = seen
+    scene.volumeSteps = [search]
     scene.settle()
   }
 
@@ -77,7 +78,8 @@ struct RecoveredClusterTests {
     let proof = try #require(state.volumes["shop/files"]?.search(on: "a"))
     var accepted = marks.map { VolumeSighting(proof: proof, mark: $0) }.filter(expected.accepts)
     try #require(accepted.map(\.mark) == [.epoch(20), .epoch(21)])
-    (accepted[0].backupMilliseconds, accepted[1].backupMilliseconds) = (500, 499)
+    accepted[0].backupMilliseconds = 500
+    accepted[1].backupMilliseconds = 499
     #expect(accepted.map(expected.accepts) == [true, false])
   }
 

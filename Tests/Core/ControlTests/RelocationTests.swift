@@ -17,7 +17,8 @@ struct RelocationTests {
 
   @Test("a secondary is released, and a primary switches over first")
   func steps() {
-    var (first, second) = (scene(zones: ["a"]), scene(zones: ["b"]))
+    var first = scene(zones: ["a"])
+    var second = scene(zones: ["b"])
     first.act()
     second.act()
     #expect(first.database.mode == .solo(primary: "a"))
@@ -36,7 +37,8 @@ struct RelocationTests {
 
   @Test("an obstacle is named, and changes nothing")
   func obstacles() {
-    var (paused, drained) = (scene(zones: ["a"]), scene(zones: ["b"]))
+    var paused = scene(zones: ["a"])
+    var drained = scene(zones: ["b"])
     paused.accept(.databaseChange("db", .pause))
     drained.accept(.drain(node: "b"))
     for (start, remedy) in [

@@ -35,7 +35,8 @@ struct ReroutingTests {
     for _ in 0..<seconds * 2 {
       for node in scene.state.nodes.keys {
         var report = IngressReport(stack: "shop", generation: ingress?.generation ?? 0)
-        (report.isSettled, report.isHeld) = (true, ingress?.holder == node)
+        report.isSettled = true
+        report.isHeld = ingress?.holder == node
         scene.ingresses[node] = report
       }
       scene.serveAll()

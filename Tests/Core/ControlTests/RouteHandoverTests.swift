@@ -7,7 +7,10 @@ struct RouteHandoverTests {
   private var scene = Self.scene(at: .current)
 
   private static func scene(at level: FeatureLevel) -> Scene {
-    var scene = Scene(nodes: ["a1"]) { ($0.isManager, $0.runsBalancer) = (true, true) }
+    var scene = Scene(nodes: ["a1"]) {
+      $0.isManager = true
+      $0.runsBalancer = true
+    }
     scene.accept(.raise(level), .network(.enable(NetworkSettings())), .network(.activate(NetworkSettings())))
     return scene
   }

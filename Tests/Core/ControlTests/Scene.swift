@@ -149,7 +149,8 @@ struct Scene {
       description: node.description, process: processes[node.name] ?? 1,
       sequence: lastSequence[node.name] ?? 1, appliedIndex: appliedIndexes[node.name] ?? state.appliedIndex)
     report.images = images[node.name] ?? []
-    (report.refusedImages, report.oneOffs) = (refusedImages[node.name] ?? [], oneOffs)
+    report.refusedImages = refusedImages[node.name] ?? []
+    report.oneOffs = oneOffs
     report.ingresses = ingresses[node.name].map { [$0] } ?? []
     report.lacksEngine = engineless.contains(node.name)
     report.volumeSteps = volumeSteps
@@ -160,7 +161,8 @@ struct Scene {
       var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
       seen.wasHealthy = phase == .unhealthy && onceHealthy.contains(task.id)
       if onLoopback.contains(task.id) {
-        (seen.strayListeners, seen.listensElsewhere) = (["127.0.0.1:80"], true)
+        seen.strayListeners = ["127.0.0.1:80"]
+        seen.listensElsewhere = true
       }
       report.tasks.append(seen)
     }

@@ -65,7 +65,8 @@ struct SingleStartTests {
     let ids = scene.state.oneOffs.keys
     scene.oneOffs = ids
     for _ in 0..<2 { #expect(scene.reconcile(after: .seconds(60)) == []) }
-    (scene.oneOffs, scene.engineless) = ([], ["a1"])
+    scene.oneOffs = []
+    scene.engineless = ["a1"]
     for _ in 0..<2 { #expect(scene.reconcile(after: .seconds(60)) == []) }
     scene.engineless = []
     #expect(scene.reconcile() == [])

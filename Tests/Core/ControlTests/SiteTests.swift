@@ -6,7 +6,9 @@ import Testing
 @Suite("A site between zones that are cut from each other")
 struct SiteTests {
   private var scene = Scene(nodes: ["a", "b", "c"]) {
-    ($0.runsContainers, $0.runsDatabases, $0.runsBalancer) = ($0.name != "c", $0.name != "c", $0.name != "c")
+    $0.runsContainers = $0.name != "c"
+    $0.runsDatabases = $0.name != "c"
+    $0.runsBalancer = $0.name != "c"
   }
   private let toA = Database.Mode.promoting(primary: "a", from: "b")
   private let toB = Database.Mode.promoting(primary: "b", from: "a")
@@ -62,7 +64,8 @@ struct SiteTests {
   }
 
   private mutating func cut() {
-    (scene.unheard["a"], scene.unheard["b"]) = (["b"], ["a"])
+    scene.unheard["a"] = ["b"]
+    scene.unheard["b"] = ["a"]
     scene.act()
   }
 

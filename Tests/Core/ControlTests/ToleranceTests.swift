@@ -42,7 +42,8 @@ struct ToleranceTests {
   @Test("a node's own timings win")
   mutating func timings() {
     var settings = ControlSettings()
-    (settings.databaseFailoverAfter, settings.overridesFailover) = (.seconds(1), true)
+    settings.databaseFailoverAfter = .seconds(1)
+    settings.overridesFailover = true
     scene.controllers = Controllers(settings: settings)
     scene.silence("a")
     let time = time(until: Self.failover)

@@ -209,7 +209,8 @@ struct UpdateCommandTests {
   /// One replica, whose volume is backed up first.
   private static func deployWithVolume(_ image: String, isImported: Bool = false) throws -> Intent {
     let intent = deploy(image) {
-      ($0.mode, $0.labels) = (.replicated(1), [Setting(Service.backupFirstLabel, "shop/data")])
+      $0.mode = .replicated(1)
+      $0.labels = [Setting(Service.backupFirstLabel, "shop/data")]
       $0.template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
     }
     guard case .deploy(var stack) = intent else { preconditionFailure() }

@@ -16,9 +16,8 @@ struct UpdateWaitTests {
   {
     let policy = UpdatePolicy(monitor: .seconds(1), order: .startFirst)
     var service = Service(name: name, template: TaskTemplate(image: image), update: policy, rollback: policy)
-    (service.updateCommands, service.dependencies) = (
-      migrates ? UpdateCommands(before: ["migrate"]) : nil, after
-    )
+    service.updateCommands = migrates ? UpdateCommands(before: ["migrate"]) : nil
+    service.dependencies = after
     return service
   }
 
@@ -172,8 +171,10 @@ struct UpdateWaitTests {
   @Test("a job's deploy waits and is rolled back without a run, and other runs take the old version")
   mutating func jobs() {
     for version in 1...3 {
-      var (once, report) = (service("once", "app:\(version)"), service("report", "app:\(version)"))
-      (once.job, report.job) = (Job(runsOnDeploy: true), Job())
+      var once = service("once", "app:\(version)")
+      var report = service("report", "app:\(version)")
+      once.job = Job(runsOnDeploy: true)
+      report.job = Job()
       deploy(web(version), once, report)
       submit(.job(name("report"), .run))
       #expect(running == (version == 1 ? "web!=1" : "report=1 web!=\(version) web=1"))

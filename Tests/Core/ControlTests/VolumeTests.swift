@@ -140,11 +140,12 @@ struct VolumeTests {
 
   @Test("a chain of volumes starts on the node that fits its last service")
   func chain() {
-    var (first, middle, last) = (
-      Service.stateful("a"), Service.stateful("b"), Service.stateful("c", zone: "b")
-    )
+    var first = Service.stateful("a")
+    var middle = Service.stateful("b")
+    var last = Service.stateful("c", zone: "b")
     first.template.mounts[0].isReadOnly = true
-    (last.template.mounts[0].source, last.template.mounts[0].target) = ("shop_logs", "/logs")
+    last.template.mounts[0].source = "shop_logs"
+    last.template.mounts[0].target = "/logs"
     middle.template.mounts += last.template.mounts
     var scene = Scene(nodes: ["a1", "b1"])
     scene.change(.raise(.current), .services(first, middle, last))
@@ -153,8 +154,10 @@ struct VolumeTests {
 
   @Test("the old version is kept up while the new one's volumes are on two nodes")
   func split() {
-    var (web, files) = (Service.stateful("web"), Service.stateful("files"))
-    (files.template.mounts[0].source, files.template.mounts[0].target) = ("shop_files", "/files")
+    var web = Service.stateful("web")
+    var files = Service.stateful("files")
+    files.template.mounts[0].source = "shop_files"
+    files.template.mounts[0].target = "/files"
     var scene = Self.scene()
     scene.change(.services(web, files))
     func tasks() -> [DesiredTask] { scene.state.tasks(of: .web) }

@@ -14,7 +14,8 @@ struct WorkerChangeTests {
     for step in 1...500 {
       scene.pass(.milliseconds(10))
       description.version = "\(step)"
-      var (reports, heard) = (SortedMap<String, Report>(), SortedMap<String, Instant>())
+      var reports = SortedMap<String, Report>()
+      var heard = SortedMap<String, Instant>()
       reports["a1"] = Report(
         description: description, process: 1, sequence: UInt64(step), appliedIndex: scene.state.appliedIndex)
       heard["a1"] = scene.now

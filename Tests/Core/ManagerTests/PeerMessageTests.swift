@@ -104,7 +104,8 @@ struct PeerMessageTests {
 
   @Test("frames that are coded in place agree with the description")
   func inPlace() {
-    var (written, read) = (Report.Memos(), Report.Memos())
+    var written = Report.Memos()
+    var read = Report.Memos()
     for (message, _) in Self.messages {
       let frame = message.encoded()
       if case .raft(let message) = message {

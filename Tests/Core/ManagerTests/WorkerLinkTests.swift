@@ -27,7 +27,9 @@ struct WorkerLinkTests {
   func report() {
     var subject = follower()
     var node = NodeDescription(name: "b", zone: "b", address: "10.0.0.2")
-    (node.labels, node.runsDatabases, node.cache) = ([Setting("secure", "yes")], true, "b")
+    node.labels = [Setting("secure", "yes")]
+    node.runsDatabases = true
+    node.cache = "b"
     node.version = String(repeating: "9", count: 1_000)
     let frame = WorkerMessage.report(Report(description: node, process: 1, sequence: 1, appliedIndex: 0))
       .encoded()
@@ -35,7 +37,8 @@ struct WorkerLinkTests {
     #expect(subject.reportedNodes == ["a"])
     send(frame, to: &subject)
     var expected = NodeDescription(name: "w", zone: "a", address: "10.0.0.9")
-    (expected.isManager, expected.version) = (false, String(repeating: "9", count: 64))
+    expected.isManager = false
+    expected.version = String(repeating: "9", count: 64)
     #expect(subject.manager.view(at: subject.now).reports.last?.report.description == expected)
   }
 

@@ -12,7 +12,8 @@ struct SlowDiskTests {
     private var random: SplitMix64
 
     init(_ syncMilliseconds: [Int], leader: NodeID? = nil, seed: UInt64 = 1) {
-      (cluster, random) = (RaftCluster(3, seed: seed), SplitMix64(seed: seed))
+      cluster = RaftCluster(3, seed: seed)
+      random = SplitMix64(seed: seed)
       self.syncMilliseconds = syncMilliseconds
       if let leader { cluster.elect(leader) }
     }
@@ -37,7 +38,8 @@ struct SlowDiskTests {
 
     mutating func expectStableLeader() throws {
       let leader = try #require(cluster.leader)
-      let (term, committed) = (cluster[leader].term, cluster.committedIndex)
+      let term = cluster[leader].term
+      let committed = cluster.committedIndex
       pass(seconds: 20)
       #expect(cluster.leader == leader && cluster[leader].term == term)
       #expect(cluster.committedIndex > committed + 20 && cluster.violation == nil)

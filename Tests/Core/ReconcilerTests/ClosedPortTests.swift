@@ -16,7 +16,8 @@ struct ClosedPortTests {
 
   private static func report(of name: String) -> Report {
     var node = NodeDescription(name: name, zone: name, address: name == "a" ? "10.0.0.1" : "10.0.0.2")
-    (node.runsContainers, node.runsBalancer) = (true, true)
+    node.runsContainers = true
+    node.runsBalancer = true
     return Report(description: node, process: 1, sequence: 1, appliedIndex: 0)
   }
 

@@ -13,7 +13,9 @@ struct DataPathTargetTests {
 
   private static func node(_ name: String) -> NodeDescription {
     var node = NodeDescription(name: name, zone: name, address: name == "a" ? "10.0.0.1" : "10.0.0.2")
-    (node.runsContainers, node.runsBalancer, node.runsDatabases) = (true, true, name == "b")
+    node.runsContainers = true
+    node.runsBalancer = true
+    node.runsDatabases = name == "b"
     return node
   }
 

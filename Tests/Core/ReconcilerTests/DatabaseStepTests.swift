@@ -389,7 +389,8 @@ struct DatabaseStepTests {
     subject.answerRead()
     subject.hears = nil
     subject.pass(.seconds(seconds))
-    (subject.leases, subject.hears) = ([], 3)
+    subject.leases = []
+    subject.hears = 3
     subject.pass(.milliseconds(500))
     #expect(subject.leases.isEmpty)
     subject.answerRead()

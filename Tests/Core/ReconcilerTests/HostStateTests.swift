@@ -15,7 +15,8 @@ struct HostStateTests {
 
   init() {
     var node = Self.node
-    (node.runsContainers, node.runsBalancer) = (true, true)
+    node.runsContainers = true
+    node.runsBalancer = true
     for intent in [Intent.raise(.current), .register(node), .network(.enable(NetworkSettings()))] {
       let proposal = Proposal(request: nil, origin: "", wallClockMilliseconds: 0, intent: intent)
       _ = state.apply(proposal, at: state.appliedIndex + 1)

@@ -19,7 +19,8 @@ struct LastResortTests {
 
   private static func node(_ name: String) -> NodeDescription {
     var node = NodeDescription(name: name, zone: name, address: name == "a" ? "10.0.0.1" : "10.0.0.2")
-    (node.runsContainers, node.runsBalancer) = (true, true)
+    node.runsContainers = true
+    node.runsBalancer = true
     return node
   }
 

@@ -44,7 +44,8 @@ struct PrefetchTests {
   /// Node b reports for so long that it holds `web`, or pulls it.
   private mutating func hear(forSeconds seconds: Int, holds: Bool = true, architecture: String = "x86_64") {
     var node = Subject.described("b")
-    (node.runsContainers, node.architecture) = (true, architecture)
+    node.runsContainers = true
+    node.architecture = architecture
     subject.commit(.register(node))
     for _ in 0..<seconds * 4 {
       sequence += 1
@@ -121,7 +122,8 @@ struct PrefetchTests {
 
   @Test("the image of a job that reroutes visitors is fetched although its tag was not resolved")
   mutating func provider() {
-    var (web, route) = (Self.service("web", nil), Self.service("route", nil))
+    var web = Self.service("web", nil)
+    var route = Self.service("route", nil)
     web.template.ports = [Port(target: 80, published: 80)]
     route.job = Job()
     route.job?.runsAfterIngressMove = true

@@ -71,7 +71,8 @@ struct ReconcilerTests {
     var tasks: [DesiredTask] = []
     for name in ["old", "new"] {
       subject.commit(.deploy(Stack(name: "shop", services: [Service(name: name, template: template)])))
-      let (service, state) = (ServiceName(stack: "shop", service: name), subject.manager.state)
+      let service = ServiceName(stack: "shop", service: name)
+      let state = subject.manager.state
       subject.commit(
         .assign(
           remove: [],

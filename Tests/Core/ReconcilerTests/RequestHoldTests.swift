@@ -27,7 +27,9 @@ struct RequestHoldTests {
 
   private static func node(_ name: String) -> NodeDescription {
     var node = NodeDescription(name: name, zone: name, address: name == "a" ? "10.0.0.1" : "10.0.0.2")
-    (node.runsContainers, node.runsBalancer, node.runsDatabases) = (true, true, true)
+    node.runsContainers = true
+    node.runsBalancer = true
+    node.runsDatabases = true
     return node
   }
 
@@ -124,7 +126,8 @@ struct RequestHoldTests {
         var host = hosts[place]
         if let plan = host.settings.hold, !plan.closed.isEmpty {
           var seen = HoldObservation(plan: plan, clients: [], running: SortedMap())
-          (seen.connected, seen.withNewSessions) = (host.connected, host.hasNewSessions ? plan.closed : [])
+          seen.connected = host.connected
+          seen.withNewSessions = host.hasNewSessions ? plan.closed : []
           _ = host.reconciler.observe(.hold(seen), at: now)
         }
         let others = silent == nil ? [hosts[1 - place].report] : []

@@ -10,7 +10,8 @@ struct RouteTests {
   private var node = NodeDescription(name: "a", zone: "a", address: "10.0.0.1")
 
   init() throws {
-    (node.runsContainers, node.runsBalancer) = (true, true)
+    node.runsContainers = true
+    node.runsBalancer = true
     try commit(
       .raise(.current), .register(node), .network(.enable(NetworkSettings())),
       .network(.activate(NetworkSettings())), secret("crt", 1), secret("key", 1))
@@ -32,7 +33,8 @@ struct RouteTests {
 
   /// A new version, with one more running task.
   private mutating func deploy(port: Int) throws {
-    var (service, settings) = (Service(name: "web", template: TaskTemplate(image: "web:\(port)")), RouteTLS())
+    var service = Service(name: "web", template: TaskTemplate(image: "web:\(port)"))
+    var settings = RouteTLS()
     service.setRoutes(["b.test", "a.test"].map { HostRoute(host: $0, port: port) })
     settings.pair = ["crt", "key"]
     service.endpoint?.routeTLS = settings
@@ -91,11 +93,11 @@ struct RouteTests {
     _ = try balance()
     try commit(secret("crt", 2))
     let hosts = state.certificates.routedHosts(of: state.services)
-    let (digests, outdated) = (
-      hosts.compactMap { RouteDigests(state).digest(of: $0, in: state) }, report()
-    )
+    let digests = hosts.compactMap { RouteDigests(state).digest(of: $0, in: state) }
+    let outdated = report()
     _ = try balance()
-    let (current, refused) = (report(), report(refusing: ["a.test"]))
+    let current = report()
+    let refused = report(refusing: ["a.test"])
     #expect(digests.count == 2 && current.routes == digests && !outdated.routes.contains(digests[0]))
     #expect(refused.routes.isEmpty && refused.problems.map(\.code) == [.certificateRefused])
   }

@@ -20,7 +20,9 @@ struct WireFormatTests {
 
   @Test("a memo spares the description of a field that is the same as last time")
   func memo() {
-    var (written, read, runs) = (WireMemo<[String]>(), WireMemo<[String]>(), 0)
+    var written = WireMemo<[String]>()
+    var read = WireMemo<[String]>()
+    var runs = 0
     func describe(_ names: inout [String], to coder: inout WireCoder, memo: inout WireMemo<[String]>) {
       coder.field(1, &names, memo: &memo) {
         runs += 1
@@ -28,7 +30,8 @@ struct WireFormatTests {
       }
     }
     for (names, expectedRuns) in [(["a"], 2), (["a"], 2), (["a", "b"], 4), (["a"], 6), (["a"], 6)] {
-      var (given, found) = (names, [String]())
+      var given = names
+      var found = [String]()
       let bytes = WireCoder.encode { describe(&given, to: &$0, memo: &written) }
       let isRead = WireCoder.readInOrder(bytes) { describe(&found, to: &$0, memo: &read) }
       #expect(isRead && found == names && runs == expectedRuns)

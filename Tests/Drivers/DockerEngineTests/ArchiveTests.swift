@@ -22,7 +22,8 @@ final class ArchiveTests {
       revision: 1,
       attempt: 0)
     var record = TaskRecord(task, image: "web")
-    (record.container, record.endedMilliseconds) = ("c\(id)", Int64(id))
+    record.container = "c\(id)"
+    record.endedMilliseconds = Int64(id)
     return record
   }
 

@@ -153,7 +153,8 @@ extension RealContainers {
     @Test("a copy that somebody made of a container is not taken for it, and stays")
     func copied() async throws {
       try await Lab.with { lab in
-        let (launch, copy) = (lab.launch(1, "sleep 100"), "copy-\(lab.stack)")
+        let launch = lab.launch(1, "sleep 100")
+        let copy = "copy-\(lab.stack)"
         #expect(await lab.engine.perform(runTask: launch) == .done)
         let requests = [
           try EngineRequest(.post, "/containers/create", query: ["name": copy], what: "copy it")

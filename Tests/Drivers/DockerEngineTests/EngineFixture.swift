@@ -27,7 +27,8 @@ final class EngineFixture: Sendable {
   private init() throws {
     directory = "/tmp/tercet-docker-\(getpid())"
     let script = Repository.url("Tests/Support/docker-engine").path
-    let (commands, answers) = (Pipe(), Pipe())
+    let commands = Pipe()
+    let answers = Pipe()
     // Other programs that this process starts must not hold the pipe open.
     _ = fcntl(commands.fileHandleForWriting.fileDescriptor, F_SETFD, FD_CLOEXEC)
     input = commands.fileHandleForWriting

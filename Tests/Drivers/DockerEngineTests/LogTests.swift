@@ -47,7 +47,8 @@ extension RealContainers {
     func follow() async throws {
       try await Lab.with { lab in
         let line = "i=0; while true; do echo line $i; i=$((i+1)); sleep 0.1; done"
-        let (first, second) = (lab.launch(1, line), lab.launch(2, line))
+        let first = lab.launch(1, line)
+        let second = lab.launch(2, line)
         #expect(await lab.engine.perform(runTask: first) == .done)
         var tasks: Set<TaskID> = []
         var hasStarted = false

@@ -48,12 +48,16 @@ extension RealContainers {
           + "$(busybox df -k /t | busybox awk 'NR == 2 {print $2}') $(busybox grep search /etc/resolv.conf); read x"
         let launch = lab.launch(1, line) { template in
           var options = ContainerOptions()
-          (options.hasTerminal, options.keepsInputOpen, options.outOfMemoryScore) = (true, true, 77)
-          (options.addedGroups, options.searchDomains) = (["44"], ["a.example"])
+          options.hasTerminal = true
+          options.keepsInputOpen = true
+          options.outOfMemoryScore = 77
+          options.addedGroups = ["44"]
+          options.searchDomains = ["a.example"]
           template.options = options
           var mount = Mount(kind: .temporary, source: "", target: "/t")
           var limits = MountOptions()
-          (limits.sizeBytes, limits.permissions) = (1 << 20, 0o750)
+          limits.sizeBytes = 1 << 20
+          limits.permissions = 0o750
           mount.options = limits
           template.mounts = [mount]
         }

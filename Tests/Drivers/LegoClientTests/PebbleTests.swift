@@ -28,7 +28,8 @@ struct PebbleTests {
   func withoutContact() async throws {
     try await TestIssuer.with { issuer in
       var certificate = try issuer.certificate(["a.test"])
-      (certificate.specification.isForRoute, certificate.specification.email) = (true, "")
+      certificate.specification.isForRoute = true
+      certificate.specification.email = ""
       #expect(try await issuer.order(certificate, with: issuer.lego()).leaf.domains == ["a.test"])
     }
   }

@@ -27,7 +27,8 @@ final class Connection: Sendable {
           if let tls {
             var settings = TLSConfiguration.makeClientConfiguration()
             settings.certificateVerification = .none
-            (settings.trustRoots, settings.applicationProtocols) = (.certificates([]), [tls.protocol])
+            settings.trustRoots = .certificates([])
+            settings.applicationProtocols = [tls.protocol]
             try channel.pipeline.syncOperations.addHandler(
               NIOSSLClientHandler(context: NIOSSLContext(configuration: settings), serverHostname: tls.name))
           }

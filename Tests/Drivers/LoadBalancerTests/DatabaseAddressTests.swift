@@ -62,7 +62,8 @@ struct DatabaseAddressTests {
     try await ProxyNode.run(1) { nodes in
       let node = nodes[0]
       try await commit(on: node, epoch: 1, primary: "a", secondary: "b")
-      let (writer, reader) = (try await node.connect(5432), try await node.connect(5432, address: 2))
+      let writer = try await node.connect(5432)
+      let reader = try await node.connect(5432, address: 2)
       #expect(try await reader.ping() == "b")
       try await commit(on: node, epoch: 2, primary: "a")
       #expect(try await reader.ping() == "")
@@ -136,7 +137,8 @@ struct DatabaseAddressTests {
           atPath: check, contents: Data(script.utf8), attributes: [.posixPermissions: 0o755]))
       setRoles(on: nodes[0], epoch: 2, primary: nil)
       if reloads { nodes[0].addUnrelatedService() }
-      let (slow, balancing) = (nodes[0].secondBalancer { $0.program = check }, nodes[0].balancing)
+      let slow = nodes[0].secondBalancer { $0.program = check }
+      let balancing = nodes[0].balancing
       async let change: Void = slow.carryOut(balancing)
       try await eventually("the file is being checked") {
         FileManager.default.fileExists(atPath: check + ".runs")

@@ -30,9 +30,14 @@ struct FailureLogTests {
     "each failure is logged once with its cause, with and without an access log", arguments: [nil, "stdout"])
   func causes(accessLog: String?) async throws {
     try await ProxyNode.run(1) { nodes in
-      let (node, task, failures) = (nodes[0], try await Origin("1_80"), Failures())
+      let node = nodes[0]
+      let task = try await Origin("1_80")
+      let failures = Failures()
       try await node.publish([task])
-      let balancer = node.secondBalancer { ($0.accessLog, $0.timeouts.serverSeconds) = (accessLog, 2) }
+      let balancer = node.secondBalancer {
+        $0.accessLog = accessLog
+        $0.timeouts.serverSeconds = 2
+      }
       try await balancer.carryOut(node.balancing)
       func fail(_ request: String, with status: Int, _ cause: RequestFailure.Cause) async throws
         -> RequestFailure

@@ -28,7 +28,8 @@ extension HostRouteTests {
 
       let modes = ["find", node.haproxy.configuration.certificateDirectory, "-printf", "%m "]
       #expect(try await output(of: modes) == "700 600 600 ")
-      (node.frontends, node.certificates) = ([], [])
+      node.frontends = []
+      node.certificates = []
       try await node.apply()
       #expect(try await output(of: modes) == "700 600 ")
     }

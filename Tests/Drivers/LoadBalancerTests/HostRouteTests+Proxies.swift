@@ -10,7 +10,8 @@ extension HostRouteTests {
   private func listProxies(on node: ProxyNode, and more: [String] = []) async throws -> LoadBalancer {
     let fallback = try await Balancing.Certificate.make("fallback", for: ["tercet.invalid"]).chain
     let balancer = node.secondBalancer {
-      ($0.bind, $0.accessLog) = (node.routing.gateway, "stdout")
+      $0.bind = node.routing.gateway
+      $0.accessLog = "stdout"
       $0.makeFallbackCertificate = { fallback }
     }
     var balancing = node.balancing

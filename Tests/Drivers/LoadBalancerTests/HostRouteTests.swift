@@ -177,8 +177,12 @@ struct HostRouteTests {
   @Test("both IP versions are served and logged, once another program has left port 443")
   func listeners() async throws {
     try await HAProxy.run { haproxy, _ in
-      let balancer = haproxy.balancer { ($0.bind, $0.accessLog) = (nil, "stdout") }
-      let (task, squatter) = (try await Origin("1_80"), try await Origin("other", port: 443))
+      let balancer = haproxy.balancer {
+        $0.bind = nil
+        $0.accessLog = "stdout"
+      }
+      let task = try await Origin("1_80")
+      let squatter = try await Origin("other", port: 443)
       var balancing = Balancing(frontends: [.init("web", routes: ["example.org"], to: [task])])
       balancing.certificates = [try await .make("web", for: ["example.org"])]
       await #expect(throws: LoadBalancerError.portsTaken([443])) { try await balancer.carryOut(balancing) }

@@ -18,7 +18,9 @@ struct LoadBalancerTests {
   @Test("requests are spread over the servers given, and only those that answer count as serving")
   func spread() async throws {
     try await HAProxy.run { _, balancer in
-      let (one, two, port) = (try await Web.start("one"), try await Web.start("two"), FreePorts.take())
+      let one = try await Web.start("one")
+      let two = try await Web.start("two")
+      let port = FreePorts.take()
       let nobody = Balancing.Server(name: "nobody", address: "127.0.0.1", port: FreePorts.take())
       try await balancer.carryOut(balancing(port, [one.server, two.server, nobody]))
       try await eventually("two serve") { try await balancer.observe().serving == ["one", "two"] }
@@ -41,7 +43,8 @@ struct LoadBalancerTests {
   )
   func foreignFile() async throws {
     try await HAProxy.run { haproxy, balancer in
-      let (port, kept) = (FreePorts.take(), haproxy.file + ".before-tercet")
+      let port = FreePorts.take()
+      let kept = haproxy.file + ".before-tercet"
       let foreign = try haproxy.text()
       let withLatin1 = Data(foreign.utf8) + [0x23, 0xFC, 0x0A]
       try withLatin1.write(to: URL(filePath: haproxy.file))
@@ -63,7 +66,9 @@ struct LoadBalancerTests {
   @Test("servers come and go in the running worker: a visitor's connection lives on")
   func comeAndGo() async throws {
     try await HAProxy.run { haproxy, balancer in
-      let (one, two, port) = (try await Web.start("one"), try await Web.start("two"), FreePorts.take())
+      let one = try await Web.start("one")
+      let two = try await Web.start("two")
+      let port = FreePorts.take()
       try await balancer.carryOut(balancing(port, [one.server]))
       try await Visitor.visit(port: port) { visit in
         #expect(try await visit.get("/").server == "one")
@@ -87,7 +92,8 @@ struct LoadBalancerTests {
     arguments: Removal.allCases)
   func lastRequest(_ removal: Removal) async throws {
     try await HAProxy.run { haproxy, balancer in
-      let (one, two) = (try await Web.start("1_80"), try await Web.start("2_80"))
+      let one = try await Web.start("1_80")
+      let two = try await Web.start("2_80")
       let port = FreePorts.take()
       try await balancer.carryOut(balancing(port, [one.server]))
       try await eventually("one serves") { try await balancer.observe().serving == ["1_80"] }
@@ -153,7 +159,8 @@ struct LoadBalancerTests {
   @Test("frontends come and go, also the last one, and HAProxy answers 503 for one without servers")
   func frontends() async throws {
     try await HAProxy.run { haproxy, balancer in
-      let (first, second) = (FreePorts.take(), FreePorts.take())
+      let first = FreePorts.take()
+      let second = FreePorts.take()
       let one = try await Web.start("one")
       try await balancer.carryOut(
         Balancing(frontends: [
@@ -178,7 +185,8 @@ struct LoadBalancerTests {
     try await HAProxy.run { _, here in
       try await HAProxy.run { _, there in
         let web = try await Web.start("web")
-        let (herePort, therePort) = (FreePorts.take(), FreePorts.take())
+        let herePort = FreePorts.take()
+        let therePort = FreePorts.take()
         func balancing(_ port: Int, _ servers: [Balancing.Server], elsewhere: Int) -> Balancing {
           let other = Balancing.Server(name: "other", address: "127.0.0.1", port: elsewhere)
           return Balancing(frontends: [
@@ -237,7 +245,8 @@ struct LoadBalancerTests {
   @Test("another node's load balancer that comes later gets the visitors of a node without servers")
   func elsewhereLater() async throws {
     try await HAProxy.run { _, balancer in
-      let (web, port) = (try await Web.start("there"), FreePorts.take())
+      let web = try await Web.start("there")
+      let port = FreePorts.take()
       func status() async throws -> UInt {
         try await Visitor.visit(port: port) { try await $0.get("/") }.status
       }
@@ -254,7 +263,8 @@ struct LoadBalancerTests {
   @Test("a HAProxy that stopped starts without the port that another program has taken meanwhile")
   func portTakenMeanwhile() async throws {
     try await HAProxy.inDirectory { haproxy in
-      let (one, port) = (try await Web.start("one"), FreePorts.take())
+      let one = try await Web.start("one")
+      let port = FreePorts.take()
       let desired = Balancing(
         frontends: [FreePorts.take(), port].flatMap { balancing($0, [one.server]).frontends })
       try await haproxy.running { try await $0.carryOut(desired) }
@@ -288,7 +298,8 @@ struct LoadBalancerTests {
   @Test("a port that another program has is told, and all else is balanced")
   func portInUse() async throws {
     try await HAProxy.run { haproxy, balancer in
-      let (one, port) = (try await Web.start("one"), FreePorts.take())
+      let one = try await Web.start("one")
+      let port = FreePorts.take()
       try await balancer.carryOut(balancing(port, [one.server]))
       let before = try haproxy.text()
       let taken = balancing(one.server.port, [one.server])
@@ -318,7 +329,8 @@ struct LoadBalancerTests {
   @Test("a port that another program has closes no other, not for a moment")
   func portInUseUnderLoad() async throws {
     try await HAProxy.run { _, balancer in
-      let (one, port) = (try await Web.start("one"), FreePorts.take())
+      let one = try await Web.start("one")
+      let port = FreePorts.take()
       try await balancer.carryOut(balancing(port, [one.server]))
       try await eventually("one serves") { try await balancer.observe().serving == ["one"] }
       let taken = balancing(one.server.port, [one.server])

@@ -82,7 +82,8 @@ final class Origin: Sendable {
 
     /// The tests' messages are small enough to arrive whole, except for uploads of dots, which are discarded.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-      let (text, channel) = (String(buffer: unwrapInboundIn(data)), context.channel)
+      let text = String(buffer: unwrapInboundIn(data))
+      let channel = context.channel
       // On a reused connection, the next request may arrive together with the end of an upload.
       let lines = text.components(separatedBy: "\r\n").map { String($0.drop { $0 == "." }) }
         .filter { !$0.isEmpty }

@@ -49,9 +49,11 @@ struct PublishedPortTests {
   @Test("a declared protocol wins; on a usual HTTP port an idle connection is HTTP and TLS still passes")
   func detection() async throws {
     try await ProxyNode.run(1) { nodes in
-      let (node, task) = (nodes[0], try await Origin("1_80"))
+      let node = nodes[0]
+      let task = try await Origin("1_80")
       try await node.publish([task]) { $0.targetPort = 8080 }
-      let (early, tls) = (try await node.visit(), try await node.visit())
+      let early = try await node.visit()
+      let tls = try await node.visit()
       try await tls.send(tlsRecord)
       #expect(try await tls.read(until: "\n") == "1_80" + tlsRecord)
       try await idle()
@@ -69,7 +71,8 @@ struct PublishedPortTests {
   @Test("on a usual HTTP port all text is HTTP, so an odd method does not keep a forged address")
   func textIsHTTP() async throws {
     try await ProxyNode.run(1) { nodes in
-      let (node, task) = (nodes[0], try await Origin("1_80"))
+      let node = nodes[0]
+      let task = try await Origin("1_80")
       try await node.publish([task]) { $0.targetPort = 8080 }
       for line in ["1GET /", "!GET /", "G.T /", "\r\nGET /"] {
         let response = try await node.visit().request(line, headers: forged)
@@ -121,7 +124,8 @@ struct PublishedPortTests {
       for (method, path, deliveries) in [("GET", "/crash", 2), ("POST", "/crash", 1), ("GET", "/502", 1)] {
         func received() -> Int { tasks.reduce(0) { $0 + $1.count(of: path) } }
         for node in nodes {
-          let (client, before) = (try await node.visit(), received())
+          let client = try await node.visit()
+          let before = received()
           // A reused connection must get a response too, or the client would repeat the request.
           #expect(try await client.request().status == 200)
           let response = try await client.request("\(method) \(path)")
@@ -166,7 +170,8 @@ struct PublishedPortTests {
 
   @Test("an idle TCP session is waited for while another node serves, but not while none does")
   func drainingLastTask() async throws {
-    let (task, other) = (try await Origin("1_80"), try await Origin("2_80"))
+    let task = try await Origin("1_80")
+    let other = try await Origin("2_80")
     try await withPair([task], isOnNetwork: true) { nodes in
       let session = try await nodes[0].visit()
       #expect(try await session.ping() == "1_80")
@@ -183,7 +188,8 @@ struct PublishedPortTests {
 
   @Test("the last task's streams are closed once its writes have finished", arguments: [false, true])
   func drainingStreams(reloads: Bool) async throws {
-    let (task, other) = (try await Origin("1_80"), try await Origin("2_80"))
+    let task = try await Origin("1_80")
+    let other = try await Origin("2_80")
     try await withPair([task], isOnNetwork: true) { nodes in
       var streams: [Connection] = []
       for (place, path) in ["/events", "/chunks", "/download", "/upgrade"].enumerated() {
@@ -237,7 +243,8 @@ struct PublishedPortTests {
   @Test("timeouts end a slow request but no idle TCP session, and the access log omits the query")
   func settings() async throws {
     try await ProxyNode.run(1) { nodes in
-      let (node, task) = (nodes[0], try await Origin("1_80"))
+      let node = nodes[0]
+      let task = try await Origin("1_80")
       try await node.publish([task])
       let balancer = node.haproxy.balancer {
         $0.serviceBind = node.routing.gateway
@@ -264,8 +271,10 @@ struct PublishedPortTests {
   func previousVersion(isOnNetwork: Bool) async throws {
     try await ProxyNode.run(2) { nodes in
       // The second node only lends its port.
-      let (node, port) = (nodes[0], nodes[1].port)
-      let (old, new) = (try await Origin("old"), try await Origin("new"))
+      let node = nodes[0]
+      let port = nodes[1].port
+      let old = try await Origin("old")
+      let new = try await Origin("new")
       node.isOnNetwork = isOnNetwork
       try await HAProxy.inDirectory { haproxy in
         let text =

@@ -18,7 +18,8 @@ struct RequestHolderTests {
     let task: Task<Void, Never>
 
     init(_ node: ProxyNode) {
-      let (holder, latest) = (node.balancer.holder, Latest())
+      let holder = node.balancer.holder
+      let latest = Latest()
       self.holder = holder
       self.latest = latest
       task = Task { await holder.run { seen in latest.seen.withLock { $0 = seen } } }
@@ -32,7 +33,9 @@ struct RequestHolderTests {
     {
       var plan = HoldPlan()
       plan.stops = [PlannedStop(id: .init(database: "shop", epoch: 1), phase: .draining)]
-      (plan.databases, plan.routes, plan.exempt) = (["db"], routes, exempt.compactMap { IPAddress(ipv4: $0) })
+      plan.databases = ["db"]
+      plan.routes = routes
+      plan.exempt = exempt.compactMap { IPAddress(ipv4: $0) }
       plan.closed = closed
       holder.hold(plan)
       try await eventually("the hold is in force") { [plan] in seen?.plan == plan }
@@ -59,10 +62,11 @@ struct RequestHolderTests {
       try await node.serve([task], httpPorts: [4569])
       try await node.publish([published]) { $0.applicationProtocol = .http }
       try await nodes[1].serve([], httpPorts: [4569])
-      let (direct, slow, socket) = (
-        try await node.connect(4569), try await node.connect(4569), try await node.connect(4569)
-      )
-      let (relayed, visitor) = (try await nodes[1].connect(4569), try await node.visit())
+      let direct = try await node.connect(4569)
+      let slow = try await node.connect(4569)
+      let socket = try await node.connect(4569)
+      let relayed = try await nodes[1].connect(4569)
+      let visitor = try await node.visit()
       for client in [direct, relayed] { #expect(try await client.request().status == 200) }
       let upgrade = try await socket.request(
         "GET /upgrade", headers: ["connection: upgrade", "upgrade: echo"])
@@ -96,9 +100,9 @@ struct RequestHolderTests {
   func selection() async throws {
     try await ProxyNode.run(1) { nodes in
       let node = nodes[0]
-      let (task, published, server) = (
-        try await node.startTask(1), try await Origin("1_80"), try await Origin("a")
-      )
+      let task = try await node.startTask(1)
+      let published = try await Origin("1_80")
+      let server = try await Origin("a")
       node.routing.databases = [
         .init(
           name: "db", address: node.serviceAddress(2), replicaAddress: node.serviceAddress(3),
@@ -135,7 +139,8 @@ struct RequestHolderTests {
           servers: servers.map(\.server), epoch: 1, primary: "a", secondary: "b")
       ]
       try await node.apply()
-      let (running, address) = (Running(node), HoldPlan.DatabaseAddress(database: "db", isReplica: false))
+      let running = Running(node)
+      let address = HoldPlan.DatabaseAddress(database: "db", isReplica: false)
       try await running.hold([])
       let open = try await node.connect(5432)
       #expect(try await open.ping() == "a")
@@ -148,7 +153,8 @@ struct RequestHolderTests {
       #expect(try await node.connect(5432, address: 2).ping() == "b")
 
       node.routing.databases[0].epoch = 2
-      (node.routing.databases[0].primary, node.routing.databases[0].secondary) = ("b", nil)
+      node.routing.databases[0].primary = "b"
+      node.routing.databases[0].secondary = nil
       try await node.apply()
       running.release()
       #expect(try await held.ping() == "b")
@@ -240,7 +246,8 @@ struct RequestHolderTests {
       let node = nodes[0]
       let task = try await node.startTask(1)
       try await node.serve([task])
-      let (running, client) = (Running(node), try await node.connect())
+      let running = Running(node)
+      let client = try await node.connect()
       #expect(try await client.request().status == 200)
       try await running.hold(["web"])
       try await send("/held", on: client)

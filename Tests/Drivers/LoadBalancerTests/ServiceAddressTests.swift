@@ -74,7 +74,9 @@ struct ServiceAddressTests {
   @Test("the own zone is preferred; a draining peer keeps its sessions and a silent one loses them")
   func peers() async throws {
     try await ProxyNode.run(3) { nodes in
-      let (here, near, far) = (nodes[0], nodes[1], nodes[2])
+      let here = nodes[0]
+      let near = nodes[1]
+      let far = nodes[2]
       let tasks = [try await near.startTask(1), try await far.startTask(2)]
       here.routing.peers[0].isInSameZone = true
       try await near.serve([tasks[0]])
@@ -155,7 +157,8 @@ struct ServiceAddressTests {
       let node = nodes[0]
       let tasks = [try await node.startTask(1), try await node.startTask(2)]
       try await node.serve([tasks[0]])
-      let (client, unused) = (try await node.connect(), try await node.connect())
+      let client = try await node.connect()
+      let unused = try await node.connect()
       #expect(try await client.request()["server"] == "1_0")
       try await node.haproxy.balancer { $0.serviceBind = node.routing.gateway }.carryOut(node.balancing)
       #expect(try await node.balancer.servers().map(\.totalSessions) == [1])

@@ -12,7 +12,8 @@ struct SilentPeerTests {
   func sessions() async throws {
     try await ProxyNode.run(3) { nodes in
       for node in nodes { node.routing.tolerance = .standard }
-      let (here, near) = (nodes[0], nodes[1])
+      let here = nodes[0]
+      let near = nodes[1]
       let tasks = [try await near.startTask(1), try await nodes[2].startTask(2)]
       here.routing.peers[0].isInSameZone = true
       for (node, task) in zip(nodes[1...], tasks) { try await node.serve([task]) }

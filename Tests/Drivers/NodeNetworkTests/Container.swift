@@ -12,8 +12,10 @@ struct Container {
   var enter: String { "nsenter --net=/run/netns/\(name)" }
 
   init(_ interface: TaskInterface) async throws {
-    (address, gateway) = (interface.address, interface.subnet.gateway)
-    let (bridge, length) = (ClusterNetwork.bridgeDevice, interface.subnet.prefixLength)
+    address = interface.address
+    gateway = interface.subnet.gateway
+    let bridge = ClusterNetwork.bridgeDevice
+    let length = interface.subnet.prefixLength
     try await shell(
       """
       if ! ip link show \(bridge); then

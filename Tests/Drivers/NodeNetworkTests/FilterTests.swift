@@ -11,7 +11,8 @@ struct FilterTests {
       try site.deploy("shop", [service("web"), service("api") { $0.networks = ["shared", "shop_default"] }])
       try site.deploy("blog", [service("web") { $0.networks = ["shared"] }])
       try await site.apply()
-      let (web, api) = (try await site.start("shop", "web"), try await site.start("shop", "api"))
+      let web = try await site.start("shop", "web")
+      let api = try await site.start("shop", "api")
       let blog = try await site.start("blog", "web")
       for each in [web, api] { try await servePage(at: "80", prefix: each.enter) }
       #expect(try await api.fetches(from: web.address, port: 80))
@@ -27,8 +28,10 @@ struct FilterTests {
       try site.deploy("shop", [service("web"), service("api")])
       try site.deploy("blog", [service("web")])
       try await site.apply()
-      let (web, blog) = (try await site.start("shop", "web"), try await site.start("blog", "web"))
-      let (gateway, api) = (try site.plan.topology.local.subnet.gateway, try site.address(of: "shop", "api"))
+      let web = try await site.start("shop", "web")
+      let blog = try await site.start("blog", "web")
+      let gateway = try site.plan.topology.local.subnet.gateway
+      let api = try site.address(of: "shop", "api")
       let listeners = [("8080", try await site.start("shop", "api")), ("80", blog)]
       for (port, task) in listeners {
         try await shell("\(task.enter) busybox httpd -p \(port) -h /run/work </dev/null &>/dev/null")
@@ -58,12 +61,12 @@ struct FilterTests {
       try await site.apply()
       try await Neighbour.start()
       try await servePage(at: "80", prefix: Neighbour.enter)
-      let (inner, web) = (try await site.start("shop", "store"), try await site.start("shop", "web"))
+      let inner = try await site.start("shop", "store")
+      let web = try await site.start("shop", "web")
       for each in [inner, web] { try await servePage(at: "80", prefix: each.enter) }
       for port in [81, ClusterNetwork.proxyPort] { try await servePage(at: "0.0.0.0:\(port)") }
-      let (gateway, node) = (
-        try site.plan.topology.local.subnet.gateway, try #require(IPAddress(ipv4: Machine.address))
-      )
+      let gateway = try site.plan.topology.local.subnet.gateway
+      let node = try #require(IPAddress(ipv4: Machine.address))
       for (host, port) in [(Neighbour.address, 80), (node, 81), (gateway, 81)] {
         #expect(try await web.fetches(from: host, port: port), "\(host)")
         #expect(try await !inner.fetches(from: host, port: port, seconds: 1), "\(host)")

@@ -7,11 +7,14 @@ import Testing
 @Suite("The guards' datagrams")
 struct GuardChannelTests {
   private static let claims = [IngressFence.Claim(stack: "shop", generation: 7, isHeld: true)]
-  private static let (addressOfA, addressOfB): ([UInt8], [UInt8]) = ([10, 0, 0, 1], [10, 0, 0, 2])
+  private static let addressOfA: [UInt8] = [10, 0, 0, 1]
+  private static let addressOfB: [UInt8] = [10, 0, 0, 2]
   private static let released = Array("tercet-ask c1 a\nclaim shop 7 held\n".utf8)
 
-  private var (a, b) = (GuardChannel(), GuardChannel())
-  private var (recordOfA, recordOfB) = (Self.record(of: "a"), Self.record(of: "b"))
+  private var a = GuardChannel()
+  private var b = GuardChannel()
+  private var recordOfA = Self.record(of: "a")
+  private var recordOfB = Self.record(of: "b")
   private var now = Instant.origin + .seconds(100)
 
   private static func record(of node: String, keyed: String = "abc") -> IngressRecord {
@@ -20,8 +23,11 @@ struct GuardChannelTests {
       let key = keyed.contains(Character(name)) ? GuardKeys(secret: Array(name.utf8)).publicKey : []
       return IngressPlan.Peer(name: name, address: "10.0.0.\(place + 1)", isManager: true, guardKey: key)
     }
-    var (record, keys) = (IngressRecord(), GuardKeys(secret: Array(node.utf8)))
-    (record.cluster, record.node, record.peers) = (plan.cluster, node, plan.peers)
+    var record = IngressRecord()
+    var keys = GuardKeys(secret: Array(node.utf8))
+    record.cluster = plan.cluster
+    record.node = node
+    record.peers = plan.peers
     record.keys = keys.shared(in: plan)
     return record
   }
@@ -70,7 +76,8 @@ struct GuardChannelTests {
     fresh.append(atB(withheld)?.isFresh)
     try exchange()
     let last = try exchange()
-    (a, b) = (GuardChannel(), GuardChannel())
+    a = GuardChannel()
+    b = GuardChannel()
     fresh += [atB(last.question)?.isFresh, atA(last.answer)?.isFresh]
     #expect(fresh == [false, false, false, false, false])
   }
@@ -98,7 +105,8 @@ struct GuardChannelTests {
   @Test(
     "until both nodes have a key, they exchange the datagrams of version 0.2", arguments: ["", "a", "bc"])
   mutating func released(keyed: String) throws {
-    (recordOfA, recordOfB) = (Self.record(of: "a", keyed: keyed), Self.record(of: "b", keyed: keyed))
+    recordOfA = Self.record(of: "a", keyed: keyed)
+    recordOfB = Self.record(of: "b", keyed: keyed)
     let (question, answer, fresh) = try exchange()
     #expect(question == Self.released && fresh == [true, true])
     #expect(answer == Array("tercet-answer c1 b\nclaim shop 7 held\n".utf8))

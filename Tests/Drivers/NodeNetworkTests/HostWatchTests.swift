@@ -146,7 +146,8 @@ struct HostWatchTests {
       try await shell(
         "\(Neighbour.enter) nft 'table ip t { chain c { type filter hook input priority 0; ip length > 1400 drop; }; }'"
       )
-      let (probe, latest) = (PacketSizeProbe(intervalMilliseconds: 50), Latest<[Problem]>())
+      let probe = PacketSizeProbe(intervalMilliseconds: 50)
+      let latest = Latest<[Problem]>()
       probe.configure([
         .init(node: "b", address: "10.0.0.2", port: 7444), .init(node: "c", address: "10.0.0.2", port: 1),
       ])

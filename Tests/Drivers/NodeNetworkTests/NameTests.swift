@@ -31,9 +31,11 @@ struct NameTests {
       try site.deploy("shop", [service("app"), service("db")])
       try site.deploy("blog", [service("app"), service("own") { $0.nameServers = ["192.0.2.53"] }])
       try await site.apply()
-      let (shop, blog) = (try await site.start("shop", "app"), try await site.start("blog", "app"))
+      let shop = try await site.start("shop", "app")
+      let blog = try await site.start("blog", "app")
       let own = try await site.start("blog", "own")
-      let (shopApp, blogApp) = (try site.address(of: "shop", "app"), try site.address(of: "blog", "app"))
+      let shopApp = try site.address(of: "shop", "app")
+      let blogApp = try site.address(of: "blog", "app")
       let expected = [
         (shop, "app", "\(shopApp)"), (shop, "SHOP_app", "\(shopApp)"), (shop, "tasks.app", "\(shop.address)"),
         (shop, "db", "\(try site.address(of: "shop", "db"))"), (shop, "www.example.app", "192.0.2.1"),

@@ -15,7 +15,8 @@ struct RelayTests {
   func relays(address: String, nextHop: String, expected: Bool) throws {
     var link = HostInterfaces.Interface(name: "eth0")
     link.addresses = ["10.0.0.1/24", "fe80::1/64"].compactMap { IPPrefix($0) }
-    let (address, nextHop) = (try #require(IPPrefix(address)), try #require(IPPrefix(nextHop)))
+    let address = try #require(IPPrefix(address))
+    let nextHop = try #require(IPPrefix(nextHop))
     #expect(link.canRelay(address, to: nextHop) == expected)
   }
 }

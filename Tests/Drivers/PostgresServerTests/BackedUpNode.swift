@@ -15,7 +15,8 @@ struct BackedUpNode {
       try Directory.make(repository, mode: 0o700, owner: Tools.owner(user: Lab.user))
       var specification = lab.a.specification
       specification.backup = BackupSettings(repository: repository, schedule: try Schedule("@yearly"))
-      (specification.backup!.stanza, specification.backup!.retention) = ("shop-1", 1)
+      specification.backup!.stanza = "shop-1"
+      specification.backup!.retention = 1
       specification.backup?.isRetentionInDays = false
       let site = BackedUpNode(node: lab.a, repository: repository, specification: specification)
       try await site.start(epoch: 1)
@@ -69,13 +70,16 @@ struct BackedUpNode {
     work.awaitsTestCommit = request.kind == .drill
     // The database is its own copy's target. A source without a repository is read from its server.
     if let source = request.source {
-      (work.target, work.hasSourceServer) = (specification, true)
+      work.target = specification
+      work.hasSourceServer = true
       work.specification.backup = source.repository
     }
     var archive = ArchiveWork(database: "shop", settings: specification.backup!)
     archive.drill = request.kind == .drill ? token : nil
     var plan = BackupPlan()
-    (plan.work, plan.databases, plan.archives) = ([work], ["shop"], [archive])
+    plan.work = [work]
+    plan.databases = ["shop"]
+    plan.archives = [archive]
     node.driver.apply(plan)
     let seen = try await node.observation(within: .seconds(240)) {
       $0.backup?.token == token && $0.backup?.outcome != nil
@@ -114,7 +118,8 @@ struct BackedUpNode {
 extension BackupRequest {
   static func restore(to milliseconds: Int64? = nil, into copy: String? = nil) -> BackupRequest {
     var request = BackupRequest(.restore)
-    (request.targetMilliseconds, request.copy) = (milliseconds, copy)
+    request.targetMilliseconds = milliseconds
+    request.copy = copy
     return request
   }
 }

@@ -42,7 +42,8 @@ extension RealServers {
       arguments: [false, true])
     func conflict(isHistoryFile: Bool) async throws {
       try await BackedUpNode.run { site in
-        let (archive, owner) = (site.repository + "/shop/archive/shop-1", try Tools.owner(user: Lab.user))
+        let archive = site.repository + "/shop/archive/shop-1"
+        let owner = try Tools.owner(user: Lab.user)
         let version =
           archive + "/" + (try #require(Directory.names(in: archive).first { $0.hasSuffix("-1") }))
         try site.note("one")

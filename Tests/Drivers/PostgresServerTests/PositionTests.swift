@@ -94,7 +94,8 @@ extension RealServers {
     @Test("a link in the place of a WAL segment is not copied")
     func linkedSegment() async throws {
       try await Lab.run { lab in
-        let (secret, link) = (lab.directory + "/secret", lab.directory + "/link")
+        let secret = lab.directory + "/secret"
+        let link = lab.directory + "/link"
         try DurableFile.write("key", to: secret, mode: 0o600)
         #expect(symlink(secret, link) == 0)
         #expect(throws: PostgresError.self) { try DurableFile.copy(link, to: link + "-copy", owner: nil) }

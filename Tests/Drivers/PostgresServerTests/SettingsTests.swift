@@ -68,7 +68,8 @@ extension RealServers {
     func noConnections() async throws {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)
-        let (server, example) = (try lab.a.administrator(), DatabaseSpecification.example)
+        let server = try lab.a.administrator()
+        let example = DatabaseSpecification.example
         _ = try server.query("ALTER DATABASE \(example.name) CONNECTION LIMIT 0")
         _ = try server.query("ALTER ROLE \(example.owner) NOLOGIN VALID UNTIL '2001-01-01'")
         _ = try server.query("REVOKE CONNECT ON DATABASE \(example.name) FROM PUBLIC, \(example.owner)")
@@ -85,7 +86,8 @@ extension RealServers {
     func ownerOutOfConnections() async throws {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)
-        let (server, client) = (try lab.a.administrator(), try lab.a.client())
+        let server = try lab.a.administrator()
+        let client = try lab.a.client()
         _ = try server.query("ALTER ROLE \(DatabaseSpecification.example.owner) CONNECTION LIMIT 1")
         await lab.a.restartDriver()
         _ = try await lab.a.observation { $0.health == .overloaded }

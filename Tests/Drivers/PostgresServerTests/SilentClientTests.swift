@@ -6,7 +6,8 @@ import Testing
 struct SilentClientTests {
   /// The silence at which a paused client is first overdue in five minutes; nil if never.
   private func verdict(keepalives: Int?, isHeard: (Int) -> Bool) -> Duration? {
-    let (start, peer) = (ContinuousClock.now, SendingSocket.Peer(address: "192.0.2.1", port: 1))
+    let start = ContinuousClock.now
+    let peer = SendingSocket.Peer(address: "192.0.2.1", port: 1)
     var socket = SendingSocket(peer: peer, segments: 0, sinceAcknowledgement: .zero, unanswered: 0)
     var clients = SilentClients()
     for second in 1...300 {
@@ -15,7 +16,10 @@ struct SilentClientTests {
       // The kernel's window probes.
       if [1, 3, 6, 13, 26, 52, 104, 208].contains(second) {
         socket.unanswered = isHeard(second) ? 0 : socket.unanswered + 1
-        if isHeard(second) { (socket.segments, socket.sinceAcknowledgement) = (socket.segments + 1, .zero) }
+        if isHeard(second) {
+          socket.segments = socket.segments + 1
+          socket.sinceAcknowledgement = .zero
+        }
       }
       if let silence = clients.overdue(among: [socket], at: start + .seconds(second))[peer] { return silence }
     }

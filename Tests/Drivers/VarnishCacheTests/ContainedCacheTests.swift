@@ -62,7 +62,8 @@ struct ContainedCacheTests {
       let watching = Task { await caches.run { reports.take($0) } }
       let name = "shop_varnish.1.a"
       // One server by two addresses stands for two.
-      let (old, new) = ("127.0.0.1", "localhost")
+      let old = "127.0.0.1"
+      let new = "localhost"
       caches.set([CacheEndpoint(cache: name, host: old, port: varnish.commandLinePort)])
       try await eventually("the old one is seen") { reports.isReachable(name) == true }
       reports.forget(name)

@@ -13,7 +13,8 @@ struct PurgeReplyTests {
   /// Feeds a stream in pieces of so many bytes.
   private static func statuses(of stream: String, inPiecesOf size: Int) throws -> [Int] {
     var decoder = PurgeReplyDecoder()
-    var (buffer, statuses) = (ByteBuffer(), [Int]())
+    var buffer = ByteBuffer()
+    var statuses = [Int]()
     var rest = Array(stream.utf8)[...]
     while !rest.isEmpty {
       buffer.writeBytes(rest.prefix(size))

@@ -255,7 +255,8 @@ struct TagTests {
         ContinuousClock.now - start > .milliseconds(7_500)
       }
       let tag = ["X-Tag-xkey": "k"] as HTTPHeaders
-      let (slow, later) = ([("/1", HTTPHeaders()), ("/2", tag)], [("/3", HTTPHeaders()), ("/4", tag)])
+      let slow = [("/1", HTTPHeaders()), ("/2", tag)]
+      let later = [("/3", HTTPHeaders()), ("/4", tag)]
       try await Self.whileFetching(slow, varnish, origin) {
         origin.edit()
         let purges = [Purge.ban(expression: "req.url ~ ^/[13]$"), .key(name: "k", soft: false)]

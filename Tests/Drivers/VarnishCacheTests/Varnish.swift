@@ -20,7 +20,9 @@ final class Varnish: Sendable {
   private init(directory: URL, parameters: [String]) {
     self.directory = directory
     self.parameters = parameters
-    (publicPort, purgePort, commandLinePort) = (FreePorts.take(), FreePorts.take(), FreePorts.take())
+    publicPort = FreePorts.take()
+    purgePort = FreePorts.take()
+    commandLinePort = FreePorts.take()
   }
 
   /// Runs varnishd in front of an origin, hands it to `body`, and ends it whatever happens.

@@ -15,7 +15,8 @@ struct BackupTests {
       let original = try node.listing()
       #expect(try await node.backUp().verdict == .succeeded)
       try node.shell("echo later > d/a")
-      let (later, job) = (try node.listing(), try node.job(.restore))
+      let later = try node.listing()
+      let job = try node.job(.restore)
       let staged = try await node.perform(.restore(job), token: job.run.token)
       #expect(staged.origin?.stanza == "data-1", "\(staged.message.encoded)")
       #expect(try node.listing() == later)
@@ -253,7 +254,10 @@ struct BackupTests {
           while !Task.isCancelled {
             let paths = (1...200).map { "\(node.data)/d\($0)" }
             for path in paths { mkdir(path, 0o700) }
-            for path in paths { (_, _) = (rmdir(path), symlink("file", path)) }
+            for path in paths {
+              _ = rmdir(path)
+              _ = symlink("file", path)
+            }
             for path in paths { unlink(path) }
             await Task.yield()
           }
@@ -344,7 +348,8 @@ struct BackupTests {
       _ = try await node.backUp()
       for target in [nil, "b"] {
         let job = try node.job(.restore) {
-          ($0.request.node, $0.formerStanzas) = (target, ["data-1"])
+          $0.request.node = target
+          $0.formerStanzas = ["data-1"]
           $0.specification.backup?.stanza = nil
         }
         let outcome = try await node.perform(.restore(job), token: job.run.token)
@@ -376,7 +381,8 @@ struct BackupTests {
       try node.shell("echo 1 > file")
       node.host.commands.withLock { $0.code = 7 }
       let outcome = try await node.backUp {
-        ($0.specification.procedure.before, $0.specification.procedure.after) = (["lock"], ["unlock"])
+        $0.specification.procedure.before = ["lock"]
+        $0.specification.procedure.after = ["unlock"]
       }
       #expect(outcome.message.encoded.hasPrefix("the command `before` ended with code 7"))
       #expect(node.host.commands.withLock { $0.ran } == [["lock"], ["unlock"]])

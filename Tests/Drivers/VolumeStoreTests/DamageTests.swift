@@ -93,12 +93,14 @@ struct DamageTests {
       let repository = node.repository + "/_volumes/shop/data"
       try node.shell("head -c 100k /dev/urandom > file")
       _ = try await node.backUp()
-      let (original, label) = (try node.listing(), try await node.labels().first)
+      let original = try node.listing()
+      let label = try await node.labels().first
       try node.shell("echo other > file; cd \(repository); truncate -s -1 $(\(Damage.dataPack.victims))")
       let index = try node.listing(of: repository + "/index")
       #expect(try await node.backUp { $0.request.isFull = true }.warnings.count == 1)
       let copy = try await node.restoreAnew {
-        ($0.run.request.label, $0.run.request.salvages) = (label, true)
+        $0.run.request.label = label
+        $0.run.request.salvages = true
       }
       #expect(try node.listing(of: copy.path) == original)
       #expect(try node.listing(of: repository + "/index") == index)

@@ -121,11 +121,13 @@ final class Node: Sendable {
     -> VolumeJob
   {
     var settings = BackupSettings(repository: repository, schedule: try Schedule("@daily"))
-    (settings.passphrase, settings.stanza) = ("the passphrase", "data-1")
+    settings.passphrase = "the passphrase"
+    settings.stanza = "data-1"
     var run = RunWork(
       token: "run-\(runs.add(1, ordering: .relaxed).newValue)", request: BackupRequest(kind),
       specification: VolumeSpecification(name: "data", source: "shop_data", backup: settings))
-    (run.ownsRepository, run.owners) = (true, [BackupOwner(cluster: "c1", stanzas: ["data-1"])])
+    run.ownsRepository = true
+    run.owners = [BackupOwner(cluster: "c1", stanzas: ["data-1"])]
     change(&run)
     var job = VolumeJob(stack: "shop", run: run)
     job.service = ServiceName(stack: "shop", service: "web")

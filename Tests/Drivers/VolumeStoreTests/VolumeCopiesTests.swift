@@ -45,7 +45,8 @@ struct VolumeCopiesTests {
   @Test("a copy stays while a step or a service needs it, and an interrupted deletion is completed")
   func obstacles() async throws {
     try await Self.withKeptCopy { node, kept in
-      var (running, settingAside) = (VolumePlan(), VolumePlan())
+      var running = VolumePlan()
+      var settingAside = VolumePlan()
       running.tokens = [Self.token]
       settingAside.steps = [VolumeStep(id: "1", token: Self.token, subject: "", storage: [], work: .setAside)]
       try node.shell("ln -s \(kept)/inner \(node.root)/files")

@@ -78,7 +78,8 @@ struct JSONKeyTests {
 
   @Test("no pinned key or value has been renamed or removed")
   func kept() throws {
-    let (compiled, pinned) = (try Self.compiled(), try Self.pinned())
+    let compiled = try Self.compiled()
+    let pinned = try Self.pinned()
     try #require(pinned["APIDocuments.ClusterStatus"]?.contains("problems") == true)
     for (type, names) in pinned.sorted(by: { $0.key < $1.key }) {
       let lost = names.subtracting(compiled[type] ?? []).sorted()

@@ -111,7 +111,8 @@ struct StoredFieldTests {
       } else if code.contains("func describe(to coder") {
         end = code.prefix { $0 == " " } + "}"
       } else if code == end ?? "-" {
-        (type, end) = (nil, nil)
+        type = nil
+        end = nil
       } else if let type, end != nil {
         let names = code.replacing(#/\w+:|\bself\./#, with: "").matches(of: #/\.?\w+/#).map { String($0.0) }
         let cases = code.matches(of: #/(?:case |add\(\d+, |\), )(\.\w+)/#).map { "case \($0.1)" }

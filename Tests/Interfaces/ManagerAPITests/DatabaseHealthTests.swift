@@ -155,7 +155,10 @@ struct DatabaseHealthTests {
     #expect(try await confirmed { $0.primary?.isFenced = true } == ["/health", "/liveness"])
     #expect(try await confirmed { $0.primary?.awaitsStandby = true } == ["/health", "/liveness"])
     #expect(
-      try await confirmed { ($0.server, $0.health) = (.busy(.unknown), .overloaded) } == Self.primaryPaths)
+      try await confirmed {
+        $0.server = .busy(.unknown)
+        $0.health = .overloaded
+      } == Self.primaryPaths)
   }
 
   @Test("a hung replica gets no clients")
@@ -169,7 +172,8 @@ struct DatabaseHealthTests {
   func successor() async throws {
     let manager = Self.scene(node: "a")
     manager.updateServer(on: "b") {
-      ($0.server, $0.epoch) = (.primary(position: LSN(5_000), synchronousStandby: nil, standbys: []), 6)
+      $0.server = .primary(position: LSN(5_000), synchronousStandby: nil, standbys: [])
+      $0.epoch = 6
     }
     #expect(try await Self.confirmed(manager) == ["/health", "/liveness"])
   }

@@ -37,7 +37,10 @@ struct DatabaseStatusTests {
   @Test("the status names no reinit while a switchover would refuse it")
   func damagedDuringSwitchover() async {
     let manager = FakeManager.withDatabase()
-    manager.updateServer(on: "b") { ($0.health, $0.findings) = (.damaged, [ServerFinding(.damaged, "gone")]) }
+    manager.updateServer(on: "b") {
+      $0.health = .damaged
+      $0.findings = [ServerFinding(.damaged, "gone")]
+    }
     manager.decide(
       .database(DatabaseStep(database: "plone", expectedEpoch: 5, mode: .switching(from: "a", to: "b"))))
     #expect(manager.decide(.databaseChange("plone", .reinit(node: "b"))).outcome != .accepted)
@@ -51,18 +54,28 @@ struct DatabaseStatusTests {
       ("`tercet db restart plone --node b`", { $0.follower?.isReplayPaused = true }),
       (
         "`tercet db reinit plone b`",
-        { ($0.health, $0.findings) = (.damaged, [ServerFinding(.damaged, "gone")]) }
+        {
+          $0.health = .damaged
+          $0.findings = [ServerFinding(.damaged, "gone")]
+        }
       ),
       (
         "runs Postgres 15, which this node lacks",
-        { ($0.maintenance.version, $0.maintenance.installed) = (15, [18]) }
+        {
+          $0.maintenance.version = 15
+          $0.maintenance.installed = [18]
+        }
       ),
     ]
     for (problem, change) in faults {
       let manager = FakeManager.withDatabase()
-      manager.updateServer(on: "a") { ($0.maintenance.version, $0.maintenance.installed) = (15, [15]) }
+      manager.updateServer(on: "a") {
+        $0.maintenance.version = 15
+        $0.maintenance.installed = [15]
+      }
       manager.updateServer(on: "b") { change(&$0) }
-      let (database, problems) = (await Self.status(manager).databases[0], await Self.problems(manager))
+      let database = await Self.status(manager).databases[0]
+      let problems = await Self.problems(manager)
       #expect(database.writable && !database.replicated)
       #expect(problems.first?.hasPrefix("database plone is not replicated: b cannot be promoted: ") == true)
       #expect(problems.contains { $0.contains(problem) }, "\(problems)")
@@ -109,7 +122,8 @@ struct DatabaseStatusTests {
     manager.updateServer(on: "b") {
       $0.dependencies = [Setting("glibc", "2.41"), Setting("ICU", "153.128")]
     }
-    let (database, problems) = (await Self.status(manager).databases[0], await Self.problems(manager))
+    let database = await Self.status(manager).databases[0]
+    let problems = await Self.problems(manager)
     #expect(database.replicated && database.servers.map { $0.findings?.map(\.kind) } == [nil, [.collation]])
     #expect(problems.map { $0.contains("glibc 2.41, not 2.36; ICU 153.128, not 153.120") } == [true])
   }

@@ -42,7 +42,8 @@ struct DatabaseTunnelTests {
       }.bind(host: "127.0.0.1", port: 0).get()
     defer { server.close(promise: nil) }
     manager.setDatabasePort(server.localAddress?.port)
-    let (cluster, path) = (try TestCluster(), "/tmp/tunnel-\(UUID().uuidString)")
+    let cluster = try TestCluster()
+    let path = "/tmp/tunnel-\(UUID().uuidString)"
     defer { unlink(path) }
     try await RunningServer.run { onListening in
       try cluster.server(manager, name: "a", { $0.idleTimeout = .seconds(2) }, onListening: onListening)

@@ -64,7 +64,8 @@ struct FailureOutputTests {
     stack.databases[0].backup = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
     stack.databases[0].backup?.passphrase = "hunter2"
     manager.decide(.deploy(stack))
-    let (text, state) = (FailureText("\(quoting: "hunter1 hunter2")"), await manager.view().state)
+    let text = FailureText("\(quoting: "hunter1 hunter2")")
+    let state = await manager.view().state
     #expect(text.disclosed(to: Self.deployer, in: state) == "hunter1 hunter2")
     #expect(text.disclosed(to: .admin, in: state) == "hunter1 ***")
   }

@@ -84,7 +84,8 @@ struct IncidentTests {
   mutating func errors() async {
     answer(errors: 9, of: 10)
     var probe = NodeMonitoring.Probe(service: "shop/web", name: "shop.test", url: "https://shop.test/")
-    (probe.isRoute, probe.failure) = (true, "status 500")
+    probe.isRoute = true
+    probe.failure = "status 500"
     nodes[0].probes = [probe]
     let status = await status
     #expect(status.problemDetails?.map(\.code) == [.serviceErrors, .hostDown])
@@ -129,7 +130,8 @@ struct IncidentTests {
     let managers = await manager.view().managers
     let place = try #require(managers.firstIndex { $0.name == "b" })
     var notice = NodeMonitoring.RefusedStore(reason: "the reason")
-    (notice.manager, notice.isDamaged) = (managers[place].id.rawValue, isDamaged)
+    notice.manager = managers[place].id.rawValue
+    notice.isDamaged = isDamaged
     nodes[0].refusedStores = [notice]
     let whileHeard = await status
     #expect(whileHeard.problems.isEmpty)

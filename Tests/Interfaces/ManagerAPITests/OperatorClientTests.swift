@@ -71,7 +71,8 @@ struct OperatorClientTests {
   @Test("the manager that answered last is asked first, also when an earlier one is able again")
   func staysWithTheLast() async throws {
     let cluster = try TestCluster()
-    let (first, second) = (FakeManager(), FakeManager(node: "b"))
+    let first = FakeManager()
+    let second = FakeManager(node: "b")
     first.registerNodes()
     second.registerNodes()
     first.fail(with: .noQuorum)
@@ -91,7 +92,8 @@ struct OperatorClientTests {
   @Test("a manager without a quorum is passed over, with the same request to the next")
   func minority() async throws {
     let cluster = try TestCluster()
-    let (cut, healthy) = (FakeManager(), FakeManager(node: "b"))
+    let cut = FakeManager()
+    let healthy = FakeManager(node: "b")
     cut.fail(with: .noQuorum)
     healthy.registerNodes()
     try await Self.withThree([cut, healthy], cluster: cluster) { ports async throws in
@@ -158,7 +160,8 @@ struct OperatorClientTests {
     "when managers say another reason than a quorum, that is told, and one that lacks a quorum outdoes it")
   func overloaded() async throws {
     let cluster = try TestCluster()
-    let (busy, other) = (FakeManager(), FakeManager(node: "b"))
+    let busy = FakeManager()
+    let other = FakeManager(node: "b")
     busy.fail(with: .overloaded)
     other.fail(with: .overloaded)
     let dead = try await Self.deadPort()
@@ -183,7 +186,8 @@ struct OperatorClientTests {
   @Test("a refusal is final: nobody else is asked")
   func refusal() async throws {
     let cluster = try TestCluster()
-    let (first, second) = (FakeManager(), FakeManager(node: "b"))
+    let first = FakeManager()
+    let second = FakeManager(node: "b")
     try await Self.withThree([first, second], cluster: cluster) { ports async throws in
       try await Self.using(try cluster.client(ports)) { client async throws in
         await #expect(throws: ClientError.refused(reason: "there is no node z")) {
@@ -280,7 +284,8 @@ struct OperatorClientTests {
   @Test("when its manager goes, a stream goes on at another, where it broke")
   func reconnect() async throws {
     let cluster = try TestCluster()
-    let (first, second) = (FakeManager(), FakeManager(node: "b"))
+    let first = FakeManager()
+    let second = FakeManager(node: "b")
     for manager in [first, second] { manager.registerNodes() }
     second.decide(.drain(node: "a"))
     try await Self.withThree([second], cluster: cluster) { others async throws in
@@ -301,7 +306,8 @@ struct OperatorClientTests {
   @Test("a stream leaves a manager that hears no leader any more, and goes on at one that does")
   func isolated() async throws {
     let cluster = try TestCluster()
-    let (cut, healthy) = (FakeManager(), FakeManager(node: "b"))
+    let cut = FakeManager()
+    let healthy = FakeManager(node: "b")
     for manager in [cut, healthy] { manager.registerNodes() }
     healthy.decide(.drain(node: "a"))
     try await Self.withThree([cut, healthy], cluster: cluster) { ports async throws in
@@ -355,7 +361,8 @@ struct OperatorClientTests {
   @Test("lines that are followed go on where they broke when their manager restarts, and none comes twice")
   func logsAcrossRestart() async throws {
     let cluster = try TestCluster()
-    let (before, after) = (FakeManager(), FakeManager())
+    let before = FakeManager()
+    let after = FakeManager()
     before.setLogs(Self.lines(1...5))
     after.setLogs(Self.lines(1...8))
     // A port that no other test takes during the restart.

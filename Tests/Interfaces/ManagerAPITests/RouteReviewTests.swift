@@ -43,7 +43,8 @@ struct RouteReviewTests {
   }
 
   private func deploy(_ pair: Pair, hosts: [String] = ["a.test"]) -> Intent {
-    var (service, settings) = (Service(name: "web", template: TaskTemplate(image: "web")), RouteTLS())
+    var service = Service(name: "web", template: TaskTemplate(image: "web"))
+    var settings = RouteTLS()
     settings.pair = ["chain", "key"]
     service.setRoutes(hosts.map { HostRoute(host: $0, port: 80) })
     service.endpoint?.routeTLS = settings

@@ -79,7 +79,8 @@ struct StaleAnswerTests {
 
   @Test("with no quorum anywhere, the manager that is least behind answers")
   func noQuorum() async throws {
-    let (behind, ahead) = (FakeManager(), FakeManager.withDatabase(node: "b"))
+    let behind = FakeManager()
+    let ahead = FakeManager.withDatabase(node: "b")
     for manager in [behind, ahead] { manager.fail(with: .noQuorum) }
     try await Self.withClient(behind, ahead) { client async throws in
       let status = try await client.status()

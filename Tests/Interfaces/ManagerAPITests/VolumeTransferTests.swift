@@ -19,12 +19,16 @@ struct VolumeTransferTests {
     asNode: Bool = true,
     _ body: @escaping @Sendable (OperatorClient, OperatorClient.Manager) async throws -> Void
   ) async throws {
-    let (cluster, manager) = (try TestCluster(), FakeManager())
+    let cluster = try TestCluster()
+    let manager = FakeManager()
     manager.registerNodes()
     let node = try cluster.authority.issueManager(name: "b", id: 2, addresses: ["127.0.0.1"])
     try await cluster.run(manager) { _, port in
       let client = try cluster.client([("a", port)]) {
-        if asNode { ($0.certificatePEM, $0.keyPEM) = (node.certificatePEM, node.keyPEM) }
+        if asNode {
+          $0.certificatePEM = node.certificatePEM
+          $0.keyPEM = node.keyPEM
+        }
       }
       let receiver = OperatorClient.Manager(name: "a", zone: "zone-a", address: "127.0.0.1", port: port)
       try await OperatorClientTests.using(client) { try await body($0, receiver) }

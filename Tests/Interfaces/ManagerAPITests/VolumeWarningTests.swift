@@ -16,7 +16,8 @@ struct VolumeWarningTests {
     let services = layout.split(separator: ",").enumerated().map { number, text in
       let words = text.split(separator: " ").map(String.init)
       var mount = Mount(storageNamed: source)
-      (mount.target, mount.isReadOnly) = ("/data", words.contains("reads"))
+      mount.target = "/data"
+      mount.isReadOnly = words.contains("reads")
       var service = Service(
         name: "s\(number)", template: TaskTemplate(image: "web:1"),
         mode: Int(words[0]).map { .replicated($0) } ?? .global)

@@ -510,7 +510,10 @@ struct ZoneEndpointServerTests {
       // machine's.
       manager.see { $0.cacheAges["cache-a"] = .seconds(1) }
       #expect(try await Self.ask(port, "GET /cache").hasPrefix("HTTP/1.1 200 "))
-      manager.see { ($0.cacheAges["cache-a"], $0.wallClockMilliseconds) = (.seconds(31), proposed) }
+      manager.see {
+        $0.cacheAges["cache-a"] = .seconds(31)
+        $0.wallClockMilliseconds = proposed
+      }
       #expect(try await Self.ask(port, "GET /cache").hasPrefix("HTTP/1.1 503 "))
       manager.see { $0.cacheAges["cache-a"] = nil }
       manager.updateReport(of: "a") { $0.caches[0].position = index }

@@ -48,7 +48,8 @@ struct AlertLedgerTests {
 
   private func effect(_ key: String, _ severity: ProblemSeverity = .warning) -> Finding {
     var finding = Finding(key, key, "", holdMilliseconds: 30_000)
-    (finding.cause, finding.severity) = (lost.key, severity)
+    finding.cause = lost.key
+    finding.severity = severity
     return finding
   }
 
@@ -84,8 +85,11 @@ struct AlertLedgerTests {
 
   @Test("a warning stands for an outage only if it has told of it", arguments: [0, 20] as [Int64])
   mutating func escalation(secondsBefore: Int64) {
-    var (kill, down) = (Finding("tasks:web", "out_of_memory", "killed"), effect("web", .critical))
-    (kill.topic, down.topic, down.summary) = ("service:web", "service:web", "down")
+    var kill = Finding("tasks:web", "out_of_memory", "killed")
+    var down = effect("web", .critical)
+    kill.topic = "service:web"
+    down.topic = "service:web"
+    down.summary = "down"
     _ = run([(secondsBefore, [kill]), (40, [kill, down])])
     #expect(ledger.alerts.map(\.summary) == (secondsBefore == 0 ? ["killed; down"] : ["killed", "down"]))
     #expect(ledger.alerts.last?.severity == .critical)
@@ -99,7 +103,8 @@ struct AlertLedgerTests {
   @Test("the time of ordinary work does not count afterwards")
   mutating func afterPlannedWork() {
     var planned = effect("web", .critical)
-    (planned.isPlanned, planned.holdMilliseconds) = (true, 600_000)
+    planned.isPlanned = true
+    planned.holdMilliseconds = 600_000
     #expect(run([(300, [planned]), (25, [effect("web", .critical)])]).isEmpty)
   }
 

@@ -57,14 +57,15 @@ struct AlertRulesTests {
   private mutating func degrade(_ mode: Database.Mode, _ reason: DatabaseTransition.Reason, primary: String) {
     causes["db"] = DatabaseTransition(
       index: 9, wallClockMilliseconds: 0, epoch: 2, mode: mode, reason: reason)
-    (status.databases[0].primary, status.databases[0].secondary, status.databases[0].replicated) = (
-      primary, nil, false
-    )
+    status.databases[0].primary = primary
+    status.databases[0].secondary = nil
+    status.databases[0].replicated = false
   }
 
   private mutating func fail(slot: Int = 1, outOfMemory: Bool = false, age: Int64 = 0) {
     var failure = NodeMonitoring.TaskFailure(service: "shop/web", slot: slot, revision: 1)
-    (failure.isOutOfMemory, failure.ageMilliseconds) = (outOfMemory, age)
+    failure.isOutOfMemory = outOfMemory
+    failure.ageMilliseconds = age
     nodes[1].failures.append(failure)
   }
 
@@ -183,7 +184,8 @@ struct AlertRulesTests {
   mutating func newSite() {
     for index in nodes.indices {
       nodes[index].probes = [.init(service: "shop/web", name: "home", url: "https://example.org")]
-      (nodes[index].probes[0].failure, nodes[index].probes[0].isNew) = ("status 503", true)
+      nodes[index].probes[0].failure = "status 503"
+      nodes[index].probes[0].isNew = true
     }
     #expect(findings.isEmpty)
   }
@@ -201,7 +203,8 @@ struct AlertRulesTests {
   @Test("a drained node may be away")
   mutating func drained() {
     degrade(.solo(primary: "a"), .secondaryLost, primary: "a")
-    (status.nodes[1].availability, status.nodes[1].health) = (.drained, .lost)
+    status.nodes[1].availability = .drained
+    status.nodes[1].health = .lost
     show(Problem(.nodeLost, "", subject: "b", node: "b"), Problem(.nodeDrained, "", subject: "b", node: "b"))
     #expect(findings.isEmpty)
   }
@@ -261,9 +264,8 @@ struct AlertRulesTests {
       .init(use: "manager", freeBytes: 9, sizeBytes: 100),
       .init(use: "docker", freeBytes: 11, sizeBytes: 100),
     ]
-    (nodes[1].certificateExpiresMilliseconds, nodes[2].certificateExpiresMilliseconds) = (
-      1_029 * Self.day, 1_031 * Self.day
-    )
+    nodes[1].certificateExpiresMilliseconds = 1_029 * Self.day
+    nodes[2].certificateExpiresMilliseconds = 1_031 * Self.day
     #expect(findings.map(\.key) == ["backup:db", "disk:a:manager", "certificate:b", "job:shop/pack"])
   }
 }

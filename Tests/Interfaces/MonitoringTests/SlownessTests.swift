@@ -14,7 +14,8 @@ struct SlownessTests {
     for _ in 0..<rounds {
       packets = (packets.sent + 15, packets.lost + lost)
       var round = SlownessRules.Round(delay: .milliseconds(delay))
-      (round.syncs, round.packets) = (["/data": .milliseconds(sync)], ["b": packets])
+      round.syncs = ["/data": .milliseconds(sync)]
+      round.packets = ["b": packets]
       rules.add(round)
     }
     return rules.problems.map(\.code)
@@ -25,7 +26,8 @@ struct SlownessTests {
     arguments: [ProblemCode.nodeStarved, .diskSlow, .packetLoss])
   mutating func lasting(code: ProblemCode) {
     // A starved process measures slow syncs too.
-    let (delay, sync) = (code == .nodeStarved ? 700 : 1, code == .packetLoss ? 1 : 600)
+    let delay = code == .nodeStarved ? 700 : 1
+    let sync = code == .packetLoss ? 1 : 600
     let lost: UInt64 = code == .packetLoss ? 3 : 0
     #expect(pass(30) == [])
     #expect(pass(8, delay: delay, sync: sync, lost: lost) == [code])

@@ -36,10 +36,18 @@ struct BackupTests {
       full_every: 1d, retention: 3, queue_limit: 1gb, processes: 4
       """
     var expected = BackupSettings(repository: "s3://bucket/a/b", schedule: try Schedule("@hourly"))
-    (expected.endpoint, expected.region, expected.usesPathStyle) = ("s3.example:9000", "eu", true)
-    (expected.authorityFile, expected.accessKey, expected.secretKey) = ("/ca.pem", "id", "key")
-    (expected.passphrase, expected.fullEveryDays, expected.processes) = ("words", 1, 4)
-    (expected.retention, expected.isRetentionInDays, expected.queueLimitBytes) = (3, false, 1 << 30)
+    expected.endpoint = "s3.example:9000"
+    expected.region = "eu"
+    expected.usesPathStyle = true
+    expected.authorityFile = "/ca.pem"
+    expected.accessKey = "id"
+    expected.secretKey = "key"
+    expected.passphrase = "words"
+    expected.fullEveryDays = 1
+    expected.processes = 4
+    expected.retention = 3
+    expected.isRetentionInDays = false
+    expected.queueLimitBytes = 1 << 30
     #expect(try parse(text(keys)).0.databases.first?.backup == expected)
   }
 

@@ -45,7 +45,8 @@ struct ExpansionTests {
 
   @Test("aliases cannot nest values more than 200 levels deep")
   func depth() {
-    let (open, close) = (String(repeating: "[", count: 90), String(repeating: "]", count: 90))
+    let open = String(repeating: "[", count: 90)
+    let close = String(repeating: "]", count: 90)
     func text(links: Int) -> String {
       "x-0: &a0 x\n" + (1...links).map { "x-\($0): &a\($0) \(open)*a\($0 - 1)\(close)\n" }.joined()
         + file("hostname: '{{x}}'\nenvironment: *a\(links)")

@@ -28,9 +28,12 @@ struct VolumeBackupTests {
       repository: "/mnt/backups", schedule: Schedule("0 2 * * *"), drill: Schedule("0 4 * * 0"))
     settings.passphraseSecret = "key"
     var expected = VolumeSpecification(name: "data", source: "shop_data", backup: settings)
-    (expected.procedure.profile, expected.procedure.service) = (.zodb, "zeo")
-    (expected.procedure.before, expected.procedure.after) = (["lock", "--all"], ["unlock"])
-    (expected.procedure.check, expected.procedure.excludedJobs) = (["fsck", "/data"], ["pack"])
+    expected.procedure.profile = .zodb
+    expected.procedure.service = "zeo"
+    expected.procedure.before = ["lock", "--all"]
+    expected.procedure.after = ["unlock"]
+    expected.procedure.check = ["fsck", "/data"]
+    expected.procedure.excludedJobs = ["pack"]
     expected.procedure.timeLimit = .seconds(60)
     let bound = "driver_opts: {type: none, o: bind, device: /srv/data}"
     #expect(try parse(text("\(bound), x-backup: {\(keys)}")).0.volumes == [expected])

@@ -45,7 +45,9 @@ struct WholeFileTests {
   func whole() throws {
     let (stack, diagnostics) = try parse(text, variables: ["DB_PASSWORD": "p$w"])
     try #require(stack.services.map(\.name) == ["app", "db", "proxy"])
-    let (app, db, proxy) = (stack.services[0], stack.services[1], stack.services[2])
+    let app = stack.services[0]
+    let db = stack.services[1]
+    let proxy = stack.services[2]
 
     #expect(app.template.image == "example.org/app:latest")
     #expect(app.template.environment["DSN"] == "host='db' password='p$w'")

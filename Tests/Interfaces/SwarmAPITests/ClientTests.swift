@@ -21,7 +21,9 @@ private struct OneLineGateway: SwarmGateway {
     var task = EndedTask(
       id: "z", service: "shop/web", slot: 7, node: node, revision: 1, image: "web", state: .failed,
       endedMilliseconds: 1_005)
-    (task.exitCode, task.outOfMemory, task.healthCheck) = (137, true, "probe output")
+    task.exitCode = 137
+    task.outOfMemory = true
+    task.healthCheck = "probe output"
     return [task]
   }
 
@@ -39,7 +41,8 @@ private struct OneLineGateway: SwarmGateway {
 @Suite(.timed(.proxies)) struct ClientTests {
   @Test("only root outside containers is root; a container is known by its control group")
   func peers() {
-    let (one, two) = (String(repeating: "a", count: 64), String(repeating: "b", count: 64))
+    let one = String(repeating: "a", count: 64)
+    let two = String(repeating: "b", count: 64)
     func peer(_ groups: String, isRoot: Bool = true, shares: Bool = true) -> Peer {
       Peer(
         isRoot: isRoot, user: isRoot ? nil : "ci", sharesNamespace: shares, controlGroups: groups,

@@ -16,7 +16,10 @@ private struct Client {
   /// By name; nil before the services are listed.
   private var versions: [String: String]?
 
-  init(tag: String, services: [String]) { (self.tag, self.services) = (tag, services) }
+  init(tag: String, services: [String]) {
+    self.tag = tag
+    self.services = services
+  }
 
   var isDone: Bool { hasFailed || services.isEmpty }
 
@@ -63,7 +66,8 @@ struct DeploymentTests {
     "in any order of their requests, one succeeds and the stack ends as its file has it", .slow,
     arguments: 1...8 as ClosedRange<UInt64>, [false, true])
   func interleaved(seed: UInt64, exists: Bool) throws {
-    var (scene, generator) = (Scene.writable, SplitMix64(seed: seed))
+    var scene = Scene.writable
+    var generator = SplitMix64(seed: seed)
     var first = Client(tag: "AAAA", services: exists ? Self.names : [])
     while !first.isDone { first.step(in: &scene) }
     var clients = ["BBBB", "CCCC", "DDDD"].map {
@@ -82,7 +86,8 @@ struct DeploymentTests {
   @Test("a run does not overwrite another kind of change that it has not read")
   func otherChange() throws {
     var scene = Scene.writable
-    var (first, second) = (Client(tag: "AAAA", services: ["a"]), Client(tag: "AAAA", services: ["a"]))
+    var first = Client(tag: "AAAA", services: ["a"])
+    var second = Client(tag: "AAAA", services: ["a"])
     while !first.isDone { first.step(in: &scene) }
     for _ in 1...3 { second.step(in: &scene) }
     scene.apply(.scale(ServiceName(stack: "t", service: "a"), replicas: 3))

@@ -121,7 +121,8 @@ struct EffectTests {
   mutating func cronJob() throws {
     try scene.deploy(file: Self.jobs, as: "j")
     try scene.update("/services/j_cron") { $0.replacing("job:1", with: "job:2") }
-    var (other, deploying) = (scene, self)
+    var other = scene
+    var deploying = self
     #expect(throws: APIError.self) { try other.update("/services/j_cron", Self.replicas(0, 3)) }
     deploying.scene.deployment = StackDeployment(stack: "j", start: 1)
     try deploying.scene.update("/services/j_cron", Self.replicas(0, 1))
@@ -148,9 +149,8 @@ struct EffectTests {
 
   @Test("a forced update takes the tag's present build")
   mutating func images() throws {
-    let (old, new) = (
-      "sha256:" + String(repeating: "a", count: 64), "sha256:" + String(repeating: "b", count: 64)
-    )
+    let old = "sha256:" + String(repeating: "a", count: 64)
+    let new = "sha256:" + String(repeating: "b", count: 64)
     var services = ["pulled", "built"].map { Service(name: $0, template: TaskTemplate(image: "web:1")) }
     services[0].template.imagePin = ImagePin(digest: old)
     services[1].template.imagePin = ImagePin(ids: [Setting("a", old)])

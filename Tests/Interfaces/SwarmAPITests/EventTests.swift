@@ -55,7 +55,8 @@ struct EventTests {
 
   @Test("an outdated view adds no event, and a subscriber gets the kept ones and the new ones")
   mutating func log() async {
-    let (log, old) = (EventLog(), scene.view)
+    let log = EventLog()
+    let old = scene.view
     log.observe(old)
     scene.apply(.scale(Scene.web, replicas: 3))
     log.observe(scene.view)

@@ -57,7 +57,8 @@ struct FieldTests {
       edit?.document = nil
       return edit
     }
-    var (scene, collection) = (self.scene, fields.description)
+    var scene = self.scene
+    var collection = fields.description
     guard updates || collection == "nodes" else {
       return stripped(try scene.write("POST", "/\(collection)/create", body.source))
     }

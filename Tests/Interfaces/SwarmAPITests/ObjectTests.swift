@@ -47,7 +47,8 @@ import Testing
   func addresses() throws {
     let network = try #require(scene.view.state.network)
     let ids = try ["public", "shop_inner"].flatMap { try scene.get("/networks/\($0)").values("Id") }
-    let (id, attachment) = (network.attachments.keys[0], network.attachments.values[0])
+    let id = network.attachments.keys[0]
+    let attachment = network.attachments.values[0]
     let task = try scene.get("/tasks/\(id)")
     #expect(task.values("NetworksAttachments/Network/ID") == ids)
     #expect(Set(task.values("NetworksAttachments/Addresses")) == ["\(attachment.address)/16"])

@@ -12,7 +12,10 @@ struct RandomSpecification {
   /// The IDs of the networks `n0` and `n1`, of the secret `key` and of the config `page`.
   private let ids: [String: String]
 
-  init(seed: UInt64, ids: [String: String]) { (generator, self.ids) = (SplitMix64(seed: seed), ids) }
+  init(seed: UInt64, ids: [String: String]) {
+    generator = SplitMix64(seed: seed)
+    self.ids = ids
+  }
 
   private mutating func pick<Value>(_ values: Value...) -> Value { pick(from: values) }
 

@@ -29,7 +29,8 @@ struct ReadBackTests {
     var scene = self.scene
     var random = RandomSpecification(seed: seed, ids: ids)
     var written = [random.service(named: "svc")]
-    var (version, models) = (Int64(0), [Service]())
+    var version = Int64(0)
+    var models = [Service]()
     func check(_ outcome: Outcome) throws {
       #expect(!outcome.isRefused, "\(outcome)")
       let document = try scene.read("/services/svc")
@@ -65,7 +66,8 @@ struct ReadBackTests {
     "after any updates, a service runs as if its last specification had created it", .slow,
     arguments: 1...10 as ClosedRange<UInt64>)
   func history(seed: UInt64) throws {
-    var (updated, created) = (scene, scene)
+    var updated = scene
+    var created = scene
     var random = RandomSpecification(seed: seed, ids: ids)
     try updated.send("POST", "/services/create", random.service(named: "svc").source)
     let last = random.service(named: "svc").source
@@ -177,7 +179,8 @@ struct ReadBackTests {
     let body =
       #"{"Name":"svc","Labels":{"traefik.enable":"true"},"TaskTemplate":{"ContainerSpec":{"Image":"web"}}}"#
     try scene.send("POST", "/services/create", body)
-    let (proxy, writer) = (try scene.get("/services/svc"), try scene.read("/services/svc"))
+    let proxy = try scene.get("/services/svc")
+    let writer = try scene.read("/services/svc")
     #expect(proxy["Spec"]?["Labels"]?.members.count == 2 && proxy.values("Spec/EndpointSpec/Mode") == ["vip"])
     #expect(writer["Spec"]?["Labels"]?.members.count == 1 && writer["Spec"]?["EndpointSpec"] == nil)
   }

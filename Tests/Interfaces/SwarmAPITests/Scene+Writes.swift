@@ -17,9 +17,9 @@ extension Scene {
 
   var root: SwarmView {
     var swarm = SwarmView(view)
-    (swarm.author, swarm.deployment, swarm.resolvedDigest) = (
-      .success("docker/a"), deployment, registryDigest
-    )
+    swarm.author = .success("docker/a")
+    swarm.deployment = deployment
+    swarm.resolvedDigest = registryDigest
     return swarm
   }
 

@@ -34,7 +34,8 @@ struct Sockets: Sendable {
 
   /// A new client that has sent the text.
   func client(_ text: String) async throws -> RawSocket {
-    let (socket, address) = (RawSocket(), try SocketAddress(unixDomainSocketPath: path))
+    let socket = RawSocket()
+    let address = try SocketAddress(unixDomainSocketPath: path)
     try await eventually("the server listens") {
       address.withSockAddr { connect(socket.descriptor, $0, socklen_t($1)) } == 0
     }

@@ -22,7 +22,8 @@ extension Scene {
   /// The response's text, or that of the error.
   fileprivate func reply(to user: String, _ line: String, _ body: String = "") throws -> String {
     var swarm = SwarmView(view)
-    (swarm.user, swarm.author) = (user, swarm.author(forUser: user))
+    swarm.user = user
+    swarm.author = swarm.author(forUser: user)
     let words = line.split(separator: " ").map { String($0) }
     let request = APIRequest(method: words[0], target: words[1], userAgent: nil)
     let route = try #require(Route(request))

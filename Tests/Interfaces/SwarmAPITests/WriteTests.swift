@@ -132,7 +132,8 @@ import Testing
   func roundTrip(name: String) throws {
     var scene = scene
     try scene.deploy(file: Self.full, as: "full")
-    let (before, read) = (try scene.service("full/\(name)"), try scene.read("/services/full_\(name)")["Spec"])
+    let before = try scene.service("full/\(name)")
+    let read = try scene.read("/services/full_\(name)")["Spec"]
     // As in Swarm, a written specification has no empty fields.
     let written = try Schema.service.read(try #require(read))
     for _ in 1...2 {

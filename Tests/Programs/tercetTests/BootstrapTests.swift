@@ -56,8 +56,10 @@ struct BootstrapTests {
       #expect(lost.code == 1 && lost.errors.contains("\(directory)/authority.pem cannot be read"))
       let authority = ["--authority", "\(output)/authority"]
       #expect(try await CommandLineTool.run(arguments + authority).code == 0)
-      let (old, new) = (OperatorHome(path: "\(output)/operator"), OperatorHome(path: "\(output)/ben"))
-      let (ana, ben) = (try old.read(), try new.read())
+      let old = OperatorHome(path: "\(output)/operator")
+      let new = OperatorHome(path: "\(output)/ben")
+      let ana = try old.read()
+      let ben = try new.read()
       #expect(ben.managers == ana.managers && ben.authorityPEM == ana.authorityPEM)
       #expect(
         try PeerIdentity(certificatePEM: ben.certificatePEM) == .operator(cluster: ana.cluster, name: "ben"))

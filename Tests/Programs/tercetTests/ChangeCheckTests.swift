@@ -32,7 +32,8 @@ struct ChangeCheckTests {
 
   @Test("a port that changes its address gets a warning")
   func ports() throws {
-    let (open, local) = try (stack(web: "ports: ['90:80']"), stack(web: "ports: ['127.0.0.1:90:80']"))
+    let open = try stack(web: "ports: ['90:80']")
+    let local = try stack(web: "ports: ['127.0.0.1:90:80']")
     #expect(local.accessWarnings(replacing: open).first?.contains("only to 127.0.0.1") == true)
     #expect(open.accessWarnings(replacing: local).first?.contains("opens on all addresses") == true)
     #expect(local.accessWarnings(replacing: nil).isEmpty)

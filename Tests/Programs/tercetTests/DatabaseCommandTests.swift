@@ -29,7 +29,10 @@ struct DatabaseCommandTests {
   func status() async throws {
     struct Document: Decodable { let databases: [DatabaseStatus] }
     let manager = FakeManager.withDatabase()
-    manager.updateServer(on: "a") { ($0.server, $0.health) = (.busy(.unknown), .overloaded) }
+    manager.updateServer(on: "a") {
+      $0.server = .busy(.unknown)
+      $0.health = .overloaded
+    }
     manager.updateServer(on: "b") { $0.pendingRestart = ["shared_buffers"] }
     try await Operator.withManager(manager) { ana async throws in
       let rows = Self.rows(try await ana.tercet("db", "status").output)

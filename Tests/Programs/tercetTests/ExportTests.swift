@@ -9,9 +9,9 @@ struct ExportTests {
   @Test("another cluster gets the stacks, secrets and configs from an export and its authority")
   func roundTrip() async throws {
     try await withDirectory { directory in
-      let (stack, export, authority) = (
-        "\(directory)/stack.yml", "\(directory)/export", "\(directory)/authority"
-      )
+      let stack = "\(directory)/stack.yml"
+      let export = "\(directory)/export"
+      let authority = "\(directory)/authority"
       let files = [
         "token": "hunter2-token", "large": String(repeating: "x", count: 1 << 20),
         "stack.yml": """

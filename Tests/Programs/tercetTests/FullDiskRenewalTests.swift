@@ -16,7 +16,8 @@ struct FullDiskRenewalTests {
     "the new certificate is used at once, the old file stays whole, and it is replaced when there is room")
   func renewal() async throws {
     try await DaemonCluster.run { cluster in
-      let (disk, file) = (cluster.home("small"), cluster.home("small") + "/manager.pem")
+      let disk = cluster.home("small")
+      let file = cluster.home("small") + "/manager.pem"
       try FileManager.default.createDirectory(atPath: disk, withIntermediateDirectories: false)
       try await run("mount", "-t", "tmpfs", "-o", "size=256k,mode=700", "tmpfs", disk)
       do {

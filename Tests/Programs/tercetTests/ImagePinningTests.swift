@@ -23,7 +23,9 @@ struct ImagePinningTests {
     ImagePin(ids: [("a", a), ("b", b)].compactMap { node, id in id.map { Setting(node, $0) } })
   }
 
-  private static let (one, two, three) = (NodeImage(id: "1"), NodeImage(id: "2"), NodeImage(id: "3"))
+  private static let one = NodeImage(id: "1")
+  private static let two = NodeImage(id: "2")
+  private static let three = NodeImage(id: "3")
   private static let pulled = NodeImage(id: "4", digests: ["web@d4"])
   private static let down = DigestReply(failure: "no route")
 
@@ -149,7 +151,8 @@ struct ImagePinningTests {
   func pins(_ test: Case) {
     var pinning = ImagePinning(
       stack: Self.stack(), deployed: Self.stack(test.deployed), resolution: test.resolution)
-    (pinning.nodes, pinning.silentNodes) = (test.nodes, test.silent)
+    pinning.nodes = test.nodes
+    pinning.silentNodes = test.silent
     #expect(pinning.registryImages == (test.registry == nil ? [] : ["web"]))
     pinning.digests["web"] = test.registry
     #expect(pinning.unverifiedReferences == (test.verification == nil ? [] : ["web@d1"]))

@@ -132,7 +132,8 @@ struct MachineTests {
 
   @Test("a new cluster prefers IPv4, and a node takes its cluster's version or names the mismatch")
   func addressVersion() {
-    let (four, six) = ("192.0.2.2", "2001:db8::2")
+    let four = "192.0.2.2"
+    let six = "2001:db8::2"
     var both = AddressChoice(own: [four, six], connected: six, source: four, resolved: [six])
     #expect(Self.chosen(both) == "\(four) at \(four)")
     #expect(Self.chosen(both, address: six) == "\(six) at \(six)")
@@ -171,7 +172,8 @@ struct MachineTests {
   @Test("only a machine whose identity the cluster has given up counts as removed")
   func removal() async {
     var status = ViewReader(await FakeManager.withDatabase().view()).status
-    let (own, id) = ("cluster=\(status.cluster)", "id=\(status.managers[1].id ?? 0)")
+    let own = "cluster=\(status.cluster)"
+    let id = "id=\(status.managers[1].id ?? 0)"
     #expect(!status.hasRemoved(Self.survey(own, "node=b", id)) && status.refusal(ofRemoving: "b") == nil)
     status.managers.remove(at: 1)
     #expect(status.hasRemoved(Self.survey(own, "node=b", id)))

@@ -64,7 +64,8 @@ struct ManagerCommandTests {
         let tool = try await cluster.tercet(["manager"] + arguments)
         #expect(tool.code == 1 && tool.errors.contains(reason), "\(arguments): \(tool.output) \(tool.errors)")
       }
-      let (fourth, fifth) = ("d@c=\(cluster.address(4))", "e@c=\(cluster.address(5))")
+      let fourth = "d@c=\(cluster.address(4))"
+      let fifth = "e@c=\(cluster.address(5))"
       try await refuse(["add", "a@a=\(cluster.address(4))"] + cluster.joining("a-2"), "there is a manager a")
       try await refuse(["remove", "x"], "there is no such manager x")
       try await refuse(["replace", "x"] + cluster.joining("x"), "there is no such manager x")

@@ -78,7 +78,8 @@ struct StepwiseCommandTests {
     "the command takes the steps itself",
     arguments: ["drain a --move-volumes", "release shop/web --restore -y"])
   func steps(command: String) async throws {
-    let (manager, web) = (FakeManager(), ServiceName(stack: "shop", service: "web"))
+    let manager = FakeManager()
+    let web = ServiceName(stack: "shop", service: "web")
     manager.registerNodes()
     manager.decide(.raise(FeatureLevel(rawValue: 9)))
     var stack = FakeManager.webStack(replicas: 1)

@@ -182,11 +182,15 @@ struct PlanTests {
     #expect(downtime { $0.mode = .replicated(2) } == nil)
     #expect(downtime { $0.mode = .replicated(0) } == nil)
     #expect(
-      downtime { ($0.mode, $0.update.parallelism) = (.replicated(2), 2) }?.contains("parallelism") == true)
+      downtime {
+        $0.mode = .replicated(2)
+        $0.update.parallelism = 2
+      }?.contains("parallelism") == true)
     #expect(downtime(nodes: 1) { $0.mode = .global } != nil)
     #expect(downtime(nodes: 2) { $0.mode = .global } == nil)
     let onHost = downtime {
-      ($0.update.order, $0.template.ports) = (.startFirst, [.init(target: 80, published: 80)])
+      $0.update.order = .startFirst
+      $0.template.ports = [.init(target: 80, published: 80)]
       $0.template.ports[0].mode = .host
     }
     #expect(onHost?.contains("mode: host") == true)

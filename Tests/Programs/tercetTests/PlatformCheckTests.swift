@@ -14,7 +14,8 @@ struct PlatformCheckTests {
     var pinning = ImagePinning(stack: stack, deployed: isDeployed ? stack : nil, resolution: .always)
     pinning.nodes = [("a", "linux/amd64"), ("b", "linux/arm64")].map { name, platform in
       var node = NodeImages(node: name)
-      (node.platforms, node.fittingServices) = ([platform], fitting.contains(name) ? ["web"] : [])
+      node.platforms = [platform]
+      node.fittingServices = fitting.contains(name) ? ["web"] : []
       return node
     }
     pinning.digests["web"] = DigestReply(digest: "d", platforms: platforms)

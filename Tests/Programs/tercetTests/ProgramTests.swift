@@ -30,7 +30,8 @@ struct ProgramTests {
   @Test("the doctor lists each node's programs, and warns of untested, unknown and unusable ones")
   func findings() {
     var docker = ProgramVersion(.docker, text: "29.1.0")
-    (docker.imageStore, docker.firewallBackend) = ("containerd", "nftables")
+    docker.imageStore = "containerd"
+    docker.firewallBackend = "nftables"
     let haproxy = ProgramVersion(.haproxy, text: "3.0.11")
     let programs = [
       "a": [docker, haproxy], "b": [haproxy, ProgramVersion(.varnish, error: "refused")], "c": [],

@@ -93,7 +93,8 @@ struct QuotedCommandTests {
     var command: any ParsableCommand.Type = Tercet.self
     var rest = words[...]
     while let next = command.configuration.subcommands.first(where: { $0._commandName == rest.first }) {
-      (command, rest) = (next, rest.dropFirst())
+      command = next
+      rest = rest.dropFirst()
     }
     return (command, rest)
   }

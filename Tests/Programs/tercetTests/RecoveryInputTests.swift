@@ -93,7 +93,8 @@ struct RecoveryInputTests {
         label: "\(time)", type: .full, stanza: cluster, startedMilliseconds: time,
         endedMilliseconds: time + 1_000,
         databaseBytes: 1, storedBytes: 1, postgresVersion: "17")
-      (backup.cluster, backup.restorableUntilMilliseconds) = (cluster, time + 5_000)
+      backup.cluster = cluster
+      backup.restorableUntilMilliseconds = time + 5_000
       return backup
     }
     let list = BackupList(

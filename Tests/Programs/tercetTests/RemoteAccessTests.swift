@@ -53,7 +53,8 @@ struct RemoteAccessTests {
 
   @Test("a gateway serves only unreachable nodes, and cannot pass one node off as another")
   func gateway() async throws {
-    let (cluster, relay) = (try TestCluster(), Relay())
+    let cluster = try TestCluster()
+    let relay = Relay()
     try await cluster.run(FakeManager()) { (_: OperatorClient, port: Int) in
       try await relay.listen(for: port)
       func client(_ name: String, at address: String) throws -> OperatorClient {
@@ -75,7 +76,9 @@ struct RemoteAccessTests {
 
   @Test("an invitation admits one admin, unless it is old, open to others, or would promote an operator")
   func invitation() async throws {
-    let (cluster, manager, directory) = (try TestCluster(), FakeManager(), "/tmp/tercet-invitation-\(UUID())")
+    let cluster = try TestCluster()
+    let manager = FakeManager()
+    let directory = "/tmp/tercet-invitation-\(UUID())"
     try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
     defer { try? FileManager.default.removeItem(atPath: directory) }
     manager.decide(.raise(.current))

@@ -33,7 +33,8 @@ struct RouteDisplayTests {
   private func status(of host: String, at time: Int64, certificate: String = Self.certificate)
     -> ClusterStatus
   {
-    var (stack, settings) = (stack(HostRoute(host: host, port: 80)), RouteTLS())
+    var stack = stack(HostRoute(host: host, port: 80))
+    var settings = RouteTLS()
     settings.pair = ["shop_chain", "shop_key"]
     stack.services[0].endpoint?.routeTLS = settings
     let pem = "a comment\r\n-----BEGIN CERTIFICATE-----\r\n\(certificate)\r\n-----END CERTIFICATE-----\r\n"
@@ -79,12 +80,15 @@ struct RouteDisplayTests {
     var report = ViewReader(.stopped(node: "a")).progress(ofStack: "shop")
     var route = RouteStatus(HostRoute(host: "a.test", path: "/x", port: 80), service: "shop/web")
     let goal = DeployGoal(services: ServicesGoal(index: 0, names: []), databases: [])
-    (route.certificateState, route.awaitsOrder) = (.selfSigned, true)
+    route.certificateState = .selfSigned
+    route.awaitsOrder = true
     report.routes = [route]
     #expect(goal.progress(in: report) == .done && goal.sequel?.progress(in: report) == .moving)
     #expect(goal.sequel?.warnings(in: report).first?.contains("its order has not ended") == true)
 
-    (route.certificateState, route.awaitsOrder, route.pendingNodes) = (.issued, false, ["b"])
+    route.certificateState = .issued
+    route.awaitsOrder = false
+    route.pendingNodes = ["b"]
     report.routes = [route]
     #expect("\(goal.progress(in: report))".hasPrefix("halted(\"HAProxy on b"))
 

@@ -22,7 +22,8 @@ struct StackCertificateTests {
 
     func reader(at time: Int64) -> ViewReader {
       var view = ClusterView.stopped(node: "a")
-      (view.state, view.wallClockMilliseconds) = (state, time)
+      view.state = state
+      view.wallClockMilliseconds = time
       return ViewReader(view)
     }
 
@@ -50,7 +51,8 @@ struct StackCertificateTests {
 
   @Test("status names each reason why visitors may not get a valid certificate")
   func problems() {
-    var (story, node) = (Story(), NodeDescription(name: "a", zone: "a", address: "10.0.0.1"))
+    var story = Story()
+    var node = NodeDescription(name: "a", zone: "a", address: "10.0.0.1")
     node.runsContainers = true
     story.apply(.raise(.current))
     story.apply(.register(node))

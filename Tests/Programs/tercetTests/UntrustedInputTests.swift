@@ -51,7 +51,8 @@ struct UntrustedInputTests {
       _ = state.apply(proposal, at: 1)
       return AccessList(state.access, caller: "ana").operators
     }
-    let (joined, first) = (try file(by: "vera", needsRecord: true), try file(by: "vera", needsRecord: false))
+    let joined = try file(by: "vera", needsRecord: true)
+    let first = try file(by: "vera", needsRecord: false)
     let key = try CertificateDetails(pem: joined.sealed.sender).key
     for unknown in [joined, first] {
       let warning = try unknown.checkAuthor(trusted: nil, operators: [])

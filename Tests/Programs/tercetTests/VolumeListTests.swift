@@ -12,15 +12,23 @@ struct VolumeListTests {
     _ change: (inout [VolumeCopy]) -> Void = { _ in }
   ) -> VolumeList {
     var volume = VolumeList.Volume(name: "shop/files", source: "shop_files")
-    (volume.nodes, volume.writers, volume.readers) = (["b"], ["shop/web"], ["shop/proxy"])
-    (volume.epoch, volume.activity, volume.backedUp, volume.lastBackupMilliseconds) = (5, activity, true, 0)
+    volume.nodes = ["b"]
+    volume.writers = ["shop/web"]
+    volume.readers = ["shop/proxy"]
+    volume.epoch = 5
+    volume.activity = activity
+    volume.backedUp = true
+    volume.lastBackupMilliseconds = 0
     volume.unreadyService = unready
     var copies = [
       VolumeCopy(source: "shop_files", node: "a", kind: .kept, path: "/v.kept"),
       VolumeCopy(source: "shop_files", node: "a", kind: .volume, path: "/v"),
       VolumeCopy(source: "shop_files", node: "b", kind: .volume, path: "/v"),
     ]
-    (copies[0].epoch, copies[1].isEmpty, copies[2].epoch, copies[2].bytes) = (5, true, 5, 3 << 20)
+    copies[0].epoch = 5
+    copies[1].isEmpty = true
+    copies[2].epoch = 5
+    copies[2].bytes = 3 << 20
     change(&copies)
     var list = VolumeList(
       appliedIndex: 1, answeredBy: "a", isCurrent: true, unconfirmedMilliseconds: 0,
@@ -46,7 +54,11 @@ struct VolumeListTests {
 
   @Test("the table and the question of accept say which copy is newer")
   func text() {
-    let list = Self.list { ($0[1].isEmpty, $0[1].epoch, $0[1].bytes) = (false, 6, 8_192) }
+    let list = Self.list {
+      $0[1].isEmpty = false
+      $0[1].epoch = 6
+      $0[1].bytes = 8_192
+    }
     let expected = """
       VOLUME      NODE  SIZE    LAST BACKUP  USERS
       shop/files  b     3.0 MB  5 s ago      shop/web, shop/proxy (reads)

@@ -14,8 +14,11 @@ struct CredentialsTests {
 
   @Test("the part that does not fit the others is told")
   func misfits() throws {
-    let (one, other) = (try Authority.create(cluster: "shop"), try Authority.create(cluster: "shop"))
-    let (own, second, foreign) = (try Self.issue(one), try Self.issue(one), try Self.issue(other))
+    let one = try Authority.create(cluster: "shop")
+    let other = try Authority.create(cluster: "shop")
+    let own = try Self.issue(one)
+    let second = try Self.issue(one)
+    let foreign = try Self.issue(other)
     func misfit(
       _ authority: String? = nil, certificate: String? = nil, key: String? = nil
     ) -> Credentials.Part? {

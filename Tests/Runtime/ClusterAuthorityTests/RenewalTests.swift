@@ -23,7 +23,8 @@ struct RenewalTests {
 
   @Test("a renewed certificate keeps its identity and key, and only its own authority renews it")
   func renewal() throws {
-    let (authority, key) = (try Authority.create(cluster: "shop"), KeyPair())
+    let authority = try Authority.create(cluster: "shop")
+    let key = KeyPair()
     let identity = PeerIdentity.worker(cluster: "shop", id: PeerIdentity.firstWorkerID, name: "w")
     let old = try authority.certify(
       identity, publicKeyPEM: key.publicKeyPEM, address: "10.0.0.9", validity: .seconds(-5))

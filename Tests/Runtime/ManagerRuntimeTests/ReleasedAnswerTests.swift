@@ -58,7 +58,8 @@ struct ReleasedAnswerTests {
     arguments: ReleaseFixture.sinceLevel7)
   func coverage(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
-    let (snapshot, state) = (try answers.snapshot, answers.state)
+    let snapshot = try answers.snapshot
+    let state = answers.state
     #expect(snapshot.jobs.count >= 3 && snapshot.jobs != state.jobs)
     #expect(snapshot.secrets.count >= 3 && snapshot.secrets != state.secrets)
     #expect(snapshot.access.workers.count == 1 && snapshot.access.authorityKey != nil)
@@ -75,14 +76,16 @@ struct ReleasedAnswerTests {
     arguments: ReleaseFixture.since(.level8))
   func coverageOfLevel8(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
-    let (snapshot, state) = (try answers.snapshot, answers.state)
+    let snapshot = try answers.snapshot
+    let state = answers.state
     #expect(snapshot.ingresses["edge"]?.holder != nil)
     #expect(snapshot.ingresses["edge"]?.holder != state.ingresses["edge"]?.holder)
     #expect(snapshot.certificates["edge/site"]?.issued != nil)
     #expect(snapshot.certificates["edge/site"]?.issued != state.certificates["edge/site"]?.issued)
     #expect(snapshot.oneOffs.count == 1 && state.oneOffs.count == 2)
     #expect(snapshot.stacks.contains("docker-services"))
-    let (before, after) = (try #require(snapshot.databases["shop"]), try #require(state.databases["shop"]))
+    let before = try #require(snapshot.databases["shop"])
+    let after = try #require(state.databases["shop"])
     #expect(before.transitions.contains { $0.reason == .primaryHung })
     #expect(after.transitions.count > before.transitions.count)
   }
@@ -90,10 +93,10 @@ struct ReleasedAnswerTests {
   @Test("so it is with those of feature level 9", arguments: ReleaseFixture.since(.level9))
   func coverageOfLevel9(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
-    let (snapshot, state) = (try answers.snapshot, answers.state)
-    let (before, after) = (
-      try #require(snapshot.volumes["store/data"]), try #require(state.volumes["store/data"])
-    )
+    let snapshot = try answers.snapshot
+    let state = answers.state
+    let before = try #require(snapshot.volumes["store/data"])
+    let after = try #require(state.volumes["store/data"])
     #expect(before.backups.lastGoodBackup != nil && before.backups.lastGoodDrill != nil)
     #expect(before.backups.lastGoodBackup != after.backups.lastGoodBackup)
     #expect(snapshot.storage.holder(of: before) != state.storage.holder(of: after))
@@ -112,7 +115,8 @@ struct ReleasedAnswerTests {
   @Test("so it is with those of feature level 10", arguments: ReleaseFixture.since(.level10))
   func coverageOfLevel10(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
-    let (snapshot, state) = (try answers.snapshot, answers.state)
+    let snapshot = try answers.snapshot
+    let state = answers.state
     let web = ServiceName(stack: "wiki", service: "web")
     #expect(snapshot.services[web]?.specification.routes.count == 1)
     #expect(state.services[web]?.specification.routes.count == 2)
@@ -128,7 +132,8 @@ struct ReleasedAnswerTests {
     "so it is with the routes and rollouts of feature level 11", arguments: ReleaseFixture.since(.level11))
   func coverageOfLevel11Services(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
-    let (snapshot, state) = (try answers.snapshot, answers.state)
+    let snapshot = try answers.snapshot
+    let state = answers.state
     func service(_ name: String, in state: State) -> ServiceState? {
       state.services[ServiceName(stack: "tickets", service: name)]
     }
@@ -148,7 +153,8 @@ struct ReleasedAnswerTests {
   @Test("so it is with its settings, logins, keys and own backup", arguments: ReleaseFixture.since(.level11))
   func coverageOfLevel11Cluster(release: ReleaseFixture) async throws {
     let answers = try await NewAnswers(release)
-    let (snapshot, state) = (try answers.snapshot, answers.state)
+    let snapshot = try answers.snapshot
+    let state = answers.state
     #expect(snapshot.settings.values.count == 11 && snapshot.settings[.accessLog] == "stdout")
     #expect(state.settings[.accessLog] == nil && state.settings.tolerance == Tolerance(.seconds(1)))
     #expect(snapshot.settings.recoveryStage == .confirmed)

@@ -34,7 +34,9 @@ struct ReleasedStore {
       directory: copy.path, identity: StoreIdentity(cluster: status.cluster, node: NodeID(manager.id)),
       founding: Membership(voters: []), key: key, onCompletion: { _ in })
     await store.close()
-    (cluster, answeredIndex, self.restored) = (status.cluster, status.appliedIndex, restored)
+    cluster = status.cluster
+    answeredIndex = status.appliedIndex
+    self.restored = restored
   }
 
   /// The snapshot and the entries after it, up to where the release answered.

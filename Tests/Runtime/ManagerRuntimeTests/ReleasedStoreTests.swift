@@ -67,7 +67,9 @@ struct ReleasedStoreTests {
     var shown: [Stack] = try release.document("stacks")
     // `ReleasedAnswerTests` compares these.
     for index in shown.indices {
-      (shown[index].secrets, shown[index].certificates, shown[index].ingress) = (nil, nil, nil)
+      shown[index].secrets = nil
+      shown[index].certificates = nil
+      shown[index].ingress = nil
       shown[index].volumes = nil
     }
     let found = state.stacks.map { name in
@@ -194,13 +196,25 @@ private enum Shown {
     let reason: String?
 
     init(_ rollout: Cluster.Rollout) {
-      (from, to, failures) = (rollout.from, rollout.to, rollout.failures)
+      from = rollout.from
+      to = rollout.to
+      failures = rollout.failures
       switch rollout.phase {
-      case .updating: (phase, reason) = ("updating", nil)
-      case .completed: (phase, reason) = ("completed", nil)
-      case .paused(let text): (phase, reason) = ("paused", text.encoded)
-      case .rollingBack(let cause): (phase, reason) = ("rollingBack", cause.description)
-      case .rolledBack(let text): (phase, reason) = ("rolledBack", text.encoded)
+      case .updating:
+        phase = "updating"
+        reason = nil
+      case .completed:
+        phase = "completed"
+        reason = nil
+      case .paused(let text):
+        phase = "paused"
+        reason = text.encoded
+      case .rollingBack(let cause):
+        phase = "rollingBack"
+        reason = cause.description
+      case .rolledBack(let text):
+        phase = "rolledBack"
+        reason = text.encoded
       }
     }
   }
@@ -219,13 +233,20 @@ private enum Shown {
 
     /// As an admin gets it: without the marks around another program's output.
     init(_ record: HistoryRecord, in state: State) {
-      (index, wallClockMilliseconds) = (record.index, record.wallClockMilliseconds)
+      index = record.index
+      wallClockMilliseconds = record.wallClockMilliseconds
       origin = record.origin
       summary = FailureText(record.summary).disclosed(to: .admin, in: state)
       switch record.outcome {
-      case .accepted: (outcome, reason) = ("accepted", nil)
-      case .unchanged: (outcome, reason) = ("unchanged", nil)
-      case .refused(let text): (outcome, reason) = ("refused", text)
+      case .accepted:
+        outcome = "accepted"
+        reason = nil
+      case .unchanged:
+        outcome = "unchanged"
+        reason = nil
+      case .refused(let text):
+        outcome = "refused"
+        reason = text
       }
     }
   }

@@ -47,7 +47,8 @@ extension Suites {
     func once() async throws {
       try await Managers.run { managers in
         let request = RequestID.random()
-        let (one, two) = (try await managers[1], try await managers[2])
+        let one = try await managers[1]
+        let two = try await managers[2]
         let intent = Intent.drain(node: Managers.name(3))
         async let first = one.submit(intent, request: request, origin: "operator/once")
         async let second = two.submit(intent, request: request, origin: "operator/once")

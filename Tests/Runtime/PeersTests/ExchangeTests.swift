@@ -9,7 +9,8 @@ struct ExchangeTests {
   @Test("two managers exchange frames both ways, and learn each other's disk")
   func twoManagers() async throws {
     try await TestManager.together(1, 2) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
       one.peers.send(to: two.node, frame: [1, 2, 3])
       two.peers.send(to: one.node, frames: [[], [4]])
@@ -40,7 +41,8 @@ struct ExchangeTests {
   @Test("frames of all sizes up to the limit arrive whole and in order")
   func orderAndSizes() async throws {
     try await TestManager.together(1, 2) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
       let sizes = [4 << 20, 0, 1, 16_383, 16_384, 65_536, 1 << 20, 255, 4 << 20, 7]
       let frames = sizes.enumerated().map { [UInt8](repeating: UInt8($0.offset), count: $0.element) }
@@ -56,9 +58,11 @@ struct ExchangeTests {
     var limits = Peers.Limits()
     limits.queuedFrames = 100_000
     try await TestManager.together(1, 2, limits: limits) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
-      let (threads, count) = (4, 2_000)
+      let threads = 4
+      let count = 2_000
       await withTaskGroup { group in
         for thread in 0..<threads {
           group.addTask {
@@ -84,7 +88,8 @@ struct ExchangeTests {
     var limits = Peers.Limits()
     limits.frameBytes = 1000
     try await TestManager.together(1, 2, limits: limits) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
       one.peers.send(to: two.node, frames: [[1], [UInt8](repeating: 0, count: 1001), [2]])
       try await eventually("the others arrive") { two.recorder.frames(from: one.node) == [[1], [2]] }
@@ -106,7 +111,8 @@ struct ExchangeTests {
   @Test("after shutdown no event comes, and sending is harmless")
   func afterShutdown() async throws {
     try await TestManager.together(1, 2) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
       await one.peers.shutdown()
       let before = one.recorder.events.count

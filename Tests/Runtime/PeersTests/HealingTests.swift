@@ -22,7 +22,8 @@ struct HealingTests {
     var timings = TestManager.patient
     timings.silence = .seconds(300)
     try await TestManager.together(1, 2, timings: timings) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
       // A retransmission may win by chance.
       try await eventually("the connection is replaced") {
@@ -42,10 +43,12 @@ struct HealingTests {
   )
   func closedConnection() async throws {
     var timings = TestManager.patient
-    (timings.shortestRedial, timings.longestRedial) = (.seconds(3_600), .seconds(3_600))
+    timings.shortestRedial = .seconds(3_600)
+    timings.longestRedial = .seconds(3_600)
     timings.connect = .seconds(60)
     try await TestManager.together(1, 2, timings: timings) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
       let frame = try await stall(one, two)
       try await eventually("the kernel gives up") { try !one.isConnected(to: two) }
@@ -58,7 +61,8 @@ struct HealingTests {
   @Test("a lossy link counts its losses, and delivers frames in order and at most once")
   func lossyLink() async throws {
     try await TestManager.together(1, 2) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       try await TestManager.connect(managers)
       two.dropPackets(percent: 20)
       var number = 0

@@ -24,7 +24,8 @@ extension TestManager {
   }
 
   private static func localPort(of socket: Int32) -> Int? {
-    var (address, length) = (sockaddr(), socklen_t(MemoryLayout<sockaddr>.size))
+    var address = sockaddr()
+    var length = socklen_t(MemoryLayout<sockaddr>.size)
     guard getsockname(socket, &address, &length) == 0, address.sa_family == AF_INET else { return nil }
     return Int(UInt16(bigEndian: unsafeBitCast(address, to: sockaddr_in.self).sin_port))
   }

@@ -31,7 +31,8 @@ struct QueueTests {
   func conservation() {
     var random = SplitMix64(seed: 3)
     var queue = queue(frames: 7, bytes: 50)
-    var (added, taken) = (0, 0)
+    var added = 0
+    var taken = 0
     for _ in 0..<20_000 {
       switch Int.random(in: 0..<10, using: &random) {
       case 0: taken += queue.take(upToBytes: Int.random(in: 0...60, using: &random)).count

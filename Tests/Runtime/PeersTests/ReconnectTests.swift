@@ -91,7 +91,9 @@ struct ReconnectTests {
   @Test("a removed member is disconnected in both directions and may come back")
   func removal() async throws {
     try await TestManager.together(1, 2, 3) { managers in
-      let (one, two, three) = (managers[0], managers[1], managers[2])
+      let one = managers[0]
+      let two = managers[1]
+      let three = managers[2]
       try await TestManager.connect(managers)
       one.peers.setMembers([one.member, three.member], removed: [two.node])
       #expect(one.peers.status().map(\.member.node) == [three.node])

@@ -16,7 +16,8 @@ struct UnrecognizedManagerTests {
     _ body: (TestManager) async throws -> Void
   ) async throws {
     try await TestManager.together(1, 2, limits: limits, timings: timings) { managers in
-      let (one, two) = (managers[0], managers[1])
+      let one = managers[0]
+      let two = managers[1]
       // Nobody listens on port 1.
       let absent = Peers.Member(node: NodeID(3), name: "zone-3", host: "127.0.0.1", port: 1)
       one.peers.setMembers([two.member, absent])

@@ -22,7 +22,8 @@ struct PollingTests {
     "a tick is never late, at most half a period early, and soon shared",
     arguments: [50, 250, 500, 1_500, 10_000])
   func ticks(periodMilliseconds: Int) {
-    let (period, work) = (Duration.milliseconds(periodMilliseconds), Duration.milliseconds(3))
+    let period = Duration.milliseconds(periodMilliseconds)
+    let work = Duration.milliseconds(3)
     for start in stride(from: 0, to: 1_000, by: 7) {
       var times = [Duration.milliseconds(start)]
       for _ in 1...4 { times.append(Ticks.next(after: times[times.count - 1] + work, period: period)) }

@@ -79,9 +79,12 @@ struct ProgramRunnerTests {
     var program = shell(
       #"cd /proc/$$; [ "$(cut -d' ' -f6 stat)" = $$ ] && cat oom_score_adj && grep NoNew status"#)
     #expect(try await text(of: program) == "")
-    (program.isDetached, program.outOfMemoryScore, program.forbidsNewPrivileges) = (true, 1_000, true)
+    program.isDetached = true
+    program.outOfMemoryScore = 1_000
+    program.forbidsNewPrivileges = true
     #expect(try await text(of: program) == "1000\nNoNewPrivs:\t1\n")
-    (program.command, program.user) = (["sh", "-c", "id -u; id -G"], (61_080, 61_081))
+    program.command = ["sh", "-c", "id -u; id -G"]
+    program.user = (61_080, 61_081)
     // Others cannot change the user, and then it must not run at all.
     #expect(try await text(of: program) == (geteuid() == 0 ? "61080\n61081\n" : ""))
   }
@@ -98,7 +101,8 @@ struct ProgramRunnerTests {
     defer { unlink(ready) }
     var program = shell(
       "trap '\(onTerminate)' TERM; trap 'exit 6' INT; : >'\(ready)'; while :; do sleep 0.05; done")
-    (program.isDetached, program.teardown) = (true, teardown)
+    program.isDetached = true
+    program.teardown = teardown
     let task = Task { [program] in try await program.run() }
     defer { task.cancel() }
     try await waitUntil(every: .milliseconds(10)) { access(ready, F_OK) == 0 }
@@ -109,7 +113,8 @@ struct ProgramRunnerTests {
   @Test("a reader that throws ends the program and its group")
   func throwingReader() async throws {
     var program = shell("sh -c 'echo $$ >&2; exec sleep 100'; true")
-    (program.isDetached, program.teardown) = (true, .interruptGroup(grace: .seconds(1)))
+    program.isDetached = true
+    program.teardown = .interruptGroup(grace: .seconds(1))
     let children = Mutex([String]())
     @Sendable func stop(_ line: String) throws {
       children.withLock { $0.append(line) }

@@ -20,8 +20,10 @@ struct AvailabilityChecksTests {
 
     var failed: [Finding.Check] {
       var history = ClientHistory()
-      (history.disturbances, history.calls) = (faults, calls)
-      (history.rolloutEnds, history.converged) = (rolloutEnds, converged)
+      history.disturbances = faults
+      history.calls = calls
+      history.rolloutEnds = rolloutEnds
+      history.converged = converged
       for second in 0..<100 {
         let time = Double(second)
         if !hanging.contains(second) {
@@ -106,7 +108,8 @@ struct AvailabilityChecksTests {
     var run = Run(calls: [Self.call(disruption, at: 29)], unhealthy: 29..<60, isPlone: true)
     run.unwritten = 30..<33
     #expect(run.failed == [])
-    (run.failing, run.unwritten) = (30..<31, 30..<40)
+    run.failing = 30..<31
+    run.unwritten = 30..<40
     #expect(run.failed == [.noFailedRequest, .shortWriteGap])
   }
 
@@ -173,7 +176,8 @@ struct AvailabilityChecksTests {
     #expect(run.failed == [])
     run.calls.append(Self.call(.resume, at: 20))
     #expect(run.failed == [.shortWriteGap])
-    (run.calls, run.unhealthy) = ([Self.call(.failover, at: 5)], 5..<65)
+    run.calls = [Self.call(.failover, at: 5)]
+    run.unhealthy = 5..<65
     #expect(run.failed == [])
     run.unhealthy = 5..<20
     #expect(run.failed == [.shortWriteGap])

@@ -55,7 +55,8 @@ struct ClientChecksTests {
   func reuse() {
     func isReusable(_ change: (inout LabOutcome) -> Void) -> Bool {
       var outcome = LabOutcome()
-      (outcome.isIntact, outcome.history.converged) = (true, 30)
+      outcome.isIntact = true
+      outcome.history.converged = 30
       outcome.history.disturbances = [Disturbance(zones: [.a], began: 1, ended: 2, affectsWeb: true)]
       change(&outcome)
       return outcome.leavesLabReusable

@@ -46,7 +46,8 @@ struct RevertChecksTests {
   @Test("only a chosen copy may go on with an older timeline")
   func olderTimeline() {
     var history = Self.history(rows: 3, replicated: 1)
-    (history.writes[1].zone, history.writes[1].timeline) = (.b, 2)
+    history.writes[1].zone = .b
+    history.writes[1].timeline = 2
     #expect(Self.checks(history).findings.map(\.check) == [.oneWriter])
     history.calls = [Self.choice(of: .a, at: 2.5)]
     #expect(Self.checks(history).findings == [])

@@ -118,7 +118,8 @@ struct CertificateStories {
     let isIssued = simulation.run(within: .seconds(90)) {
       $0.newestState?.certificates.values.count(where: \.isAsSpecified) == 12
     }
-    let (accounts, serial) = (simulation.issuer?.accounts ?? [], simulation.certificate?.issued?.serial)
+    let accounts = simulation.issuer?.accounts ?? []
+    let serial = simulation.certificate?.issued?.serial
     #expect(isIssued && accounts.count == 1)
     simulation.issuer?.closedAccounts = accounts
     simulation.submit(.certificate("example/site", .renew), to: 0)

@@ -26,7 +26,8 @@ struct CronRuleTests {
       .job(name, .advance(to: 105)),
       .job(name, .start(run: 1, [Assignment(service: name, slot: 1, node: "a", revision: 2)])),
     ]
-    var (state, rule) = (State(cluster: "c"), CronRule())
+    var state = State(cluster: "c")
+    var rule = CronRule()
     for intent in intents {
       _ = state.apply(
         Proposal(request: nil, origin: "test", wallClockMilliseconds: 0, intent: intent),

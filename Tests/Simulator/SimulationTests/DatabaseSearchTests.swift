@@ -16,7 +16,10 @@ struct DatabaseSearchTests {
 
   @Test("without a revert no commit is lost, and the healed cluster never waits for an operator")
   func withoutReverts() {
-    let search = search { ($0.commits, $0.crashes) = (1, 2) }
+    let search = search {
+      $0.commits = 1
+      $0.crashes = 2
+    }
     #expect(search.distinct > 1_000)
     #expect(search.excusedStates == 0)
     #expect(search.waits == 0)
@@ -24,7 +27,11 @@ struct DatabaseSearchTests {
 
   @Test("with a revert the search meets both a wait for an operator and the loss that cannot be detected")
   func withRevert() {
-    let search = search { ($0.commits, $0.crashes, $0.reverts) = (1, 2, 1) }
+    let search = search {
+      $0.commits = 1
+      $0.crashes = 2
+      $0.reverts = 1
+    }
     #expect(search.waits > 0)
     #expect(search.excusedStates > 0)
   }
@@ -32,7 +39,11 @@ struct DatabaseSearchTests {
   @Test("equal bounds give equal searches")
   func deterministic() {
     let counts = (0..<2).map { _ in
-      let search = search { ($0.commits, $0.crashes, $0.reverts) = (1, 1, 1) }
+      let search = search {
+        $0.commits = 1
+        $0.crashes = 1
+        $0.reverts = 1
+      }
       return [search.distinct, search.distinctHealing, search.depth]
     }
     #expect(counts[0] == counts[1])
@@ -43,7 +54,8 @@ struct DatabaseSearchTests {
     var bounds = DatabaseSearchBounds()
     bounds.budget.commits = 8
     #expect(bounds.diagnostic?.contains("commits") == true)
-    (bounds.budget.commits, bounds.budget.cuts) = (7, 4)
+    bounds.budget.commits = 7
+    bounds.budget.cuts = 4
     #expect(bounds.diagnostic?.contains("0 to 3") == true)
     #expect(
       (DatabaseSearchSlice.small + DatabaseSearchSlice.large).allSatisfy { $0.bounds.diagnostic == nil })

@@ -62,7 +62,8 @@ struct ExcuseTests {
   @Test("only a fault that the majority has to react to gives the site more time")
   func siteClock() throws {
     let cut = try simulation(after: "at 0s isolate m1\nat 3s purge /")
-    let (lost, serving) = (Target.named("m1"), Target.named("m2"))
+    let lost = Target.named("m1")
+    let serving = Target.named("m2")
     for fault: Incident in [.kill(lost), .cut(lost, serving, .bothWays), .varnish(serving, .restart)] {
       #expect(!cut.hitsMajority(fault), "\(fault.text)")
     }

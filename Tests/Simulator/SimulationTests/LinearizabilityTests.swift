@@ -32,7 +32,8 @@ struct LinearizabilityTests {
     var possible = 0
     for _ in 0..<20_000 {
       let operations = (0..<random.int(2...8)).map { _ in
-        let (called, value) = (random.int(0...20), random.int(0...2))
+        let called = random.int(0...20)
+        let value = random.int(0...2)
         let returned = called + random.int(0...10)
         if random.chance(45) { return operation(.read(value), from: called, to: returned) }
         return operation(.write(value), from: called, to: random.chance(25) ? nil : returned)

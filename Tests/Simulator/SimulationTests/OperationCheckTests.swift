@@ -92,7 +92,9 @@ struct OperationCheckTests {
       var configuration = old.configuration
       configuration.node.runsContainers = nodesTakeTasks
       var new = Machine(configuration, place: index, clock: old.clock)
-      (new.disk, new.life, new.databases) = (old.disk, old.life, old.databases)
+      new.disk = old.disk
+      new.life = old.life
+      new.databases = old.databases
       simulation.machines[index] = new
       simulation.start(index)
     }

@@ -40,7 +40,8 @@ struct PlacementCheckerTests {
     let network = try #require(state.network)
     let good = AddressRule.Allocation(network)
     func verdict(_ damage: (inout AddressRule.Allocation) -> Void) -> Invariant? {
-      var (rule, bad) = (AddressRule(), good)
+      var rule = AddressRule()
+      var bad = good
       #expect(rule.check(good) == nil)
       damage(&bad)
       return rule.check(bad)?.invariant

@@ -54,7 +54,12 @@ public final class FakeManager: ManagerGateway {
   }
 
   /// Barriers wait from now on until `release`, as they do at a manager that was just cut off.
-  public func stallBarriers() { storage.withLock { ($0.isHolding, $0.stallsBarriers) = (true, true) } }
+  public func stallBarriers() {
+    storage.withLock {
+      $0.isHolding = true
+      $0.stallsBarriers = true
+    }
+  }
 
   public var origins: [String] { storage.withLock { $0.origins } }
 

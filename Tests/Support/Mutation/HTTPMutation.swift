@@ -50,7 +50,8 @@ extension Mutation {
     var readable = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     poll(&readable, 1, patience)
     shutdown(descriptor, Int32(SHUT_WR))
-    var (response, piece) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
+    var response = [UInt8]()
+    var piece = [UInt8](repeating: 0, count: 65_536)
     while case let count = recv(descriptor, &piece, piece.count, 0), count > 0 { response += piece[..<count] }
     return response
   }

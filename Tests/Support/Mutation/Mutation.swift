@@ -30,7 +30,8 @@ package enum Mutation {
     let directory = FileManager.default.temporaryDirectory.appending(path: "tercet-mutation-\(UUID())")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: false)
     defer { try? FileManager.default.removeItem(at: directory) }
-    let (record, log) = (directory.appending(path: "record"), directory.appending(path: "log"))
+    let record = directory.appending(path: "record")
+    let log = directory.appending(path: "log")
     for file in [record, log] { try Data().write(to: file) }
 
     let child = Process()
@@ -40,7 +41,8 @@ package enum Mutation {
     ]
     child.environment = environment.merging([recordVariable: record.path]) { $1 }
     let output = try FileHandle(forWritingTo: log)
-    (child.standardOutput, child.standardError) = (output, output)
+    child.standardOutput = output
+    child.standardError = output
     try child.run()
     while child.isRunning { try await Task.sleep(for: .milliseconds(50)) }
 

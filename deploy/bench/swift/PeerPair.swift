@@ -16,7 +16,9 @@ final class PeerPair: Sendable {
   private let answerer = Answerer()
 
   init() throws {
-    let (group, pinger, answerer) = (group, pinger, answerer)
+    let group = group
+    let pinger = pinger
+    let answerer = answerer
     (one, two) = try blocking {
       let authority = try Authority.create(cluster: "benchmark")
       let one = try await Self.start(1, authority, group) { pinger.handle($0) }
@@ -35,7 +37,9 @@ final class PeerPair: Sendable {
   }
 
   func shutdown() {
-    let (one, two, group) = (one, two, group)
+    let one = one
+    let two = two
+    let group = group
     try? blocking {
       await one.shutdown()
       await two.shutdown()

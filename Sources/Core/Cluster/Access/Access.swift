@@ -145,7 +145,9 @@ public struct Access: Hashable, Sendable {
   /// The part that is needed to check certificates. It holds no secret.
   public var withoutSecrets: Access {
     var result = self
-    (result.tokens, result.authorityKey, result.keys) = (SortedMap(), nil, [])
+    result.tokens = SortedMap()
+    result.authorityKey = nil
+    result.keys = []
     return result
   }
 }

@@ -18,8 +18,11 @@ public struct OperatorKey: Hashable, Sendable {
   public init(
     name: String, fingerprint: String, expiresMilliseconds: Int64, lastsUntilRevoked: Bool, needsRecord: Bool
   ) {
-    (self.name, self.fingerprint, self.expiresMilliseconds) = (name, fingerprint, expiresMilliseconds)
-    (self.lastsUntilRevoked, self.needsRecord) = (lastsUntilRevoked, needsRecord)
+    self.name = name
+    self.fingerprint = fingerprint
+    self.expiresMilliseconds = expiresMilliseconds
+    self.lastsUntilRevoked = lastsUntilRevoked
+    self.needsRecord = needsRecord
   }
 
   /// The name under which operators see it.
@@ -80,7 +83,8 @@ extension Access {
 
   /// The record names the keys that remain, so the revocation lasts even when the list forgets the key.
   mutating func revoke(key fingerprint: String, of name: String) -> Outcome {
-    let (accepted, listed) = (acceptedKeys(of: name), index(ofKey: fingerprint, of: name).map { keys[$0] })
+    let accepted = acceptedKeys(of: name)
+    let listed = index(ofKey: fingerprint, of: name).map { keys[$0] }
     guard accepted.contains(fingerprint) else {
       return listed != nil
         ? .unchanged

@@ -15,7 +15,8 @@ package struct Ownership {
     func effects(of stacks: [String]) -> Set<StackEffect> {
       Set(stacks.flatMap { Reach(of: $0, in: state).uses })
     }
-    (self.grant, self.state) = (grant, state)
+    self.grant = grant
+    self.state = state
     let known = state.knownStacks
     let granted = state.access.operators.values.filter { !$0.isRevoked }.flatMap(\.grant.stacks)
     others = Set(known + granted).subtracting(grant.stacks).sorted()

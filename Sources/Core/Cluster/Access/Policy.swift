@@ -13,7 +13,9 @@ public struct Policy {
   private let before: State
 
   public init(forOperator name: String, _ grant: Grant, in state: State) {
-    (self.name, self.grant, before) = (name, grant, state)
+    self.name = name
+    self.grant = grant
+    before = state
   }
 
   public func verdict(on intent: Intent) -> Verdict {
@@ -199,7 +201,8 @@ public struct Policy {
   private func refusal(ofChanging stack: String, to after: State, isDeployed: Bool, _ ownership: Ownership)
     -> String?
   {
-    let (old, new) = (Reach(of: stack, in: before), Reach(of: stack, in: after))
+    let old = Reach(of: stack, in: before)
+    let new = Reach(of: stack, in: after)
     let held = Set(old.desired.map(\.key))
     let kept = held.filter {
       switch $0.effect {

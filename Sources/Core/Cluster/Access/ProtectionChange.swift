@@ -8,8 +8,10 @@ package struct ProtectionChange {
   private let new: RouteTable
 
   package init(from before: State, to after: State) {
-    (self.before, self.after) = (before, after)
-    (old, new) = (RouteTable(before.services), RouteTable(after.services))
+    self.before = before
+    self.after = after
+    old = RouteTable(before.services)
+    new = RouteTable(after.services)
   }
 
   /// The hosts and paths that are still served, and have lost a password or a list of networks.

@@ -45,7 +45,8 @@ struct Reach {
       if let owner = state.services.updatedService(of: name),
         let labels = state.services[owner]?.specification.labels
       {
-        (service.specification.name, service.specification.labels) = (owner.service, labels)
+        service.specification.name = owner.service
+        service.specification.labels = labels
       }
       add(service, running: running[name] ?? [])
       for former in state.formerLogins.flatMap(\.returns) where former.service == name {
@@ -156,7 +157,8 @@ extension VolumeName {
       self.init(sample)
       return
     }
-    var (prefix, rest) = ([UInt8](), Array(source.utf8)[...])
+    var prefix = [UInt8]()
+    var rest = Array(source.utf8)[...]
     while let byte = rest.first, byte > UInt8(ascii: " ") {
       if let name = ["{{.Service.Name}}", "{{ .Service.Name }}"].first(where: { rest.starts(with: $0.utf8) })
       {

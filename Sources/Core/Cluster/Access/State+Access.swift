@@ -76,7 +76,8 @@ extension State {
       return .refused(reason: "the token is for \(token.purpose.summary)")
     }
     access.tokens.update(token.hash) {
-      ($0.usedBy, $0.admitted) = (redemption.request, redemption.node?.node)
+      $0.usedBy = redemption.request
+      $0.admitted = redemption.node?.node
     }
     return .accepted
   }

@@ -12,8 +12,11 @@ public struct SoleCopies: Hashable, Codable, Sendable {
     public var position: UInt64
 
     public init(name: String, systemIdentifier: UInt64, epoch: UInt64, reaching end: WALPosition?) {
-      (self.name, self.systemIdentifier, self.epoch) = (name, systemIdentifier, epoch)
-      (timeline, position) = (end?.timeline ?? 0, end?.lsn.rawValue ?? 0)
+      self.name = name
+      self.systemIdentifier = systemIdentifier
+      self.epoch = epoch
+      timeline = end?.timeline ?? 0
+      position = end?.lsn.rawValue ?? 0
     }
   }
 
@@ -26,7 +29,9 @@ public struct SoleCopies: Hashable, Codable, Sendable {
     public var backupMilliseconds: Int64
 
     public init(name: String, epoch: UInt64, backupMilliseconds: Int64 = 0) {
-      (self.name, self.epoch, self.backupMilliseconds) = (name, epoch, backupMilliseconds)
+      self.name = name
+      self.epoch = epoch
+      self.backupMilliseconds = backupMilliseconds
     }
   }
 
@@ -37,14 +42,18 @@ public struct SoleCopies: Hashable, Codable, Sendable {
   public var volumes: [VolumeCopy]
 
   public init(cluster: String, node: String, databases: [DatabaseCopy], volumes: [VolumeCopy]) {
-    (self.cluster, self.node, self.databases, self.volumes) = (cluster, node, databases, volumes)
+    self.cluster = cluster
+    self.node = node
+    self.databases = databases
+    self.volumes = volumes
   }
 
   /// For comparing exports, because every commit or backup moves a position.
   public var withoutPositions: Self {
     var copies = self
     for place in databases.indices {
-      (copies.databases[place].timeline, copies.databases[place].position) = (0, 0)
+      copies.databases[place].timeline = 0
+      copies.databases[place].position = 0
     }
     for place in volumes.indices { copies.volumes[place].backupMilliseconds = 0 }
     return copies

@@ -59,9 +59,9 @@ extension DatabaseMap {
     else { return .refused(reason: "database \(found.name) has moved on") }
     // The node refuses steps below the epoch that it has seen.
     database.epoch = Swift.max(epoch, found.epoch) + 1
-    (database.mode, database.systemIdentifier, database.expected) = (
-      .solo(primary: node), found.systemIdentifier, nil
-    )
+    database.mode = .solo(primary: node)
+    database.systemIdentifier = found.systemIdentifier
+    database.expected = nil
     database.lineage.begin(at: database.epoch)
     database.backups.adoptedAt = index
     if database.specification.backup != nil { database.backups.becomeGuest(found.name, on: node, time: time) }
@@ -91,7 +91,8 @@ extension Storage {
     guard var volume = volumes[name], let node = volume.expected?.node else { return .unchanged }
     volume.expected = nil
     if isFound, isUnopened(volume), nodes.has(node) {
-      (volume.awaitsRestore, volume.backups.adoptedAt) = (false, log.index)
+      volume.awaitsRestore = false
+      volume.backups.adoptedAt = log.index
       volume.backups.becomeGuest(name, on: node, time: time)
       relocate(restored: volume.specification.source, from: nodes(losing: volume, to: node), to: node)
     }

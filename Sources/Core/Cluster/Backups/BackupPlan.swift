@@ -148,8 +148,10 @@ extension Backups {
     -> RunWork<Specification>
   {
     var work = RunWork(token: run.token, request: run.request, specification: specification)
-    (work.formerStanzas, work.ownsRepository) = (formerStanzas, ownsRepository)
-    (work.owners, work.restoredFrom) = (owners(in: state.cluster), restoredFrom)
+    work.formerStanzas = formerStanzas
+    work.ownsRepository = ownsRepository
+    work.owners = owners(in: state.cluster)
+    work.restoredFrom = restoredFrom
     // The primary's manager may be of a release that makes none.
     work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .drillsTestCommit
     work.reportsOrigin = state.featureLevel >= .recordsBackupOrigins

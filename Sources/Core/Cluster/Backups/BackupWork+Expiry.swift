@@ -22,7 +22,8 @@ extension RunWork {
   /// - Parameter now: Unix seconds.
   public func expiry(among histories: [BackupHistory], now: Int64) -> BackupExpiry {
     var expiry = outdated(among: histories, now: now)
-    let (all, current) = (expiry, specification.backup?.stanza)
+    let all = expiry
+    let current = specification.backup?.stanza
     let fulls = histories.first { $0.stanza == current }?.backups.filter(\.isFull) ?? []
     for point in neededPoints {
       if let stanza = point.record?.stanza, stanza != current {

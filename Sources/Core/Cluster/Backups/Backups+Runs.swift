@@ -41,7 +41,10 @@ extension Backups {
     run = new
     guard new.request.kind == .backup, let first else { return }
     run?.request.isFull = new.request.isFull || needsFull
-    if new.request.startsOver { (ownsRepository, isGuest) = (true, false) }
+    if new.request.startsOver {
+      ownsRepository = true
+      isGuest = false
+    }
     generation = generation ?? first
   }
 
@@ -56,19 +59,28 @@ extension Backups {
     let result = run.result(outcome, at: time)
     switch (run.request.kind, outcome.verdict) {
     case (.backup, .succeeded):
-      (lastBackup, lastGoodBackup) = (result, result)
-      (ownsRepository, needsBackup, needsFull, failures) = (true, false, false, 0)
+      lastBackup = result
+      lastGoodBackup = result
+      ownsRepository = true
+      needsBackup = false
+      needsFull = false
+      failures = 0
       awaitedSinceMilliseconds = nil
       if firstBackupMilliseconds == 0 { firstBackupMilliseconds = time }
       if outcome.hasExpiredFormer { formerStanzas = [] }
     case (.backup, let verdict):
-      (lastBackup, needsBackup, failures) = (result, true, min(failures + 1, 1_000))
+      lastBackup = result
+      needsBackup = true
+      failures = min(failures + 1, 1_000)
       if verdict == .foreignRepository { generation = nil }
     case (.drill, let verdict):
       lastDrill = result
       if verdict == .succeeded { lastGoodDrill = result }
       // Damage in an older backup says nothing about the newest.
-      if verdict == .damaged, run.request.label == nil { (needsBackup, needsFull) = (true, true) }
+      if verdict == .damaged, run.request.label == nil {
+        needsBackup = true
+        needsFull = true
+      }
     case (.restore, _):
       lastRestore = result
     }
@@ -105,9 +117,15 @@ extension Backups {
     if isRekeyed, settings != nil { next.formerStanzas = [] }
     guard let settings, isMoved else { return next }
     var fresh = Backups()
-    (fresh.location, fresh.run, fresh.lastRestore) = (settings.location, next.run, next.lastRestore)
-    (fresh.seed, fresh.stoppedAt, fresh.adoptedAt) = (seed, stoppedAt, adoptedAt)
-    (fresh.ancestors, fresh.restoredFrom, fresh.gap) = (ancestors, restoredFrom, gap)
+    fresh.location = settings.location
+    fresh.run = next.run
+    fresh.lastRestore = next.lastRestore
+    fresh.seed = seed
+    fresh.stoppedAt = stoppedAt
+    fresh.adoptedAt = adoptedAt
+    fresh.ancestors = ancestors
+    fresh.restoredFrom = restoredFrom
+    fresh.gap = gap
     return fresh
   }
 }

@@ -208,7 +208,8 @@ public struct BackupOutcome: Hashable, Sendable {
     if level < .restoresJointly { outcome.restorePoint = nil }
     guard level < .auditsBackups else { return outcome }
     if !isIntermediate { outcome.message = ([message] + warnings).joined(separator: "; ") }
-    (outcome.warnings, outcome.label) = ([], nil)
+    outcome.warnings = []
+    outcome.label = nil
     return outcome
   }
 

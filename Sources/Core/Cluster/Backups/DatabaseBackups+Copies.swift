@@ -15,7 +15,9 @@ public struct CopySource: Hashable, Sendable {
   public static let maximumScriptBytes = 256 << 10
 
   public init(database: String, repository: BackupSettings? = nil, script: String = "") {
-    (self.database, self.repository, self.script) = (database, repository, script)
+    self.database = database
+    self.repository = repository
+    self.script = script
   }
 }
 

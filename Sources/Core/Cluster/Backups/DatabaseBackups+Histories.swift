@@ -32,19 +32,24 @@ extension Backups {
 
   /// The histories so far can still be restored, and are never written to or expired again.
   mutating func leaveHistories(in cluster: String) {
-    (ancestors, generation, formerStanzas, ownsRepository) = (owners(in: cluster), nil, [], false)
+    ancestors = owners(in: cluster)
+    generation = nil
+    formerStanzas = []
+    ownsRepository = false
   }
 
   /// The data of an in-place restore begins a history.
   mutating func takeRestoredData(of run: BackupRun, for name: String, in cluster: String, time: Int64) {
     let refusedBackup = isSuspended ? lastBackup : nil
     closeGeneration()
-    (failures, lastBackup) = (0, nil)
+    failures = 0
+    lastBackup = nil
     if let origin = run.origin {
       adopt(origin, of: name, in: cluster, on: run.node, time: time)
     } else if run.request.source != nil {
       // The source's histories do not become its own, and it gains no right to a repository.
-      (restoredFrom, lastBackup) = (nil, refusedBackup)
+      restoredFrom = nil
+      lastBackup = refusedBackup
     } else {
       ownsRepository = true
     }

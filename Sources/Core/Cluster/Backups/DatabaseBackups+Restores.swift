@@ -61,10 +61,8 @@ extension DatabaseBackups {
       password: source.password,
       parameters: source.parameters.filter { needed.contains($0.name) }, clientNetworks: source.clientNetworks
     )
-    (copy.roles, copy.locale) = (
-      source.roles?.map { DatabaseRole(name: $0.name, access: $0.access, password: $0.password) },
-      source.locale
-    )
+    copy.roles = source.roles?.map { DatabaseRole(name: $0.name, access: $0.access, password: $0.password) }
+    copy.locale = source.locale
     return copy
   }
 
@@ -107,7 +105,8 @@ extension DatabaseBackups {
     removedDatabases[name] = RemovedDatabase(epoch: database.epoch + 1)
     var restored = Database(
       specification: database.specification, stack: database.stack, epoch: database.epoch + 2, mode: .waiting)
-    (restored.parameterChange, restored.transitions) = (database.parameterChange, database.transitions)
+    restored.parameterChange = database.parameterChange
+    restored.transitions = database.transitions
     restored.backups = database.backups
     restored.backups.run?.phase = .opening
     restored.backups.seed = RestoreSeed(node: run.node, token: run.token, isInPlace: true)

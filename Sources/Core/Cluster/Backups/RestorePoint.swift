@@ -12,7 +12,10 @@ public struct RestorePoint: Hashable, Sendable {
     public var position: LSN
 
     public init(stanza: String, name: String, timeline: UInt64, position: LSN) {
-      (self.stanza, self.name, self.timeline, self.position) = (stanza, name, timeline, position)
+      self.stanza = stanza
+      self.name = name
+      self.timeline = timeline
+      self.position = position
     }
   }
 
@@ -22,7 +25,8 @@ public struct RestorePoint: Hashable, Sendable {
   public var record: Record?
 
   public init(milliseconds: Int64, record: Record? = nil) {
-    (self.milliseconds, self.record) = (milliseconds, record)
+    self.milliseconds = milliseconds
+    self.record = record
   }
 
   /// As a volume's repository stores it: `MILLISECONDS:STANZA:NAME:TIMELINE:LSN`.
@@ -55,7 +59,10 @@ public struct VolumePoint: Hashable, Sendable {
   public var volume: String
   public var point: RestorePoint
 
-  public init(volume: String, point: RestorePoint) { (self.volume, self.point) = (volume, point) }
+  public init(volume: String, point: RestorePoint) {
+    self.volume = volume
+    self.point = point
+  }
 }
 
 /// The files that a volume lost by its last restore in place: those from the point of its backup until that restore.
@@ -64,7 +71,8 @@ public struct RestoreGap: Hashable, Sendable {
   public var untilMilliseconds: Int64
 
   public init(point: RestorePoint, untilMilliseconds: Int64) {
-    (self.point, self.untilMilliseconds) = (point, untilMilliseconds)
+    self.point = point
+    self.untilMilliseconds = untilMilliseconds
   }
 
   func contains(_ other: RestorePoint) -> Bool {
@@ -75,7 +83,8 @@ public struct RestoreGap: Hashable, Sendable {
 extension BackupRequest {
   /// Makes a database's restore end at the point.
   public mutating func aim(at point: RestorePoint) {
-    (self.point, history) = (point, point.record?.stanza)
+    self.point = point
+    history = point.record?.stanza
     targetMilliseconds = point.record == nil ? point.milliseconds : nil
   }
 }

@@ -60,7 +60,10 @@ extension State {
   mutating func flushCaches(sparing spared: String? = nil) {
     for (name, cache) in caches
     where spared == nil || cache.task.flatMap({ tasks[$0]?.service.stack }) != spared {
-      caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) }
+      caches.update(name) {
+        $0.position = appliedIndex
+        $0.isNew = true
+      }
     }
   }
 }

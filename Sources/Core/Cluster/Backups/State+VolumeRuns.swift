@@ -75,9 +75,13 @@ extension State {
     default: return storage.end(run, of: volume, outcome, time: time)
     }
     var advanced = run
-    (advanced.phase, advanced.restorePoint) = (next, outcome.restorePoint ?? run.restorePoint)
+    advanced.phase = next
+    advanced.restorePoint = outcome.restorePoint ?? run.restorePoint
     advanced.warnings += outcome.warnings
-    if run.phase == .working { (advanced.message, advanced.origin) = (outcome.message, outcome.origin) }
+    if run.phase == .working {
+      advanced.message = outcome.message
+      advanced.origin = outcome.origin
+    }
     volumes.update(volume.name) {
       $0.backups.run = advanced
       if next == .stopping { $0.backups.stoppedAt = appliedIndex }

@@ -21,7 +21,8 @@ extension State {
         id: .init(kind, batch.goal.subjects.joined(separator: ","), batch.id),
         phase: batch.step?.summary ?? "waiting",
         claims: batch.heldStacks.map { .stack($0) }, nodes: node.map { [$0] } ?? [])
-      (operation.owner, operation.deadline) = (batch.origin, deadline(of: batch))
+      operation.owner = batch.origin
+      operation.deadline = deadline(of: batch)
       operation.heldStacks = batch.heldStacks
       operation.stopsServices = !batch.heldStacks.isEmpty || kind == .restoreBatch && !batch.finished.isEmpty
       return operation

@@ -128,7 +128,9 @@ extension State {
     }
     guard let due else { return .finish }
     var own = request
-    (own.label, own.history, own.node) = (nil, nil, storage.holder(of: first) ?? request.node)
+    own.label = nil
+    own.history = nil
+    own.node = storage.holder(of: first) ?? request.node
     if due.specification.procedure.database != first.specification.procedure.database { own.isJoint = false }
     return restoreStep(of: due.name, own)
   }

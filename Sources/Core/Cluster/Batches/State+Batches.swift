@@ -71,7 +71,8 @@ extension State {
   mutating func cancelBatch(_ id: Index, because reason: String, time: Int64) -> Outcome {
     guard var batch = batches.running.first(where: { $0.id == id }) else { return .unchanged }
     cancelStep(of: batch, time: time)
-    (batch.step, batch.outcome) = (nil, BackupOutcome(.cancelled, FailureText(reason)))
+    batch.step = nil
+    batch.outcome = BackupOutcome(.cancelled, FailureText(reason))
     store(batch)
     return .accepted
   }

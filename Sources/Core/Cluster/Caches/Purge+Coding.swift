@@ -68,13 +68,15 @@ extension PurgeQueue: WireRecord {
 
   public mutating func describe(to coder: inout WireCoder) {
     let batches = coder.value(1, Array(batches))
-    let (droppedThrough, last) = (coder.value(2, droppedThrough), coder.value(3, last))
+    let droppedThrough = coder.value(2, droppedThrough)
+    let last = coder.value(3, last)
     guard coder.isReading else { return }
     for batch in batches {
       coder.require(batch.index > self.last, "purges are out of order")
       take(batch)
     }
-    (self.droppedThrough, self.last) = (droppedThrough, max(self.last, last))
+    self.droppedThrough = droppedThrough
+    self.last = max(self.last, last)
   }
 }
 

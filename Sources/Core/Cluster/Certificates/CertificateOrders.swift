@@ -22,12 +22,14 @@ public struct CertificateOrders: Sendable {
   ///
   /// - Parameter state: has caught up with the cluster since the process started.
   public mutating func take(from state: State) -> [Work] {
-    let (start, known) = (startIndex ?? state.appliedIndex, taken)
+    let start = startIndex ?? state.appliedIndex
+    let known = taken
     let own = state.certificates.values.compactMap { certificate -> Work? in
       guard let order = certificate.order, order.node == node else { return nil }
       return Work(certificate: certificate, order: order.id, isInterrupted: order.id <= start)
     }
-    (startIndex, taken) = (start, own.map(\.order))
+    startIndex = start
+    taken = own.map(\.order)
     return own.filter { !known.contains($0.order) }
   }
 }

@@ -32,7 +32,8 @@ extension CertificateState {
   public func nextOrderMilliseconds(at now: Int64, among failing: Int = 1) -> Int64? {
     guard specification.directory != nil else { return nil }
     guard !isRequested else { return now }
-    var (due, pause) = (now, max(delayAfterFailure(at: now, among: failing), issuerDelayMilliseconds))
+    var due = now
+    var pause = max(delayAfterFailure(at: now, among: failing), issuerDelayMilliseconds)
     if isAsSpecified, failures == 0, let issued, let renewalMilliseconds {
       due = max(now, renewalMilliseconds)
       // An issuer that wants every certificate renewed at once must not restart the services without end.
@@ -81,8 +82,13 @@ extension CertificateState {
   }
 
   mutating func forgetFailures() {
-    (failures, failedNode, failure, issuerDelayMilliseconds) = (0, "", "", 0)
-    (failedDomains, lapsedDomains, failuresAtArrival) = ([], [], nil)
+    failures = 0
+    failedNode = ""
+    failure = ""
+    issuerDelayMilliseconds = 0
+    failedDomains = []
+    lapsedDomains = []
+    failuresAtArrival = nil
   }
 
   /// The issuer's window as a change; nil unless it ends before the planned renewal.
@@ -95,7 +101,8 @@ extension CertificateState {
     }
     // A window in the past announces a revocation. Failing domains then get no time to recover.
     guard now < window.upperBound else { return .advise(serial: issued.serial, renewalMilliseconds: 0) }
-    let (start, end) = (max(window.lowerBound, now), window.upperBound)
+    let start = max(window.lowerBound, now)
+    let end = window.upperBound
     let share = Int64(issued.serial.suffix(2), radix: 16) ?? 0
     return .advise(serial: issued.serial, renewalMilliseconds: start + (end - start) / 256 * share)
   }

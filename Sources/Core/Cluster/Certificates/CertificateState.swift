@@ -11,7 +11,10 @@ public struct CertificateState: Hashable, Sendable {
     /// Declared domains that it leaves out, because they fail validation.
     public var omittedDomains: [String] = []
 
-    package init(id: UInt64, node: String) { (self.id, self.node) = (id, node) }
+    package init(id: UInt64, node: String) {
+      self.id = id
+      self.node = node
+    }
   }
 
   /// Without `keys`.
@@ -54,7 +57,8 @@ public struct CertificateState: Hashable, Sendable {
   public var isStandIn = false
 
   package init(_ specification: CertificateSpecification, stack: String) {
-    (self.specification, self.stack) = (specification, stack)
+    self.specification = specification
+    self.stack = stack
   }
 
   /// `stack/name`.
@@ -87,7 +91,10 @@ public struct CertificatePair: Hashable, Sendable {
   public var chain: SecretContent
   public var key: SecretContent
 
-  public init(chain: SecretContent, key: SecretContent) { (self.chain, self.key) = (chain, key) }
+  public init(chain: SecretContent, key: SecretContent) {
+    self.chain = chain
+    self.key = key
+  }
 }
 
 /// The answer to the HTTP challenges for some domains is `TOKEN.THUMBPRINT` (RFC 8555, 8.3), so every load balancer can
@@ -99,7 +106,8 @@ public struct HTTPChallenge: Hashable, Sendable {
   public var thumbprint: String
 
   public init(domains: [String], thumbprint: String) {
-    (self.domains, self.thumbprint) = (domains, thumbprint)
+    self.domains = domains
+    self.thumbprint = thumbprint
   }
 
   /// Stands for it in reports.

@@ -53,7 +53,8 @@ extension Certificates {
 
   /// Why a certificate could not be ordered after the stack's deploy.
   func orderObstacle(in stack: Stack) -> String? {
-    let (blocker, declared) = (services.serviceBlockingChallenges, certificates.declared)
+    let blocker = services.serviceBlockingChallenges
+    let declared = certificates.declared
     for certificate in declared {
       if let blocker, certificate.specification.usesHTTPChallenge,
         blocker.stack == stack.name || certificate.stack == stack.name

@@ -79,25 +79,30 @@ extension Certificates {
       else { return .refused(reason: "certificate \(name) cannot be ordered now") }
       var order = CertificateState.Order(id: log.index, node: node)
       order.omittedDomains = certificate.domainsToOmit(at: time)
-      (certificate.order, certificate.issuerDelayMilliseconds) = (order, 0)
-      (certificate.orderedMilliseconds, certificate.isRequested) = (time, false)
+      certificate.order = order
+      certificate.issuerDelayMilliseconds = 0
+      certificate.orderedMilliseconds = time
+      certificate.isRequested = false
     case .issue(let id, let bundle):
       guard let order = certificate.order, order.id == id else { return ended }
       if let error = bundle.error { return .refused(reason: "certificate \(name): \(error)") }
       install(bundle, for: &certificate, time: time)
-      (certificate.order, certificate.resultIndex) = (nil, log.index)
+      certificate.order = nil
+      certificate.resultIndex = log.index
       removeStandIns(for: certificate)
       if order.omittedDomains.isEmpty {
         certificate.forgetFailures()
       } else {
         // The omitted domains remain a problem, and their back-off continues.
-        (certificate.failedDomains, certificate.lapsedDomains) = (order.omittedDomains, order.omittedDomains)
+        certificate.failedDomains = order.omittedDomains
+        certificate.lapsedDomains = order.omittedDomains
       }
     case .fail(let id, let reason):
       return self.change(certificate: name, .reject(order: id, OrderRejection(reason: reason)), time: time)
     case .reject(let id, let rejection):
       guard let order = certificate.order, order.id == id else { return ended }
-      (certificate.order, certificate.resultIndex) = (nil, log.index)
+      certificate.order = nil
+      certificate.resultIndex = log.index
       certificate.note(rejection, of: order, at: time)
       certificates[name] = certificate
       if let account = rejection.closedAccount {
@@ -120,7 +125,8 @@ extension Certificates {
   /// Takes the parts that the certificate lacks. An issued certificate gives way only to one that lasts longer.
   mutating func adopt(_ keys: CertificateKeys, for certificate: inout CertificateState, time: Int64) {
     if certificate.needsAccount {
-      (certificate.accountKey, certificate.thumbprint) = (keys.accountKey, keys.thumbprint)
+      certificate.accountKey = keys.accountKey
+      certificate.thumbprint = keys.thumbprint
       certificate.isAccountRetired = false
     }
     guard let bundle = keys.bundle else { return }
@@ -138,24 +144,26 @@ extension Certificates {
     for (id, content) in zip(certificate.files, [bundle.chain, bundle.key]) {
       if secrets.has(id) { certificate.replacedAt = log.index }
       var secret = StoredSecret(id)
-      (secret.current, secret.stack) = (bundle.leaf.serial, certificate.stack)
+      secret.current = bundle.leaf.serial
+      secret.stack = certificate.stack
       secret.updatedMilliseconds = time
       secret.versions = [StoredSecret.Version(version: bundle.leaf.serial, content: content)]
       secrets[id] = secret
     }
     if certificate.isForRoute {
-      (certificate.pair, certificate.replacedAt) = (
-        CertificatePair(chain: bundle.chain, key: bundle.key), log.index
-      )
+      certificate.pair = CertificatePair(chain: bundle.chain, key: bundle.key)
+      certificate.replacedAt = log.index
     }
-    (certificate.leaf, certificate.advisedMilliseconds) = (bundle.leaf, nil)
+    certificate.leaf = bundle.leaf
+    certificate.advisedMilliseconds = nil
   }
 }
 
 extension CertificateState {
   fileprivate mutating func note(_ rejection: OrderRejection, of order: Order, at time: Int64) {
     failures += 1
-    (failedNode, failure) = (order.node, rejection.reason.prefix(500))
+    failedNode = order.node
+    failure = rejection.reason.prefix(500)
     noteFailed(rejection.domains, in: order)
     guard rejection.retryAfterMilliseconds > 0 else { return }
     let limit = Self.longestIssuerDelayMilliseconds
@@ -166,7 +174,10 @@ extension CertificateState {
   /// The part that a worker's load balancer needs.
   var challengePart: CertificateState {
     var shared = CertificateSpecification(name: specification.name, domains: [], email: "")
-    if specification.usesHTTPChallenge { (shared.domains, shared.directory) = (specification.domains, "") }
+    if specification.usesHTTPChallenge {
+      shared.domains = specification.domains
+      shared.directory = ""
+    }
     var result = CertificateState(shared, stack: stack)
     result.thumbprint = thumbprint
     return result

@@ -50,7 +50,8 @@ extension DatabaseMap {
     let name = specification.name
     let known = self[name]
     var database = known ?? Database(specification: specification, stack: stack, epoch: epoch, mode: .waiting)
-    let (inForce, desired) = (known?.specification.parameters ?? [], specification.parameters)
+    let inForce = known?.specification.parameters ?? []
+    let desired = specification.parameters
     database.specification = specification
     if log.level < .validatesParameters || desired == inForce || desired.isEmpty {
       database.parameterChange = nil

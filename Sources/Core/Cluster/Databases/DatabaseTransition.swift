@@ -75,13 +75,16 @@ extension DatabaseMap {
     let name: String
     var reason: DatabaseTransition.Reason? = .requested
     switch proposal.intent {
-    case .database(let step): (name, reason) = (step.database, step.reason)
+    case .database(let step):
+      name = step.database
+      reason = step.reason
     case .adoption(.database(let found, _)): name = found.name
     case .promote(let database), .takeOver(let database, _), .databaseChange(let database, .reinit),
       .databaseChange(let database, .cancelReinit):
       name = database
     case .databaseChange(let database, .maintenance(let change)) where change.transitionReason != nil:
-      (name, reason) = (database, change.transitionReason)
+      name = database
+      reason = change.transitionReason
     default: return
     }
     update(name) { database in

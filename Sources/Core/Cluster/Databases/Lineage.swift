@@ -46,7 +46,11 @@ public struct Lineage: Hashable, Sendable {
     if let position { acknowledged = max(acknowledged ?? position, position) }
   }
 
-  mutating func begin(at epoch: UInt64) { (acknowledged, since, uncompared) = (nil, epoch, nil) }
+  mutating func begin(at epoch: UInt64) {
+    acknowledged = nil
+    since = epoch
+    uncompared = nil
+  }
 
   /// A doubt covers all copies already.
   mutating func giveUp(_ nodes: [String], for primary: String) {

@@ -25,7 +25,11 @@ public struct PrimaryFence: Hashable, Sendable {
   /// The end of the second proof.
   private var followedUntil: Instant
 
-  public init(at now: Instant) { (renewedAt, lastStep, followedUntil) = (now, now, now + Self.reconnectTime) }
+  public init(at now: Instant) {
+    renewedAt = now
+    lastStep = now
+    followedUntil = now + Self.reconnectTime
+  }
 
   public mutating func renew(at now: Instant, tolerance: Tolerance) {
     self = Self(at: now)

@@ -16,7 +16,8 @@ public struct SetupResult: Hashable, Sendable {
   }
 
   private init(fingerprint: UInt64, failure: FailureText?) {
-    (self.fingerprint, self.failure) = (fingerprint, failure)
+    self.fingerprint = fingerprint
+    self.failure = failure
   }
 }
 

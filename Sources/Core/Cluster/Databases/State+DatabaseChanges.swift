@@ -12,11 +12,15 @@ extension State {
     case .failed(let epoch): refusal = database.change(in: epoch) { $0.condition = .failed }
     case .conflict(let epoch, let node):
       refusal = database.change(in: epoch) { $0.condition = .conflict(with: node) }
-    case .recovered: (database.condition, refusal) = (.normal, nil)
+    case .recovered:
+      database.condition = .normal
+      refusal = nil
     case .acknowledged(let epoch, let position):
       refusal = database.change(in: epoch) { $0.lineage.acknowledge(position) }
     case .pause: refusal = database.pause()
-    case .resume: (database.isPaused, refusal) = (false, nil)
+    case .resume:
+      database.isPaused = false
+      refusal = nil
     case .maintenance(let change): refusal = database.take(change, at: appliedIndex)
     case .validated(let verdict): refusal = database.take(verdict)
     case .completed(let id, let node):

@@ -39,14 +39,19 @@ struct Objects {
 extension ObjectRecordMap {
   /// Keeps the records in step with the objects, whichever intent changed those.
   mutating func record(_ objects: Objects, since old: Objects, _ proposal: Proposal, _ outcome: Outcome) {
-    let (services, secrets, nodes) = (objects.services, objects.secrets, objects.nodes)
-    let (write, entry) = (Write(proposal.intent, outcome), (objects.index, proposal.wallClockMilliseconds))
-    let (written, document) = (write?.object, write?.document)
+    let services = objects.services
+    let secrets = objects.secrets
+    let nodes = objects.nodes
+    let write = Write(proposal.intent, outcome)
+    let entry = (objects.index, proposal.wallClockMilliseconds)
+    let written = write?.object
+    let document = write?.document
     if written != nil || services != old.services { record(services, since: old.services, write, at: entry) }
     if written != nil || secrets != old.secrets {
       for id in old.secrets.keys where secrets[id]?.current == nil { forget(.secret(id)) }
       for (id, new) in secrets where new.current != nil {
-        let (known, isWritten) = (old.secrets[id]?.current, written == .secret(id))
+        let known = old.secrets[id]?.current
+        let isWritten = written == .secret(id)
         guard isWritten || known != new.current else { continue }
         touch(.secret(id), isNew: known == nil, at: entry) { $0.document = isWritten ? document : nil }
       }
@@ -69,18 +74,23 @@ extension ObjectRecordMap {
   ) {
     for name in old.keys where !services.has(name) { forget(.service(name)) }
     for (name, new) in services {
-      let (known, isWritten) = (old[name]?.specification, write?.object == .service(name))
+      let known = old[name]?.specification
+      let isWritten = write?.object == .service(name)
       let isChanged = known != new.specification
       guard isWritten || isChanged || old[name]?.revision != new.revision else { continue }
       touch(.service(name), isNew: known == nil, at: entry) {
-        let (earlier, isOfDeploy) = ($0, write?.deployingStack == name.stack)
+        let earlier = $0
+        let isOfDeploy = write?.deployingStack == name.stack
         if isWritten {
-          ($0.previous, $0.previousDocument, $0.document) = (known, $0.document, write?.document)
+          $0.previous = known
+          $0.previousDocument = $0.document
+          $0.document = write?.document
         } else if let known, isChanged {
           $0.follow(from: known, to: new)
         }
         if earlier.awaitsWrite, isOfDeploy || isWritten && write?.isRollback == false {
-          ($0.previous, $0.previousDocument) = (earlier.previous, earlier.previousDocument)
+          $0.previous = earlier.previous
+          $0.previousDocument = earlier.previousDocument
         }
         $0.awaitsWrite = isOfDeploy
       }
@@ -114,7 +124,8 @@ private struct Write {
   init?(_ intent: Intent, _ outcome: Outcome) {
     guard case .edit(let edit) = intent, outcome == .accepted || edit.document != nil && !outcome.isRefused
     else { return nil }
-    (object, isRollback) = (edit.object, edit.isRollback)
+    object = edit.object
+    isRollback = edit.isRollback
     document = edit.document.map { ObjectRecord.Document(text: $0) }
     deployingStack =
       if case .secret(_, let stack, _) = edit.change, edit.document != nil { stack } else { nil }
@@ -131,12 +142,14 @@ extension ObjectRecord {
       let basis = replaced.service ?? old
       document?.service = basis == new.specification ? nil : basis
     }
-    (previous, previousDocument) = (old, replaced)
+    previous = old
+    previousDocument = replaced
     // A client's rollback must not bring back the version that has just failed.
     if case .rollingBack(.failure)? = new.rollout?.phase,
       old.template != new.specification.template
     {
-      (previous, previousDocument) = (nil, nil)
+      previous = nil
+      previousDocument = nil
     }
   }
 }

@@ -11,7 +11,10 @@ extension ClusterBackup {
     let time: Int64
 
     init(_ state: State, time: Int64) {
-      (log, nodes, isRehearsal, self.time) = (state.log, state.nodes, state.isRehearsal, time)
+      log = state.log
+      nodes = state.nodes
+      isRehearsal = state.isRehearsal
+      self.time = time
       let settings =
         state.databases.values.map(\.specification.backup)
         + state.volumes.values.map { state.secrets.withSecretValues($0.specification).backup }
@@ -42,7 +45,9 @@ extension ClusterBackup {
     case .disable:
       guard isActive else { return .unchanged }
       cancel(because: "an operator disabled the backup", at: context.time)
-      (settings, backups, storedNumber) = (nil, Backups(), 0)
+      settings = nil
+      backups = Backups()
+      storedNumber = 0
     case .run(.begin(let request)):
       if let reason = refusal(of: request) { return .refused(reason: reason) }
       return begin(request, trying: nil, context)
@@ -85,8 +90,11 @@ extension ClusterBackup {
     settings = new
     guard new.location != backups.location else { return }
     var fresh = Backups()
-    (fresh.location, fresh.run, fresh.generation) = (new.location, backups.run, backups.generation)
-    (backups, storedNumber) = (fresh, 0)
+    fresh.location = new.location
+    fresh.run = backups.run
+    fresh.generation = backups.generation
+    backups = fresh
+    storedNumber = 0
   }
 
   // MARK: The beginning of a run
@@ -125,7 +133,8 @@ extension ClusterBackup {
     guard request.kind == .backup else { return }
     // A recovery of the managers may have lost entries whose exports are stored.
     lastNumber = max(lastNumber, context.log.recoveries << ExportPosition.attemptBits) &+ 1
-    (series, changedMilliseconds) = (series ?? token, nil)
+    series = series ?? token
+    changedMilliseconds = nil
   }
 
   // MARK: The end of a run
@@ -141,14 +150,17 @@ extension ClusterBackup {
     if outcome.verdict == .foreignRepository { lastNumber &-= 1 }
     if let tried = candidate.take() {
       guard outcome.verdict == .succeeded else {
-        (rejection, backups.run) = (run.result(outcome, at: time), nil)
+        rejection = run.result(outcome, at: time)
+        backups.run = nil
         return
       }
       use(tried)
     }
     backups.end(outcome, time: time)
     guard run.request.kind == .backup, outcome.verdict == .succeeded else { return }
-    (storedNumber, predecessor, series) = (lastNumber, nil, nil)
+    storedNumber = lastNumber
+    predecessor = nil
+    series = nil
     backups.awaitedSinceMilliseconds = changedMilliseconds
   }
 

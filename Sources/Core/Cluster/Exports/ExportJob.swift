@@ -8,7 +8,10 @@ public struct ExportPosition: Hashable, Comparable, Sendable {
   /// The bits of `number` above these count the recoveries of the managers.
   static let attemptBits = 40
 
-  public init(epoch: UInt64, number: UInt64) { (self.epoch, self.number) = (epoch, number) }
+  public init(epoch: UInt64, number: UInt64) {
+    self.epoch = epoch
+    self.number = number
+  }
 
   public static func < (left: Self, right: Self) -> Bool {
     (left.epoch, left.number) < (right.epoch, right.number)
@@ -32,8 +35,12 @@ public struct ExportRecord: Hashable, Sendable {
     label: String, cluster: String, history: String, position: ExportPosition, token: String,
     startedMilliseconds: Int64
   ) {
-    (self.label, self.cluster, self.history) = (label, cluster, history)
-    (self.position, self.token, self.startedMilliseconds) = (position, token, startedMilliseconds)
+    self.label = label
+    self.cluster = cluster
+    self.history = history
+    self.position = position
+    self.token = token
+    self.startedMilliseconds = startedMilliseconds
   }
 
   public var name: String { "\(history)/\(label)" }
@@ -72,8 +79,12 @@ public struct ExportJob: Hashable, Sendable {
     let backup = state.clusterBackup
     guard let run = backup.backups.run, var settings = backup.candidate ?? backup.settings else { return nil }
     settings.stanza = backup.history
-    (self.settings, self.run, cluster) = (settings, run, state.cluster)
-    (history, predecessor, number) = (backup.history, backup.predecessor, backup.lastNumber)
+    self.settings = settings
+    self.run = run
+    cluster = state.cluster
+    history = backup.history
+    predecessor = backup.predecessor
+    number = backup.lastNumber
     storedNumber = settings.location == backup.backups.location ? backup.storedNumber : 0
     series = backup.series ?? ""
     former = backup.settings?.location == settings.location ? nil : backup.settings
@@ -126,7 +137,8 @@ public struct ExportJob: Hashable, Sendable {
 
   /// Whether an earlier attempt in this log has stored it. A reverted cluster uses its numbers again.
   private func isEarlier(_ export: ExportRecord) -> Bool {
-    let (other, bits) = (export.position.number, ExportPosition.attemptBits)
+    let other = export.position.number
+    let bits = ExportPosition.attemptBits
     guard export.history == history, other < number else { return false }
     return storedNumber == 0 || other <= storedNumber || export.series == series
       || other >> bits < number >> bits

@@ -35,14 +35,18 @@ struct ExportedParts: Equatable {
 
   init(_ state: State) {
     let declared = state.services.filter { $0.1.updatedService == nil && !$0.1.isLeaving }
-    (stacks, serviceNames, services) = (state.stacks, declared.map(\.0), declared.map(\.1.specification))
+    stacks = state.stacks
+    serviceNames = declared.map(\.0)
+    services = declared.map(\.1.specification)
     databases = state.databases.values.map(\.specification)
     volumes = state.volumes.values.map(\.specification)
     histories = (state.databases.values.map(\.backups) + state.volumes.values.map(\.backups)).map {
       Histories(owners: $0.owners(in: state.cluster), hasBackup: $0.lastGoodBackup != nil)
     }
-    (soleCopies, restrictedOperators) = (state.soleCopies?.withoutPositions, state.restrictedOperators)
-    (purgers, ingresses) = (state.purgers, state.ingresses.values.map(\.specification))
+    soleCopies = state.soleCopies?.withoutPositions
+    restrictedOperators = state.restrictedOperators
+    purgers = state.purgers
+    ingresses = state.ingresses.values.map(\.specification)
     logins = state.stacks.map(state.logins(ofStack:))
     secrets = state.secrets.values.compactMap { secret in
       secret.current.map {
@@ -59,8 +63,10 @@ struct ExportedParts: Equatable {
     labels = state.nodes.values.compactMap { node in
       node.assignedLabels.map { LabelChange(node: node.name, set: $0) }
     }
-    (network, isEncrypted) = (state.network?.settings, (state.network?.encryption ?? .off) != .off)
-    (tolerance, settings) = (state.settings.tolerance, state.settings.values)
+    network = state.network?.settings
+    isEncrypted = (state.network?.encryption ?? .off) != .off
+    tolerance = state.settings.tolerance
+    settings = state.settings.values
   }
 }
 

@@ -68,11 +68,14 @@ public struct FailureText: Hashable, Sendable {
   /// A shortened message may have lost a mark. Its quote then reaches to that end.
   private func replacingQuotes(_ replacement: (String) -> String) -> String {
     guard encoded.utf8.contains(Self.leadingByte) else { return encoded }
-    var (result, part, isQuote) = ("", "", false)
+    var result = ""
+    var part = ""
+    var isQuote = false
     for scalar in encoded.unicodeScalars {
       if Self.isMark(scalar) {
         result += isQuote || scalar == Self.closing ? replacement(part) : part
-        (part, isQuote) = ("", scalar == Self.opening)
+        part = ""
+        isQuote = scalar == Self.opening
       } else {
         part.unicodeScalars.append(scalar)
       }

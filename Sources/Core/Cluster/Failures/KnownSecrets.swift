@@ -11,7 +11,8 @@ package struct KnownSecrets: Equatable, Sendable {
   private var others: [Value] = []
 
   package init(_ state: State) {
-    (stored, services) = (state.secrets, state.services)
+    stored = state.secrets
+    services = state.services
     for database in state.databases.values {
       others.append(Value(stack: database.stack, text: database.specification.password))
       others += (database.specification.roles ?? []).map { Value(stack: database.stack, text: $0.password) }

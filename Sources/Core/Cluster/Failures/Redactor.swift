@@ -20,7 +20,8 @@ package final class Redactor: Sendable {
       secrets[key, default: []].append(line)
       beginnings[Int(key >> 22)] |= 1 << UInt64(key >> 16 & 63)
     }
-    (self.secrets, self.beginnings) = (secrets, beginnings)
+    self.secrets = secrets
+    self.beginnings = beginnings
   }
 
   /// - Parameter isWhole: otherwise the text may have been shortened within a secret, whose beginning is then hidden.

@@ -9,8 +9,11 @@ extension DrainInput {
     public var fitNodes: [String]
 
     public init(stack: String, holder: String?, formerHolder: String?, nodes: [String], fitNodes: [String]) {
-      (self.stack, self.holder, self.formerHolder) = (stack, holder, formerHolder)
-      (self.nodes, self.fitNodes) = (nodes, fitNodes)
+      self.stack = stack
+      self.holder = holder
+      self.formerHolder = formerHolder
+      self.nodes = nodes
+      self.fitNodes = fitNodes
     }
   }
 

@@ -24,7 +24,9 @@ public struct IngressFence: Hashable, Sendable {
     public var isHeld: Bool
 
     public init(stack: String, generation: UInt64, isHeld: Bool) {
-      (self.stack, self.generation, self.isHeld) = (stack, generation, isHeld)
+      self.stack = stack
+      self.generation = generation
+      self.isHeld = isHeld
     }
   }
 
@@ -56,7 +58,12 @@ public struct IngressFence: Hashable, Sendable {
   /// Silence counts from here at the earliest: the first question, or the end of a pause.
   private var askingSince: Instant
 
-  public init(at now: Instant) { (renewedAt, lastStep, runningSince, askingSince) = (now, now, now, now) }
+  public init(at now: Instant) {
+    renewedAt = now
+    lastStep = now
+    runningSince = now
+    askingSince = now
+  }
 
   public mutating func adopt(_ claims: [Claim], on node: String, peers: [IngressPlan.Peer]) {
     self.node = node
@@ -71,10 +78,13 @@ public struct IngressFence: Hashable, Sendable {
   }
 
   public mutating func renew(at now: Instant, tolerance: Tolerance) {
-    (renewedAt, wasRenewed, self.tolerance) = (now, true, tolerance)
+    renewedAt = now
+    wasRenewed = true
+    self.tolerance = tolerance
     watches.updateAll {
       $0.fence.renew(at: now, tolerance: .shortest)
-      ($0.isSuperseded, $0.isDropped) = (false, false)
+      $0.isSuperseded = false
+      $0.isDropped = false
     }
   }
 
@@ -87,7 +97,8 @@ public struct IngressFence: Hashable, Sendable {
       guard var watch = watches[claim.stack] else { return nil }
       let isRecent = watch.heardAt.map { now - $0 < Self.answerWithin } ?? false
       if !isRecent || claim.generation >= watch.heardGeneration {
-        (watch.heardGeneration, watch.heardAt) = (claim.generation, now)
+        watch.heardGeneration = claim.generation
+        watch.heardAt = now
       }
       watches[claim.stack] = watch
       let latest = max(watch.claim.generation, watch.heardGeneration)
@@ -99,13 +110,19 @@ public struct IngressFence: Hashable, Sendable {
     answeredAt[manager] = now
     for claim in answer {
       watches.update(claim.stack) {
-        if claim.generation > $0.claim.generation { ($0.isSuperseded, $0.supersededAt) = (true, now) }
+        if claim.generation > $0.claim.generation {
+          $0.isSuperseded = true
+          $0.supersededAt = now
+        }
       }
     }
   }
 
   public mutating func step(at now: Instant) {
-    if (now - lastStep) * 2 > Self.answerWithin { (runningSince, askingSince) = (now, now) }
+    if (now - lastStep) * 2 > Self.answerWithin {
+      runningSince = now
+      askingSince = now
+    }
     if question.isEmpty { askingSince = now }
     lastStep = now
     let isCutOff =

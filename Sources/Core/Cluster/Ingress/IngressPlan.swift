@@ -37,7 +37,10 @@ public struct IngressPlan: Hashable, Sendable {
     public var guardKey: [UInt8]
 
     public init(name: String, address: String, isManager: Bool, guardKey: [UInt8] = []) {
-      (self.name, self.address, self.isManager, self.guardKey) = (name, address, isManager, guardKey)
+      self.name = name
+      self.address = address
+      self.isManager = isManager
+      self.guardKey = guardKey
     }
   }
 
@@ -56,7 +59,8 @@ public struct IngressPlan: Hashable, Sendable {
 
   /// - Parameter votesAlone: no other manager can move an ingress, so the guard needs no answer from them.
   public init(for node: String, in state: some PlanningState, mayTake: Bool, votesAlone: Bool = false) {
-    (cluster, self.node) = (state.cluster, node)
+    cluster = state.cluster
+    self.node = node
     addressesExpire = state.featureLevel >= .expiresAddresses
     entries = state.ingresses.map { stack, ingress in
       let role: Role =

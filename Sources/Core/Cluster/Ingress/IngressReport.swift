@@ -9,7 +9,8 @@ public struct IngressReport: Hashable, Sendable {
     public var hardwareAddress: [UInt8]
 
     public init(address: String, hardwareAddress: [UInt8]) {
-      (self.address, self.hardwareAddress) = (address, hardwareAddress)
+      self.address = address
+      self.hardwareAddress = hardwareAddress
     }
   }
 
@@ -34,7 +35,10 @@ public struct IngressReport: Hashable, Sendable {
   /// The node trusts its state enough to take the addresses.
   public var isSettled = false
 
-  public init(stack: String, generation: UInt64) { (self.stack, self.generation) = (stack, generation) }
+  public init(stack: String, generation: UInt64) {
+    self.stack = stack
+    self.generation = generation
+  }
 }
 
 public struct IngressObservation: Hashable, Sendable {
@@ -45,7 +49,8 @@ public struct IngressObservation: Hashable, Sendable {
   public var guardKey: [UInt8] = []
 
   public init(reports: [IngressReport] = [], silentManagers: [String] = []) {
-    (self.reports, self.silentManagers) = (reports, silentManagers)
+    self.reports = reports
+    self.silentManagers = silentManagers
   }
 }
 

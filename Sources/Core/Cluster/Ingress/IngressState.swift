@@ -11,7 +11,10 @@ public struct IngressState: Hashable, Sendable {
     /// New visitors may still reach the former holder, because a provider or DNS has to follow the move.
     public var isRerouting = false
 
-    public init(node: String, nextHops: [String]) { (self.node, self.nextHops) = (node, nextHops) }
+    public init(node: String, nextHops: [String]) {
+      self.node = node
+      self.nextHops = nextHops
+    }
   }
 
   public var specification: Ingress

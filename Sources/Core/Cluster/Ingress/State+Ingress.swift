@@ -50,7 +50,9 @@ extension State {
         ingress.failovers = isIntended ? 0 : ingress.failovers + 1
         if reroutingJobs(ofStack: stack).isEmpty { ingress.countAttempts(1, at: time) }
       }
-      (ingress.holder, ingress.handover, ingress.requestedHolder) = (node, handover, nil)
+      ingress.holder = node
+      ingress.handover = handover
+      ingress.requestedHolder = nil
       // The index keeps it rising when an ingress is removed and added again.
       ingress.generation = max(generation &+ 1, appliedIndex)
     case .rerouted(let generation):

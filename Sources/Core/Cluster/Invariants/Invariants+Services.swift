@@ -83,7 +83,10 @@ extension State {
         }
         continue
       }
-      if !before.isDone { (before.isDone, before.hasFailed) = (task.isDone, task.hasFailed) }
+      if !before.isDone {
+        before.isDone = task.isDone
+        before.hasFailed = task.hasFailed
+      }
       check(task == before, "a task changes only by ending, once")
     }
   }

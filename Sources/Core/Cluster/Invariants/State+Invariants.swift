@@ -30,7 +30,9 @@ extension State {
 
     init(_ original: consuming State) {
       oldestBatches = original.purges.oldestBatches
-      (original.history, original.requests, original.purges.batches) = (History(), RequestLedger(), [])
+      original.history = History()
+      original.requests = RequestLedger()
+      original.purges.batches = []
       state = original
     }
   }

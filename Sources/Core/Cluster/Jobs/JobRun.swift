@@ -62,7 +62,11 @@ public struct JobRun: Hashable, Sendable {
   static let attemptsKept = 3
 
   init(number: Int, trigger: Trigger, due: Int64, phase: Phase) {
-    (self.number, self.trigger, self.due, lastDue, self.phase) = (number, trigger, due, due, phase)
+    self.number = number
+    self.trigger = trigger
+    self.due = due
+    lastDue = due
+    self.phase = phase
   }
 
   /// The last attempt of each slot, or of each node in a global run.

@@ -33,7 +33,9 @@ extension JobState {
       // The clock may be ahead right now. The records of an earlier schedule stay as they are.
       gaps = cursor == 0 ? [Gap(after: 0, through: now, run: 0)] : gaps
       for index in gaps.indices { gaps[index].run = 0 }
-      (schedule, anchor, cursor) = (current, now, max(cursor, now))
+      schedule = current
+      anchor = now
+      cursor = max(cursor, now)
       return
     }
     if now >= cursor {
@@ -55,7 +57,8 @@ extension JobState {
       if rest.isEmpty {
         runs.remove(at: index)
       } else {
-        (runs[index].due, runs[index].count) = (rest[0], rest.count)
+        runs[index].due = rest[0]
+        runs[index].count = rest.count
       }
     }
     // Nothing was due before the job existed.
@@ -94,7 +97,8 @@ extension JobState {
       reason: isAfterRecovery
         ? "the cluster was recovered; the lost managers may have started it"
         : "the cluster had no leader, or the leader's clock jumped")
-    (runs[runs.count - 1].lastDue, runs[runs.count - 1].count) = (last, times.count)
+    runs[runs.count - 1].lastDue = last
+    runs[runs.count - 1].count = times.count
     guard !isAfterRecovery else { return }
     gaps.append(Gap(after: start, through: last, run: lastNumber))
     if gaps.count > Self.gapsKept,
@@ -112,6 +116,7 @@ extension JobState {
       last.count < JobRun.maximumCount,
       schedule.next(after: last.lastDue, anchor: anchor) == due
     else { return append(.schedule, due: due, .skipped, reason: reason) }
-    (runs[runs.count - 1].lastDue, runs[runs.count - 1].count) = (due, last.count + 1)
+    runs[runs.count - 1].lastDue = due
+    runs[runs.count - 1].count = last.count + 1
   }
 }

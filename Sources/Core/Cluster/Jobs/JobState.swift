@@ -65,7 +65,8 @@ public struct JobState: Hashable, Sendable {
 
   mutating func skipWaitingRuns(because reason: JobRun.Reason) {
     for index in runs.indices where runs[index].phase == .waiting {
-      (runs[index].phase, runs[index].reason) = (.skipped, reason)
+      runs[index].phase = .skipped
+      runs[index].reason = reason
     }
   }
 

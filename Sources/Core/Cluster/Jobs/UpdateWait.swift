@@ -22,7 +22,8 @@ extension Workloads {
   public func updateWait(of name: ServiceName) -> (reason: FailureText, isStuck: Bool)? {
     guard let wait = services[name]?.wait else { return nil }
     guard wait.deployment == nil else { return ("it waits for the stack's other services", false) }
-    let (stage, awaited) = (UpdateCommands.Stage.before, wait.services.map(name.sibling))
+    let stage = UpdateCommands.Stage.before
+    let awaited = wait.services.map(name.sibling)
     for other in awaited {
       guard owesCommand(other), follows(name, other) else {
         return (
@@ -82,7 +83,8 @@ extension Workloads {
 
   /// Directly, or through other services.
   private func depends(_ name: ServiceName, on other: ServiceName) -> Bool {
-    var (reached, open) = (Set<String>(), [name.service])
+    var reached = Set<String>()
+    var open = [name.service]
     while let next = open.popLast() {
       open += (services[name.sibling(next)]?.specification.dependencies ?? []).filter {
         reached.insert($0).inserted
@@ -125,7 +127,8 @@ extension Workloads {
       wait.services = Set(wait.services + awaited.map(\.service)).sorted()
       // `recordUpdateWaits` ends a wait that is over.
       guard !wait.isOver || service.wait != nil else { continue }
-      (service.wait, service.gate) = (wait, isFirst ? .beforeFirstVersion : .beforeUpdate)
+      service.wait = wait
+      service.gate = isFirst ? .beforeFirstVersion : .beforeUpdate
       services[name] = service
     }
   }
@@ -152,9 +155,8 @@ extension Workloads {
     }
     for name in waiting {
       services.update(name) { service in
-        let (own, isNew) = (
-          service.specification.template, service.gate == .beforeFirstVersion || service.hasNewImage
-        )
+        let own = service.specification.template
+        let isNew = service.gate == .beforeFirstVersion || service.hasNewImage
         let missed = unwritten.filter {
           isNew && $0.template.imageKey != own.imageKey
             && ImageName($0.template.image).repository == ImageName(own.image).repository
@@ -188,7 +190,8 @@ extension Workloads {
       }
       // The failure of its own command has paused it.
       guard latestRun(.before, of: name)?.hasFailed != true else { continue }
-      let (standing, owesOwn) = (updateWait(of: name), owesCommand(name))
+      let standing = updateWait(of: name)
+      let owesOwn = owesCommand(name)
       services.update(name) { service in
         // As with a command of its own, a first version shows a failure as a paused rollout.
         if service.rollout == nil, !service.isJob, !wait.services.isEmpty {

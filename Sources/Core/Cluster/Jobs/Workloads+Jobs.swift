@@ -117,7 +117,9 @@ extension Workloads {
       return "a run cannot start \(assignments.count) tasks"
     }
     if run.phase == .waiting {
-      (run.phase, run.reason, run.startedMilliseconds) = (.running, .unstated, time)
+      run.phase = .running
+      run.reason = .unstated
+      run.startedMilliseconds = time
       run.revision = assignments[0].revision
       if case .replicated(let count) = service.specification.mode { run.replicas = max(1, count) }
     }
@@ -143,9 +145,13 @@ extension Workloads {
     _ id: TaskID, of run: inout JobRun, _ phase: JobTask.Phase, _ message: FailureText
   ) {
     guard let place = run.tasks.firstIndex(where: { $0.id == id }) else { return }
-    (run.tasks[place].phase, run.tasks[place].message) = (phase, message.prefix(300))
+    run.tasks[place].phase = phase
+    run.tasks[place].message = message.prefix(300)
     if phase == .succeeded || phase == .failed {
-      tasks.update(id) { ($0.isDone, $0.hasFailed) = (true, phase == .failed) }
+      tasks.update(id) {
+        $0.isDone = true
+        $0.hasFailed = phase == .failed
+      }
     } else {
       tasks[id] = nil
     }
@@ -155,7 +161,8 @@ extension Workloads {
     _ run: inout JobRun, _ phase: JobRun.Phase, _ reason: JobRun.Reason, at time: Int64
   ) {
     for task in run.tasks where task.phase == .running { end(task.id, of: &run, .stopped, reason.stored) }
-    (run.phase, run.reason) = (phase, reason)
+    run.phase = phase
+    run.reason = reason
     if !run.tasks.isEmpty { run.endedMilliseconds = time }
   }
 
@@ -224,7 +231,8 @@ extension Workloads {
         }
         finish(&state.runs[index], state.runs[index].tasks.isEmpty ? .missed : .failed, .other(reason), at: 0)
       }
-      (state.isAfterRecovery, state.gaps) = (state.schedule != nil, [])
+      state.isAfterRecovery = state.schedule != nil
+      state.gaps = []
       state.forgetEvents()
       store(state, of: name)
     }

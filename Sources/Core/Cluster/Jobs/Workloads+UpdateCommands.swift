@@ -28,7 +28,8 @@ extension ServiceState {
       return nil
     }
     var result = self
-    (result.revision, result.specification.template) = (previous, template)
+    result.revision = previous
+    result.specification.template = template
     result.rollout = Rollout(from: previous, to: previous, phase: .paused(reason: ""))
     return result
   }
@@ -102,7 +103,10 @@ extension Workloads {
       guard let name = services.updatedService(of: job), let run = jobs[job]?.runs.last else { continue }
       if run.due == 0 {
         let now = proposal.wallClockMilliseconds / 1_000
-        jobs.update(job) { ($0.runs[$0.runs.count - 1].due, $0.runs[$0.runs.count - 1].lastDue) = (now, now) }
+        jobs.update(job) {
+          $0.runs[$0.runs.count - 1].due = now
+          $0.runs[$0.runs.count - 1].lastDue = now
+        }
       }
       if case .rollingBack? = services[name]?.rollout?.phase, services[name]?.gate == .open {
         followRollback(of: name, in: job, skipping: run.trigger == .deploy)
@@ -136,7 +140,10 @@ extension ServiceState {
   mutating func openGate() {
     guard wait == nil else { return }
     if gate == .beforeFirstVersion {
-      (rollout, previousRevision, rollbackRevision, fallback) = (nil, nil, nil, nil)
+      rollout = nil
+      previousRevision = nil
+      rollbackRevision = nil
+      fallback = nil
     }
     gate = .open
   }
@@ -154,7 +161,8 @@ extension Service {
     var own = template.withoutTraffic
     own.command = command
     // The old tasks keep their reservations, and may leave no room for another.
-    (own.resources.reservedNanoCPUs, own.resources.reservedMemoryBytes) = (0, 0)
+    own.resources.reservedNanoCPUs = 0
+    own.resources.reservedMemoryBytes = 0
     // It follows the service's data, and is never pinned itself.
     let kept = labels.filter { $0.name == Self.backupFirstLabel } + [Setting(Self.movableLabel, "true")]
     var result = Service(

@@ -20,7 +20,9 @@ public struct DataPathTargets: Hashable, Sendable {
   public var addresses: SortedMap<DataPathStep, [IPAddress]>
 
   public init(subnet: IPPrefix, mtu: Int, addresses: SortedMap<DataPathStep, [IPAddress]>) {
-    (self.subnet, self.mtu, self.addresses) = (subnet, mtu, addresses)
+    self.subnet = subnet
+    self.mtu = mtu
+    self.addresses = addresses
   }
 }
 
@@ -42,7 +44,10 @@ public struct DataPathReport: Hashable, Sendable {
     public var step: DataPathStep
     public var symptom: Symptom
 
-    public init(_ step: DataPathStep, _ symptom: Symptom) { (self.step, self.symptom) = (step, symptom) }
+    public init(_ step: DataPathStep, _ symptom: Symptom) {
+      self.step = step
+      self.symptom = symptom
+    }
   }
 
   /// Sorted.
@@ -53,7 +58,9 @@ public struct DataPathReport: Hashable, Sendable {
   public var error: FailureText?
 
   public init(passed: [DataPathStep] = [], faults: [Fault] = [], error: FailureText? = nil) {
-    (self.passed, self.faults, self.error) = (passed, faults, error)
+    self.passed = passed
+    self.faults = faults
+    self.error = error
   }
 }
 

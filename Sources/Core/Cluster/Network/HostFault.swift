@@ -19,5 +19,8 @@ public struct HostFault: Hashable, Sendable {
   /// For operators. It has the remedy unless a plan restores the fault.
   public var message: FailureText
 
-  public init(_ kind: Kind, _ message: FailureText) { (self.kind, self.message) = (kind, message) }
+  public init(_ kind: Kind, _ message: FailureText) {
+    self.kind = kind
+    self.message = message
+  }
 }

@@ -102,13 +102,15 @@ struct NameTable: Sendable {
   mutating func update(_ next: [Host]) {
     var gone = SortedMap<TaskID, IPAddress>()
     var added: [Host] = []
-    var (old, new) = (0, 0)
+    var old = 0
+    var new = 0
     while old < hosts.count || new < next.count {
       if old == hosts.count || new < next.count && next[new].task.id < hosts[old].task.id {
         added.append(next[new])
         new += 1
       } else if new < next.count, hosts[old] == next[new] {
-        (old, new) = (old + 1, new + 1)
+        old = old + 1
+        new = new + 1
       } else {
         gone[hosts[old].task.id] = hosts[old].attachment.address
         old += 1
@@ -126,9 +128,8 @@ struct NameTable: Sendable {
   }
 
   private mutating func add(_ host: Host) {
-    let (address, shared) = (
-      host.attachment.address, host.attachment.networks.filter(client.networks.contains)
-    )
+    let address = host.attachment.address
+    let shared = host.attachment.networks.filter(client.networks.contains)
     guard let network = shared.first else { return }
     let claim = Claim(
       precedence: host.attachment.service.stack == client.service.stack ? .ownHost : .host,

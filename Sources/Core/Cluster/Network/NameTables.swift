@@ -11,7 +11,10 @@ package struct NameTables: Sendable {
     for client: NetworkAttachment, _ owners: [NameTable.Owner], _ addresses: [NameTable.Addresses],
     _ hosts: [NameTable.Host]
   ) -> NetworkPlan.NameView {
-    if owners != self.owners { (self.owners, tables) = (owners, []) }
+    if owners != self.owners {
+      self.owners = owners
+      tables = []
+    }
     let place = tables.firstIndex { $0.client.seesSameNames(as: client) } ?? tables.count
     if place == tables.count { tables.append(NameTable(for: client, owners)) }
     tables[place].update(hosts)

@@ -110,7 +110,8 @@ package struct NetworkPlanner: Equatable, Sendable {
   }
 
   private var targets: [Target] {
-    let (healthy, uncertain) = (attachments(thatAre: .healthy), attachments(thatAre: .uncertain))
+    let healthy = attachments(thatAre: .healthy)
+    let uncertain = attachments(thatAre: .uncertain)
     var targets: [Target] = []
     for (name, service) in state.services {
       guard let address = network.serviceAddresses[name] else { continue }
@@ -198,7 +199,8 @@ package struct NetworkPlanner: Equatable, Sendable {
     guard !clients.isEmpty else { return [] }
     var samples: [NetworkAttachment] = []
     var views: [NetworkPlan.NameView] = []
-    let (hosts, owners) = (hosts, targets.map(\.owner))
+    let hosts = hosts
+    let owners = targets.map(\.owner)
     let addresses = targets.map { target in
       let own = [target.address]
       return NameTable.Addresses(service: own, tasks: target.tasks ?? own)

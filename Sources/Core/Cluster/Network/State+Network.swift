@@ -141,7 +141,8 @@ extension PlanningState {
 extension State {
   mutating func allocateAddresses() {
     guard network != nil else { return }
-    let (known, names) = (nodes, serviceNames)
+    let known = nodes
+    let names = serviceNames
     network?.allocate(to: known, and: names)
     updateInternalNetworks()
   }

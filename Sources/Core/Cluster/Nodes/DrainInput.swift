@@ -20,7 +20,10 @@ public struct DrainInput: Hashable, Sendable {
   public var returningServices: [String] = []
 
   public init(node: String, isDrained: Bool, leader: String?, managers: [String]) {
-    (self.node, self.isDrained, self.leader, self.managers) = (node, isDrained, leader, managers)
+    self.node = node
+    self.isDrained = isDrained
+    self.leader = leader
+    self.managers = managers
   }
 
   public struct Service: Hashable, Sendable {
@@ -36,8 +39,11 @@ public struct DrainInput: Hashable, Sendable {
     public init(
       name: String, tasks: [Task], isJob: Bool = false, isUpdating: Bool = false, isPinned: Bool = false
     ) {
-      (self.name, self.tasks) = (name, tasks)
-      (self.isJob, self.isUpdating, self.isPinned) = (isJob, isUpdating, isPinned)
+      self.name = name
+      self.tasks = tasks
+      self.isJob = isJob
+      self.isUpdating = isUpdating
+      self.isPinned = isPinned
     }
   }
 
@@ -45,7 +51,10 @@ public struct DrainInput: Hashable, Sendable {
     public var id: String
     public var stopsServices: Bool
 
-    public init(id: String, stopsServices: Bool) { (self.id, self.stopsServices) = (id, stopsServices) }
+    public init(id: String, stopsServices: Bool) {
+      self.id = id
+      self.stopsServices = stopsServices
+    }
   }
 
   public struct Task: Hashable, Sendable {
@@ -54,7 +63,9 @@ public struct DrainInput: Hashable, Sendable {
     public var hasEnded: Bool
 
     public init(slot: Int, node: String, hasEnded: Bool = false) {
-      (self.slot, self.node, self.hasEnded) = (slot, node, hasEnded)
+      self.slot = slot
+      self.node = node
+      self.hasEnded = hasEnded
     }
   }
 
@@ -75,7 +86,9 @@ public struct DrainInput: Hashable, Sendable {
     public var hasSecondZone: Bool
 
     public init(name: String, stage: Stage, hasSecondZone: Bool = true) {
-      (self.name, self.stage, self.hasSecondZone) = (name, stage, hasSecondZone)
+      self.name = name
+      self.stage = stage
+      self.hasSecondZone = hasSecondZone
     }
   }
 }

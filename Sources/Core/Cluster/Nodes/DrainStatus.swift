@@ -61,7 +61,8 @@ public struct DrainStatus: Hashable, Sendable {
 
   public init(_ input: DrainInput) {
     guard input.isDrained else {
-      (phase, obstacles) = (.notDrained, [])
+      phase = .notDrained
+      obstacles = []
       return
     }
     var found = input.services.flatMap { input.obstacles(of: $0) }

@@ -143,20 +143,26 @@ extension State {
       if nodes[joined.member.name]?.isRemovedManager == true {
         // The drain was for the removal.
         nodes.update(joined.member.name) {
-          ($0.isRemovedManager, $0.availability, $0.isDrainedForShutdown) = (nil, .active, nil)
+          $0.isRemovedManager = nil
+          $0.availability = .active
+          $0.isDrainedForShutdown = nil
         }
       }
     case .release(let name):
       guard let node = nodes[name], node.description.isManager, node.isRemovedManager == nil,
         !managers.joined.values.contains(where: { $0.member.name == name })
       else { return .unchanged }
-      nodes.update(name) { ($0.isRemovedManager, $0.health) = (true, .lost) }
+      nodes.update(name) {
+        $0.isRemovedManager = true
+        $0.health = .lost
+      }
     case .completed(let index), .abandoned(let index):
       guard let begun = managers.change, begun.index == index else {
         return .refused(reason: "no change of managers is under way since entry \(index)")
       }
       managers.change = nil
-      let (new, isCompleted) = (begun.change.adding?.node, step == .completed(index))
+      let new = begun.change.adding?.node
+      let isCompleted = step == .completed(index)
       if isCompleted { record(.init(.managerChange, begun.change.subject, index)) }
       // A replacement stays even if it was cancelled, because the manager that it replaced is gone.
       if isCompleted, begun.isTakenBack, begun.change.removing == nil, let new {

@@ -93,7 +93,10 @@ extension NodeMap {
   mutating func setAvailability(_ name: String, _ availability: Node.Availability) -> Outcome {
     guard let node = self[name] else { return .refused(reason: "there is no node \(name)") }
     guard node.availability != availability || node.isDrainedForShutdown == true else { return .unchanged }
-    update(name) { ($0.availability, $0.isDrainedForShutdown) = (availability, nil) }
+    update(name) {
+      $0.availability = availability
+      $0.isDrainedForShutdown = nil
+    }
     return .accepted
   }
 

@@ -47,7 +47,9 @@ public struct ClusterOperation: Hashable, Sendable {
     public var number: UInt64
 
     public init(_ kind: Kind, _ subject: String, _ number: UInt64 = 0) {
-      (self.kind, self.subject, self.number) = (kind, subject, number)
+      self.kind = kind
+      self.subject = subject
+      self.number = number
     }
   }
 

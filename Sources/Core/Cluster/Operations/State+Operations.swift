@@ -10,7 +10,8 @@ extension State {
     list += volumeMoves.compactMap(operation) + batchOperations + nodeOperations
     for stack in heldStacks where !list.contains(where: { $0.heldStacks.contains(stack) }) {
       var hold = ClusterOperation(id: .init(.stackHold, stack), phase: "held", claims: [.stack(stack)])
-      (hold.owner, hold.stopsServices) = (holdOwners[stack].map { "\($0)" }, true)
+      hold.owner = holdOwners[stack].map { "\($0)" }
+      hold.stopsServices = true
       list.append(hold)
     }
     return list
@@ -117,7 +118,8 @@ extension State {
     var moving = operation(
       .volumeMove, "\(name)", since: move.id, "\(move.phase)",
       claims: move.storage.map { .volume($0.source) }, on: [move.from, move.to])
-    (moving.deadline, moving.isIrreversible) = (deadline(of: move), move.isInstalled)
+    moving.deadline = deadline(of: move)
+    moving.isIrreversible = move.isInstalled
     if move.stopsServices { addStop(of: services.users(of: move.storage.map(\.source)), to: &moving) }
     return moving
   }
@@ -145,7 +147,8 @@ extension State {
     var running = operation(
       run.request.volumeKind, volume.name, since: run.id, "\(run.phase)", claims: [.volume(source)],
       on: [run.node])
-    (running.deadline, running.isIrreversible) = (deadline(of: run, volume), run.phase == .opening)
+    running.deadline = deadline(of: run, volume)
+    running.isIrreversible = run.phase == .opening
     if volume.isBeingReplaced {
       running.claims.append(.stack(volume.stack))
       addStop(

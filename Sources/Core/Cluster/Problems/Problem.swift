@@ -29,14 +29,19 @@ struct ProblemTag: WireRecord, Equatable {
   var subject: String?
   var node: String?
 
-  init(_ problem: Problem) { (code, subject, node) = (problem.code, problem.subject, problem.node) }
+  init(_ problem: Problem) {
+    code = problem.code
+    subject = problem.subject
+    node = problem.node
+  }
 
   mutating func describe(to coder: inout WireCoder) {
     let texts = (coder.value(1, code.rawValue), coder.value(2, subject ?? ""), coder.value(3, node ?? ""))
     coder.skipUnknownFields()
     guard coder.isReading else { return }
     code = texts.0.isEmpty ? .other : ProblemCode(rawValue: texts.0)
-    (subject, node) = (texts.1.isEmpty ? nil : texts.1, texts.2.isEmpty ? nil : texts.2)
+    subject = texts.1.isEmpty ? nil : texts.1
+    node = texts.2.isEmpty ? nil : texts.2
   }
 }
 

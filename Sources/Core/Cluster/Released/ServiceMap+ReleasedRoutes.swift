@@ -2,9 +2,11 @@ extension ServiceMap {
   /// `keepRoutes` below `FeatureLevel.keepsEveryPath`. A removed path could fall to a covering route that was not ready,
   /// or that another service kept.
   mutating func keepReleasedRoutes(of old: ServiceMap, at index: UInt64) {
-    let (before, after) = (RouteTable(old), RouteTable(self))
+    let before = RouteTable(old)
+    let after = RouteTable(self)
     // Looked up only, never iterated.
-    var (kept, moving): ([ServiceName: [KeptRoute]], Set<String>) = ([:], [])
+    var kept: [ServiceName: [KeptRoute]] = [:]
+    var moving: Set<String> = []
     // A path comes after its prefixes.
     for location in Set(before.locations + after.locations).sorted() {
       guard let former = before.activeTarget(of: location), let next = after.declaredTarget(of: location),

@@ -29,7 +29,8 @@ struct ServicePins: VolumePins {
   func pinGroup(of name: ServiceName, on _: String?) -> [ServiceName] {
     guard let first = volumeRecords[name], let node = first.pinnedNode else { return [name] }
     var others = volumeRecords.values.filter { $0.pinnedNode == node && $0.service != name }
-    var (group, volumes) = ([name], first.volumes)
+    var group = [name]
+    var volumes = first.volumes
     while let next = others.firstIndex(where: { $0.volumes.sharesVolume(with: volumes) }) {
       let record = others.remove(at: next)
       group.append(record.service)

@@ -27,7 +27,10 @@ extension Storage {
 
   mutating func recordRelease(of group: [ServiceName], from node: String) {
     for member in group {
-      volumeRecords.update(member) { ($0.binding, $0.slots) = (.released(from: node), SortedMap()) }
+      volumeRecords.update(member) {
+        $0.binding = .released(from: node)
+        $0.slots = SortedMap()
+      }
     }
   }
 
@@ -36,7 +39,8 @@ extension Storage {
     for member in group {
       let needsPin = services[member]?.needsPin ?? true
       volumeRecords.update(member) {
-        ($0.binding, $0.slots) = (needsPin ? .pinned(node) : .unbound, SortedMap())
+        $0.binding = needsPin ? .pinned(node) : .unbound
+        $0.slots = SortedMap()
         $0.slots[1] = node
       }
     }
@@ -44,7 +48,8 @@ extension Storage {
 
   /// Returns whether the services have a new node.
   mutating func movePins(toRestored volume: VolumeState, by run: BackupRun, time: Int64) -> Bool {
-    let (name, group) = (volume.name, group(of: volume))
+    let name = volume.name
+    let group = group(of: volume)
     let writers = services.users(of: [volume.specification.source], writing: true)
     let old = dataNodes(ofVolume: volume.specification.source)
     let isShared = services.areMovable(writers)
@@ -95,7 +100,8 @@ extension Storage {
     -> VolumeRecord
   {
     var record = volumeRecords[name] ?? VolumeRecord(service: name)
-    (record.volumes, record.unusedSince) = (service.localVolumes, nil)
+    record.volumes = service.localVolumes
+    record.unusedSince = nil
     let tasks = servicePins.tasksWithData(of: name, among: own).filter {
       !$0.isDone || record.binding != .released(from: $0.node)
     }
@@ -159,10 +165,10 @@ extension Storage {
   /// Converts the services' records into those of their volumes, so that every running service stays where it is.
   mutating func adoptServicePins() {
     recordUpdateCommands()
-    let (used, unused) = (
-      volumeRecords.values.filter { $0.unusedSince == nil && services.updatedService(of: $0.service) == nil },
-      volumeRecords.values.filter { $0.unusedSince != nil }
-    )
+    let used = volumeRecords.values.filter {
+      $0.unusedSince == nil && services.updatedService(of: $0.service) == nil
+    }
+    let unused = volumeRecords.values.filter { $0.unusedSince != nil }
     let newestFirst = unused.sorted { ($0.unusedSince ?? 0, $0.service) > ($1.unusedSince ?? 0, $1.service) }
     for record in used.filter({ !jobs.has($0.service) }) + used.filter({ jobs.has($0.service) }) + newestFirst
     {
@@ -183,7 +189,10 @@ extension Storage {
     switch record.binding {
     case .pinned(let node) where hasOwnData:
       let epoch = name.contains("{") ? 0 : volume.issueEpoch(atLeast: log.epochFloor)
-      volume.updateHome(on: node) { ($0.role, $0.epoch) = (.sole, epoch) }
+      volume.updateHome(on: node) {
+        $0.role = .sole
+        $0.epoch = epoch
+      }
       volume.slots[.init(service: record.service)] = node
     case .scaledOut(let node) where volume.homes.isEmpty: volume.updateHome(on: node) { $0.role = .spread }
     case .released(let node) where volume.homes.isEmpty: volume.releasedFrom = node

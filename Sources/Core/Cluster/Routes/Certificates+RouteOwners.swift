@@ -57,7 +57,8 @@ extension Certificates {
         + "replace that port by a route, or publish another"
     }
     // Looked up only, never iterated.
-    var (hosts, locations): ([String: ServiceName], [String: ServiceName]) = ([:], [:])
+    var hosts: [String: ServiceName] = [:]
+    var locations: [String: ServiceName] = [:]
     for (name, service) in routed {
       for route in service.specification.routes {
         if let owner = hosts.updateValue(name, forKey: route.host), owner.stack != name.stack {

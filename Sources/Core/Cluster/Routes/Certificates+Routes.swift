@@ -12,7 +12,8 @@ extension Certificates {
       $1.stack == stack && $1.isStandIn && $1.issued?.notAfterMilliseconds ?? .max < time
     }
     for host in certificates.routedHosts(of: services, inStack: stack) where host.settings.pair.isEmpty {
-      let (name, entry) = (host.certificateName, declared.best(for: host))
+      let name = host.certificateName
+      let entry = declared.best(for: host)
       let isNameTaken = certificates[name]?.isForRoute == false
       var specification = host.settings.certificate(for: host.host)
       if let entry {
@@ -38,7 +39,8 @@ extension Certificates {
         ),
         former.leaf != nil, former.issued == nil
       {
-        (certificate.pair, certificate.leaf) = (former.pair, former.leaf)
+        certificate.pair = former.pair
+        certificate.leaf = former.leaf
       }
       declare(specification, as: certificate, time: time)
     }
@@ -54,8 +56,10 @@ extension Certificates {
     for var certificate in certificates.values where certificate.isForRoute {
       let host = hosts[certificate.specification.name]
       guard host?.source != .certificate(certificate.name) else { continue }
-      (certificate.isStandIn, certificate.isRequested) = (true, false)
-      (certificate.specification.directory, certificate.specification.authority) = (nil, nil)
+      certificate.isStandIn = true
+      certificate.isRequested = false
+      certificate.specification.directory = nil
+      certificate.specification.authority = nil
       certificate.order = nil
       certificate.forgetFailures()
       let isKept = certificate.issued != nil && host?.stack ?? certificate.stack == certificate.stack

@@ -18,7 +18,9 @@ public struct KeptRoute: Hashable, Sendable {
   public var options = RouteOptions()
 
   package init(_ route: HostRoute, ownPath: String, since: UInt64) {
-    (self.route, self.ownPath, self.since) = (route, ownPath, since)
+    self.route = route
+    self.ownPath = ownPath
+    self.since = since
   }
 }
 

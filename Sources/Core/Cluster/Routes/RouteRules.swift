@@ -14,7 +14,8 @@ public struct RouteRules: Hashable, Sendable {
 
   /// A missing or unusable secret locks its routes, and affects no other route.
   init(_ options: RouteOptions, secrets: SecretMap) {
-    (redirect, compresses) = (options.canonicalHost, options.compresses)
+    redirect = options.canonicalHost
+    compresses = options.compresses
     logins = options.passwordSecret.map { secrets.content(of: $0).map { RouteLogins($0).credentials } ?? [] }
     networks = options.allowedNetworks?.compactMap { IPPrefix($0) }
     if let id = options.pageConfig, let page = secrets.content(of: id),
@@ -40,7 +41,10 @@ public struct RuledRoutes: Hashable, Sendable {
   public var routes: [HostRoute]
   public var rules: RouteRules
 
-  public init(_ routes: [HostRoute], _ rules: RouteRules) { (self.routes, self.rules) = (routes, rules) }
+  public init(_ routes: [HostRoute], _ rules: RouteRules) {
+    self.routes = routes
+    self.rules = rules
+  }
 }
 
 extension RouteTable {

@@ -75,7 +75,8 @@ public struct RouteTable: Sendable {
 
   /// The routes that lead to a service now, and those that are about to or have just ceased to.
   public func routes(of service: ServiceState) -> (active: [HostRoute], standby: [HostRoute]) {
-    let (own, former) = (service.specification.routes, service.keptRoutes)
+    let own = service.specification.routes
+    let former = service.keptRoutes
     return (
       own.filter { kept[$0.location] == nil } + former.filter { !$0.isDraining }.map(\.route),
       own.filter { kept[$0.location] != nil } + former.filter(\.isDraining).map(\.route)
@@ -96,7 +97,8 @@ public struct RouteTable: Sendable {
     guard let route = activeTarget(of: location)?.route else { return RouteOptions() }
     var result = keptOptions[route.location] ?? declaredOptions[route.location] ?? RouteOptions()
     let protection = declaredProtection(at: location).inheritingProtection(from: result)
-    (result.password, result.allowedNetworks) = (protection.password, protection.allowedNetworks)
+    result.password = protection.password
+    result.allowedNetworks = protection.allowedNetworks
     if result.canonicalHost == route.host { result.canonicalHost = nil }
     return result
   }

@@ -36,7 +36,8 @@ extension ServiceState {
     routes = routes.withPorts(of: self.routes(of: number))
     if !routes.isEmpty, template.ports.contains(where: \.isNeededByRoutes) {
       // A second rollback could not bring them back.
-      (routes, rollbackRevision) = ([], nil)
+      routes = []
+      rollbackRevision = nil
       specification.endpoint?.routeTLS = nil
     }
     if routes != specification.routes { specification.setRoutes(routes) }

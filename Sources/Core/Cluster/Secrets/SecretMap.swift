@@ -114,7 +114,8 @@ extension SecretMap {
     try store(secret, stagedAt: nil)
     update(secret.id) {
       if $0.current != secret.version { $0.updatedMilliseconds = time }
-      ($0.current, $0.stack) = (secret.version, stack)
+      $0.current = secret.version
+      $0.stack = stack
     }
   }
 

@@ -5,7 +5,8 @@ extension State {
 
   /// Stores the stack's secrets and deploys it with them, all or nothing.
   mutating func deployWithSecrets(_ stack: Stack, time: Int64) -> Outcome {
-    let (before, earlierDatabases) = (secrets, databases)
+    let before = secrets
+    let earlierDatabases = databases
     defer { recordFormerLogins(since: earlierDatabases, before) }
     guard stack.hasSecrets || !secrets.isEmpty else { return deploy(stack) }
     let changed = (stack.secrets ?? []).filter { before[$0.id]?.current != $0.version }
@@ -57,7 +58,10 @@ extension State {
   mutating func releaseSecrets(of stack: String, keeping kept: [SecretID] = []) {
     for secret in secrets.values where secret.stack == stack && !kept.contains(secret.id) {
       let isUsed = !users(of: secret.id).isEmpty
-      secrets.update(secret.id) { ($0.stack, $0.current) = (nil, isUsed ? $0.current : nil) }
+      secrets.update(secret.id) {
+        $0.stack = nil
+        $0.current = isUsed ? $0.current : nil
+      }
     }
   }
 
@@ -161,7 +165,11 @@ extension State {
     guard let secret = secrets[id], secret.current != nil else { throw SecretRefusal("there is no \(id)") }
     let users = users(of: id)
     guard users.isEmpty else { throw SecretRefusal("\(id) is used by \(users.joined(separator: ", "))") }
-    secrets.update(id) { ($0.current, $0.stack, $0.isWithheld) = (nil, nil, false) }
+    secrets.update(id) {
+      $0.current = nil
+      $0.stack = nil
+      $0.isWithheld = false
+    }
   }
 }
 

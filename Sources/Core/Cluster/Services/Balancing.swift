@@ -69,7 +69,10 @@ public struct Balancing: Hashable, Sendable {
     public var key: [UInt8]
 
     public init(name: String, hosts: [String], chain: [UInt8], key: [UInt8]) {
-      (self.name, self.hosts, self.chain, self.key) = (name, hosts, chain, key)
+      self.name = name
+      self.hosts = hosts
+      self.chain = chain
+      self.key = key
     }
 
     public var description: String { name }

@@ -3,7 +3,10 @@ public struct ListeningSocket: Hashable, Sendable, CustomStringConvertible {
   public var address: IPAddress
   public var port: Int
 
-  public init(address: IPAddress, port: Int) { (self.address, self.port) = (address, port) }
+  public init(address: IPAddress, port: Int) {
+    self.address = address
+    self.port = port
+  }
 
   public var description: String { address.isIPv6 ? "[\(address)]:\(port)" : "\(address):\(port)" }
 }

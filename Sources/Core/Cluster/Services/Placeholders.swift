@@ -113,7 +113,8 @@ extension TaskTemplate {
       guard TextTemplate.mayHaveActions(text) else { return }
       let fields =
         context ?? TemplateContext(task: task, node: node, image: image, serviceLabels: serviceLabels)
-      (context, text) = (fields, TextTemplate(text).render(fields, budget: &budget))
+      context = fields
+      text = TextTemplate(text).render(fields, budget: &budget)
     }
     for index in labels.indices where TextTemplate.mayHaveActions(labels[index].value) {
       filled.labels[index].value = pieces(of: labels[index].value)
@@ -211,7 +212,9 @@ private func pieces(of text: String) -> [Piece] {
       let end = bytes.index(after: next)
       pieces.append(Piece(text: text[start..<brace]))
       pieces.append(Piece(text: text[brace..<end], isBraced: true))
-      (start, open, index) = (end, nil, end)
+      start = end
+      open = nil
+      index = end
     } else {
       index = next
     }

@@ -45,7 +45,10 @@ public struct BalancerObservation: Hashable, Sendable {
     public var name: String
     public var reason: FailureText
 
-    public init(name: String, reason: FailureText) { (self.name, self.reason) = (name, reason) }
+    public init(name: String, reason: FailureText) {
+      self.name = name
+      self.reason = reason
+    }
   }
 
   /// Names of servers that pass their check and take traffic, sorted.

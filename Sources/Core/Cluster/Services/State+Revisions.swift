@@ -66,7 +66,8 @@ extension State {
       service.fallback = Fallback(revision: hasFinished ? service.revision : target)
     }
     service.rollout = Rollout(from: service.revision, to: target, phase: .rollingBack(.requested))
-    (service.previousRevision, service.gate) = (target, .open)
+    service.previousRevision = target
+    service.gate = .open
     service.restore(target, template)
     if service.wait.take() != nil { jobs.update(name) { $0.withdrawDeploy(returningTo: target) } }
     services[name] = service

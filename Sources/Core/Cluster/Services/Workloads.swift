@@ -17,7 +17,8 @@ public struct Workloads {
     let changed =
       isRetry || state.specification.template != service.template
       || service.routes.changesPorts(of: state.specification.routes)
-    (state.specification, state.isLeaving) = (service, false)
+    state.specification = service
+    state.isLeaving = false
     if changed {
       state.begin(service.template, at: log.index, level: log.level)
     } else {
@@ -57,7 +58,12 @@ public struct Workloads {
       return .refused(reason: "a task that is done is gone already")
     }
     let unfinished = done.filter { tasks[$0]?.isDone == false }
-    for task in unfinished { tasks.update(task) { ($0.isDone, $0.hasFailed) = (true, hasFailed) } }
+    for task in unfinished {
+      tasks.update(task) {
+        $0.isDone = true
+        $0.hasFailed = hasFailed
+      }
+    }
     return unfinished.isEmpty ? .unchanged : .accepted
   }
 

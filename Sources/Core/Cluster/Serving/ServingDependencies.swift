@@ -27,7 +27,8 @@ struct ServingDependencies: Sendable {
 extension State {
   /// The groups of stacks that need each other, each sorted. Every stack is in one.
   package var sites: [[String]] {
-    let (bare, owners) = (stacksOfBareDatabases, Set(databases.values.map(\.stack)))
+    let bare = stacksOfBareDatabases
+    let owners = Set(databases.values.map(\.stack))
     let publishing = Set(publishers(ofStack: nil).map(\.name.stack))
     var remaining = owners.union(services.keys.map(\.stack))
     var sites: [Set<String>] = []

@@ -26,7 +26,10 @@ public struct ServingFitness: Hashable, Sendable {
   /// Among degraded nodes, the one that lacks the fewest databases is the best.
   var lackingDatabases = 0
 
-  public init(_ grade: Grade, _ summary: String) { (self.grade, self.summary) = (grade, summary) }
+  public init(_ grade: Grade, _ summary: String) {
+    self.grade = grade
+    self.summary = summary
+  }
 
   public static let fit = Self(.fit, "is fit")
   public static let returning = Self(.returning, "is not ready")

@@ -8,7 +8,10 @@ public struct ServingJudge: Sendable {
     let report: Report
     let silence: Duration
 
-    public init(_ report: Report, silence: Duration) { (self.report, self.silence) = (report, silence) }
+    public init(_ report: Report, silence: Duration) {
+      self.report = report
+      self.silence = silence
+    }
   }
 
   /// A node that was heard this recently runs.
@@ -37,7 +40,9 @@ public struct ServingJudge: Sendable {
   ///   - maximumAge: an older report says nothing about the present.
   ///   - ingress: the stack whose visitors count; nil for those of all stacks.
   public init(_ state: State, _ evidence: [Evidence], maximumAge: Duration, ingress: String? = nil) {
-    (self.state, self.maximumAge, self.ingress) = (state, maximumAge, ingress)
+    self.state = state
+    self.maximumAge = maximumAge
+    self.ingress = ingress
     self.evidence = Dictionary(evidence.map { ($0.report.description.name, $0) }) { $1 }
     publishers = state.publishers(ofStack: ingress)
     var probes: [String: DataPathReport] = [:]

@@ -23,7 +23,9 @@ package struct MailServer: Hashable, Sendable {
     guard let url = SettingURL(text), url.isServerOnly, let security = Security(rawValue: url.scheme) else {
       return nil
     }
-    (self.security, host, port) = (security, url.host, url.port ?? security.defaultPort)
+    self.security = security
+    host = url.host
+    port = url.port ?? security.defaultPort
   }
 }
 

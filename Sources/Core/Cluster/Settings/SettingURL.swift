@@ -12,15 +12,18 @@ package struct SettingURL: Hashable, Sendable {
   package init?(_ text: String) {
     guard let separator = text.firstRange(of: "://") else { return nil }
     var authority = text[separator.upperBound...].prefix { $0 != "/" && $0 != "?" }
-    (scheme, rest) = (String(text[..<separator.lowerBound]), String(text[authority.endIndex...]))
+    scheme = String(text[..<separator.lowerBound])
+    rest = String(text[authority.endIndex...])
     login = authority.firstIndex(of: "@").map { String(authority[..<$0]) }
     if let login { authority = authority.dropFirst(login.count + 1) }
     if authority.last != "]", let colon = authority.lastIndex(of: ":") {
       let digits = authority[colon...].dropFirst()
       guard let number = UInt16(digits), number > 0, String(number) == digits else { return nil }
-      (host, port) = (String(authority[..<colon]), number)
+      host = String(authority[..<colon])
+      port = number
     } else {
-      (host, port) = (String(authority), nil)
+      host = String(authority)
+      port = nil
     }
     guard hasAddress || !host.isEmpty && host.isAlphanumeric(or: "._-"), Self.isEncoded(login ?? ""),
       Self.isEncoded(rest)

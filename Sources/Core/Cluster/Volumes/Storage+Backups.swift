@@ -76,7 +76,8 @@ extension Storage {
 
 extension Storage {
   mutating func end(_ run: BackupRun, of volume: VolumeState, _ outcome: BackupOutcome, time: Int64) {
-    var (volume, outcome) = (volume, outcome)
+    var volume = volume
+    var outcome = outcome
     // As a new volume that finds an earlier one's backups, it writes and expires nothing from now on.
     if outcome.verdict == .foreignRepository { volume.backups.leaveHistories(in: log.cluster) }
     // No backup follows by itself: the live data may be the reason for the restore.
@@ -128,7 +129,10 @@ extension Storage {
 extension Backups {
   /// The next backup begins a history, and the earlier ones never expire from here.
   mutating func startOver() {
-    (generation, formerStanzas, ownsRepository, isGuest) = (nil, [], true, false)
+    generation = nil
+    formerStanzas = []
+    ownsRepository = true
+    isGuest = false
     if isSuspended { lastBackup = nil }
   }
 }

@@ -54,7 +54,8 @@ extension Storage {
       if let known = before[volume.name], known.specification.source == specification.source,
         known.specification.backup != nil, specification.backup != nil
       {
-        (volume.backups, volume.awaitsRestore) = (known.backups, known.awaitsRestore)
+        volume.backups = known.backups
+        volume.awaitsRestore = known.awaitsRestore
         volume.expected = known.expected
       } else if specification.backup != nil {
         let former = localVolumes[specification.source]?.formerBackups

@@ -77,7 +77,10 @@ extension Storage {
     switch move.phase {
     case .preparing: volumeMoves.update(name) { $0.phase = .copying }
     case .copying:
-      volumeMoves.update(name) { ($0.phase, $0.stoppedMilliseconds) = (.stopping, time) }
+      volumeMoves.update(name) {
+        $0.phase = .stopping
+        $0.stoppedMilliseconds = time
+      }
       reserveEpochs(for: move.storage.map(\.source))
     case .stopping: volumeMoves.update(name) { $0.phase = .installing }
     case .installing:
@@ -89,12 +92,18 @@ extension Storage {
       }
       addStaleCopy(of: move.storage, on: move.from, token: move.token)
       guard log.level >= .listsOperations else { fallthrough }
-      volumeMoves.update(name) { ($0.phase, $0.isInstalled) = (.starting, true) }
+      volumeMoves.update(name) {
+        $0.phase = .starting
+        $0.isInstalled = true
+      }
     case .starting:
       let tenths = max(0, time &- move.stoppedMilliseconds) / 100
       let message: FailureText =
         "the data is on node \(move.to), after a stop of \(tenths / 10).\(tenths % 10) s"
-      volumeMoves.update(name) { ($0.phase, $0.outcome) = (.ended, BackupOutcome(.succeeded, message)) }
+      volumeMoves.update(name) {
+        $0.phase = .ended
+        $0.outcome = BackupOutcome(.succeeded, message)
+      }
     case .ended: break
     }
   }
@@ -116,7 +125,10 @@ extension Storage {
     if move.phase == .installing, !isInDoubt {
       addStaleCopy(of: move.storage, on: move.to, token: "\(move.token)-undone")
     }
-    volumeMoves.update(name) { ($0.phase, $0.outcome) = (.ended, outcome) }
+    volumeMoves.update(name) {
+      $0.phase = .ended
+      $0.outcome = outcome
+    }
   }
 
   /// Ends the moves whose services or nodes are no longer what they were, and forgets those of removed services.

@@ -265,7 +265,8 @@ extension Storage {
       let images = move.services.compactMap(image)
       step.proofs.removeAll(where: \.isHome)
       step.boundPaths = boundPaths(of: move.services)
-      (step.id, step.work) = (move.receiverStepID, .receive(from: move.from, images: images))
+      step.id = move.receiverStepID
+      step.work = .receive(from: move.from, images: images)
       return step
     case (.copying, false), (.stopping, false):
       step.work = .send(to: move.to, isLast: move.phase == .stopping)

@@ -26,9 +26,15 @@ public struct StateDelta: Hashable, Sendable {
 
   public mutating func addChanges(from old: State, to new: State) {
     changesState = true
-    (changed.featureLevel, changed.recoveries) = (new.featureLevel, new.recoveries)
-    (changed.managers, changed.stacks, changed.settings) = (new.managers, new.stacks, new.settings)
-    if old.access != new.access { (hasAccess, changed.access) = (true, new.access) }
+    changed.featureLevel = new.featureLevel
+    changed.recoveries = new.recoveries
+    changed.managers = new.managers
+    changed.stacks = new.stacks
+    changed.settings = new.settings
+    if old.access != new.access {
+      hasAccess = true
+      changed.access = new.access
+    }
     (changed.nodes, removed.nodes) = new.nodes.difference(from: old.nodes)
     (changed.services, removed.services) = new.services.difference(from: old.services)
     (changed.tasks, removed.tasks) = new.tasks.difference(from: old.tasks)
@@ -47,7 +53,8 @@ public struct StateDelta: Hashable, Sendable {
     (changed.purgers, removed.purgers) = new.purgers.difference(from: old.purgers)
     (changed.ingresses, removed.ingresses) = new.ingresses.difference(from: old.ingresses)
     guard let network = new.network else { return }
-    var (added, gone) = (network, network)
+    var added = network
+    var gone = network
     (added.nodes, gone.nodes) = network.nodes.difference(from: old.network?.nodes ?? SortedMap())
     (added.publicKeys, gone.publicKeys) = network.publicKeys.difference(
       from: old.network?.publicKeys ?? SortedMap())
@@ -55,7 +62,8 @@ public struct StateDelta: Hashable, Sendable {
       from: old.network?.serviceAddresses ?? SortedMap())
     (added.attachments, gone.attachments) = network.attachments.difference(
       from: old.network?.attachments ?? SortedMap())
-    (changed.network, removed.network) = (added, gone)
+    changed.network = added
+    removed.network = gone
   }
 
   /// Adds the purges that the node's caches lack.
@@ -64,7 +72,8 @@ public struct StateDelta: Hashable, Sendable {
   /// - Returns: the index up to which the node has all purges that it needs.
   public mutating func addPurges(of state: State, for node: String, after sent: Index) -> Index {
     let queue = state.purges
-    (changed.purges.droppedThrough, changed.purges.last) = (queue.droppedThrough, queue.last)
+    changed.purges.droppedThrough = queue.droppedThrough
+    changed.purges.last = queue.last
     guard let position = state.oldestCachePosition(on: node) else { return queue.last }
     let start = max(sent, position, queue.droppedThrough)
     let batches = queue.pending(after: start, limit: Self.purgesAtOnce) ?? []
@@ -84,8 +93,11 @@ public struct StateDelta: Hashable, Sendable {
   }
 
   private func applyChanges(to state: inout State) {
-    (state.featureLevel, state.recoveries) = (changed.featureLevel, changed.recoveries)
-    (state.managers, state.stacks, state.settings) = (changed.managers, changed.stacks, changed.settings)
+    state.featureLevel = changed.featureLevel
+    state.recoveries = changed.recoveries
+    state.managers = changed.managers
+    state.stacks = changed.stacks
+    state.settings = changed.settings
     if hasAccess { state.access = changed.access }
     state.nodes.merge(changed.nodes, removing: removed.nodes)
     state.services.merge(changed.services, removing: removed.services)
@@ -110,8 +122,10 @@ public struct StateDelta: Hashable, Sendable {
     }
     var network = added
     if let old = state.network {
-      (network.nodes, network.publicKeys) = (old.nodes, old.publicKeys)
-      (network.serviceAddresses, network.attachments) = (old.serviceAddresses, old.attachments)
+      network.nodes = old.nodes
+      network.publicKeys = old.publicKeys
+      network.serviceAddresses = old.serviceAddresses
+      network.attachments = old.attachments
       network.nodes.merge(added.nodes, removing: gone.nodes)
       network.publicKeys.merge(added.publicKeys, removing: gone.publicKeys)
       network.serviceAddresses.merge(added.serviceAddresses, removing: gone.serviceAddresses)
@@ -132,7 +146,8 @@ extension SortedMap {
   /// The entries that `old` lacks or has with another value, and those that only `old` has.
   @inlinable
   public func difference(from old: Self) -> (changed: Self, removed: Self) {
-    var (changed, removed) = (Self(), Self())
+    var changed = Self()
+    var removed = Self()
     guard self != old else { return (changed, removed) }
     var next = 0
     for place in storedKeys.indices {
@@ -164,6 +179,7 @@ extension StateDelta: WireRecord {
     let removals = coder.value(2, changesState ? removed : nil)
     coder.field(3, &hasAccess)
     coder.field(4, &isBehind)
-    (removed, changesState) = (removals ?? State(cluster: changed.cluster), removals != nil)
+    removed = removals ?? State(cluster: changed.cluster)
+    changesState = removals != nil
   }
 }

@@ -16,22 +16,32 @@ public struct WorkerProjection: Sendable {
 
   public init(_ state: State) {
     var shared = State(cluster: state.cluster)
-    (shared.featureLevel, shared.recoveries) = (state.featureLevel, state.recoveries)
-    (shared.managers, shared.access) = (state.managers, state.access.withoutSecrets)
-    (shared.nodes, shared.stacks, shared.tasks) = (state.nodes, state.stacks, state.tasks)
-    (shared.jobs, shared.volumeRecords) = (state.jobs, state.volumeRecords)
-    (shared.oneOffs, shared.localVolumes) = (state.oneOffs, state.localVolumes)
+    shared.featureLevel = state.featureLevel
+    shared.recoveries = state.recoveries
+    shared.managers = state.managers
+    shared.access = state.access.withoutSecrets
+    shared.nodes = state.nodes
+    shared.stacks = state.stacks
+    shared.tasks = state.tasks
+    shared.jobs = state.jobs
+    shared.volumeRecords = state.volumeRecords
+    shared.oneOffs = state.oneOffs
+    shared.localVolumes = state.localVolumes
     shared.localVolumes.updateAll { $0.formerBackups = nil }
     shared.jobs.updateAll { $0.removeMessages() }
-    (shared.caches, shared.purgers, shared.network) = (state.caches, state.purgers, state.network)
-    (shared.ingresses, shared.settings) = (state.ingresses, state.settings.sharedWithWorkers)
+    shared.caches = state.caches
+    shared.purgers = state.purgers
+    shared.network = state.network
+    shared.ingresses = state.ingresses
+    shared.settings = state.settings.sharedWithWorkers
     for (name, service) in state.services {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
     }
     for (name, database) in state.databases { shared.databases[name] = database.routingPart }
     for (name, certificate) in state.certificates { shared.certificates[name] = certificate.challengePart }
     self.shared = shared
-    (full, routedHosts) = (state, state.certificates.routedHosts(of: state.services))
+    full = state
+    routedHosts = state.certificates.routedHosts(of: state.services)
     // The node masks a failed update command's output with its secrets.
     let tasks = state.tasks.values.filter {
       !$0.isDone || $0.hasFailed && state.services.updatedService(of: $0.service) != nil
@@ -103,7 +113,8 @@ public struct WorkerProjection: Sendable {
     for source in routedHosts.map(\.source) {
       guard case .certificate(let name) = source, let certificate = full.certificates[name] else { continue }
       result.certificates.update(name) {
-        ($0.leaf, $0.pair) = (certificate.leaf, certificate.pair)
+        $0.leaf = certificate.leaf
+        $0.pair = certificate.pair
         $0.specification.domains = certificate.specification.domains
         $0.specification.isForRoute = certificate.specification.isForRoute
       }
@@ -112,7 +123,8 @@ public struct WorkerProjection: Sendable {
 
   /// Adds all that `State.volumePlan` reads. The repository's keys go only to the node that has or restores the data.
   private func addVolumes(on node: String, to result: inout State) {
-    var (storage, started): ([Mount], [ServiceName]) = ([], [])
+    var storage: [Mount] = []
+    var started: [ServiceName] = []
     for var volume in full.volumes.values where volume.specification.backup != nil {
       let run = volume.backups.run
       guard run?.node == node || full.storage.holder(of: volume) == node else { continue }
@@ -182,7 +194,9 @@ extension ServiceState {
   fileprivate func routingPart(withImage: Bool) -> ServiceState {
     var result = self
     result.specification.template = specification.template.routingPart(withImage: withImage)
-    (result.specification.updateCommands, result.specification.dependencies, result.wait) = (nil, nil, nil)
+    result.specification.updateCommands = nil
+    result.specification.dependencies = nil
+    result.wait = nil
     result.specification.labels = specification.labelsForWorkers.filter {
       let name = $0.name.lowercased()
       return name.hasPrefix("tercet.") || name.hasSuffix(".loadbalancer.server.port")
@@ -251,7 +265,9 @@ extension TaskTemplate {
   fileprivate func routingPart(withImage: Bool) -> TaskTemplate {
     var result = TaskTemplate(image: withImage ? image : "private")
     result.imagePin = withImage ? imagePin : nil
-    (result.hostname, result.networks, result.ports) = (hostname, networks, ports)
+    result.hostname = hostname
+    result.networks = networks
+    result.ports = ports
     result.stopGracePeriod = stopGracePeriod
     // Having one makes the service a server: see `Service.isOver`.
     result.healthcheck = healthcheck.map { _ in Healthcheck(test: ["NONE"]) }

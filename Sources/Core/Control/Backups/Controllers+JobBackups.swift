@@ -14,13 +14,15 @@ extension Controllers {
     let (kind, begin, isReady): (String, Intent, Bool)
     if let database = input.state.databases[name], database.specification.backup != nil {
       backups = database.backups
-      (kind, begin, isReady) = ("database", .backup(name, request), readyPrimary(of: database, input) != nil)
+      kind = "database"
+      begin = .backup(name, request)
+      isReady = readyPrimary(of: database, input) != nil
     } else if let volume = input.state.volumes[name], volume.specification.backup != nil {
       if input.state.storage.isNew(volume) || plan.precedesFirstVersion(writing: volume) { return nil }
       backups = volume.backups
-      (kind, begin, isReady) = (
-        "volume", .volume(.backup(name, request)), readyHolder(of: volume, input) != nil
-      )
+      kind = "volume"
+      begin = .volume(.backup(name, request))
+      isReady = readyHolder(of: volume, input) != nil
     } else if name.utf8.contains(UInt8(ascii: "/")) {
       return "it needs a backup of \(name), but no volume of that name has `x-backup`"
     } else {

@@ -34,7 +34,8 @@ extension Controllers {
     of stack: String, _ ingress: IngressState, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> IngressChange? {
     guard let handover = ingress.handover else { return nil }
-    let (former, generation) = (handover.node, ingress.generation)
+    let former = handover.node
+    let generation = ingress.generation
     let end = IngressChange.endHandover(generation: generation)
     let isReady = input.state.nodes[former]?.health == .ready
     let sinceMove = Condition.ingressHandover(stack: stack, generation: generation)

@@ -14,7 +14,8 @@ extension JobPlan {
     for index in run.tasks.indices {
       let task = run.tasks[index]
       guard let (phase, message) = result(of: task) ?? timeout(of: task, &timers, &pass) else { continue }
-      (run.tasks[index].phase, run.tasks[index].message) = (phase, message)
+      run.tasks[index].phase = phase
+      run.tasks[index].message = message
       propose(.endTask(run.tasks[index].id, phase, message: message), &pass)
     }
     let later = state.runs.filter { $0.number > run.number }

@@ -75,7 +75,8 @@ extension JobPlan {
 
   /// Whether this is an update command before any service has run on the volume. A backup's commands would need one.
   func precedesFirstVersion(writing volume: VolumeState) -> Bool {
-    let (state, source) = (input.state, [volume.specification.source])
+    let state = input.state
+    let source = [volume.specification.source]
     let writers = state.services.users(of: source, writing: true).filter { !state.isJob($0) }
     guard volume.backups.lastGoodBackup == nil, let updated = state.services.updatedService(of: name) else {
       return false

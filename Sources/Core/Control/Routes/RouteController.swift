@@ -9,7 +9,8 @@ extension Controllers {
   mutating func decideRoutes(_ input: ControllerInput, _ pass: inout ControllerPass) {
     let keepers = input.state.services.filter { !$0.1.keptRoutes.isEmpty }
     guard !keepers.isEmpty else { return }
-    let (table, followed) = (RouteTable(input.state.services), input.followedHosts)
+    let table = RouteTable(input.state.services)
+    let followed = input.followedHosts
     let reports = input.reports.filter { input.silence(of: $0.0) < settings.nodeLostAfter }.map(\.1)
     for (name, service) in keepers {
       let due = service.keptRoutes.filter { kept in

@@ -50,7 +50,8 @@ struct FailingPlacements: Hashable, Sendable {
       known.map { streaks.remove(at: $0) }
       ?? Streak(service: task.service, revision: task.revision, node: task.node)
     if streak.tasks.count < 2, !streak.tasks.contains(task.id) { streak.tasks.append(task.id) }
-    (streak.message, streak.lastFailure) = (message, now)
+    streak.message = message
+    streak.lastFailure = now
     streaks.append(streak)
   }
 

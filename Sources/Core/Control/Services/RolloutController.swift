@@ -12,7 +12,8 @@ extension ServicePlan {
         return
       }
     }
-    var (present, updated) = (0, 0)
+    var present = 0
+    var updated = 0
     for place in places where isPresent(place) {
       present += 1
       if isUpdated(place) { updated += 1 }
@@ -114,7 +115,8 @@ extension ServicePlan {
   private mutating func replaceOutdated(
     among present: Int, updated: Int, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
-    var (idle, serving) = (0, 0)
+    var idle = 0
+    var serving = 0
     for place in places where place.isOutdated {
       switch contribution(of: place) {
       case .nothing, .starting:

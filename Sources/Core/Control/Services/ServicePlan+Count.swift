@@ -46,7 +46,8 @@ extension ServicePlan {
     func zone(_ place: Place) -> String? {
       place.tasks.last.flatMap { input.state.nodes[$0.task.node]?.zone }
     }
-    let (newest, own) = (place.tasks.last, zone(place))
+    let newest = place.tasks.last
+    let own = zone(place)
     return (
       -contribution(of: place).rawValue, newest?.standing == .leaving ? 1 : 0,
       places.count { zone($0) == own }, newest?.task.revision == service.revision ? 0 : 1, place.slot

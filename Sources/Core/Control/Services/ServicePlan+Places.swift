@@ -8,7 +8,8 @@ extension ServicePlan {
 
   mutating func settlePlaces(_ timers: inout Timers, _ pass: inout ControllerPass) {
     // Replacing a surplus task of a pinned service would start a second writer on its volumes.
-    let (survivor, fallback) = (survivingSlot, fallback)
+    let survivor = survivingSlot
+    let fallback = fallback
     for place in places where survivor == nil || place.slot == survivor {
       let newest = place.tasks[place.tasks.count - 1]
       for entry in place.tasks { keepTimers(of: entry, &timers) }
@@ -240,9 +241,8 @@ extension ServicePlan {
     let healthy = timers.duration(of: .healthy(task.id))
     let failing = timers.duration(of: .failed(task.id))
     guard mayRestart(task, &timers, &pass) else { return }
-    let (window, limit) = (
-      service.specification.restart.window, service.specification.restart.maximumAttempts
-    )
+    let window = service.specification.restart.window
+    let limit = service.specification.restart.maximumAttempts
     let life = Duration(nanoseconds: healthy.nanoseconds - failing.nanoseconds)
     let ranLongEnough = window > .zero && life >= window
     // A task that keeps failing gets the new revision early, which may fix it. A new leader does not

@@ -8,7 +8,9 @@ extension ServicePlan {
     guard isQuiet, places.count > 1, service.specification.mode != .global,
       !service.specification.isOver(succeeded: true), !service.isUpdating
     else { return }
-    let (nodes, places, zones) = (input.state.nodes, places, input.index.layout.zones)
+    let nodes = input.state.nodes
+    let places = places
+    let zones = input.index.layout.zones
     func zone(of node: String) -> String? { nodes[node]?.zone }
     // A task outside these zones is not settled.
     let zoneOfPlace = places.compactMap { zone(of: $0.tasks[0].task.node).flatMap(zones.firstIndex(of:)) }

@@ -32,8 +32,12 @@ final class ServiceSurvey: Sendable {
         places.append(Place(slot: task.slot, node: isGlobal ? task.node : nil, tasks: [entry]))
       }
     }
-    (self.name, self.service, self.pinnedNode) = (name, service, pinnedNode)
-    (policy, self.places, taskCount) = (service.replacement, places, tasks.count)
+    self.name = name
+    self.service = service
+    self.pinnedNode = pinnedNode
+    policy = service.replacement
+    self.places = places
+    taskCount = tasks.count
   }
 }
 
@@ -52,7 +56,10 @@ struct Place {
     init(
       _ task: DesiredTask, at position: Int, phase: TaskReport.Phase?, standing: Standing, wasHealthy: Bool
     ) {
-      (self.task, self.position, self.phase, self.standing) = (task, position, phase, standing)
+      self.task = task
+      self.position = position
+      self.phase = phase
+      self.standing = standing
       mayRecover = wasHealthy && phase == .unhealthy && standing.isFailed
     }
   }

@@ -17,7 +17,10 @@ struct TaskCache: Hashable, Sendable, CustomReflectable {
     let layout = new == sources ? index.layout : TaskLayout(new)
     let reported = input.reports.mapValues(\.tasks)
     // Equal ones may have new storage, which the next pass compares faster.
-    defer { (sources, self.reported) = (new, reported) }
+    defer {
+      sources = new
+      self.reported = reported
+    }
     if reported != self.reported || layout !== index.layout || engineless != index.engineless {
       index = TaskIndex(layout, reported: reported, engineless: engineless)
       surveys = Array(repeating: nil, count: new.services.count)

@@ -16,7 +16,8 @@ final class TaskIndex: Sendable {
 
   /// - Parameter reported: the tasks of each node's last report.
   init(_ layout: TaskLayout, reported: SortedMap<String, [TaskReport]>, engineless: [String]) {
-    let (tasks, positions) = (layout.tasks, layout.positions)
+    let tasks = layout.tasks
+    let positions = layout.positions
     var phases: [TaskReport.Phase?] = tasks.map { _ in nil }
     var orphans: [(node: String, container: String)] = []
     var onceHealthy: Set<TaskID> = []
@@ -31,7 +32,10 @@ final class TaskIndex: Sendable {
         }
       }
     }
-    (self.layout, self.engineless, self.orphans, self.phases) = (layout, engineless, orphans, phases)
+    self.layout = layout
+    self.engineless = engineless
+    self.orphans = orphans
+    self.phases = phases
     self.onceHealthy = onceHealthy
   }
 

@@ -25,7 +25,9 @@ final class TaskLayout: Sendable {
   let placements: Placements
 
   init(_ sources: Sources) {
-    (services, nodes, tasks) = (sources.services, sources.nodes, sources.tasks)
+    services = sources.services
+    nodes = sources.nodes
+    tasks = sources.tasks
     var positions = SortedMap<TaskID, Int>()
     var tasksByService = SortedMap<ServiceName, [DesiredTask]>()
     for (position, task) in sources.tasks.enumerated() {
@@ -37,7 +39,9 @@ final class TaskLayout: Sendable {
     for node in sources.nodes.values where node.takesTasks && !zones.contains(node.zone) {
       zones.append(node.zone)
     }
-    (self.positions, self.tasksByService, self.zones) = (positions, tasksByService, zones)
+    self.positions = positions
+    self.tasksByService = tasksByService
+    self.zones = zones
     placements = Placements(sources)
   }
 }

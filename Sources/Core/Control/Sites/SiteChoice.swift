@@ -30,7 +30,8 @@ struct SiteChoice: Sendable {
     let state = input.state
     // A lone database has nothing to stay with.
     guard one != another, !state.services.isEmpty || state.databases.count > 1 else { return [] }
-    let (first, second) = (min(one, another), max(one, another))
+    let first = min(one, another)
+    let second = max(one, another)
     let sites = state.sites.map {
       SiteChoice(
         stacks: $0, chosen: ZoneProspect(of: $0, in: first, without: second, input, settings),

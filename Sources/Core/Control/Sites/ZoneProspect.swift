@@ -66,7 +66,8 @@ struct ZoneProspect: Sendable {
   private mutating func add(
     _ copies: DatabaseCopies, _ nodes: [Node], _ input: ControllerInput, _ settings: ControlSettings
   ) {
-    let (database, name) = (copies.database, copies.name)
+    let database = copies.database
+    let name = copies.name
     let copy = database.completeCopies.compactMap { copy in nodes.first { $0.name == copy } }.first
     guard let copy, ![.hung, .diskFull, .damaged].contains(copies[copy.name]?.health ?? .healthy) else {
       return lacks.append("database \(name)")
@@ -83,7 +84,8 @@ struct ZoneProspect: Sendable {
     _ name: ServiceName, _ service: ServiceState, _ nodes: [Node], _ scheduler: Scheduler
   ) {
     let input = scheduler.input
-    let (hosts, pinned) = (scheduler.nodes(of: name), input.state.pins.pinnedNode(of: name))
+    let hosts = scheduler.nodes(of: name)
+    let pinned = input.state.pins.pinnedNode(of: name)
     if let pinned {
       if !nodes.contains(where: { $0.name == pinned }) { lacks.append("the volumes of \(name)") }
       return

@@ -46,7 +46,8 @@ extension Controllers {
     guard let database = input.state.backups.database(of: volume) else {
       return BackupOutcome(.succeeded, "")
     }
-    let (name, isLast) = (database.specification.name, run.phase == .lastMarking)
+    let name = database.specification.name
+    let isLast = run.phase == .lastMarking
     func warning(_ reason: FailureText) -> BackupOutcome {
       var outcome = BackupOutcome(.succeeded, "")
       let flaw =

@@ -51,7 +51,8 @@ extension Controllers {
   private mutating func end(
     of run: BackupRun, _ volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> BackupOutcome? {
-    let (state, source) = (input.state, [volume.specification.source])
+    let state = input.state
+    let source = [volume.specification.source]
     let done = BackupOutcome(.succeeded, "")
     let isBackup = run.request.kind == .backup
     let isLate = hasExpired(state.deadline(of: run, volume), input, &pass)

@@ -28,8 +28,12 @@ struct SnapshotSchedule: Sendable {
 
   mutating func didSnapshot(bytes: Int, _ configuration: Manager.Configuration, at now: Instant) {
     snapshotLead = isRestDue(configuration, at: now) ? configuration.snapshotLead : 0
-    (bytesSinceSnapshot, snapshotSize) = (0, bytes)
+    bytesSinceSnapshot = 0
+    snapshotSize = bytes
   }
 
-  mutating func didRestore(bytes: Int) { (bytesSinceSnapshot, snapshotSize) = (0, bytes) }
+  mutating func didRestore(bytes: Int) {
+    bytesSinceSnapshot = 0
+    snapshotSize = bytes
+  }
 }

@@ -102,7 +102,8 @@ extension Manager {
     defer { leading?.workers = workers }
     workers.didPass(at: now)
     guard isSurelyLeading(at: now) else { return }
-    let (control, heard) = (configuration.control, contact.heard)
+    let control = configuration.control
+    let heard = contact.heard
     func isHeard(_ node: String, within limit: Duration) -> Bool {
       heard[node].map { now - $0 < limit } == true
     }
@@ -152,9 +153,12 @@ extension Report {
   /// secrets.
   fileprivate func limited(to worker: ManagerMember, in state: State) -> Report {
     var report = self
-    (report.description.name, report.description.zone) = (worker.name, worker.zone)
-    (report.description.address, report.description.labels) = (worker.address, [])
-    (report.description.isManager, report.description.runsDatabases) = (false, false)
+    report.description.name = worker.name
+    report.description.zone = worker.zone
+    report.description.address = worker.address
+    report.description.labels = []
+    report.description.isManager = false
+    report.description.runsDatabases = false
     for text in [\NodeDescription.version, \.operatingSystem, \.architecture] {
       report.description[keyPath: text] = String(
         decoding: description[keyPath: text].utf8.prefix(64), as: UTF8.self)
@@ -168,7 +172,8 @@ extension Report {
       report.holds.holds[place].partlyHeld.removeAll { !own.contains($0) }
     }
     report.caches.removeAll { state.caches[$0.cache]?.node != worker.name }
-    (report.databases, report.outside) = ([], nil)
+    report.databases = []
+    report.outside = nil
     return report
   }
 }

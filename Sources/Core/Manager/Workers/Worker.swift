@@ -42,7 +42,8 @@ public struct Worker: Sendable {
     reconciler = Reconciler(node: configuration.node.name, cluster: configuration.cluster)
     inbox = WorkerInbox(cluster: configuration.cluster)
     reporting = Reporting(at: now)
-    (returnedAt, lastStep) = (now, now)
+    returnedAt = now
+    lastStep = now
   }
 
   public mutating func start(at now: Instant, into effects: inout [Effect]) {
@@ -155,7 +156,10 @@ public struct Worker: Sendable {
     if update.reports.contains(where: { $0.holds != others[$0.description.name]?.holds ?? HoldReport() }) {
       needsPass = true
     }
-    (state, others, leadership, confirmedAt) = (latest, inbox.reports, sender, now)
+    state = latest
+    others = inbox.reports
+    leadership = sender
+    confirmedAt = now
     isBehindOnPurges = update.delta.isBehind
     lapse.confirm(at: now)
     if !state.ingresses.isEmpty { effects.append(.renewIngressLease(state.settings.tolerance)) }
@@ -170,8 +174,10 @@ public struct Worker: Sendable {
 
   /// A removed worker stops its containers: they have been replaced, and hold secrets.
   private mutating func leave(into effects: inout [Effect]) {
-    (isRemoved, needsPass) = (true, true)
-    (state, others) = (State(cluster: state.cluster, emptying: configuration.node), SortedMap())
+    isRemoved = true
+    needsPass = true
+    state = State(cluster: state.cluster, emptying: configuration.node)
+    others = SortedMap()
     let reason = "this worker was removed from the cluster and stops its tasks; stop tercetd, or join again"
     effects.append(.event(.managerQuarantined, .cluster, reason))
   }
@@ -215,7 +221,8 @@ public struct Worker: Sendable {
   }
 
   private mutating func finish(at now: Instant, into effects: inout [Effect]) {
-    let (control, wasAway) = (configuration.control, isAway(at: now))
+    let control = configuration.control
+    let wasAway = isAway(at: now)
     requests.serve(leader: leadership.leader, appliedIndex: state.appliedIndex, at: now, into: &effects)
     if !wasAway, !isBehindOnPurges, now - returnedAt >= control.nodeLostAfter {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
@@ -259,7 +266,8 @@ public struct Worker: Sendable {
     // Without the state, a succeeded job would be reported as a failed orphan.
     if confirmedAt == nil { report.tasks.removeAll(where: \.phase.hasEnded) }
     guard reporting.sentReport?.saysTheSame(as: report) != true || now >= reporting.nextReport else { return }
-    (reporting.reportSequence, reporting.sentReport) = (report.sequence, report)
+    reporting.reportSequence = report.sequence
+    reporting.sentReport = report
     reporting.nextReport = now + configuration.reportInterval
     let frame = WorkerMessage.report(report).encoded()
     for manager in managers where !isRemoved { effects.append(.send(to: manager.id, frame)) }
@@ -285,9 +293,9 @@ public struct Worker: Sendable {
       maximumReportAge: max(nodeLostAfter, configuration.reportInterval * 2),
       isCurrent: confirmedAt != nil && !isRemoved && haltReason == nil, unconfirmedFor: silence,
       wallClockMilliseconds: wallClockMilliseconds)
-    (view.cacheAges, view.isBalancing, view.isWorker) = (
-      reconciler.caches.ages(at: now), reconciler.isBalancing, true
-    )
+    view.cacheAges = reconciler.caches.ages(at: now)
+    view.isBalancing = reconciler.isBalancing
+    view.isWorker = true
     return view
   }
 }

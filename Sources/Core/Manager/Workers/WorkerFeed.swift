@@ -41,16 +41,23 @@ struct WorkerFeed: Sendable {
     guard bytes.isEmpty else { return now - sentAt >= Self.resendAfter ? chunk(term: term, at: now) : nil }
     guard now - sentAt >= Self.heartbeat || hasChanges(source, state, for: node) else { return nil }
     var update = WorkerUpdate(delta: StateDelta(cluster: state.cluster, appliedIndex: state.appliedIndex))
-    if !copiesImages, source.reports[node]?.copiesImages == true { (copiesImages, version) = (true, nil) }
+    if !copiesImages, source.reports[node]?.copiesImages == true {
+      copiesImages = true
+      version = nil
+    }
     if version != source.version {
       let latest = source.projection(of: state).state(for: node, copiesImages: copiesImages)
       if latest != base { update.delta.addChanges(from: base, to: latest) }
-      (base, version) = (latest, source.version)
+      base = latest
+      version = source.version
     }
     purgedThrough = update.delta.addPurges(of: state, for: node, after: purgedThrough)
     let (changed, silent) = source.reports.difference(from: reports)
-    (update.reports, update.silentNodes, reports) = (changed.values, silent.keys, source.reports)
-    (bytes, isUrgent) = (update.encoded(), false)
+    update.reports = changed.values
+    update.silentNodes = silent.keys
+    reports = source.reports
+    bytes = update.encoded()
+    isUrgent = false
     return chunk(term: term, at: now)
   }
 
@@ -58,7 +65,9 @@ struct WorkerFeed: Sendable {
   mutating func acknowledge(_ received: FeedPosition, term: Term, at now: Instant) -> WorkerMessage? {
     guard received.session == position.session, !bytes.isEmpty else { return nil }
     if received.update == position.update + 1 {
-      (position.update, position.offset, bytes) = (received.update, 0, [])
+      position.update = received.update
+      position.offset = 0
+      bytes = []
     } else if received.update == position.update, position.offset < received.offset,
       received.offset < bytes.count
     {
@@ -86,7 +95,10 @@ struct WorkerSource: Sendable {
   /// The process, sequence and version from which each summary was made.
   private var origins = SortedMap<String, [UInt64]>()
 
-  mutating func stateChanged() { (version, cached) = (version + 1, nil) }
+  mutating func stateChanged() {
+    version = version + 1
+    cached = nil
+  }
 
   mutating func projection(of state: State) -> WorkerProjection {
     let projection = cached ?? WorkerProjection(state)
@@ -96,7 +108,8 @@ struct WorkerSource: Sendable {
 
   mutating func summarize(_ latest: SortedMap<String, Report>, _ state: State, isFresh: (String) -> Bool) {
     for name in reports.keys where !latest.has(name) || !isFresh(name) {
-      (reports[name], origins[name]) = (nil, nil)
+      reports[name] = nil
+      origins[name] = nil
     }
     for name in latest.keys where isFresh(name) {
       let origin = latest[name].map { [$0.process, $0.sequence, version] }
@@ -133,8 +146,10 @@ extension Report {
     summary.network?.dataPath = network?.dataPath
     summary.network?.error = network?.error.map { _ in "its network has failed" }
     summary.problems = servingProblems.map { Problem($0.code, "\($0.code)") }
-    (summary.outside, summary.unheard) = (outside, unheard)
-    (summary.lacksEngine, summary.isShuttingDown) = (lacksEngine, isShuttingDown)
+    summary.outside = outside
+    summary.unheard = unheard
+    summary.lacksEngine = lacksEngine
+    summary.isShuttingDown = isShuttingDown
     summary.databases = databases.filter(\.acceptsClients).map {
       DatabaseObservation(
         database: $0.database, data: .absent,
@@ -159,5 +174,8 @@ struct WorkerFeeds: Sendable {
   private static let shortestInterval = Duration.milliseconds(20)
 
   mutating func hurry() { nextPass = min(nextPass, lastPass + Self.shortestInterval) }
-  mutating func didPass(at now: Instant) { (lastPass, nextPass) = (now, now + Self.idleInterval) }
+  mutating func didPass(at now: Instant) {
+    lastPass = now
+    nextPass = now + Self.idleInterval
+  }
 }

@@ -27,7 +27,10 @@ struct WorkerInbox: Sendable {
     next.offset = bytes.count
     var complete: [UInt8]?
     if bytes.count >= totalBytes {
-      (complete, bytes, next.update, next.offset) = (bytes, [], next.update + 1, 0)
+      complete = bytes
+      bytes = []
+      next.update = next.update + 1
+      next.offset = 0
     }
     position = next
     return (.received(next), complete)

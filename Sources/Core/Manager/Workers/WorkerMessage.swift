@@ -79,7 +79,8 @@ extension WorkerMessage: WireCodable {
     case 5: self = .barrier(try reader.record())
     case 6:
       let position = try reader.record(FeedPosition.self)
-      let (process, term) = (try reader.number(1), try reader.number(2))
+      let process = try reader.number(1)
+      let term = try reader.number(2)
       try reader.expect(3)
       let totalBytes = try reader.int()
       try reader.expect(4)

@@ -42,7 +42,8 @@ struct WorkerRequests: Sendable {
   ) {
     guard let place = waiting.firstIndex(where: { $0.token == token }) else { return }
     guard waiting[place].isPurge else {
-      (waiting[place].awaitedIndex, waiting[place].sendAt) = (index, .never)
+      waiting[place].awaitedIndex = index
+      waiting[place].sendAt = .never
       return
     }
     bytes -= waiting.remove(at: place).frame.count

@@ -45,12 +45,14 @@ extension Database {
       work.hasSourceServer = original.completeCopies.contains(run.node)
     } else if let source = run.request.source, source.repository != nil {
       var foreign = specification
-      (foreign.name, foreign.backup) = (source.database, source.repository)
+      foreign.name = source.database
+      foreign.backup = source.repository
       work = BackupWork(token: run.token, request: run.request, specification: foreign)
     } else {
       return nil
     }
-    (work.target, work.reportsOrigin) = (specification, false)
+    work.target = specification
+    work.reportsOrigin = false
     return work
   }
 

@@ -126,7 +126,10 @@ package struct CacheReconciler: Sendable {
     attempts.forgetFailures(of: .cache(name))
     guard let memory = cacheMemories[name] else { return }
     if memory.isReachable || attempts.isUnderWay(.cache(name)) {
-      cacheMemories.update(name) { ($0.position, $0.gap) = (nil, nil) }
+      cacheMemories.update(name) {
+        $0.position = nil
+        $0.gap = nil
+      }
     } else {
       cacheMemories[name] = nil
     }
@@ -215,7 +218,8 @@ package struct CacheReconciler: Sendable {
       if let instance = memory.instance, instance != seen.instance {
         // A new HTTP driver lacks the repeats of the old one, so it replays from the committed position.
         if memory.usesHTTP {
-          (memory.position, memory.broughtThrough) = (nil, 0)
+          memory.position = nil
+          memory.broughtThrough = 0
         } else {
           memory.mustForget = true
         }

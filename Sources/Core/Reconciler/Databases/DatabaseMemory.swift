@@ -109,7 +109,8 @@ struct Joining: Hashable, Sendable {
   }
 
   mutating func restart() {
-    (needsCopy, failedCopies) = (false, nil)
+    needsCopy = false
+    failedCopies = nil
     progress.restart()
   }
 
@@ -142,7 +143,10 @@ struct StandbyProgress: Hashable, Sendable {
 
   var isStalled: Bool { apart >= patience }
 
-  mutating func restart() { (apart, patience) = (.zero, Self.examinations.first) }
+  mutating func restart() {
+    apart = .zero
+    patience = Self.examinations.first
+  }
 
   /// The driver has examined the data and found no fault.
   mutating func didExamine() {
@@ -159,7 +163,8 @@ struct StandbyProgress: Hashable, Sendable {
     _ server: DatabaseObservation.Follower, following: DatabaseCopies.Following, at now: Instant
   ) {
     let advances = server.received > received || server.replayed > replayed
-    (received, replayed) = (server.received, server.replayed)
+    received = server.received
+    replayed = server.replayed
     if advances || following == .follows {
       restart()
     } else if following == .doesNotFollow {

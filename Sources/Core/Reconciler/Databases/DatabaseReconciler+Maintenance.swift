@@ -113,7 +113,10 @@ extension DatabaseReconciler {
       memory.maintenance.verdict = .init(upgrade: id, phase: .checking, failure: result.failure)
     case .convert(let id, _) where isFinal && result.failure != nil:
       memory.maintenance.verdict = .init(upgrade: id, phase: .converting, failure: result.failure)
-    case .exchange: (memory.configured, memory.synchrony, memory.maintenance.tunedAt) = (nil, .off, nil)
+    case .exchange:
+      memory.configured = nil
+      memory.synchrony = .off
+      memory.maintenance.tunedAt = nil
     // A stop does not depend on it, so a failure ends the wait too.
     case .checkpoint: plannedStops.update(action.specification.name) { $0.hasCheckpoint = true }
     case .tuneTables where result.failure == nil: memory.maintenance.tunedAt = now

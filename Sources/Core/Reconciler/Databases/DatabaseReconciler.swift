@@ -126,7 +126,8 @@ struct DatabaseReconciler: Sendable {
     for report in others { copies.add(report, isFresh: true) }
     memory.hungSince = seen.health == .hung ? memory.hungSince ?? now : nil
     if memory.epoch != database.epoch {
-      (memory.epoch, memory.admitted) = (database.epoch, nil)
+      memory.epoch = database.epoch
+      memory.admitted = nil
       memory.joining.restart()
       if memory.proof != .given { memory.proof = .missing(target: nil) }
       attempts.forgetFailures(of: .database(name))
@@ -243,7 +244,8 @@ struct DatabaseReconciler: Sendable {
 
   /// Returns whether anything changed.
   mutating func observe(_ observed: DatabaseObservation) -> Bool {
-    var (seen, known) = (observed, databases[observed.database])
+    var seen = observed
+    let known = databases[observed.database]
     // Only a running server shows its damage.
     if seen.server == .stopped || seen.isBusy, !seen.isDamaged,
       seen.systemIdentifier == known?.systemIdentifier

@@ -83,7 +83,8 @@ extension IngressReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    (isSettled, nextPass) = (!pass.mayBeStale, .never)
+    isSettled = !pass.mayBeStale
+    nextPass = .never
     diagnose(pass)
     // Without ingresses, the driver reports the addresses that an earlier process has left.
     let appliedEntries = applied?.entries ?? []
@@ -111,7 +112,10 @@ extension IngressReconciler: ResourceReconciler {
     }
     appliedAt = now
     switch result {
-    case .done, .replaced: (applied, needsRepair, holdsAlone) = (plan, false, plan.holdsAlone)
+    case .done, .replaced:
+      applied = plan
+      needsRepair = false
+      holdsAlone = plan.holdsAlone
     case .partial, .refused, .failed, .lacksImage: needsRepair = true
     }
   }

@@ -28,10 +28,15 @@ struct NetworkMemory: Sendable {
       reached = []
     }
     if plan?.topology.encryption ?? .off == .off { publicKey = nil }
-    (applied, needsRepair, failure) = (plan, false, nil)
+    applied = plan
+    needsRepair = false
+    failure = nil
   }
 
-  mutating func didFail(_ message: FailureText) { (needsRepair, failure) = (true, message) }
+  mutating func didFail(_ message: FailureText) {
+    needsRepair = true
+    failure = message
+  }
 
   mutating func didDrift() { needsRepair = applied != nil || needsRepair }
 
@@ -168,7 +173,8 @@ struct NetworkReconciler: Sendable {
     guard let cluster = state.network, cluster.nodes.has(node) else { return nil }
     var report = NetworkReport()
     report.settings = network.applied?.topology.settings
-    (report.reached, report.dataPath) = (network.reached, network.dataPath)
+    report.reached = network.reached
+    report.dataPath = network.dataPath
     report.publicKey = network.publicKey
     if let applied = network.applied { report.isEncrypted = applied.isEncrypted }
     report.error = network.failure ?? network.problem.map { FailureText($0) }

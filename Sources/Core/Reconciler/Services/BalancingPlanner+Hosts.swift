@@ -17,7 +17,8 @@ extension BalancingPlanner {
       frontend.routes = active.filter { $0.port == target }
       frontend.ruledRoutes = table.rules(of: frontend.routes, secrets: state.secrets)
       frontend.standbyRoutes = standby.filter { $0.port == target }
-      (frontend.targetPort, frontend.applicationProtocol) = (port.target, .http)
+      frontend.targetPort = port.target
+      frontend.applicationProtocol = .http
       return frontend
     }
   }

@@ -92,7 +92,8 @@ struct ServiceReconciler: Sendable {
     facts.containers = containers
     facts.lastContainers = lastContainers
     facts.avoidedTasks = unhealthy.avoided
-    (facts.balancing, facts.isBalancerDown) = (balancing, isUnavailable("balancer"))
+    facts.balancing = balancing
+    facts.isBalancerDown = isUnavailable("balancer")
     facts.launching = attempts.compactMapUnderWay {
       if case .runTask(let launch) = $0 { launch.task.id } else { nil }
     }
@@ -130,7 +131,8 @@ extension ServiceReconciler: ResourceReconciler {
       return outages.sees("balancer") || balancer != seen
     case .unavailable(.containers, let reason):
       lastContainers = containers ?? lastContainers
-      (containers, oneOffs) = (nil, [])
+      containers = nil
+      oneOffs = []
       outages.begin(.containers, reason: reason)
       return true
     case .unavailable(.balancer, let reason):
@@ -236,7 +238,8 @@ extension ServiceReconciler: ResourceReconciler {
       report.routes = servedRoutes.stableValue(for: served, \.digests)
     }
     if state.featureLevel >= .skipsUnknownFields {
-      (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
+      report.refusedImages = faults.keys
+      report.oneOffs = oneOffs
     }
     report.lacksEngine = isUnavailable("containers")
   }

@@ -31,7 +31,8 @@ struct TaskReporter: Equatable, Sendable {
       if container?.isHealthy == true { report.closedPorts = closedPorts[own.id] ?? [] }
       if namesContainers { report.container = container?.container ?? "" }
       if let avoided, container?.mayRecover == true, report.phase == .unhealthy {
-        (report.wasHealthy, report.isLastResort) = (true, !avoided.contains(own.id))
+        report.wasHealthy = true
+        report.isLastResort = !avoided.contains(own.id)
       }
       if avoided != nil, let container,
         !report.closedPorts.isEmpty || report.phase == .unhealthy || unreachable.has(own.id)

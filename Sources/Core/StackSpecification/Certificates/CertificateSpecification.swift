@@ -39,7 +39,9 @@ public struct CertificateKeys: Hashable, Codable, Sendable {
   public var bundle: CertificateBundle?
 
   public init(accountKey: SecretContent, thumbprint: String, bundle: CertificateBundle?) {
-    (self.accountKey, self.thumbprint, self.bundle) = (accountKey, thumbprint, bundle)
+    self.accountKey = accountKey
+    self.thumbprint = thumbprint
+    self.bundle = bundle
   }
 }
 
@@ -50,7 +52,9 @@ public struct CertificateBundle: Hashable, Codable, Sendable {
   public var leaf: LeafCertificate
 
   public init(chain: SecretContent, key: SecretContent, leaf: LeafCertificate) {
-    (self.chain, self.key, self.leaf) = (chain, key, leaf)
+    self.chain = chain
+    self.key = key
+    self.leaf = leaf
   }
 }
 
@@ -69,8 +73,11 @@ public struct LeafCertificate: Hashable, Codable, Sendable {
     domains: [String], directory: String?, serial: String, issuedMilliseconds: Int64,
     notAfterMilliseconds: Int64
   ) {
-    (self.domains, self.directory, self.serial) = (domains, directory, serial)
-    (self.issuedMilliseconds, self.notAfterMilliseconds) = (issuedMilliseconds, notAfterMilliseconds)
+    self.domains = domains
+    self.directory = directory
+    self.serial = serial
+    self.issuedMilliseconds = issuedMilliseconds
+    self.notAfterMilliseconds = notAfterMilliseconds
   }
 
   public var lifetimeMilliseconds: Int64 { notAfterMilliseconds - issuedMilliseconds }

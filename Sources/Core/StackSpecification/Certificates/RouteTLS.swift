@@ -20,7 +20,8 @@ public struct RouteTLS: Hashable, Codable, Sendable {
   /// hold up the others.
   public func certificate(for host: String) -> CertificateSpecification {
     var result = CertificateSpecification(name: host, domains: [host], email: email)
-    (result.isForRoute, result.authority) = (true, authority)
+    result.isForRoute = true
+    result.authority = authority
     if let directory {
       result.directory = directory.isEmpty ? nil : directory
     } else if authority == nil, !CertificateRules.isReserved(host) {

@@ -4,7 +4,10 @@ public struct DatabaseExtension: Hashable, Codable, Sendable {
   /// Nil for `public`, or the schema that the extension prescribes.
   public var schema: String?
 
-  public init(name: String, schema: String? = nil) { (self.name, self.schema) = (name, schema) }
+  public init(name: String, schema: String? = nil) {
+    self.name = name
+    self.schema = schema
+  }
 
   /// Why it is invalid; nil if it is valid.
   public var diagnostic: String? {

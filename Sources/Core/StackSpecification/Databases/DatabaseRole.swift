@@ -17,7 +17,9 @@ public struct DatabaseRole: Hashable, Codable, Sendable {
   public var passwordSecret: String?
 
   public init(name: String, access: Access, password: String = "") {
-    (self.name, self.access, self.password) = (name, access, password)
+    self.name = name
+    self.access = access
+    self.password = password
   }
 
   /// Why it is invalid in a database of this owner; nil if it is valid.

@@ -50,10 +50,14 @@ package struct VolumeName: Hashable, Sendable, CustomStringConvertible {
   /// Empty unless the name differs by task or node. Then: the text as written, and one task's name.
   private let pattern: [String]
 
-  package init(_ name: String) { (prefix, pattern) = (name, []) }
+  package init(_ name: String) {
+    prefix = name
+    pattern = []
+  }
 
   package init(prefix: String, source: String, sample: String) {
-    (self.prefix, pattern) = (prefix, [source, sample])
+    self.prefix = prefix
+    pattern = [source, sample]
   }
 
   package var isPattern: Bool { !pattern.isEmpty }

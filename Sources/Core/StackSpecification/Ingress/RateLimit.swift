@@ -10,7 +10,10 @@ public struct RateLimit: Hashable, Codable, Sendable {
   public var count: Int
   public var period: Duration
 
-  public init(count: Int, period: Duration) { (self.count, self.period) = (count, period) }
+  public init(count: Int, period: Duration) {
+    self.count = count
+    self.period = period
+  }
 
   public var isValid: Bool {
     Self.counts.contains(count) && period >= .seconds(1) && period <= .seconds(86_400)

@@ -27,7 +27,9 @@ public struct UpdateCommands: Hashable, Codable, Sendable {
   public static let defaultTimeLimit = Duration.seconds(3_600)
 
   public init(before: [String]? = nil, after: [String]? = nil, timeLimit: Duration = Self.defaultTimeLimit) {
-    (self.before, self.after, self.timeLimit) = (before, after, timeLimit)
+    self.before = before
+    self.after = after
+    self.timeLimit = timeLimit
   }
 
   public subscript(stage: Stage) -> [String]? { stage == .before ? before : after }
@@ -54,7 +56,9 @@ extension TaskTemplate {
   /// For a container that runs beside the service's tasks. Each omitted setting could bring it their traffic.
   public var withoutTraffic: TaskTemplate {
     var template = self
-    (template.ports, template.hostname, template.labels) = ([], nil, [])
+    template.ports = []
+    template.hostname = nil
+    template.labels = []
     template.healthcheck = Healthcheck(test: ["NONE"])
     return template
   }

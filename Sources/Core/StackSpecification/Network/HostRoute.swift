@@ -15,7 +15,9 @@ public struct HostRoute: Hashable, Codable, Sendable, CustomStringConvertible {
   public static let maximumPathBytes = 255
 
   public init(host: String, path: String = "", port: Int) {
-    (self.host, self.path, self.port) = (host, path, port)
+    self.host = host
+    self.path = path
+    self.port = port
   }
 
   public var location: String { host + path }
@@ -51,13 +53,15 @@ public struct HostRoute: Hashable, Codable, Sendable, CustomStringConvertible {
   }
 
   private static func canonicalSegment(_ bytes: ArraySlice<UInt8>) -> String? {
-    var (rest, name) = (bytes, "")
+    var rest = bytes
+    var name = ""
     while var byte = rest.popFirst() {
       guard !" *?#{}".utf8.contains(byte) else { return nil }
       if byte == UInt8(ascii: "%") {
         let digits = rest.prefix(2).compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
         guard digits.count == 2 else { return nil }
-        (byte, rest) = (UInt8(digits[0] * 16 + digits[1]), rest.dropFirst(2))
+        byte = UInt8(digits[0] * 16 + digits[1])
+        rest = rest.dropFirst(2)
       }
       guard byte >= 0x20, byte != 0x7f, !"/\\".utf8.contains(byte) else { return nil }
       let isPlain = byte.isWordCharacter || "-.~+@=".utf8.contains(byte)

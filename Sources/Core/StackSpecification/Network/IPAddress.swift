@@ -6,10 +6,16 @@ public struct IPAddress: Hashable, Comparable, Sendable, LosslessStringConvertib
   public let isIPv6: Bool
 
   private init(bits: UInt128, isIPv6: Bool) {
-    (high, low, self.isIPv6) = (UInt64(bits >> 64), UInt64(truncatingIfNeeded: bits), isIPv6)
+    high = UInt64(bits >> 64)
+    low = UInt64(truncatingIfNeeded: bits)
+    self.isIPv6 = isIPv6
   }
 
-  public init(ipv4Bits: UInt32) { (high, low, isIPv6) = (0, UInt64(ipv4Bits), false) }
+  public init(ipv4Bits: UInt32) {
+    high = 0
+    low = UInt64(ipv4Bits)
+    isIPv6 = false
+  }
 
   /// - Parameter bytes: 4 or 16, in network order.
   public init(bytes: [UInt8]) {
@@ -19,11 +25,13 @@ public struct IPAddress: Hashable, Comparable, Sendable, LosslessStringConvertib
 
   /// Reads dotted decimal. Leading zeros are refused, because other programs read them as octal.
   public init?(ipv4 text: String) {
-    var (bits, dots): (UInt32, Int) = (0, 0)
+    var bits: UInt32 = 0
+    var dots = 0
     var octet: UInt32?
     for byte in text.utf8 {
       if byte == UInt8(ascii: "."), let complete = octet.take() {
-        (bits, dots) = (bits << 8 | complete, dots + 1)
+        bits = bits << 8 | complete
+        dots = dots + 1
       } else {
         guard byte >= UInt8(ascii: "0"), byte <= UInt8(ascii: "9"), octet != 0 else { return nil }
         let value = (octet ?? 0) * 10 + UInt32(byte - UInt8(ascii: "0"))

@@ -25,13 +25,15 @@ public struct RouteLogins {
       while line.last.map(Self.isBlank) == true { line.removeLast() }
       guard !line.isEmpty, line.first != UInt8(ascii: "#") else { continue }
       if let fault = Self.fault(of: line) {
-        (credentials, error) = ([], "its line \(index + 1) \(fault)")
+        credentials = []
+        error = "its line \(index + 1) \(fault)"
         return
       }
       credentials.append(SecretContent(Array(line)))
     }
     if !(1...Self.maximumCount).contains(credentials.count) {
-      (credentials, error) = ([], "must have 1 to \(Self.maximumCount) lines USER:PASSWORD")
+      credentials = []
+      error = "must have 1 to \(Self.maximumCount) lines USER:PASSWORD"
     }
   }
 
@@ -40,7 +42,8 @@ public struct RouteLogins {
   private static func fault(of line: ArraySlice<UInt8>) -> String? {
     guard line.count <= maximumLineBytes else { return "is longer than \(maximumLineBytes) bytes" }
     guard line.allSatisfy({ $0 >= 0x20 && $0 != 0x7f }) else { return "has a control character" }
-    let (user, password) = (line.prefix { $0 != colon }, line.drop { $0 != colon }.dropFirst())
+    let user = line.prefix { $0 != colon }
+    let password = line.drop { $0 != colon }.dropFirst()
     guard let last = user.last, let first = password.first else { return "is not USER:PASSWORD" }
     guard !isBlank(last), !isBlank(first) else { return "has a space beside the colon; write USER:PASSWORD" }
     // A hash that is copied from a stack file has doubled dollar signs.

@@ -32,9 +32,11 @@ extension SecretContent: Codable {
   public func encode(to encoder: any Encoder) throws {
     var text: [UInt8] = []
     text.reserveCapacity(bytes.count / 3 * 4 + 4)
-    var (buffer, bits) = (0, 0)
+    var buffer = 0
+    var bits = 0
     for byte in bytes {
-      (buffer, bits) = ((buffer << 8 | Int(byte)) & 0xffff, bits + 8)
+      buffer = (buffer << 8 | Int(byte)) & 0xffff
+      bits = bits + 8
       while bits >= 6 {
         bits -= 6
         text.append(Self.alphabet[buffer >> bits & 63])
@@ -54,10 +56,12 @@ extension SecretContent: Codable {
     for _ in 0..<2 where text.last == Self.padding { text.removeLast() }
     var bytes: [UInt8] = []
     bytes.reserveCapacity(text.count / 4 * 3 + 2)
-    var (buffer, bits) = (0, 0)
+    var buffer = 0
+    var bits = 0
     for letter in text {
       guard let value = Self.values[Int(letter)] else { throw invalid }
-      (buffer, bits) = ((buffer << 6 | value) & 0xffff, bits + 6)
+      buffer = (buffer << 6 | value) & 0xffff
+      bits = bits + 6
       if bits >= 8 {
         bits -= 8
         bytes.append(UInt8(buffer >> bits & 0xff))

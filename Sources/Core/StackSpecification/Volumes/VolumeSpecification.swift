@@ -41,7 +41,10 @@ public struct BackupProcedure: Hashable, Codable, Sendable {
 
 extension BackupProcedure {
   public init() {
-    (before, after, check, excludedJobs) = ([], [], [], [])
+    before = []
+    after = []
+    check = []
+    excludedJobs = []
   }
 
   public static let timeLimits = Duration.seconds(1)...Duration.seconds(86_400)

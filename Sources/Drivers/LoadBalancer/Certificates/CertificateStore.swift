@@ -20,7 +20,10 @@ struct CertificateStore: Sendable {
   private(set) var refused: [BalancerObservation.RefusedCertificate] = []
   private var known: [Balancing.Certificate: Result<CertificateFile, CertificateFile.Refusal>] = [:]
 
-  init(directory: String, program: String) { (self.directory, self.program) = (directory, program) }
+  init(directory: String, program: String) {
+    self.directory = directory
+    self.program = program
+  }
 
   var list: String { Self.list(in: directory) }
 
@@ -41,7 +44,9 @@ struct CertificateStore: Sendable {
     let new = results.compactMap { try? $0.get() }.filter { !listed.contains(path(of: $0)) }
     for file in new { try write(file.text, to: path(of: file)) }
     let refusals = try await check(new[...])
-    (paths, refused, known) = ([:], [], [:])
+    paths = [:]
+    refused = []
+    known = [:]
     for (certificate, parsed) in zip(certificates, results) {
       let result = parsed.flatMap { file in refusals[file.name].map { .failure($0) } ?? .success(file) }
       known[certificate] = result
@@ -74,7 +79,8 @@ struct CertificateStore: Sendable {
     -> [String: CertificateFile.Refusal]
   {
     guard let first = files.first else { return [:] }
-    let (trial, trialList) = ("\(directory)/trial", "\(directory)/trial-list")
+    let trial = "\(directory)/trial"
+    let trialList = "\(directory)/trial-list"
     try write(files.map { "\(path(of: $0)) trial\n" }.joined(), to: trialList)
     let frontend = section("frontend trial") {
       "timeout client 1s"

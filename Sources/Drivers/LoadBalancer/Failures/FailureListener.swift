@@ -8,7 +8,8 @@ package struct FailureListener: Sendable {
   private let group: String?
 
   package init(_ configuration: LoadBalancer.Configuration) {
-    (path, group) = (configuration.failureSocket, configuration.user)
+    path = configuration.failureSocket
+    group = configuration.user
   }
 
   /// Passes each failure to `take`, on another thread, for as long as `body` runs.

@@ -48,7 +48,10 @@ package struct RequestFailure: Hashable, Sendable {
     let fields = Array(line.split(separator: UInt8(ascii: " ")).dropFirst(Self.headerWords).prefix(11))
     guard fields.count == 11, fields[0].elementsEqual(Self.marker.utf8) else { return nil }
     let words = fields[..<8].map { String(decoding: $0, as: UTF8.self) }
-    let (frontend, backend, name, state) = (words[2], words[3], words[4], words[5])
+    let frontend = words[2]
+    let backend = words[3]
+    let name = words[4]
+    let state = words[5]
     // `KIND:NAME/MODE/HOPS`. A TCP connection has no duration.
     let id = words[1].prefix { $0 != "/" }.split(separator: ":")
     guard id.count == 2, let kind = Route.Kind(rawValue: String(id[0])), kind != .purger,

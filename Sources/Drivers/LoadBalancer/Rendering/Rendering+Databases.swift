@@ -14,7 +14,9 @@ extension Rendering {
 
   /// Answers peers at `/ID`, and this HAProxy's own checks at `/ID/ADDRESS/POSITION`.
   @Lines func statusRules(of database: DatabaseProxy) -> [String] {
-    let (id, committed, unit) = (database.id, database.committedVariable, Roles.epochUnit)
+    let id = database.id
+    let committed = database.committedVariable
+    let unit = Roles.epochUnit
     "http-request return status 200 hdr \(Self.rolesHeader) %[var(\(committed))] if { path /\(id) }"
     "acl \(id) path_beg /\(id)/"
     "http-request set-var(txn.roles) int(0) if \(id)"

@@ -185,7 +185,8 @@ extension Balancing {
 }
 
 func percentDecoded(_ text: String) -> [UInt8] {
-  var (rest, bytes) = (Array(text.utf8)[...], [UInt8]())
+  var rest = Array(text.utf8)[...]
+  var bytes = [UInt8]()
   while let byte = rest.popFirst() {
     let digits = rest.prefix(2).compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
     let isEscape = byte == UInt8(ascii: "%") && digits.count == 2

@@ -86,9 +86,13 @@ private struct Session {
     }
     do throws(NetworkError) {
       try await probe(targets)
-      (error, roundsWithError) = (nil, 0)
+      error = nil
+      roundsWithError = 0
     } catch {
-      (self.error, roundsWithError, namespace, steps) = (error, roundsWithError + 1, nil, [:])
+      self.error = error
+      roundsWithError = roundsWithError + 1
+      namespace = nil
+      steps = [:]
     }
   }
 

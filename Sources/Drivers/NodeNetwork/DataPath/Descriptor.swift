@@ -19,7 +19,8 @@ final class Descriptor {
   {
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
-    (address.sin_addr.s_addr, address.sin_port) = (host.ipv4Bits.bigEndian, UInt16(port).bigEndian)
+    address.sin_addr.s_addr = host.ipv4Bits.bigEndian
+    address.sin_port = UInt16(port).bigEndian
     return withUnsafePointer(to: address) {
       $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
         function(number, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0 ? 0 : errno

@@ -15,7 +15,8 @@ struct ProbeAttempt {
   init(_ step: DataPathStep, to address: IPAddress, gateway: IPAddress, in namespace: ProbeNamespace)
     throws(NetworkError)
   {
-    (self.step, self.address) = (step, address)
+    self.step = step
+    self.address = address
     socket = try namespace.socket(isStream: step != .name)
     var enabled: Int32 = 1
     setsockopt(socket.number, Int32(IPPROTO_IP), IP_RECVERR, &enabled, socklen_t(MemoryLayout<Int32>.size))

@@ -20,7 +20,8 @@ struct ProbeNamespace {
   private let listener: Descriptor
 
   init(subnet: IPPrefix, mtu: Int) async throws(NetworkError) {
-    (self.subnet, self.mtu) = (subnet, mtu)
+    self.subnet = subnet
+    self.mtu = mtu
     host = try Descriptor(tercet_open_network_namespace(), from: "opening the network namespace")
     namespace = try Descriptor(
       tercet_new_network_namespace(host.number), from: "creating a network namespace")
@@ -30,7 +31,8 @@ struct ProbeNamespace {
     else { throw .lastError(of: "listen") }
 
     await Self.removeDevice()
-    let (path, address) = ("/proc/\(getpid())/fd/\(namespace.number)", subnet.probeAddress)
+    let path = "/proc/\(getpid())/fd/\(namespace.number)"
+    let address = subnet.probeAddress
     // The MAC address is fixed, so that the host's neighbour entry stays valid across a restart.
     try await Tool.ip.run([
       "link", "add", Self.device, "mtu", "\(mtu)", "type", "veth", "peer", "name", "eth0", "address",

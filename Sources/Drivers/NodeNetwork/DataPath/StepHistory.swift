@@ -34,10 +34,15 @@ package struct StepHistory: Sendable {
 
   package mutating func record(_ outcome: Outcome) {
     switch outcome {
-    case .passed: (roundsWithoutPass, failures, hasPassed) = (0, 0, true)
+    case .passed:
+      roundsWithoutPass = 0
+      failures = 0
+      hasPassed = true
     case .waiting: roundsWithoutPass += 1
     case .failed(let seen):
-      (roundsWithoutPass, failures, symptom) = (roundsWithoutPass + 1, failures + 1, seen)
+      roundsWithoutPass = roundsWithoutPass + 1
+      failures = failures + 1
+      symptom = seen
     }
   }
 

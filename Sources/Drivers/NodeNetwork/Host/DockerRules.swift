@@ -12,7 +12,8 @@ enum DockerRules {
 
   /// Nil also if Docker does not run in this network namespace, or is set to write no iptables rules.
   static func fault(on host: HostSnapshot) async throws(NetworkError) -> String? {
-    let (filter, nat) = (try await host.iptables("filter"), try await host.iptables("nat"))
+    let filter = try await host.iptables("filter")
+    let nat = try await host.iptables("nat")
     func jumps(_ rules: [String], from chain: String, to target: String) -> Bool {
       rules.contains { $0.hasPrefix("-A \(chain) ") && $0.hasSuffix(" -j \(target)") }
     }

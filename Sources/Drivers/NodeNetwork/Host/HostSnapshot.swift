@@ -96,7 +96,9 @@ actor HostSnapshot {
         String(decoding: $0, as: UTF8.self)
       }
       switch (words.first, chain) {
-      case ("chain", nil) where words.count == 2: (chain, counts[words[1]]) = (words[1], 0)
+      case ("chain", nil) where words.count == 2:
+        chain = words[1]
+        counts[words[1]] = 0
       case ("}", _): chain = nil
       case (nil, _), ("type", _), (_, nil): break
       case (_, let name?): counts[name, default: 0] += 1

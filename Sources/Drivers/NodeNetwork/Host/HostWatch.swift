@@ -36,15 +36,19 @@ public struct HostWatch: Sendable {
     let optional: [HostRequirement?] = [hairpin?.requirement, runsDocker ? .dockerRules : nil]
     needs = addresses.map { .localAddress($0) } + optional.compactMap(\.self)
     self.hairpin = hairpin
-    (self.network, self.ingress) = (network, ingress)
+    self.network = network
+    self.ingress = ingress
   }
 
   /// Runs until cancelled.
   public func run(_ report: @Sendable (Observation) -> Void) async {
     await Hairpin.load(hairpin)
     let changes = KernelChanges()
-    var (earliest, latest) = (ContinuousClock.now, ContinuousClock.now)
-    var (revisions, polled, listings) = ([Int](), [HostFault](), [String: [String]]())
+    var earliest = ContinuousClock.now
+    var latest = ContinuousClock.now
+    var revisions = [Int]()
+    var polled = [HostFault]()
+    var listings = [String: [String]]()
     var last: [HostFault]?
     repeat {
       guard ContinuousClock.now >= earliest, let demands = await demands() else { continue }
@@ -57,7 +61,9 @@ public struct HostWatch: Sendable {
       earliest = .now + Self.rest
       // A driver that was busy meanwhile has a new revision, which brings the next inspection.
       guard await self.demands()?.map(\.revision) == demands.map(\.revision) else { continue }
-      (revisions, polled, listings) = (demands.map(\.revision), seen, await host.listings)
+      revisions = demands.map(\.revision)
+      polled = seen
+      listings = await host.listings
       latest = .now + (faults.isEmpty && changes.isComplete ? Self.sweep : Self.shortSweep)
       if !faults.isEmpty || faults != last { report(.network(.host(faults))) }
       last = faults

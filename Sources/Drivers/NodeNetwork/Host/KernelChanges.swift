@@ -40,7 +40,8 @@ struct KernelChanges {
   /// Only the head of each message is read.
   private static func drain(_ socket: Descriptor?, where matters: (UnsafeRawBufferPointer) -> Bool) -> Bool {
     guard let socket else { return false }
-    var (head, hasChanged) = ([UInt8](repeating: 0, count: 32), false)
+    var head = [UInt8](repeating: 0, count: 32)
+    var hasChanged = false
     for _ in 0..<10_000 {
       if recv(socket.number, &head, head.count, 0) >= 0 {
         hasChanged = hasChanged || head.withUnsafeBytes(matters)

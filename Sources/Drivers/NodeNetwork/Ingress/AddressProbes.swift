@@ -63,12 +63,14 @@ struct AddressProbes {
       guard let link = target.link else { continue }
       for claim in claims[link] ?? []
       where claim.address == target.address && !ownHardwareAddresses.contains(claim.hardwareAddress) {
-        (probe.verdict, probe.unanswered) = (.inUse(by: claim.hardwareAddress), 0)
+        probe.verdict = .inUse(by: claim.hardwareAddress)
+        probe.unanswered = 0
       }
       if now >= probe.nextAt {
         if probe.unanswered >= Self.unansweredUntilFree { probe.verdict = .free }
         sockets[link]?.ask(for: target.address)
-        (probe.unanswered, probe.nextAt) = (probe.unanswered + 1, now + probe.interval)
+        probe.unanswered = probe.unanswered + 1
+        probe.nextAt = now + probe.interval
       }
       probes[target] = probe
     }

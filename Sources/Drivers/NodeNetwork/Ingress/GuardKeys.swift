@@ -23,11 +23,13 @@ struct GuardKeys {
     guard let own = plan.peers.first(where: { $0.name == plan.node }), !own.guardKey.isEmpty else {
       return [:]
     }
-    var (keys, used) = ([String: Data](), [[UInt8]: Data]())
+    var keys = [String: Data]()
+    var used = [[UInt8]: Data]()
     // Only managers are asked.
     for peer in plan.peers where peer.name != own.name && (peer.isManager || own.isManager) {
       let key = known[peer.guardKey] ?? agree(with: peer.guardKey)
-      (keys[peer.name], used[peer.guardKey]) = (key, key)
+      keys[peer.name] = key
+      used[peer.guardKey] = key
     }
     known = used
     return keys

@@ -52,7 +52,8 @@ struct HostInterfaces: Sendable {
     let name = String(String(cString: entry.ifa_name).prefix(while: { $0 != ":" }))
     let place = interfaces.firstIndex { $0.name == name } ?? interfaces.count
     if place == interfaces.count { interfaces.append(Interface(name: name)) }
-    let (isRunning, hasNoResolution) = (entry.ifa_flags & 0x40 != 0, entry.ifa_flags & 0x80 != 0)
+    let isRunning = entry.ifa_flags & 0x40 != 0
+    let hasNoResolution = entry.ifa_flags & 0x80 != 0
     interfaces[place].isRunning = isRunning
     guard let address = entry.ifa_addr else { return }
     if Int32(address.pointee.sa_family) == AF_PACKET {

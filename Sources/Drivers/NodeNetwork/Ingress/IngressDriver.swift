@@ -71,7 +71,10 @@ public actor IngressDriver {
 
   public func perform(_ plan: IngressPlan) async -> ActionResult {
     changes += 1
-    defer { (changes, nextInspection) = (changes + 1, .now) }
+    defer {
+      changes = changes + 1
+      nextInspection = .now
+    }
     do throws(NetworkError) {
       let notice = try await apply(plan)
       return notice.map { ActionResult.replaced($0) } ?? .done
@@ -99,10 +102,12 @@ public actor IngressDriver {
     for place in plan.peers.indices {
       plan.peers[place].address = IPPrefix(plan.peers[place].address)?.host ?? "unknown"
     }
-    let (old, host) = (record, try HostInterfaces.read())
+    let old = record
+    let host = try HostInterfaces.read()
     let layout = IngressLayout(plan, on: host, after: old, hasLease: hasLease)
     var new = layout.record
-    (new.tables, new.keys) = (layout.rules.families, keys.shared(in: plan))
+    new.tables = layout.rules.families
+    new.keys = keys.shared(in: plan)
     new.claims = plan.entries.map { entry in
       let own = new.addresses.filter { $0.stack == entry.stack && $0.device != HostInterfaces.loopback }
       return IngressFence.Claim(
@@ -158,7 +163,8 @@ public actor IngressDriver {
     do throws(NetworkError) {
       try await Tool.runIP(commands)
       try announce(missing, on: host)
-      (burstEnd, nextAnnouncement) = (.now + Self.burstLasts, .now)
+      burstEnd = .now + Self.burstLasts
+      nextAnnouncement = .now
       failures[stack] = nil
       return true
     } catch {
@@ -235,7 +241,8 @@ public actor IngressDriver {
       return
     }
     guard let host = try? HostInterfaces.read() else { return }
-    let (layout, before) = (IngressLayout(plan, on: host, after: record, hasLease: false), changes)
+    let layout = IngressLayout(plan, on: host, after: record, hasLease: false)
+    let before = changes
     var found: [IngressReport] = []
     for entry in plan.entries {
       var report = layout.report(on: entry)

@@ -77,7 +77,8 @@ public struct IngressGuard {
   /// Behind NAT no interface has the node's address.
   private mutating func openSocket() {
     guard let own = record.address(of: record.node), socket == nil || own != socketAddress else { return }
-    (socket, socketAddress) = (nil, own)
+    socket = nil
+    socketAddress = own
     guard let new = try? Descriptor.socket(own.isIPv6 ? AF_INET6 : AF_INET) else { return }
     let wildcard = IPAddress(bytes: [UInt8](repeating: 0, count: own.bytes.count))
     if [own, wildcard].contains(where: { RawSocketAddress($0, port: IngressPlan.guardPort).bind(new) }) {

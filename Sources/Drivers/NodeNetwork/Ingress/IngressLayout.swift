@@ -13,8 +13,11 @@ struct IngressLayout {
   /// - Parameter hasLease: whether the node's state was confirmed a moment ago. A plan may have waited for
   ///   long.
   init(_ plan: IngressPlan, on host: HostInterfaces, after old: IngressRecord, hasLease: Bool) {
-    (self.host, self.old) = (host, old)
-    (record.cluster, record.node, record.peers) = (plan.cluster, plan.node, plan.peers)
+    self.host = host
+    self.old = old
+    record.cluster = plan.cluster
+    record.node = plan.node
+    record.peers = plan.peers
     record.addressesExpire = plan.addressesExpire
     for entry in plan.entries where entry.role != .standby {
       let mayTake = entry.mayTake && hasLease && obstacle(to: entry) == nil
@@ -88,7 +91,8 @@ struct IngressLayout {
   func report(on entry: IngressPlan.Entry) -> IngressReport {
     let addresses = entry.specification.interfaceAddresses
     var report = IngressReport(stack: entry.stack, generation: entry.generation)
-    (report.obstacle, report.isInUse) = (obstacle(to: entry), foreignAddress(of: entry) != nil)
+    report.obstacle = obstacle(to: entry)
+    report.isInUse = foreignAddress(of: entry) != nil
     guard entry.role == .holder else { return report }
     report.isHeld = entry.addresses.allSatisfy { address in
       let link = interface(for: address, of: entry)?.name

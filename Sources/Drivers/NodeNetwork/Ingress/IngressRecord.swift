@@ -38,7 +38,9 @@ struct IngressRecord: Equatable, Sendable {
   init(in directory: String) {
     for words in lines(of: directory + "/plan") where words.count > 1 {
       switch words[0] {
-      case "node" where words.count >= 3: (cluster, node) = (words[1], words[2])
+      case "node" where words.count >= 3:
+        cluster = words[1]
+        node = words[2]
       case "peer" where words.count >= 4:
         peers.append(IngressPlan.Peer(name: words[1], address: words[2], isManager: words[3] == "manager"))
       case "address", "route":

@@ -22,7 +22,8 @@ struct NeighbourSocket {
       return
     }
     socket = try Descriptor.socket(AF_INET6, isRaw: true, protocol: Int32(IPPROTO_ICMPV6))
-    var (hops, index) = (Int32(255), link.index)
+    var hops = Int32(255)
+    var index = link.index
     setsockopt(socket.number, Int32(IPPROTO_IPV6), IPV6_MULTICAST_HOPS, &hops, 4)
     // SO_BINDTOIFINDEX, and ICMPV6_FILTER, in which a set bit blocks a type.
     setsockopt(socket.number, SOL_SOCKET, 62, &index, 4)

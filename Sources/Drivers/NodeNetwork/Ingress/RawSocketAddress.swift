@@ -32,7 +32,8 @@ struct RawSocketAddress {
 
   /// The IP address in a socket address; nil for another family.
   static func host(of address: UnsafePointer<sockaddr>) -> [UInt8]? {
-    let (start, family) = (UnsafeRawPointer(address), Int32(address.pointee.sa_family))
+    let start = UnsafeRawPointer(address)
+    let family = Int32(address.pointee.sa_family)
     if family == AF_INET { return Array(UnsafeRawBufferPointer(start: start + 4, count: 4)) }
     return family == AF_INET6 ? Array(UnsafeRawBufferPointer(start: start + 8, count: 16)) : nil
   }

@@ -11,8 +11,11 @@ struct Adoption {
   private var session: BackupSession { scratch.session }
 
   init(_ work: BackupWork, _ scratch: ScratchServer, _ server: ServerProcess) {
-    (source, script) = (work.specification, work.request.source?.script ?? "")
-    (token, self.scratch, self.server) = (work.token, scratch, server)
+    source = work.specification
+    script = work.request.source?.script ?? ""
+    token = work.token
+    self.scratch = scratch
+    self.server = server
   }
 
   /// Clients find a database under its name in the cluster. A copy's subscriptions would consume the changes that the
@@ -23,7 +26,8 @@ struct Adoption {
     let subscriptions = try connection.query(
       "UPDATE pg_subscription SET subenabled = false, subslotname = NULL RETURNING subname",
       within: .seconds(30))
-    let (old, new) = (try connection.quoted(identifier: source.name), try connection.quoted(identifier: name))
+    let old = try connection.quoted(identifier: source.name)
+    let new = try connection.quoted(identifier: name)
     let owner = try connection.quoted(identifier: source.owner)
     // The manager needs the database `postgres`.
     if name != source.name {

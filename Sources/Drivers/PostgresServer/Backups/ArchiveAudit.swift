@@ -91,7 +91,10 @@ actor ArchiveAudit {
 
   /// Forgets the findings, which a new backup has outdated, and checks from that backup on.
   func restart() async {
-    (revision, ledger, last, errors) = (revision + 1, nil, nil, 0)
+    revision = revision + 1
+    ledger = nil
+    last = nil
+    errors = 0
     publish(Finding())
     await check()
   }
@@ -149,16 +152,19 @@ actor ArchiveAudit {
   }
 
   func check() async {
-    let (began, trigger) = (revision, trigger)
+    let began = revision
+    let trigger = trigger
     do {
       guard let result = try await inspect(), began == revision else { return }
-      (ledger, errors) = (result.ledger, 0)
+      ledger = result.ledger
+      errors = 0
       let isSettled = result.ledger?.unconfirmed.isEmpty == true && result.finding.failure == nil
       last = (trigger, .now + (isSettled ? Self.fullCheckInterval : Self.retryInterval))
       publish(result.finding)
     } catch {
       guard began == revision, !Task.isCancelled else { return }
-      (last, errors) = ((trigger, .now + Self.retryInterval), errors + 1)
+      last = (trigger, .now + Self.retryInterval)
+      errors = errors + 1
       // A server that restarts fails a check or two.
       guard errors >= 3 else { return }
       var stale = finding
@@ -300,7 +306,8 @@ actor ArchiveAudit {
   /// Takes the files out of `missing` that the archiver is given again. Each gets one such attempt.
   private func requeue(_ missing: inout [String], _ ledger: inout Ledger, behind waiting: Int) throws {
     guard !missing.isEmpty else { return }
-    let (room, done) = (max(0, queue.capacity(settings) - waiting), Set(queue.done))
+    let room = max(0, queue.capacity(settings) - waiting)
+    let done = Set(queue.done)
     let owner = try Tools.owner(user: configuration.user)
     let present = missing.filter {
       !ledger.requeued.contains($0) && (done.contains($0) || queue.lacksStatus($0))

@@ -66,14 +66,20 @@ struct ArchiveQueue: Sendable {
     _ connection: Connection, files: BackupFiles, pgBackRest: PgBackRest,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    var (failure, failures) = (FileState(files.failure), 0)
+    var failure = FileState(files.failure)
+    var failures = 0
     let segment = try closeSegment(connection)
-    var (oldest, movedAt) = ("", ContinuousClock.now)
+    var oldest = ""
+    var movedAt = ContinuousClock.now
     try await waitUntil(every: .milliseconds(40)) {
       guard let first = waiting.first, first <= segment else { return true }
-      if first != oldest { (oldest, movedAt) = (first, .now) }
+      if first != oldest {
+        oldest = first
+        movedAt = .now
+      }
       if let latest = FileState(files.failure), latest != failure {
-        (failure, failures) = (latest, failures + 1)
+        failure = latest
+        failures = failures + 1
       }
       // The first failure may be that of an attempt from before the stanza existed.
       guard failures < 2, .now - movedAt < .seconds(BackupFiles.archiveSeconds + 15) else {

@@ -4,7 +4,8 @@ internal import Support
 extension BackupJob {
   /// The backup that a restore or a drill begins with, and where it comes from.
   func choose(from catalog: BackupCatalog) async throws -> (BackupCatalog.Backup, RestoreOrigin) {
-    let (request, name) = (work.request, work.specification.name)
+    let request = work.request
+    let name = work.specification.name
     var histories = catalog.histories
     // Only a choice among other databases' histories depends on when they ended.
     if histories.count > 1, request.history == nil,

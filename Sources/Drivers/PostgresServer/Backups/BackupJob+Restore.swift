@@ -76,7 +76,8 @@ extension BackupJob {
   private func restore(
     _ backup: BackupCatalog.Backup, of catalog: BackupCatalog, into scratch: ScratchServer, proof: Proof?
   ) async throws -> FailureText {
-    let (request, isDrill) = (work.request, work.request.kind == .drill)
+    let request = work.request
+    let isDrill = work.request.kind == .drill
     let tools = try await configuration.tools(version: Int(backup.version))
     try await restoreFiles(of: backup, into: scratch)
     let (server, isToEnd) = try await replayWAL(after: backup, of: catalog, in: scratch, tools)
@@ -147,7 +148,8 @@ extension BackupJob {
       work.mayEndEarly(in: backup.stanza, afterBackupEnded: backup.ended, among: catalog.histories)
     {
       var whole = work
-      (whole.request.targetMilliseconds, isToEnd) = (nil, true)
+      whole.request.targetMilliseconds = nil
+      isToEnd = true
       recovered = try await replay(whole)
       try scratch.warn("its archive ends before the volume's backup began, so it may be older than the files")
     }

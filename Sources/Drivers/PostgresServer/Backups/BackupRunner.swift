@@ -185,9 +185,8 @@ final class BackupRunner: Sendable {
       let lacksBackup = finding.hasNoBackup && archive?.expectsBackup == true
       seen.gapReason = lacksBackup ? "the repository has no backup of the present data" : finding.gap
       seen.archiveFailure = seen.archiveFailure ?? finding.failure
-      (seen.confirmedSegment, seen.backupWithBadPages) = (
-        finding.confirmedSegment, finding.backupWithBadPages
-      )
+      seen.confirmedSegment = finding.confirmedSegment
+      seen.backupWithBadPages = finding.backupWithBadPages
     }
     if let stanza = archive?.settings.stanza {
       let refused = DurableFile.text(files.conflict)?.split(whereSeparator: \.isWhitespace).map(String.init)
@@ -195,10 +194,12 @@ final class BackupRunner: Sendable {
       seen.conflict = file.map { ArchiveConflict(stanza: stanza, file: $0) }
     }
     if let spool = shared.withLock({ $0.spools[database]?.archiver })?.finding {
-      (seen.spooledSegments, seen.spoolFailure) = (spool.waiting, spool.failure)
+      seen.spooledSegments = spool.waiting
+      seen.spoolFailure = spool.failure
     }
     if let proof = shared.withLock({ $0.proofs[database]?.proof })?.finding {
-      (seen.mark, seen.sharingFailure) = (proof.mark, proof.failure)
+      seen.mark = proof.mark
+      seen.sharingFailure = proof.failure
     }
     seen.restorePoints = shared.withLock { shared in
       (archive?.restorePoints ?? []).compactMap { shared.points[$0]?.report }

@@ -30,7 +30,8 @@ package struct PgBackRestFailure: QuotingError {
   package init(log: String, hiding secrets: [String] = []) {
     // The rest of such a log quotes the undeciphered file.
     guard !Self.showsWrongPassphrase(log) else {
-      (cause, self.text) = (.wrongPassphrase, "its files cannot be deciphered; check the passphrase")
+      cause = .wrongPassphrase
+      self.text = "its files cannot be deciphered; check the passphrase"
       return
     }
     let text = Self.firstError(

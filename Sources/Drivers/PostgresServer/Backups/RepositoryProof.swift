@@ -39,7 +39,8 @@ actor RepositoryProof {
     _ work: RepositoryWork, configuration: PostgresServer.Configuration, logger: Logger,
     changed: @escaping @Sendable () -> Void
   ) {
-    (settings, database) = (work.settings, work.database)
+    settings = work.settings
+    database = work.database
     expected = Mutex(work.marks)
     self.configuration = configuration
     self.logger = logger
@@ -51,7 +52,9 @@ actor RepositoryProof {
 
   /// Checks until it is cancelled.
   func run() async {
-    var (checked, dueAt, failures) = ([Setting](), ContinuousClock.now, 0)
+    var checked = [Setting]()
+    var dueAt = ContinuousClock.now
+    var failures = 0
     repeat {
       let marks = expected.withLock { $0 }
       // A node that has fallen silent is no news.
@@ -64,9 +67,8 @@ actor RepositoryProof {
         failure = "\(configuration.node) cannot use it: \(error)"
       }
       failures = failure == nil ? 0 : failures + 1
-      (checked, dueAt) = (
-        marks, .now + (failure == nil ? Self.checkInterval : Self.retries.delay(afterFailures: failures))
-      )
+      checked = marks
+      dueAt = .now + (failure == nil ? Self.checkInterval : Self.retries.delay(afterFailures: failures))
       publish(Finding(mark: own?.mark, failure: failures > Self.toleratedFailures ? failure : nil))
     } while await nextTick(of: .seconds(2))
   }
@@ -75,7 +77,8 @@ actor RepositoryProof {
   private func check(_ marks: [Setting]) async throws -> FailureText? {
     let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
     let tool = try PgBackRest(settings, files, writing: "proof.conf", configuration)
-    let (stanza, node) = (settings.stanza ?? "", configuration.node)
+    let stanza = settings.stanza ?? ""
+    let node = configuration.node
     let limit = Swift.Duration.seconds(BackupFiles.archiveSeconds)
     func list(_ directory: String) async throws -> [String] {
       try await withDeadline(limit, throwing: tool.silence) {

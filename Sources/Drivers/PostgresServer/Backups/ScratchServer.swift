@@ -18,7 +18,8 @@ struct ScratchServer: Sendable {
   init(token: String, configuration: PostgresServer.Configuration, files: BackupFiles, owner: Owner?) {
     self.token = token
     self.owner = owner
-    (node, dataDirectory) = (configuration.node, configuration.dataDirectory)
+    node = configuration.node
+    dataDirectory = configuration.dataDirectory
     socketDirectory = files.state
   }
 

@@ -112,7 +112,8 @@ extension Steps {
       throw BackupError(
         "the restored data in \(scratch.data) is gone; restore again with --node \(configuration.node)")
     }
-    (settingsRecord.password, hasUnknownPassword) = (nil, true)
+    settingsRecord.password = nil
+    hasUnknownPassword = true
     try configure(scratch.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
     try DurableFile.write(
       "\(action.epoch)\n", to: scratch.data + "/tercet.initialized", mode: 0o600, owner: tools.owner)

@@ -44,7 +44,8 @@ extension DatabaseDirectory {
       let numbers = DurableFile.text(conversionRecord)?.split(separator: " ").compactMap({ UInt64($0) }),
       numbers.count == 2
     else { return seen }
-    (seen.convertedFor, seen.converted) = (numbers[0], .init(version: version, systemIdentifier: numbers[1]))
+    seen.convertedFor = numbers[0]
+    seen.converted = .init(version: version, systemIdentifier: numbers[1])
     return seen
   }
 

@@ -19,9 +19,8 @@ extension Steps {
   /// Tests all that can be tested while the old server runs.
   func checkUpgrade(to version: Int, _ action: DatabaseAction) async throws {
     try await refusingOnFailure {
-      let (old, new) = (
-        try await configuration.tools(for: directory.data), try await configuration.tools(version: version)
-      )
+      let old = try await configuration.tools(for: directory.data)
+      let new = try await configuration.tools(version: version)
       try checkRoomForCopy()
       let scratch = UpgradeDirectory(path: directory.upgradeCheck, old: old, new: new)
       defer { try? scratch.remove() }
@@ -140,7 +139,9 @@ extension Steps {
       try Directory.move(directory.data, to: target)
       logger.notice("database \(database): the data of Postgres \(version) is kept in \(target)")
     }
-    (settingsRecord.password, hasUnknownPassword, rejected) = (nil, true, nil)
+    settingsRecord.password = nil
+    hasUnknownPassword = true
+    rejected = nil
     settingsRecord.setup = nil
     await trial.reset()
     let seen = directory.maintenance

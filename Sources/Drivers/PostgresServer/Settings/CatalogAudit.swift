@@ -58,7 +58,8 @@ enum CatalogAudit {
   /// - Parameter connection: to the site's database.
   static func findings(_ connection: Connection) throws -> [ServerFinding] {
     try connection.query(query).map { row in
-      let (subject, statement) = (printable(row[1] ?? ""), printable(row[2] ?? ""))
+      let subject = printable(row[1] ?? "")
+      let statement = printable(row[2] ?? "")
       return switch row[0] {
       case "closed":
         ServerFinding(.closed, "\(subject) is allowed no connections; run `\(statement)`")

@@ -42,7 +42,8 @@ enum RetentionAudit {
       """)
     return rows.map { row in
       // A slot's name has only lower-case letters, digits and underscores.
-      let (name, isActive) = (row[0] ?? "", row[1] == "t")
+      let name = row[0] ?? ""
+      let isActive = row[1] == "t"
       let vacuum = row[3] == "0" ? "" : " and the vacuum of \(row[3] ?? "") transactions"
       return ServerFinding(
         .slot,

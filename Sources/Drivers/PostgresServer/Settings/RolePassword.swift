@@ -11,7 +11,10 @@ package struct RolePassword: Hashable, Sendable {
   /// Empty if the role has none.
   let text: String
 
-  package init(role: String, text: String) { (self.role, self.text) = (role, text) }
+  package init(role: String, text: String) {
+    self.role = role
+    self.text = text
+  }
 
   init(_ specification: DatabaseSpecification) {
     self.init(role: specification.owner, text: specification.password)

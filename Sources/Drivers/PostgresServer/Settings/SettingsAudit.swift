@@ -19,7 +19,8 @@ struct SettingsAudit {
     let (written, generation) = record.current
     let pending = loaded?.settings.pendingRestart(against: written) ?? []
     guard let written else { return (pending, []) }
-    let (data, names) = (directory.data, WrittenSettings.fileNames + [WrittenSettings.overridesFile])
+    let data = directory.data
+    let names = WrittenSettings.fileNames + [WrittenSettings.overridesFile]
     let states = names.map { FileState(data + "/" + $0) }
     if files?.states != states || files?.generation != generation {
       let text = DurableFile.text(data + "/" + WrittenSettings.overridesFile) ?? ""

@@ -106,7 +106,8 @@ struct Wraparound {
   private static func oldestTable(by counter: (age: String, column: String), _ connection: Connection) throws
     -> String
   {
-    let (own, all) = ("\(counter.age)(rel\(counter.column))", "\(counter.age)(dat\(counter.column))")
+    let own = "\(counter.age)(rel\(counter.column))"
+    let all = "\(counter.age)(dat\(counter.column))"
     let row = try connection.query(
       """
       SELECT CASE

@@ -25,7 +25,8 @@ struct WrittenSettings: Hashable, Sendable {
     ].mapValues(Seal.sealed).merging(try rules.files()) { $1 }
     values = text.split(separator: "\n").compactMap(Self.setting(in:))
     self.archives = archives
-    (primaryLimits, raisedLimits) = (settings.primaryLimits, settings.raisedLimits)
+    primaryLimits = settings.primaryLimits
+    raisedLimits = settings.raisedLimits
   }
 
   /// Whether a guarantee depends on this setting not being made server-wide by anyone but the manager.
@@ -92,7 +93,10 @@ final class SettingsRecord: Sendable {
   }
 
   func set(_ written: WrittenSettings?) {
-    content.withLock { ($0.written, $0.generation) = (written, $0.generation + 1) }
+    content.withLock {
+      $0.written = written
+      $0.generation = $0.generation + 1
+    }
   }
 
   /// The password last set on this node's server; valid while it is the primary.

@@ -123,7 +123,8 @@ struct DeclaredExtensions {
     _ entry: DatabaseExtension, on node: String, for dependents: [String] = [],
     connect: (String) throws -> Connection
   ) throws {
-    let (field, catalog) = ("the extension \(entry.name)", try connect("pg_catalog"))
+    let field = "the extension \(entry.name)"
+    let catalog = try connect("pg_catalog")
     let rows = try catalog.query(
       """
       SELECT installed_version, schema, array_to_string(requires, ',') FROM pg_available_extensions

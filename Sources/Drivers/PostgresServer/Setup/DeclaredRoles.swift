@@ -59,7 +59,8 @@ struct DeclaredRoles {
   private let roles: [DatabaseRole]
 
   init(_ specification: DatabaseSpecification) {
-    (owner, roles) = (specification.owner, specification.roles ?? [])
+    owner = specification.owner
+    roles = specification.roles ?? []
   }
 
   /// Makes, changes and removes the roles themselves.

@@ -27,7 +27,8 @@ struct AppliedSetup: Hashable, Sendable {
   /// - Parameter connection: to the site's database.
   func hasDrifted(_ connection: Connection) throws -> Bool {
     guard failure == nil, specification.hasSetup else { return false }
-    let (extensions, roles) = (DeclaredExtensions(specification), DeclaredRoles(specification))
+    let extensions = DeclaredExtensions(specification)
+    let roles = DeclaredRoles(specification)
     return try !extensions.missing(connection).isEmpty || !extensions.missingGrants(connection).isEmpty
       || roles.snapshot(connection) != self.roles || !roles.missingGrants(connection).isEmpty
   }
@@ -40,7 +41,8 @@ extension Steps {
   func setUp(_ specification: DatabaseSpecification, on server: ServerProcess, _ connection: Connection)
     throws
   {
-    let (extensions, roles) = (DeclaredExtensions(specification), DeclaredRoles(specification))
+    let extensions = DeclaredExtensions(specification)
+    let roles = DeclaredRoles(specification)
     try recordingFailure(of: specification) {
       try roles.apply(connection)
       if specification.extensions != nil || specification.roles != nil {
@@ -88,7 +90,8 @@ extension Steps {
   }
 
   private func localeClause(_ locale: DatabaseLocale, _ connection: Connection) throws -> String {
-    let (name, field) = (try connection.quoted(literal: locale.description), "the locale \(locale)")
+    let name = try connection.quoted(literal: locale.description)
+    let field = "the locale \(locale)"
     switch locale {
     case .codePoints: return ""
     case .system:

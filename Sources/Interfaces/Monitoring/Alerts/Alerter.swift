@@ -17,7 +17,10 @@ actor Alerter {
   private var quorumKey: String { "quorum:\(node.name)" }
   var alerts: [Alert] { watch.ledger.alerts }
 
-  init(telemetry: Telemetry, logger: Logger) { (self.telemetry, self.logger) = (telemetry, logger) }
+  init(telemetry: Telemetry, logger: Logger) {
+    self.telemetry = telemetry
+    self.logger = logger
+  }
 
   /// - Parameters:
   ///   - nodes: this node's measurements and its peers'.
@@ -25,7 +28,8 @@ actor Alerter {
   /// - Returns: the alerts that the ledger has forgotten.
   func evaluate(_ reader: ViewReader, nodes: [NodeMonitoring], answering: [String]) -> [Alert] {
     let now = wallClock()
-    (hasQuorum, isLeader) = (reader.isCurrent, reader.isCurrent && reader.view.leadership.isLeader)
+    hasQuorum = reader.isCurrent
+    isLeader = reader.isCurrent && reader.view.leadership.isLeader
     let redactor = telemetry.redactor
     let opened = watch.evaluate(reader, nodes: nodes, answering: answering, at: now) {
       redactor.apply(to: $0)

@@ -27,8 +27,12 @@ actor AlertDispatcher {
   private var nodes: [NodeMonitoring] = []
 
   init(telemetry: Telemetry, alerter: Alerter, peers: PeerPoller, sender: HTTPSender, logger: Logger) {
-    (self.telemetry, self.alerter, self.peers, self.sender) = (telemetry, alerter, peers, sender)
-    (self.logger, warning) = (logger, RareNotice(logger))
+    self.telemetry = telemetry
+    self.alerter = alerter
+    self.peers = peers
+    self.sender = sender
+    self.logger = logger
+    warning = RareNotice(logger)
   }
 
   /// Whether any manager has a receiver.
@@ -58,7 +62,8 @@ actor AlertDispatcher {
     for kind in Kind.allCases {
       let receiver = AlertReceiver(kind, file: telemetry.receivers, cluster: new)
       guard receiver != receivers[kind] else { continue }
-      (receivers[kind], health[kind]) = (receiver, ReceiverHealth())
+      receivers[kind] = receiver
+      health[kind] = ReceiverHealth()
       if counters[kind] == nil { counters[kind] = telemetry.instruments.destination(kind.destination) }
     }
   }

@@ -106,9 +106,14 @@ private struct WebhookBody: Encodable {
 
   init(_ notice: AlertLedger.Notice, _ node: MonitoredNode) {
     let alert = notice.alert
-    (id, status, kind, group) = (alert.id, notice.status, alert.kind, notice.group)
-    (cluster, summary) = (node.cluster, alert.summary)
-    (severity, nextStep) = (alert.severity, notice.nextStep)
+    id = alert.id
+    status = notice.status
+    kind = alert.kind
+    group = notice.group
+    cluster = node.cluster
+    summary = alert.summary
+    severity = alert.severity
+    nextStep = notice.nextStep
     // Escaped, so that a container's output cannot become a mention or a link there.
     text = notice.text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
     startedAt = timestamp(alert.startedMilliseconds)
@@ -139,9 +144,9 @@ private struct SentryEvent: Encodable {
     id = notice.isResolution ? String(alert.id.reversed()) : alert.id
     timestamp = Monitoring.timestamp(
       (notice.isResolution ? alert.resolvedMilliseconds : nil) ?? alert.startedMilliseconds)
-    (level, server, logentry) = (
-      notice.isResolution ? "info" : "error", node.name, ["formatted": notice.text]
-    )
+    level = notice.isResolution ? "info" : "error"
+    server = node.name
+    logentry = ["formatted": notice.text]
     fingerprint = [node.cluster, notice.group, notice.status]
     tags = ["cluster": node.cluster, "kind": alert.kind, "status": notice.status, "alert": alert.id]
     tags["severity"] = alert.severity?.rawValue

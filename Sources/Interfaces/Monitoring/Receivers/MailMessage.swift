@@ -63,7 +63,8 @@ package enum MailMessage {
 
   /// The daemon stays in the C locale, whose names are the English ones.
   private static func date(_ milliseconds: Int64) -> String {
-    var (seconds, parts) = (time_t(milliseconds / 1_000), tm())
+    var seconds = time_t(milliseconds / 1_000)
+    var parts = tm()
     gmtime_r(&seconds, &parts)
     var text = [UInt8](repeating: 0, count: 64)
     let count = strftime(&text, 64, "%a, %d %b %Y %H:%M:%S +0000", &parts)

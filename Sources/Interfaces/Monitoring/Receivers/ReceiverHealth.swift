@@ -50,7 +50,9 @@ package struct ReceiverHealth: Sendable {
     _ result: ReceiverResult, isTest: Bool = false, delay: Duration? = nil, at now: ContinuousClock.Instant
   ) {
     guard let reason = result.failure else {
-      (failure, failures, nextAttempt) = (nil, 0, delay.map { now + $0 })
+      failure = nil
+      failures = 0
+      nextAttempt = delay.map { now + $0 }
       return
     }
     let isCertain = isTest || result != .unavailable(reason)

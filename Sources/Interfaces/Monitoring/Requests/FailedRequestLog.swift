@@ -22,7 +22,8 @@ package final class FailedRequestLog: Sendable {
   package init(
     listener: FailureListener, directory: String, secret: String, gateway: any ManagerGateway, logger: Logger
   ) {
-    (self.listener, self.gateway) = (listener, gateway)
+    self.listener = listener
+    self.gateway = gateway
     store = FailedRequestStore(directory: directory, secret: secret)
     warnings = RareNotice(logger)
   }
@@ -101,8 +102,12 @@ extension FailedRequest {
         (.other, "HAProxy ended the request to \(server), in its termination state \(state)")
       }
     self.init(wallClockMilliseconds: sample.wallClockMilliseconds, node: node, cause: cause, message: message)
-    (method, host, path, status) = (failure.method, failure.host, failure.path, failure.status)
-    (durationMilliseconds, omitted) = (failure.durationMilliseconds, sample.omitted)
+    method = failure.method
+    host = failure.host
+    path = failure.path
+    status = failure.status
+    durationMilliseconds = failure.durationMilliseconds
+    omitted = sample.omitted
     task = tasks.count == 1 ? tasks[0] : nil
   }
 }

@@ -71,7 +71,8 @@ actor FailedRequestStore {
   }
 
   func page(of service: ServiceName, _ query: FailedRequestPage.Query) async throws -> FailedRequestPage {
-    let (end, since) = (files[service]?.last?.end ?? 0, query.sinceMilliseconds ?? 0)
+    let end = files[service]?.last?.end ?? 0
+    let since = query.sinceMilliseconds ?? 0
     var page = FailedRequestPage()
     // A position beyond the end is from before the service was removed and deployed again.
     page.next = query.from.map { $0 > end ? 0 : $0 } ?? max(0, end - (query.tail ?? end))

@@ -32,7 +32,10 @@ struct FailureSampler {
 
   /// The samples since the last call, the oldest first.
   mutating func take() -> [Sample] {
-    defer { (admitted, overflow) = ([], [:]) }
+    defer {
+      admitted = []
+      overflow = [:]
+    }
     return (admitted + overflow.values).sorted { $0.wallClockMilliseconds < $1.wallClockMilliseconds }
   }
 }

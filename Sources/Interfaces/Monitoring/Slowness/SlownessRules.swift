@@ -82,7 +82,8 @@ package struct SlownessRules {
     }
 
     private func loses(percent: UInt64) -> Bool {
-      let (sent, lost) = (rounds.map(\.sent).reduce(0, +), rounds.map(\.lost).reduce(0, +))
+      let sent = rounds.map(\.sent).reduce(0, +)
+      let lost = rounds.map(\.lost).reduce(0, +)
       return lost * 100 >= sent * percent
     }
   }

@@ -24,7 +24,8 @@ package final class SyncProbe: Sendable {
   private let state = Mutex(State())
 
   package init(directory: String, measured: @escaping @Sendable (Duration) -> Void) {
-    (self.directory, self.measured) = (directory, measured)
+    self.directory = directory
+    self.measured = measured
   }
 
   /// The time of the last sync, or of the running one so far. It starts the next sync when that is due.
@@ -33,7 +34,8 @@ package final class SyncProbe: Sendable {
       let elapsed = state.startedAt?.duration(to: .now) ?? Self.interval
       if state.isRunning { return elapsed }
       if elapsed >= Self.interval || state.last >= SlownessRules.limit {
-        (state.startedAt, state.isRunning) = (.now, true)
+        state.startedAt = .now
+        state.isRunning = true
         queue.async { self.run() }
       }
       return state.last
@@ -42,7 +44,10 @@ package final class SyncProbe: Sendable {
 
   private func run() {
     let time = sync()
-    state.withLock { ($0.last, $0.isRunning) = (time ?? .zero, false) }
+    state.withLock {
+      $0.last = time ?? .zero
+      $0.isRunning = false
+    }
     if let time { measured(time) }
   }
 

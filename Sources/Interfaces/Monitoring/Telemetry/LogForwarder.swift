@@ -12,7 +12,10 @@ actor LogForwarder {
   private var readers: [String: Task<Void, Never>] = [:]
   private var running: Set<String> = []
 
-  init(engine: DockerEngine, telemetry: Telemetry) { (self.engine, self.telemetry) = (engine, telemetry) }
+  init(engine: DockerEngine, telemetry: Telemetry) {
+    self.engine = engine
+    self.telemetry = telemetry
+  }
 
   func follow(_ containers: [ContainerObservation], in state: State) {
     running = Set(containers.filter { $0.condition == .running }.map(\.container))

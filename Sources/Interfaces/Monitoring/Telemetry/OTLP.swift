@@ -97,7 +97,8 @@ enum OTLP {
   private static func writeHistograms(
     _ samples: [MetricFamily.Sample], start: UInt64, now: UInt64, to data: inout Protobuf
   ) {
-    var (buckets, sum) = ([MetricFamily.Sample](), 0.0)
+    var buckets = [MetricFamily.Sample]()
+    var sum = 0.0
     for sample in samples {
       if sample.suffix == "_bucket" { buckets.append(sample) }
       if sample.suffix == "_sum" { sum = sample.value }

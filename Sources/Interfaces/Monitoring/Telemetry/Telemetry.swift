@@ -30,7 +30,10 @@ package final class Telemetry: Sendable {
 
   package init(_ receivers: Receivers, node: MonitoredNode, registry: MetricsRegistry) {
     let instruments = Instruments(registry)
-    (self.receivers, self.node, self.registry, self.instruments) = (receivers, node, registry, instruments)
+    self.receivers = receivers
+    self.node = node
+    self.registry = registry
+    self.instruments = instruments
     queues = receivers.collector.map {
       Queues(
         collector: $0, logs: ExportQueue(signal: "logs", maximumBytes: 8 << 20, instruments: instruments),
@@ -49,7 +52,8 @@ package final class Telemetry: Sendable {
 
   /// Learns the secrets of a newer state.
   func learnSecrets(of state: State) {
-    let (secrets, known) = (KnownSecrets(state), redaction.withLock { $0 })
+    let secrets = KnownSecrets(state)
+    let known = redaction.withLock { $0 }
     guard known.index < state.appliedIndex, known.secrets != secrets else { return }
     let pushURLs = state.services.values.flatMap {
       MonitoringLabels($0.specification.labels).checks.compactMap(\.pushURL)

@@ -163,7 +163,8 @@ package struct TraceRecorder {
     var ended: [Step] = []
     backups = backups.filter { reader.state.databases.has($0.key) }
     for database in reader.status.databases {
-      let (name, status) = (database.name, database.backup)
+      let name = database.name
+      let status = database.backup
       if var open = backups[name], open.run != status?.running?.id {
         let results: [BackupStatus.Result?] = [status?.lastBackup, status?.lastDrill, status?.lastRestore]
         let result = results.compactMap(\.self).first { $0.id == open.run }

@@ -14,7 +14,8 @@ package enum ChallengeProbe {
   package static func isAnswered(_ challenge: HTTPChallenge) async -> Bool {
     // An issuer accepts any certificate after a redirect.
     var tls = TLSConfiguration.makeClientConfiguration()
-    (tls.certificateVerification, tls.trustRoots) = (.none, .certificates([]))
+    tls.certificateVerification = .none
+    tls.trustRoots = .certificates([])
     var configuration = HTTPSender.configuration(tls: tls)
     LocalTargetRule.restrict(&configuration)
     let client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)

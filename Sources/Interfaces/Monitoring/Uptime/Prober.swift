@@ -34,7 +34,9 @@ actor Prober {
   private var running: [Key: Running] = [:]
 
   init(sender: HTTPSender, instruments: Instruments, logger: Logger) {
-    (self.sender, self.instruments, notice) = (sender, instruments, RareNotice(logger))
+    self.sender = sender
+    self.instruments = instruments
+    notice = RareNotice(logger)
   }
 
   var hasChecks: Bool { !running.isEmpty }
@@ -84,9 +86,8 @@ actor Prober {
       }
       result.isNew = result.isNew && failure != nil && .now - startedAt < .seconds(300)
       let hasChanged = (result.failure == nil) != (failure == nil)
-      (result.failure, result.latencyMilliseconds) = (
-        failure, failure == nil ? Int((.now - began) / .milliseconds(1)) : nil
-      )
+      result.failure = failure
+      result.latencyMilliseconds = failure == nil ? Int((.now - began) / .milliseconds(1)) : nil
       running[key]?.result = result
       if hasChanged || certificateReadAt.map({ .now - $0 > Self.certificateInterval }) ?? true {
         certificateReadAt = .now

@@ -26,7 +26,10 @@ actor RouteWatch {
   private var probes: [ServiceName: [String: NodeMonitoring.Probe]] = [:]
   private var refreshing: Set<String> = []
 
-  init(gateway: any ManagerGateway, address: String) { (self.gateway, self.address) = (gateway, address) }
+  init(gateway: any ManagerGateway, address: String) {
+    self.gateway = gateway
+    self.address = address
+  }
 
   var results: [NodeMonitoring.Probe] {
     probes.values.flatMap(\.values).sorted { ($0.service, $0.name) < ($1.service, $1.name) }
@@ -60,7 +63,8 @@ actor RouteWatch {
   }
 
   private func watch(_ name: ServiceName) async {
-    var (turn, isCalm) = (0, false)
+    var turn = 0
+    var isCalm = false
     repeat {
       let routes = ViewReader(await gateway.view()).watchedRoutes(of: name)
       probes[name] = probes[name]?.filter { url, _ in routes.targets.contains { $0.url == url } }
@@ -100,7 +104,9 @@ actor RouteWatch {
   ) {
     guard !Task.isCancelled, loops[name] != nil else { return }
     var probe = NodeMonitoring.Probe(service: name.description, name: target.name, url: target.url)
-    (probe.isRoute, probe.failure, probe.isNew) = (true, failure, isNew)
+    probe.isRoute = true
+    probe.failure = failure
+    probe.isNew = isNew
     if failure == nil { probe.latencyMilliseconds = Int(latency / .milliseconds(1)) }
     probes[name, default: [:]][target.url] = probe
   }
@@ -109,9 +115,11 @@ actor RouteWatch {
   private func request(_ target: Target) async -> String? {
     // The peer is this node's own HAProxy, and certificates have problems of their own.
     var tls = TLSConfiguration.makeClientConfiguration()
-    (tls.certificateVerification, tls.trustRoots) = (.none, .certificates([]))
+    tls.certificateVerification = .none
+    tls.trustRoots = .certificates([])
     var configuration = HTTPClient.Configuration(tlsConfiguration: tls, redirectConfiguration: .disallow)
-    (configuration.httpVersion, configuration.dnsOverride) = (.http1Only, [target.host: address])
+    configuration.httpVersion = .http1Only
+    configuration.dnsOverride = [target.host: address]
     configuration.connectionPool.retryConnectionEstablishment = false
     let client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     // It fails only if the client was shut down before.

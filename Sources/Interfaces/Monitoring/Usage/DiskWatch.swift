@@ -42,14 +42,16 @@ final class DiskWatch: Sendable {
     var disks: [(device: dev_t, disk: NodeMonitoring.Disk)] = []
     let images: [(use: String, path: String)] = containerd.map { [("containerd", $0)] } ?? []
     for (use, path) in directories + images {
-      var (file, system) = (stat(), statvfs())
+      var file = stat()
+      var system = statvfs()
       guard stat(path, &file) == 0, statvfs(path, &system) == 0 else { continue }
       if let index = disks.firstIndex(where: { $0.device == file.st_dev }) {
         if use != "containerd" { disks[index].disk.use += ",\(use)" }
         continue
       }
       // As in `df`, the blocks that are reserved for root count as neither used nor free.
-      let (free, used) = (UInt64(system.f_bavail), UInt64(system.f_blocks) &- UInt64(system.f_bfree))
+      let free = UInt64(system.f_bavail)
+      let used = UInt64(system.f_blocks) &- UInt64(system.f_bfree)
       let block = UInt64(system.f_frsize)
       disks.append(
         (file.st_dev, .init(use: use, freeBytes: free &* block, sizeBytes: (free &+ used) &* block)))

@@ -31,7 +31,10 @@ actor UsageSampler {
   private var sample: (at: ContinuousClock.Instant, usage: Task<NodeUsage, Never>)?
 
   init(node: MonitoredNode, gateway: any ManagerGateway, engine: DockerEngine?, balancer: LoadBalancer?) {
-    (self.node, self.gateway, self.engine, self.balancer) = (node, gateway, engine, balancer)
+    self.node = node
+    self.gateway = gateway
+    self.engine = engine
+    self.balancer = balancer
   }
 
   // MARK: Failures
@@ -51,7 +54,8 @@ actor UsageSampler {
       var succeeded = false
       failure.message = "its health check failed"
       if case .exited(let code, let isOutOfMemory, let message) = container.condition {
-        (succeeded, failure.isOutOfMemory) = (code == 0, isOutOfMemory)
+        succeeded = code == 0
+        failure.isOutOfMemory = isOutOfMemory
         failure.message = message.withoutContainerOutput.encoded
       }
       let restarts = service.specification.job == nil && !service.specification.isOver(succeeded: succeeded)
@@ -207,7 +211,8 @@ actor UsageSampler {
           guard let statistics = try? await engine.statistics(of: container.container) else { return nil }
           var usage = NodeUsage.Task(
             id: task.id.description, service: task.service.description, slot: task.slot)
-          (usage.cpuNanoseconds, usage.memoryBytes) = (statistics.cpuNanoseconds, statistics.memoryBytes)
+          usage.cpuNanoseconds = statistics.cpuNanoseconds
+          usage.memoryBytes = statistics.memoryBytes
           usage.cpuLimit = resources.limitNanoCPUs > 0 ? resources.limitNanoCPUs : nil
           usage.memoryLimitBytes = resources.limitMemoryBytes > 0 ? resources.limitMemoryBytes : nil
           return usage

@@ -10,7 +10,9 @@ package struct AlertLedger: Sendable {
     package var mark: String
 
     package init(alert: Alert, isResolution: Bool, mark: String) {
-      (self.alert, self.isResolution, self.mark) = (alert, isResolution, mark)
+      self.alert = alert
+      self.isResolution = isResolution
+      self.mark = mark
     }
   }
 
@@ -44,7 +46,8 @@ package struct AlertLedger: Sendable {
       alerts[index].resolvedMilliseconds = alerts[index].resolvedMilliseconds ?? other.resolvedMilliseconds
       alerts[index].sent = Set(alerts[index].sent + other.sent).sorted()
       if other.revision ?? 0 > alerts[index].revision ?? 0 {
-        (alerts[index].related, alerts[index].revision) = (other.related, other.revision)
+        alerts[index].related = other.related
+        alerts[index].revision = other.revision
       }
     }
     alerts.sort { ($0.startedMilliseconds, $0.id) < ($1.startedMilliseconds, $1.id) }
@@ -66,7 +69,8 @@ package struct AlertLedger: Sendable {
     for index in alerts.indices where alerts[index].resolvedMilliseconds == nil {
       follow(index, findings, at: now)
     }
-    let (known, due) = (alerts.count, findings.filter { clocks.isDue($0, at: now) })
+    let known = alerts.count
+    let due = findings.filter { clocks.isDue($0, at: now) }
     // An overdue planned outage goes before its cause, whose alert would not take it.
     for finding in due.filter(\.standsAlone) + due.filter({ $0.severity == .critical && $0.isPlanned }) + due
     {
@@ -112,7 +116,8 @@ package struct AlertLedger: Sendable {
       id: randomHex(bytes: 16), key: finding.key, kind: finding.kind,
       summary: String(finding.summary.prefix(600)),
       startedMilliseconds: now)
-    (alert.severity, alert.nextStep) = (finding.severity, finding.nextStep)
+    alert.severity = finding.severity
+    alert.nextStep = finding.nextStep
     alerts.append(alert)
     return true
   }
@@ -123,7 +128,8 @@ package struct AlertLedger: Sendable {
   /// outage: neither a warning nor an old alert tells anybody that visitors get errors now.
   private mutating func follow(_ index: Int, _ findings: [Finding], at now: Int64) {
     func isGone(_ key: String, for time: Int64) -> Bool { goneSince[key].map { now - $0 >= time } ?? false }
-    let (alert, alerted) = (alerts[index], alerts.alertedKeys)
+    let alert = alerts[index]
+    let alerted = alerts.alertedKeys
     let keys = Set(alert.keys)
     let own = findings.filter { keys.contains($0.key) }
     let isNew = now - alert.startedMilliseconds < Self.settlingMilliseconds
@@ -138,7 +144,8 @@ package struct AlertLedger: Sendable {
       alert.key, for: related.isEmpty ? Self.resolveAfterMilliseconds : Self.settlingMilliseconds)
     if isOver { alerts[index].resolvedMilliseconds = now }
     if related != alert.related ?? [] {
-      (alerts[index].related, alerts[index].revision) = (related, (alert.revision ?? 0) &+ 1)
+      alerts[index].related = related
+      alerts[index].revision = (alert.revision ?? 0) &+ 1
     }
   }
 
@@ -154,7 +161,8 @@ package struct AlertLedger: Sendable {
   /// The notices that a receiver has not got, in order.
   package static func notices(of alerts: [Alert], for receiver: String) -> [Notice] {
     alerts.flatMap { alert -> [Notice] in
-      let (firing, resolved) = ("\(receiver):firing", "\(receiver):resolved")
+      let firing = "\(receiver):firing"
+      let resolved = "\(receiver):resolved"
       // If the manager could not reach the receiver either, send nothing: the other managers have already
       // reported its absence.
       if alert.kind == quorumKind, alert.resolvedMilliseconds != nil, !alert.sent.contains(firing) {

@@ -37,14 +37,16 @@ extension AlertRules {
     let key = "node:\(node.name)"
     guard !effects.isEmpty || !affected.isEmpty && open.contains(key) else { return nil }
     var finding = Finding(key, "node_lost", Self.unreachable(node) + effects)
-    (finding.topic, finding.nextStep) = (key, Problem(.nodeLost, "", subject: node.name).nextStep)
+    finding.topic = key
+    finding.nextStep = Problem(.nodeLost, "", subject: node.name).nextStep
     let problems = status.problemDetails ?? []
     finding.cause = problems.first { $0.alertName.key == key }?.cause.map { problems[$0].alertName.key }
     return finding
   }
 
   private func failure(of database: DatabaseStatus) -> Finding? {
-    let (key, others) = ("database:\(database.name)", absentees(of: database))
+    let key = "database:\(database.name)"
+    let others = absentees(of: database)
     guard !others.contains(where: { $0.availability == .drained || $0.health == .lost }),
       let loss = losses[database.name],
       open.contains(key) || !others.contains(where: { explains($0, database) })
@@ -54,9 +56,8 @@ extension AlertRules {
     var finding =
       loss.move == nil
       ? Finding(key, "redundancy_lost", summary, holdMilliseconds: 1_500) : Finding(key, "failover", summary)
-    (finding.topic, finding.nextStep) = (
-      key, Problem(.databaseNotReplicated, "", subject: database.name).nextStep
-    )
+    finding.topic = key
+    finding.nextStep = Problem(.databaseNotReplicated, "", subject: database.name).nextStep
     return finding
   }
 

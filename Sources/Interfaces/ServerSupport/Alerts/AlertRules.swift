@@ -24,7 +24,10 @@ package struct AlertRules {
   package init(
     status: ClusterStatus, losses: [String: DatabaseTransition], starting: Set<String>, open: Set<String>
   ) {
-    (self.status, self.losses, self.starting, self.open) = (status, losses, starting, open)
+    self.status = status
+    self.losses = losses
+    self.starting = starting
+    self.open = open
     problems = status.problemDetails ?? []
   }
 
@@ -44,16 +47,17 @@ package struct AlertRules {
   }
 
   private func finding(at index: Int) -> Finding? {
-    let (problem, rootIndex) = (problems[index], problems[index].cause ?? index)
+    let problem = problems[index]
+    let rootIndex = problems[index].cause ?? index
     guard let delay = delay(of: problem) else { return nil }
     let root = problems[rootIndex]
     let outages = problems.filter { $0.cause == rootIndex && $0.code.severity == .critical && $0 != problem }
     let story = (root == problem ? [] : [root]) + [problem] + outages.prefix(3)
     let (kind, key) = name(of: problem)
     var finding = Finding(key, kind, story.map(text(of:)).joined(separator: "; "), holdMilliseconds: delay)
-    (finding.severity, finding.nextStep, finding.topic) = (
-      problem.code.severity, root.nextStep, problem.topic
-    )
+    finding.severity = problem.code.severity
+    finding.nextStep = root.nextStep
+    finding.topic = problem.topic
     // It only advises in the status, because its cause may lie outside the cluster.
     if problem.code == .siteDown { finding.severity = .critical }
     if name(of: root).key != key {

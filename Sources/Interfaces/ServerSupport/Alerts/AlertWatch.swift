@@ -27,7 +27,8 @@ package struct AlertWatch: Sendable {
     _ reader: ViewReader, nodes: [NodeMonitoring], answering: [String], at now: Int64,
     mask: (String) -> String = { $0 }
   ) -> [Alert] {
-    let (node, isLeader) = (reader.view.node, reader.view.leadership.isLeader)
+    let node = reader.view.node
+    let isLeader = reader.view.leadership.isLeader
     for peer in nodes where peer.node != node { ledger.merge(peer.alerts, at: now) }
     let speaksForMinority =
       !reader.isCurrent && !nodes.contains(where: \.hasQuorum) && answering.allSatisfy { $0 > node }
@@ -81,7 +82,8 @@ package struct AlertWatch: Sendable {
     var finding = Finding(
       "quorum:\(node)", AlertLedger.quorumKind, "manager \(node) in zone \(zone) has no quorum: \(cause)",
       holdMilliseconds: (ProblemCode.noQuorum.alertDelaySeconds ?? 0) * 1_000 + tolerance)
-    (finding.severity, finding.nextStep) = (ProblemCode.noQuorum.severity, Problem(.noQuorum, "").nextStep)
+    finding.severity = ProblemCode.noQuorum.severity
+    finding.nextStep = Problem(.noQuorum, "").nextStep
     return finding
   }
 }

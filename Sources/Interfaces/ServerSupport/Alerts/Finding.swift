@@ -17,7 +17,10 @@ package struct Finding: Hashable, Sendable {
   package var isPlanned = false
 
   package init(_ key: String, _ kind: String, _ summary: String, holdMilliseconds: Int64 = 0) {
-    (self.key, self.kind, self.summary, self.holdMilliseconds) = (key, kind, summary, holdMilliseconds)
+    self.key = key
+    self.kind = kind
+    self.summary = summary
+    self.holdMilliseconds = holdMilliseconds
   }
 
   var isOutage: Bool { severity == .critical && !isPlanned }

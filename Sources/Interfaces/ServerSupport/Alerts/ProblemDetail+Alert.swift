@@ -4,7 +4,8 @@ import Cluster
 extension ProblemDetail {
   /// The kind and the key of its alert. The kind is the code, unless a release has named it otherwise.
   package var alertName: (kind: String, key: String) {
-    let (subject, node) = (subject ?? "", node ?? "")
+    let subject = subject ?? ""
+    let node = node ?? ""
     func named(_ kind: String) -> (String, String) { (kind, "\(kind):\(node):\(subject)") }
     return switch code {
     case .noQuorum: (AlertLedger.quorumKind, "quorum:\(node)")

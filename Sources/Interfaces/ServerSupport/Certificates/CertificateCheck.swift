@@ -33,7 +33,8 @@ struct CertificateCheck {
   private let chain: [CertificateOutline]
 
   init(_ pair: CertificatePair) {
-    (self.pair, blocks) = (pair, PEMBlock.certificates(in: pair.chain.bytes))
+    self.pair = pair
+    blocks = PEMBlock.certificates(in: pair.chain.bytes)
     let outlines = blocks.compactMap(CertificateOutline.init)
     chain = outlines.count == blocks.count ? outlines : []
   }

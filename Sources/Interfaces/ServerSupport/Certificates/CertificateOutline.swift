@@ -34,8 +34,11 @@ struct CertificateOutline {
       Int64($0.timeIntervalSince1970) * 1_000
     }
     guard validity.count == 2 else { return nil }
-    (notBeforeMilliseconds, notAfterMilliseconds) = (validity[0], validity[1])
-    (issuer, subject, rsaBits) = (fields[2].content, fields[4].content, Self.rsaBits(of: fields[5]))
+    notBeforeMilliseconds = validity[0]
+    notAfterMilliseconds = validity[1]
+    issuer = fields[2].content
+    subject = fields[4].content
+    rsaBits = Self.rsaBits(of: fields[5])
     hasWeakSignature = Self.weakSignatures.contains(Self.children(of: fields[1]).first?.content ?? [])
     let extensions = Self.children(of: Self.children(of: fields.first { $0.tag == 0xa3 }).first)
     let subjectAltName: ArraySlice<UInt8> = [0x55, 0x1d, 0x11]
@@ -54,7 +57,8 @@ struct CertificateOutline {
 
   /// The DER elements in its content, up to the first malformed one.
   private static func children(of parent: Element?) -> [Element] {
-    var (rest, found) = (parent?.content ?? [], [Element]())
+    var rest = parent?.content ?? []
+    var found = [Element]()
     while let tag = rest.popFirst(), let first = rest.popFirst(), first <= 0x83 {
       let digits = rest.prefix(max(0, Int(first) - 0x80))
       let length = first < 0x80 ? Int(first) : digits.reduce(0) { $0 * 256 + Int($1) }

@@ -31,7 +31,8 @@ package struct RouteReview: Sendable {
     warnings = ProtectionChange(from: old, to: new).openedLocations.map {
       "https://\($0) loses its password or its list of allowed networks"
     }
-    let (before, after) = (Self.origins(in: old), Self.origins(in: new))
+    let before = Self.origins(in: old)
+    let after = Self.origins(in: new)
     // Hundreds of hosts may share a pair.
     let changes = Dictionary(grouping: after.keys.sorted()) { [before[$0], after[$0]] }
     for hosts in changes.values.sorted(by: { $0[0] < $1[0] }) where refusal == nil {
@@ -43,7 +44,8 @@ package struct RouteReview: Sendable {
       review(origin, replacing: before[hosts[0]], for: hosts, at: proposal.wallClockMilliseconds, keyMatches)
     }
     reviewTargets(in: new, after: old)
-    (warnings, faults) = (Array(warnings.prefix(Self.mostWarnings)), Array(faults.prefix(Self.mostWarnings)))
+    warnings = Array(warnings.prefix(Self.mostWarnings))
+    faults = Array(faults.prefix(Self.mostWarnings))
   }
 
   /// A host's certificate.
@@ -71,7 +73,8 @@ package struct RouteReview: Sendable {
     _ new: Origin, replacing old: Origin?, for hosts: [String], at now: Int64, _ keyMatches: KeyTest
   ) {
     func subject(_ host: String) -> String { "the certificate of \(host) in \(new.secrets[0])" }
-    let (check, former) = (new.pair.map(CertificateCheck.init), old?.pair.map(CertificateCheck.init))
+    let check = new.pair.map(CertificateCheck.init)
+    let former = old?.pair.map(CertificateCheck.init)
     if let defect = check?.defect(keyMatches) {
       refusal = "\(subject(hosts[0])) \(defect)"
       return

@@ -9,7 +9,9 @@ package struct MetricFamily: Sendable {
     package var labels: [MetricLabel]
 
     package init(_ value: Double, suffix: String = "", labels: [MetricLabel]) {
-      (self.value, self.suffix, self.labels) = (value, suffix, labels)
+      self.value = value
+      self.suffix = suffix
+      self.labels = labels
     }
   }
 
@@ -19,7 +21,10 @@ package struct MetricFamily: Sendable {
   package var samples: [Sample]
 
   package init(_ name: String, _ type: PrometheusText.MetricType, help: String, samples: [Sample] = []) {
-    (self.name, self.type, self.help, self.samples) = (name, type, help, samples)
+    self.name = name
+    self.type = type
+    self.help = help
+    self.samples = samples
   }
 }
 

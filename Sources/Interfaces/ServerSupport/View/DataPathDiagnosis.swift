@@ -18,7 +18,9 @@ package struct DataPathDiagnosis {
   ///   - gateways: the peers whose gateway answers the node itself through the tunnel.
   ///   - port: the tunnel's.
   package init(_ report: DataPathReport, gateways: [String], port: Int) {
-    (self.report, self.gateways, self.port) = (report, gateways, port)
+    self.report = report
+    self.gateways = gateways
+    self.port = port
   }
 
   package var status: DataPathStatus {

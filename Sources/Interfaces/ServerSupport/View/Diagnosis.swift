@@ -11,7 +11,9 @@ struct Diagnosis {
   private let measured: [Problem]
 
   init(_ status: ClusterStatus, _ reader: ViewReader, measured: [Problem]) {
-    (self.status, self.reader, self.measured) = (status, reader, measured)
+    self.status = status
+    self.reader = reader
+    self.measured = measured
   }
 
   /// The worst first.

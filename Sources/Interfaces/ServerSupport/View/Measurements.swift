@@ -17,7 +17,9 @@ package struct Measurements {
   private let alerted: Set<String>
 
   package init(_ nodes: [NodeMonitoring], status: ClusterStatus, now: Int64) {
-    (self.nodes, self.status, self.now) = (nodes, status, now)
+    self.nodes = nodes
+    self.status = status
+    self.now = now
     alerted = nodes.first { $0.node == status.answeredBy }?.alerts.alertedKeys ?? []
   }
 

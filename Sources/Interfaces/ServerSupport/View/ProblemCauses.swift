@@ -11,7 +11,8 @@ struct ProblemCauses {
 
   init(_ problems: [Problem], _ status: ClusterStatus, _ reader: ViewReader) {
     self.problems = Self.summaries(of: status) + problems + Self.outages(of: status, reader)
-    (self.status, self.reader) = (status, reader)
+    self.status = status
+    self.reader = reader
   }
 
   /// Each cause is followed by its effects. The group with the worst problem comes first.

@@ -3,7 +3,8 @@ import Cluster
 extension Problem {
   /// The operator's next step, in a sentence or two. `deploy/docs/troubleshooting.md` says more.
   var nextStep: String {
-    let (subject, node) = (subject ?? "NAME", node ?? "the node")
+    let subject = subject ?? "NAME"
+    let node = node ?? "the node"
     return switch code {
     case .noQuorum:
       "Start the unreachable managers, or repair the links to them. Until then nothing can be changed, and there is no failover."

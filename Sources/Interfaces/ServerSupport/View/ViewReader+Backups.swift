@@ -7,7 +7,8 @@ extension ViewReader {
   /// Nil for a database without `backup:`.
   func backupStatus(of database: Database) -> BackupStatus? {
     guard let settings = database.specification.backup else { return nil }
-    let (name, backups) = (database.specification.name, database.backups)
+    let name = database.specification.name
+    let backups = database.backups
     var status = backupStatus(backups, of: database.stack, in: settings) { progress(of: $0, database) }
     // A generation's first backup creates the stanza, and reports archiving's failures itself.
     let isFirstBackup = backups.run?.request.kind == .backup && backups.lastBackup == nil
@@ -15,8 +16,10 @@ extension ViewReader {
       status.stanza != nil,
       !isFirstBackup
     {
-      (status.archiveFailure, status.hasGap) = (seen.archiveFailure?.encoded, seen.hasGap)
-      (status.gapReason, status.confirmedSegment) = (seen.gapReason, seen.confirmedSegment)
+      status.archiveFailure = seen.archiveFailure?.encoded
+      status.hasGap = seen.hasGap
+      status.gapReason = seen.gapReason
+      status.confirmedSegment = seen.confirmedSegment
       status.backupWithBadPages = seen.backupWithBadPages
       if let conflict = seen.conflict { status.archiveFailure = "\(conflict)" }
     }
@@ -153,8 +156,10 @@ extension BackupStatus {
     self.init(repository: settings.location)
     stanza = backups.generation?.stanza
     running = backups.run.map { $0.status(progress: progress($0)) }
-    (lastBackup, lastGoodBackup) = (backups.lastBackup?.status, backups.lastGoodBackup?.status)
-    (lastDrill, lastGoodDrill) = (backups.lastDrill?.status, backups.lastGoodDrill?.status)
+    lastBackup = backups.lastBackup?.status
+    lastGoodBackup = backups.lastGoodBackup?.status
+    lastDrill = backups.lastDrill?.status
+    lastGoodDrill = backups.lastGoodDrill?.status
     lastRestore = backups.lastRestore?.status
     restoredFrom = backups.restoredFrom.map { "\($0.stanza)/\($0.label)" }
   }

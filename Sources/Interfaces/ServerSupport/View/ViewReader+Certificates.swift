@@ -24,7 +24,8 @@ extension ViewReader {
       domains: certificate.specification.domains)
     if let issued = certificate.issued {
       status.state = now < issued.notAfterMilliseconds ? .issued : .expired
-      (status.serial, status.notAfterMilliseconds) = (issued.serial, issued.notAfterMilliseconds)
+      status.serial = issued.serial
+      status.notAfterMilliseconds = issued.notAfterMilliseconds
     }
     if !certificate.missingDomains.isEmpty { status.missingDomains = certificate.missingDomains }
     status.dnsProvider = certificate.specification.dns?.provider
@@ -32,7 +33,8 @@ extension ViewReader {
     if certificate.order == nil {
       status.nextOrderMilliseconds = certificate.nextOrderMilliseconds(at: now, among: failing)
     }
-    (status.resultIndex, status.failures) = (certificate.resultIndex, certificate.failures)
+    status.resultIndex = certificate.resultIndex
+    status.failures = certificate.failures
     if certificate.failures > 0 {
       status.lastError =
         "on \(certificate.failedNode): " + disclose(certificate.failure, ofStack: certificate.stack)

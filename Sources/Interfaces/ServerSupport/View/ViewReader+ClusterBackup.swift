@@ -8,8 +8,11 @@ extension ViewReader {
 
   /// The export that the cluster stores in this repository.
   package func export(for settings: BackupSettings) -> ClusterExport {
-    var (export, plan) = (export, settings)
-    (plan.passphrase, plan.accessKey, plan.secretKey) = ("", "", "")
+    var export = export
+    var plan = settings
+    plan.passphrase = ""
+    plan.accessKey = ""
+    plan.secretKey = ""
     export.backup = plan
     return export
   }

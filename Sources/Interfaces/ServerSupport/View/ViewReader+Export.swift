@@ -41,7 +41,8 @@ extension ViewReader {
     export.labels = state.nodes.values.compactMap { node in
       node.assignedLabels.map { LabelChange(node: node.name, set: $0) }
     }
-    (export.localImages, export.omissions) = (localImages, omissions)
+    export.localImages = localImages
+    export.omissions = omissions
     export.soleCopies = state.soleCopies
     if case let names = state.restrictedOperators, !names.isEmpty {
       export.restrictedOperators = [state.cluster: names]

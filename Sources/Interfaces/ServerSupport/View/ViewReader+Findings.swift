@@ -44,7 +44,8 @@ extension ViewReader {
   /// Compares all that the database needs from a server's machine with the primary's.
   private func machineFindings(of seen: DatabaseObservation, primary: DatabaseObservation?) -> [ServerFinding]
   {
-    var (collations, others) = ([String](), [String]())
+    var collations = [String]()
+    var others = [String]()
     for own in seen.dependencies where !own.value.isEmpty {
       guard let other = primary?.dependencies[own.name], !other.isEmpty, other != own.value else { continue }
       if ["glibc", "ICU"].contains(own.name) {

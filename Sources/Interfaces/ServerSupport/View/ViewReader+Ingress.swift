@@ -10,7 +10,8 @@ extension ViewReader {
       var status = IngressStatus(
         stack: stack, addresses: ingress.specification.addresses, holder: ingress.holder,
         generation: ingress.generation)
-      (status.handoverFrom, status.requestedHolder) = (ingress.handover?.node, ingress.requestedHolder)
+      status.handoverFrom = ingress.handover?.node
+      status.requestedHolder = ingress.requestedHolder
       // The other nodes hear the holder's guard while its manager is away.
       status.held = state.nodes.keys.contains { node in
         guard let seen = ingressReport(stack, of: node), seen.generation == ingress.generation else {
@@ -46,7 +47,8 @@ extension ViewReader {
       var text = task?.message ?? ""
       // The log does not have the container's output.
       if case .ended(_, let reported)? = task.flatMap({ report(of: $0.id) })?.phase { text = reported }
-      (status.handoverAwaits, status.handoverFailureIndex) = ("job \(job)", task?.id.placedAt)
+      status.handoverAwaits = "job \(job)"
+      status.handoverFailureIndex = task?.id.placedAt
       status.handoverFailure =
         "job \(job): \(reason.encoded)" + (message(text, of: job).map { ": \($0)" } ?? "")
     }

@@ -24,7 +24,8 @@ extension ViewReader {
     var status = JobStatus(
       name: name.description, kind: job.schedule != nil ? .cron : unscheduled,
       skipRunning: job.skipsRunning)
-    (status.schedule, status.timeZone) = (job.schedule?.expression, job.schedule?.zone.name)
+    status.schedule = job.schedule?.expression
+    status.timeZone = job.schedule?.zone.name
     if case .replicated(let count) = service.mode { status.replicas = count }
     status.nextDueMilliseconds = record.nextDue(of: job, at: now).map { $0 * 1_000 }
     status.awaitedServices = record.awaitedServices.isEmpty ? nil : record.awaitedServices

@@ -9,7 +9,8 @@ extension ViewReader {
   func routes(ofStack stack: String? = nil) -> [RouteStatus] {
     let balancers = state.nodes.values.filter { $0.description.runsBalancer && $0.availability == .active }
       .compactMap { node in freshReport(of: node.name).map { (name: node.name, digests: Set($0.routes)) } }
-    let (table, digests) = (RouteTable(servedIn: state), RouteDigests(state))
+    let table = RouteTable(servedIn: state)
+    let digests = RouteDigests(state)
     var handovers: [HostRoute: RouteStatus.Handover] = [:]
     for (name, service) in state.services {
       for kept in service.keptRoutes where !table.isDeclared(kept, of: name) {
@@ -22,9 +23,8 @@ extension ViewReader {
     var checks: [RoutedHost.Source: CertificateCheck] = [:]
     return state.certificates.routedHosts(of: state.services, inStack: stack).flatMap {
       host -> [RouteStatus] in
-      let (digest, certificate) = (
-        digests.digest(of: host, in: state), state.certificates.certificate(of: host)
-      )
+      let digest = digests.digest(of: host, in: state)
+      let certificate = state.certificates.certificate(of: host)
       if certificate?.leaf == nil, checks[host.source] == nil {
         checks[host.source] = state.certificates.pair(from: host.source, in: state.secrets).map(
           CertificateCheck.init)
@@ -34,7 +34,8 @@ extension ViewReader {
           route, service: table.declaredTarget(of: route.location)?.service.description ?? "")
         status.handover = handovers[route]
         let options = table.options(at: route.location)
-        (status.redirectsTo, status.allowedNetworks) = (options.canonicalHost, options.allowedNetworks)
+        status.redirectsTo = options.canonicalHost
+        status.allowedNetworks = options.allowedNetworks
         if options.password != nil { status.hasPassword = true }
         status.certificate = certificate?.name
         if let certificate, certificate.specification.directory != nil, certificate.failures == 0,

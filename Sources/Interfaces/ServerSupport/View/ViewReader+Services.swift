@@ -33,7 +33,8 @@ extension ViewReader {
     let missing = missingImages(of: name, service)
     if !missing.isEmpty { status.missingImages = missing }
     if let job = job(name) {
-      (status.job, status.serving) = (job, 0)
+      status.job = job
+      status.serving = 0
       status.converged = !job.active.contains { $0.trigger == .deploy }
     }
     return status

@@ -27,7 +27,8 @@ extension ViewReader {
     volume.nodes = Set(homes.map(\.node) + state.storage.dataNodes(ofVolume: source)).sorted()
     volume.writers = users.filter(writers.contains).map(\.description)
     volume.readers = users.filter { !writers.contains($0) }.map(\.description)
-    (volume.disposable, volume.backedUp) = (status?.disposable == true, status?.backup != nil)
+    volume.disposable = status?.disposable == true
+    volume.backedUp = status?.backup != nil
     volume.lastBackupMilliseconds = status?.backup?.lastGoodBackup?.endedMilliseconds
     volume.epoch = homes.map(\.epoch).filter { $0 > 0 }.max()
     volume.marked = !homes.isEmpty && homes.allSatisfy { $0.confirmedEpoch > 0 }

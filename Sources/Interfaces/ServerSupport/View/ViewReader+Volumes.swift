@@ -99,7 +99,8 @@ extension ViewReader {
       return status
     }
     status.backup = backupStatus(of: volume, in: settings)
-    (status.obstacle, status.awaitsRestore) = (state.storage.backupObstacle(of: volume), volume.awaitsRestore)
+    status.obstacle = state.storage.backupObstacle(of: volume)
+    status.awaitsRestore = volume.awaitsRestore
     status.database = volume.specification.procedure.database
     status.spareNode = state.storage.newNode(
       for: state.storage.group(of: volume), besides: state.storage.holder(of: volume))

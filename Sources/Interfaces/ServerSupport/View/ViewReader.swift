@@ -17,7 +17,8 @@ package struct ViewReader {
 
   /// - Parameter lacksQuorum: a quorum was asked to confirm the view, and did not.
   package init(_ view: ClusterView, lacksQuorum: Bool = false, grant: Grant? = nil) {
-    (self.view, self.grant) = (view, grant)
+    self.view = view
+    self.grant = grant
     isCurrent = view.isCurrent && !lacksQuorum && view.unconfirmedFor <= view.maximumReportAge
     var tasks: [TaskID: TaskReport] = [:]
     var reports: [String: Report] = [:]

@@ -65,7 +65,8 @@ struct VolumeSharing {
   /// Nil if all tasks end up on one node. Single replicas stay together if one of them writes, and a node fits them all.
   private func separateNodes(of users: [User]) -> Set<String>? {
     var nodes = Set(users.flatMap(\.nodes))
-    let (singles, others) = (users.filter(\.service.isSingle), users.filter { !$0.service.isSingle })
+    let singles = users.filter(\.service.isSingle)
+    let others = users.filter { !$0.service.isSingle }
     let common = singles.reduce(nodes) { $0.intersection($1.nodes) }
     if singles.contains(where: \.writes), !common.isEmpty {
       guard !others.isEmpty else { return nil }

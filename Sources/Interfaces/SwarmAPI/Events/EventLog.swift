@@ -19,7 +19,8 @@ final class EventLog: Sendable {
     let reachable: [NodeID]
 
     init(_ view: ClusterView) {
-      (index, leader) = (view.state.appliedIndex, view.leadership.leader)
+      index = view.state.appliedIndex
+      leader = view.leadership.leader
       reachable = view.managers.filter(\.isReachable).map(\.id)
     }
   }

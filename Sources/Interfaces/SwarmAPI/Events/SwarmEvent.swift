@@ -67,7 +67,8 @@ struct EventSubjects: Sendable {
   private var subjects: [Subject]
 
   init(_ swarm: SwarmView) {
-    let (state, view) = (swarm.state, swarm.view)
+    let state = swarm.state
+    let view = swarm.view
     cluster = state.cluster
     subjects = swarm.networkNames.map { Subject(collection: .networks, name: $0, key: $0) }
     for secret in state.secrets.values where secret.current != nil {
@@ -121,7 +122,8 @@ struct EventSubjects: Sendable {
       }
       var details: [String: String] = [:]
       for (key, value) in subject.facts where old.facts[key] != value {
-        (details[key + ".old"], details[key + ".new"]) = (old.facts[key], value)
+        details[key + ".old"] = old.facts[key]
+        details[key + ".new"] = value
       }
       events.append(event("update", subject, details))
     }

@@ -16,7 +16,8 @@ extension SwarmView {
   }
 
   func pendingTasks(of service: NamedService) -> [PendingTask] {
-    let (name, specification) = (service.name, service.state.specification)
+    let name = service.name
+    let specification = service.state.specification
     let run = specification.job == nil ? nil : currentRun(of: name)
     let found =
       specification.job == nil

@@ -26,7 +26,8 @@ indirect enum Schema: Sendable {
     private(set) var standard: JSON?
 
     init(_ name: String, _ schema: Schema) {
-      (self.name, self.schema) = (name, schema)
+      self.name = name
+      self.schema = schema
       keepsEmpty = if case .object = schema { true } else { false }
     }
 

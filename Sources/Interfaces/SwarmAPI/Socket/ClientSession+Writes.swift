@@ -53,7 +53,8 @@ extension ClientSession {
   func carryOut(_ first: Write, _ route: Route, _ request: APIRequest, body: JSON?, in earlier: SwarmView)
     async throws(APIError) -> Write
   {
-    var (write, swarm) = (first, earlier)
+    var write = first
+    var swarm = earlier
     if let image = write.imageToResolve, let digest = await digest(of: image) {
       swarm.resolvedDigest = digest
       write = try swarm.write(route, request, body: body)

@@ -138,7 +138,8 @@ actor Connection {
   }
 
   private func readLine(limit: Int = MessageHead.maximumBytes) async throws -> String {
-    let (carriageReturn, lineFeed) = (UInt8(ascii: "\r"), UInt8(ascii: "\n"))
+    let carriageReturn = UInt8(ascii: "\r")
+    let lineFeed = UInt8(ascii: "\n")
     var line: [UInt8] = []
     while line.last != lineFeed {
       guard try await fill() else { throw ChannelError.eof }

@@ -74,7 +74,8 @@ struct MessageHead: Sendable {
   }
 
   private func declaredFraming() throws(APIError) -> Framing? {
-    let (lengths, codings) = (headers["content-length"], headers["transfer-encoding"].map { $0.lowercased() })
+    let lengths = headers["content-length"]
+    let codings = headers["transfer-encoding"].map { $0.lowercased() }
     if lengths.isEmpty, codings.isEmpty { return nil }
     if lengths.isEmpty, codings == ["chunked"] { return .chunked }
     guard codings.isEmpty, lengths.count == 1, lengths[0].allSatisfy(\.isNumber), let length = Int(lengths[0])

@@ -59,7 +59,8 @@ enum Peer: Equatable, Sendable {
     let capacity = 16 << 10
     let texts = UnsafeMutablePointer<CChar>.allocate(capacity: capacity)
     defer { texts.deallocate() }
-    var (entry, found) = (passwd(), UnsafeMutablePointer<passwd>?.none)
+    var entry = passwd()
+    var found = UnsafeMutablePointer<passwd>?.none
     guard getpwuid_r(id, &entry, texts, capacity, &found) == 0 else { return "" }
     return found == nil ? nil : String(cString: entry.pw_name)
   }

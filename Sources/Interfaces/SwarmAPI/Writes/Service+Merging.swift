@@ -19,7 +19,8 @@ extension Service {
     let merged = try JSON.merge(comparable, from: shown.comparable, to: new.comparable, depth: 2)
     var result = try JSONDecoder().decode(Service.self, from: JSONEncoder().encode(merged))
     if result.endpoint == ServiceEndpoint() { result.endpoint = nil }
-    (result.template.image, result.template.imagePin) = (template.image, template.imagePin)
+    result.template.image = template.image
+    result.template.imagePin = template.imagePin
     // Swarm's JSON has no address, and a change of one port must not open the others.
     for (place, port) in result.template.ports.enumerated() {
       let earlier =

@@ -72,7 +72,8 @@ extension ServiceTranslation {
   private mutating func mounts(_ list: RequestField) throws(APIError) -> Value {
     var mounts: [Value?] = []
     for mount in list.items {
-      let (volume, temporary) = (mount["VolumeOptions"], mount["TmpfsOptions"])
+      let volume = mount["VolumeOptions"]
+      let temporary = mount["TmpfsOptions"]
       var source = mount["Source"].value
       if mount["Type"].text?.lowercased() == "volume", let name = mount["Source"].text {
         let driver = volume["DriverConfig"]
@@ -101,7 +102,8 @@ extension ServiceTranslation {
   private mutating func files(_ kind: SecretID.Kind, _ references: RequestField) throws(APIError) -> Value {
     var files: [Value?] = []
     for reference in references.items {
-      let (file, field) = (reference["File"], reference[kind.field + "Name"])
+      let file = reference["File"]
+      let field = reference[kind.field + "Name"]
       guard let target = file["Name"].value else {
         throw file.error("a \(kind.rawValue) can only be mounted as a file; name its target")
       }
@@ -121,7 +123,8 @@ extension ServiceTranslation {
   func keepEarlierSecrets(of container: RequestField, in template: inout TaskTemplate) {
     let stored = view.state.services[name]?.specification.template.secrets ?? []
     for (place, mount) in (template.secrets ?? []).enumerated() {
-      let (field, earlier) = (mount.id.kind.field, view.id(mount.id, isCurrent: false))
+      let field = mount.id.kind.field
+      let earlier = view.id(mount.id, isCurrent: false)
       guard container[field + "s"].items.contains(where: { $0[field + "ID"].text == earlier }) else {
         continue
       }

@@ -7,7 +7,8 @@ extension SwarmView {
   func createNetwork(_ body: JSON) throws(APIError) -> Write {
     var warnings: [String] = []
     var network = try Schema.network.read(body, warnings: &warnings)
-    let (name, labels) = (network["Name"]?.text ?? "", network["Labels"]?.dictionary ?? [:])
+    let name = network["Name"]?.text ?? ""
+    let labels = network["Labels"]?.dictionary ?? [:]
     guard network["Driver"]?.text == "overlay" else {
       throw APIError(at: "Driver", "a network of the cluster has the driver `overlay`")
     }
@@ -87,12 +88,14 @@ extension SwarmView {
   /// Reads Unix seconds, RFC 3339, or a duration before `now` such as `1h30m`.
   static func milliseconds(of text: String, at now: Int64) -> Int64? {
     var seconds = Double(text) ?? (try? Date(text, strategy: .iso8601))?.timeIntervalSince1970
-    var (rest, age) = (text[...], 0.0)
+    var rest = text[...]
+    var age = 0.0
     while seconds == nil {
       let number = rest.prefix { !$0.isLetter }
       let unit = rest.dropFirst(number.count).prefix(while: \.isLetter)
       guard let amount = Double(number), let factor = secondsPerUnit[unit] else { return nil }
-      (rest, age) = (rest.dropFirst(number.count + unit.count), age + amount * factor)
+      rest = rest.dropFirst(number.count + unit.count)
+      age = age + amount * factor
       if rest.isEmpty { seconds = Double(now) / 1_000 - age }
     }
     return seconds.flatMap { abs($0) < 9e9 ? Int64($0 * 1_000) : nil }

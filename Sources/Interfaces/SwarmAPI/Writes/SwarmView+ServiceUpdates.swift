@@ -7,7 +7,8 @@ extension SwarmView {
   func replace(_ known: NamedService, by specification: JSON, _ request: APIRequest, in write: inout Write)
     throws(APIError)
   {
-    let (name, old) = (known.name, Schema.service.normalized(self.specification(of: known)))
+    let name = known.name
+    let old = Schema.service.normalized(self.specification(of: known))
     var new = specification
     guard new["Name"] ?? old["Name"] == old["Name"] else {
       throw APIError(at: "Name", "a service cannot be renamed")
@@ -73,7 +74,8 @@ extension SwarmView {
     _ service: Service, over known: NamedService, _ update: UpdateRequest, login: RegistryLogin?,
     in write: inout Write
   ) throws(APIError) {
-    let (name, run) = (known.name, deployment(of: known.name.stack))
+    let name = known.name
+    let run = deployment(of: known.name.stack)
     var restarts = update.isForced
     if let job = service.job, job.runsOnDeploy {
       // Every update is an iteration, and ends the one before it.
@@ -106,7 +108,8 @@ extension SwarmView {
     for service: inout Service, from written: Service, _ known: NamedService, _ update: UpdateRequest,
     _ login: RegistryLogin?, in write: inout Write
   ) {
-    let (stored, image) = (known.state.specification.template, ImageName(written.template.image))
+    let stored = known.state.specification.template
+    let image = ImageName(written.template.image)
     guard image.canonical == ImageName(stored.image).canonical else {
       service = service.with(imageOf: written)
       return
@@ -145,7 +148,8 @@ extension SwarmView {
       new.container?["OomScoreAdj"] = score
       warnings.append("OomScoreAdj stays: only a client with API 1.46 or later can remove it")
     }
-    let (was, given) = (old.container?["Privileges"], new.container?["Privileges"]?["NoNewPrivileges"])
+    let was = old.container?["Privileges"]
+    let given = new.container?["Privileges"]?["NoNewPrivileges"]
     if was?["NoNewPrivileges"] == .bool(true), given != .bool(true),
       old["Labels"]?[Self.stackLabel] != nil || given == nil && request.precedes([1, 44])
     {
@@ -159,7 +163,8 @@ extension SwarmView {
 extension Service {
   fileprivate func with(imageOf other: Service) -> Service {
     var service = self
-    (service.template.image, service.template.imagePin) = (other.template.image, other.template.imagePin)
+    service.template.image = other.template.image
+    service.template.imagePin = other.template.imagePin
     return service
   }
 }

@@ -138,7 +138,8 @@ extension SwarmView {
     guard fields["Role"]?.text ?? node.role == node.role else {
       throw APIError(at: "Role", "a node keeps its role; see `tercet manager` and `tercet join`")
     }
-    let (old, new) = (node.labels.dictionary, fields["Labels"]?.dictionary ?? [:])
+    let old = node.labels.dictionary
+    let new = fields["Labels"]?.dictionary ?? [:]
     var availability: Node.Availability?
     switch fields["Availability"]?.text ?? node.swarmAvailability {
     // The drain for a shutdown would end with the next boot.

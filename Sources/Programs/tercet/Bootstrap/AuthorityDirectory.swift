@@ -17,7 +17,8 @@ extension Authority {
         )
       }
     }
-    let (certificate, key) = (try text("authority.pem"), try text("authority.key"))
+    let certificate = try text("authority.pem")
+    let key = try text("authority.key")
     do throws(AuthorityError) {
       let authority = try Authority(certificatePEM: certificate, keyPEM: key)
       if let cluster, authority.cluster != cluster {

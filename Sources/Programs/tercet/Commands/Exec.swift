@@ -58,7 +58,8 @@ struct Exec: ClusterCommand {
     let services = try await client.services(ofStack: target.stack).services
     let task = try Self.task(target.description, on: node, among: services)
     var request = process.request(for: command, in: task.id)
-    (request.hasInput, request.hasTerminal) = (interactive, tty)
+    request.hasInput = interactive
+    request.hasTerminal = tty
     do {
       let session = ExecSession(client: client, manager: try client.manager(on: task.node), request: request)
       Foundation.exit(Int32(truncatingIfNeeded: try await session.run()))
@@ -103,7 +104,8 @@ struct ProcessOptions: ParsableArguments {
 
   func request(for command: [String], in task: String) -> ExecRequest {
     var request = ExecRequest(task: task, command: command)
-    (request.user, request.workingDirectory) = (user, workdir)
+    request.user = user
+    request.workingDirectory = workdir
     request.environment = env.compactMap { text in
       text.contains("=") ? text : ProcessInfo.processInfo.environment[text].map { "\(text)=\($0)" }
     }

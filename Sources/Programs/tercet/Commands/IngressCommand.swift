@@ -24,7 +24,8 @@ struct IngressCommand: ParsableCommand {
     func run(with client: OperatorClient) async throws {
       let status = try await client.status()
       AgeWarning.show(status.freshness)
-      let (ingresses, terminal) = (status.ingresses ?? [], Terminal.standardOutput)
+      let ingresses = status.ingresses ?? []
+      let terminal = Terminal.standardOutput
       guard !cluster.json else { return terminal.line(JSON.text(ingresses)) }
       guard !ingresses.isEmpty else { return terminal.line("No stack has `x-ingress`.") }
       terminal.write(ingresses.table)

@@ -56,7 +56,8 @@ struct MoveCommand: ClusterCommand {
   }
 
   private func gather(_ name: String, on node: String, _ change: Change) async throws {
-    let (order, interrupted) = (BatchOrder.gather(service: name, node: node), "the moves continue")
+    let order = BatchOrder.gather(service: name, node: node)
+    let interrupted = "the moves continue"
     guard !waiting.detach else {
       try await change.make(.batch(order), interrupted: interrupted) { AppliedGoal(index: $0.index) }
       return

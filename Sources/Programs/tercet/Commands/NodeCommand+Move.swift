@@ -46,7 +46,8 @@ extension NodeCommand {
 
     @concurrent
     func run() async throws {
-      let (node, new) = (try NodeFiles(directory: directory), NodeOptions.canonical(address) ?? address)
+      let node = try NodeFiles(directory: directory)
+      let new = NodeOptions.canonical(address) ?? address
       try check(new, node)
       let clients = try node.clients(movingTo: new)
       try await node.isWorker ? announce(new, clients) : checkCluster(new, node, clients)

@@ -34,7 +34,8 @@ struct PlanCommand: ClusterCommand {
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).planned()
     let pinned = try await images.resolve(built, client)
-    let (desired, deployed) = (pinned.stack, pinned.deployed)
+    let desired = pinned.stack
+    let deployed = pinned.deployed
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
     for warning in await warnings { StandardError.line("warning: \(warning)") }

@@ -81,7 +81,8 @@ struct ReleaseCommand: ClusterCommand {
     let healthy = pin.nodes.filter { name in status.nodes.first { $0.name == name }?.health == .ready }
     let awaiting = pin.nodes.first { stored(on: $0).contains(where: \.awaitsRestore) }
     let node = awaiting ?? pin.nodes.first { !healthy.contains($0) } ?? pin.node
-    let (names, volumes) = (status.group(of: service, on: node).services, stored(on: node))
+    let names = status.group(of: service, on: node).services
+    let volumes = stored(on: node)
     let isResumed = awaiting != nil
     let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
     // A repeated command asks nothing, so it gives nothing up.
@@ -124,7 +125,9 @@ struct ReleaseCommand: ClusterCommand {
     }
     for loss in losses { restoration.warn(loss) }
     var order = BackupOrder(database: first.name, action: .restoreInPlace)
-    (order.node, order.abandonData, order.salvage) = (target, abandonsData ? true : nil, salvage ? true : nil)
+    order.node = target
+    order.abandonData = abandonsData ? true : nil
+    order.salvage = salvage ? true : nil
     if let failure = try await restoration.restore(first, order, andThen: restored.dropFirst().map(\.name)) {
       throw CommandFailure(.error, failure)
     }
@@ -157,7 +160,8 @@ extension ClusterStatus {
     func sources(of status: Service) -> [String] {
       status.pin.map { pin in pin.volumes.filter { pin.elsewhere?[$0] ?? pin.node == node } } ?? []
     }
-    var (names, found) = ([service], Set(services.filter { $0.name == service }.flatMap(sources)))
+    var names = [service]
+    var found = Set(services.filter { $0.name == service }.flatMap(sources))
     while let next = services.first(where: {
       !names.contains($0.name) && !found.isDisjoint(with: sources(of: $0))
     }) {

@@ -77,7 +77,8 @@ struct RunCommand: ClusterCommand {
     }
     let isOnTerminal = !noTty && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
     var request = process.request(for: command, in: reply.task)
-    (request.hasInput, request.hasTerminal) = (interactive || isOnTerminal, tty || isOnTerminal)
+    request.hasInput = interactive || isOnTerminal
+    request.hasTerminal = tty || isOnTerminal
     request.entrypoint = entrypoint
     do {
       let session = ExecSession(

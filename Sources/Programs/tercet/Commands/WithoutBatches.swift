@@ -30,7 +30,9 @@ extension Restoration {
         continue
       }
       var order = first
-      (order.database, order.label, order.history) = (name, nil, nil)
+      order.database = name
+      order.label = nil
+      order.history = nil
       do {
         try await restore(order, database: volume.database)
       } catch let failure as CommandFailure where failure.code == .error {

@@ -15,7 +15,8 @@ extension DatabaseStatus {
   /// The result of the last upgrade, and the next step.
   var upgradeNote: String? {
     guard let upgrade else { return nil }
-    let (command, from) = ("`tercet db upgrade \(name)", upgrade.from ?? 0)
+    let command = "`tercet db upgrade \(name)"
+    let from = upgrade.from ?? 0
     return switch upgrade.phase {
     case .checked: "The checks for Postgres \(upgrade.to) have passed."
     case .failed:

@@ -15,12 +15,14 @@ struct FailedRequests {
     await withTaskGroup(of: (String, [FailedRequest], String?).self) { group in
       for node in client.nodes {
         group.addTask {
-          var (query, requests) = (query, [FailedRequest]())
+          var query = query
+          var requests = [FailedRequest]()
           let error = await read(&query, at: node) { requests.append($0) }
           return (node.name, requests, error)
         }
       }
-      var (all, errors) = ([FailedRequest](), [String: String]())
+      var all = [FailedRequest]()
+      var errors = [String: String]()
       for await (node, requests, error) in group {
         all += requests
         errors[node] = error
@@ -34,7 +36,8 @@ struct FailedRequests {
     await withDiscardingTaskGroup { group in
       for node in client.nodes {
         group.addTask {
-          var (query, attempts) = (query, 0)
+          var query = query
+          var attempts = 0
           repeat {
             let error = await read(&query, at: node, take)
             attempts = error == nil ? 0 : attempts + 1

@@ -8,7 +8,8 @@ struct ProgressDisplay {
     let text: String
 
     init(name: String, text: String) {
-      (self.name, self.text) = (name.escapingControls, text.escapingControls)
+      self.name = name.escapingControls
+      self.text = text.escapingControls
     }
   }
 

@@ -26,7 +26,9 @@ struct BucketOptions: ParsableArguments {
     throws -> BackupSettings
   {
     var location = BackupSettings.Location(repository: repository)
-    (location.endpoint, location.region, location.authorityFile) = (endpoint, region, caFile)
+    location.endpoint = endpoint
+    location.region = region
+    location.authorityFile = caFile
     if pathStyle { location.usesPathStyle = true }
     let hint = "see `tercet \(command) --help`"
     var settings: BackupSettings

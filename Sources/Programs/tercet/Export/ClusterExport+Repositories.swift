@@ -60,7 +60,8 @@ extension ClusterExport {
   func renewingCredentials(
     hasBackups: (RepositoryQuery) async -> Bool, by alternative: (ClusterExport, String) -> ClusterExport
   ) async -> (export: ClusterExport, subjects: [String]) {
-    var (export, subjects) = (self, [String]())
+    var export = self
+    var subjects = [String]()
     for subject in export.stacks.flatMap(\.backedUpNames) {
       let other = alternative(export, subject)
       guard let old = export.repository(of: subject), let new = other.repository(of: subject),

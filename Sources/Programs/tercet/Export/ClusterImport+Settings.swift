@@ -11,7 +11,8 @@ extension ClusterImport {
         "tercet: warning: the export's settings are left out, because a manager is too old")
     }
     let own = try await client.settings()
-    var (changes, kept) = ([Setting](), [String]())
+    var changes = [Setting]()
+    var kept = [String]()
     for name in SettingName.allCases {
       let key = SettingName.mail.contains(name) ? .mailServer : name
       guard exported.values[key.rawValue] != nil else { continue }

@@ -155,7 +155,8 @@ struct ClusterImport {
 
   /// A stack that defines a secret comes before those that declare it `external`. In a cycle, the order is kept.
   private func inDependencyOrder() -> [Stack] {
-    var (rest, ordered) = (export.stacks, [Stack]())
+    var rest = export.stacks
+    var ordered = [Stack]()
     while !rest.isEmpty {
       let pending = rest.flatMap { $0.secrets ?? [] }.map(\.id) + rest.flatMap(\.certificateFiles)
       let next = rest.firstIndex { !$0.externalSecrets.contains(where: pending.contains) } ?? 0

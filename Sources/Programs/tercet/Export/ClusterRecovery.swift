@@ -46,7 +46,8 @@ struct ClusterRecovery {
   func preview(of source: OpenedExport) async throws -> RecoveryPreview {
     var export = source
     export.content = importer.export
-    var (present, restored) = ([String](), [String: Int64]())
+    var present = [String]()
+    var restored = [String: Int64]()
     for (name, status) in try await backups() {
       if status?.lastGoodBackup != nil {
         present.append(name)

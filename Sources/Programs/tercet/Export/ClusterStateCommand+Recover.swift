@@ -177,8 +177,10 @@ extension FetchedExport {
   {
     var settings = repository
     if let former = export.backup {
-      (settings.schedule, settings.drill) = (former.schedule, former.drill)
-      (settings.retention, settings.isRetentionInDays) = (former.retention, former.isRetentionInDays)
+      settings.schedule = former.schedule
+      settings.drill = former.drill
+      settings.retention = former.retention
+      settings.isRetentionInDays = former.isRetentionInDays
     }
     return ClusterBackupOrder(.enable, settings: settings, continues: (newest ?? backup).name)
   }

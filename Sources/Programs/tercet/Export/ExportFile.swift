@@ -17,11 +17,11 @@ struct ExportFile: Codable {
   init(_ export: ClusterExport, by home: OperatorClient.Configuration) throws {
     let credentials = Credentials(
       authorityPEM: home.authorityPEM, certificatePEM: home.certificatePEM, keyPEM: home.keyPEM)
-    (cluster, created) = (home.cluster, Date().ISO8601Format())
+    cluster = home.cluster
+    created = Date().ISO8601Format()
     if let text = export.sealed {
-      (tercetExport, sealed) = (
-        Self.currentFormat, try JSONDecoder().decode(SealedMessage.self, from: Data(text.utf8))
-      )
+      tercetExport = Self.currentFormat
+      sealed = try JSONDecoder().decode(SealedMessage.self, from: Data(text.utf8))
       return
     }
     // Managers seal it only from `FeatureLevel.sealsExports`.

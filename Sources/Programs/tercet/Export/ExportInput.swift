@@ -17,7 +17,9 @@ struct ExportInput {
     if let format, format > PassphraseExportFile.format {
       throw CommandFailure(.error, "\(path) has format \(format); upgrade `tercet`")
     }
-    (self.path, self.data, needsPassphrase) = (path, data, format == PassphraseExportFile.format)
+    self.path = path
+    self.data = data
+    needsPassphrase = format == PassphraseExportFile.format
   }
 
   func decode<File: Decodable>(_ type: File.Type) throws -> File {

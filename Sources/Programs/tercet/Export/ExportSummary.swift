@@ -17,7 +17,8 @@ struct ExportSummary: Encodable {
 
   init(_ export: ClusterExport) {
     let all = export.allSecrets.map(\.id).sorted()
-    (stacks, histories) = (export.stacks.map(\.name), export.histories)
+    stacks = export.stacks.map(\.name)
+    histories = export.histories
     omissions = export.omissions?.isEmpty == false ? export.omissions : nil
     secrets = all.filter { $0.kind == .secret }.map(\.name)
     configs = all.filter { $0.kind == .config }.map(\.name)

@@ -12,7 +12,9 @@ struct PassphraseExportFile: Codable {
   let sealed: PassphraseSeal
 
   init(_ export: ClusterExport, of cluster: String, passphrase: String) throws {
-    (tercetExport, self.cluster, created) = (Self.format, cluster, Date().ISO8601Format())
+    tercetExport = Self.format
+    self.cluster = cluster
+    created = Date().ISO8601Format()
     sealed = try PassphraseSeal(
       Data(JSON.text(export).utf8), header: "\(cluster) \(created)", passphrase: passphrase)
   }

@@ -12,7 +12,9 @@ struct RecoveryImages {
   private let client: OperatorClient
 
   init(of export: ClusterExport, _ client: OperatorClient) async throws {
-    (stacks, local, self.client) = (export.stacks, export.localImages, client)
+    stacks = export.stacks
+    local = export.localImages
+    self.client = client
     let engines = EngineNodes(try await client.requiredNodes(), client)
     for (place, stack) in stacks.enumerated() where !missing(in: stack).isEmpty {
       let deployed = try await client.stack(named: stack.name)

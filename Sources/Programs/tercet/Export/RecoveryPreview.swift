@@ -45,7 +45,8 @@ struct RecoveryPreview {
         var item = item(.database, name, database, listings[name], histories[name] ?? [])
         for volume in matched[name] ?? [] {
           guard let time = volume.asOfMilliseconds, time < item.asOfMilliseconds ?? .min else { continue }
-          (item.asOfMilliseconds, item.detail) = (time, "restored to match volume \(volume.name)")
+          item.asOfMilliseconds = time
+          item.detail = "restored to match volume \(volume.name)"
         }
         items.append(item)
       }

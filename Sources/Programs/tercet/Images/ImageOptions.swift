@@ -64,7 +64,8 @@ struct ImageOptions: ParsableArguments {
   }
 
   private func ask(_ engines: EngineNodes, for pinning: inout ImagePinning, _ logins: [RegistryLogin]) async {
-    let (client, stack) = (engines.client, pinning.stack.name)
+    let client = engines.client
+    let stack = pinning.stack.name
     let constraints = Dictionary(pinning.stack.services.map { ($0.name, $0.placement.constraints) }) { $1 }
     let query = ImageQuery(
       images: pinning.images + pinning.immutableImages, stack: stack, constraints: constraints)

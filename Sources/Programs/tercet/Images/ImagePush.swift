@@ -40,7 +40,8 @@ final class ImagePush: Sendable {
   private var client: OperatorClient { engines.client }
 
   init(_ image: LocalImage, to engines: EngineNodes, isSilent: Bool) {
-    (self.image, self.engines) = (image, engines)
+    self.image = image
+    self.engines = engines
     progress = PushProgress(image.name, isSilent: isSilent)
   }
 
@@ -111,7 +112,8 @@ final class ImagePush: Sendable {
     _ send:
       @escaping @Sendable (_ count: @escaping @Sendable (ByteBuffer) -> ByteBuffer) async throws -> NodeImage
   ) async throws -> NodeImage {
-    let (pulse, total) = (Pulse(), progress.sent(to: manager.name) + bytes)
+    let pulse = Pulse()
+    let total = progress.sent(to: manager.name) + bytes
     let stalled = NodeFailure("no progress for \(Self.silence.components.seconds) s")
     return try await withDeadline(Self.silence, after: pulse, throwing: stalled) { [progress] in
       try await send { chunk in

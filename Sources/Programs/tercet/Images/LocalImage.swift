@@ -53,7 +53,8 @@ struct LocalImage: Sendable {
     }
     let fingerprint = try? JSONDecoder().decode([ImageFingerprint].self, from: output).first
     build = NodeImage(id: details.id, fingerprint: fingerprint?.value)
-    (architecture, layers) = (details.architecture, fingerprint?.layers ?? [])
+    architecture = details.architecture
+    layers = fingerprint?.layers ?? []
     bytes = details.bytes ?? 0
   }
 

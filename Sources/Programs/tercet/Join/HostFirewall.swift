@@ -26,7 +26,8 @@ struct HostFirewall: Codable, Equatable {
     let usual =
       ["7443/tcp", "7444/tcp", "7444/udp", "7480/tcp"] + (hasTunnel ? ["\(NetworkSettings().port)/udp"] : [])
     let ports = usual + Set(others).subtracting(usual).sorted()
-    let (bridge, tunnel) = (ClusterNetwork.bridgeDevice, ClusterNetwork.tunnelDevice)
+    let bridge = ClusterNetwork.bridgeDevice
+    let tunnel = ClusterNetwork.tunnelDevice
     if active == "ufw" {
       name = "ufw"
       rules = ports.map { "ufw allow \($0)" }

@@ -90,7 +90,8 @@ struct Join: AsyncParsableCommand {
         .error, "nothing was changed: a worker needs a running Docker (apt install docker.io haproxy)")
     }
     var varnish = node.varnish ? try await VarnishSetup.onThisMachine() : nil
-    let (key, postgresKey) = (KeyPair(), KeyPair())
+    let key = KeyPair()
+    let postgresKey = KeyPair()
     let (reply, credentials) = try await Self.redeem(
       token, key,
       node: .init(

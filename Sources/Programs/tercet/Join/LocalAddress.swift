@@ -35,7 +35,8 @@ enum LocalAddress {
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
     guard target.withSockAddr({ connect(descriptor, $0, socklen_t($1)) }) == 0 else { return nil }
-    var (own, length) = (sockaddr_in6(), socklen_t(MemoryLayout<sockaddr_in6>.size))
+    var own = sockaddr_in6()
+    var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
     return withUnsafeMutablePointer(to: &own) { pointer in
       guard
         pointer.withMemoryRebound(to: sockaddr.self, capacity: 1, { getsockname(descriptor, $0, &length) })

@@ -90,7 +90,8 @@ struct LocalPrograms {
       return Found(
         program: "Postgres", remark: "not found; this node holds no databases (apt install postgresql)")
     }
-    let (binaries, data) = (DebianPostgres.binaries(of: version), dataDirectory + "-postgres")
+    let binaries = DebianPostgres.binaries(of: version)
+    let data = dataDirectory + "-postgres"
     return Found(
       program: "Postgres",
       section: "postgres: {binaries: \(binaries), dataFolder: \(JSON.text(data)), user: postgres}",

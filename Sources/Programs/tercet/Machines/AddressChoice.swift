@@ -29,7 +29,8 @@ struct AddressChoice {
   /// The parameters are the command's options, in their shortest form.
   func addresses(address: String? = nil, bindAddress: String? = nil) throws(Refusal) -> Addresses {
     let isIPv6 = (manager ?? address ?? bindAddress)?.contains(":") ?? !hasUsableIPv4
-    let (version, list) = (isIPv6 ? "IPv6" : "IPv4", own.joined(separator: ", "))
+    let version = isIPv6 ? "IPv6" : "IPv4"
+    let list = own.joined(separator: ", ")
     for case let given? in [address, bindAddress] where given.contains(":") != isIPv6 {
       throw Refusal(reason: "all nodes of this cluster use \(version), and \(given) is not such an address")
     }
@@ -71,7 +72,8 @@ struct AddressChoice {
 
   private func likeliest(isIPv6: Bool) -> String? {
     let fitting = own.filter { $0.contains(":") == isIPv6 }
-    let (routed, reached) = ([source].compactMap(\.self), [connected].compactMap(\.self) + resolved)
+    let routed = [source].compactMap(\.self)
+    let reached = [connected].compactMap(\.self) + resolved
     let ranked = manager == nil ? reached + routed : routed + reached
     return ranked.first(where: fitting.contains) ?? (fitting.count == 1 ? fitting[0] : nil)
   }

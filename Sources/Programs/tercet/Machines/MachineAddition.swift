@@ -141,7 +141,8 @@ struct MachineAddition {
 
   private mutating func setUp() async throws {
     let addresses = try await nodeAddresses()
-    let (address, isTranslated) = (addresses.advertised, addresses.advertised != addresses.bound)
+    let address = addresses.advertised
+    let isTranslated = addresses.advertised != addresses.bound
     if client == nil { try home.prepare() }
     let managers = await Self.managers(of: status, known, like: machine.name, options.common.sshOption)
     say("checking the ports of \(address)" + (isTranslated ? ", which NAT leads to \(addresses.bound)" : ""))

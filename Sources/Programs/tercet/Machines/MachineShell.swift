@@ -34,8 +34,10 @@ struct MachineShell: Sendable {
         "\(destination): \(user) cannot run sudo without a password; connect as root, or install sudo and put "
           + "`\(user) ALL=(ALL) NOPASSWD: ALL` into a file in /etc/sudoers.d")
     }
-    (shell.needsSudo, shell.address) = (facts["root"] == "sudo", facts["address"])
-    (shell.port, shell.firewall) = (facts["port"], facts["firewall"])
+    shell.needsSudo = facts["root"] == "sudo"
+    shell.address = facts["address"]
+    shell.port = facts["port"]
+    shell.firewall = facts["firewall"]
     return shell
   }
 

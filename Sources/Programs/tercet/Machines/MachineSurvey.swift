@@ -61,7 +61,8 @@ struct MachineSurvey {
   ///   - cluster: nil while this command founds it.
   ///   - name: nil for any.
   func mismatch(cluster: String?, name: String?, zone: String, role asked: String) -> String? {
-    let (own, node) = (facts["cluster"] ?? "of an unknown name", facts["node"] ?? "?")
+    let own = facts["cluster"] ?? "of an unknown name"
+    let node = facts["node"] ?? "?"
     guard cluster ?? own == own else {
       return "it belongs to another cluster, \(own); run `tercet machine remove` as an admin of that one"
     }

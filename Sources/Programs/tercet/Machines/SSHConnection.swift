@@ -29,7 +29,9 @@ struct SSHConnection: Sendable {
     if settings.contains("\nstricthostkeychecking ask\n") { all.append("StrictHostKeyChecking=accept-new") }
     // The user's own shared connection may have needed a second factor.
     if !settings.contains("\ncontrolpath ") { all.append("ControlPath=\(prefix)") }
-    (self.destination, self.settings, self.prefix) = (destination, settings, prefix)
+    self.destination = destination
+    self.settings = settings
+    self.prefix = prefix
     options = all.flatMap { ["-o", $0] }
   }
 

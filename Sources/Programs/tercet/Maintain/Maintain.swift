@@ -66,9 +66,8 @@ struct Maintain: ClusterCommand {
       OperatorHome.find(cluster.home).path
       + "/maintain.json"
     var record = try await record(at: file, client)
-    (record.reboots, record.allowsDowntime) = (
-      record.reboots || reboot, record.allowsDowntime || allowDowntime
-    )
+    record.reboots = record.reboots || reboot
+    record.allowsDowntime = record.allowsDowntime || allowDowntime
     var run = MaintenanceRun(
       client: client, record: record, file: file, settle: settle, timeout: timeout, isSilent: cluster.json)
     Interrupt.announce("stopped; a node may be left drained. Continue with `tercet maintain --resume`")
@@ -101,7 +100,10 @@ struct Maintain: ClusterCommand {
         $0.name == record.remaining.first && $0.availability == .drained
       }
       if record.step == .drain, !isDrained { record.step = .check }
-      if skip, record.step == .command { (record.step, record.boot) = (.recover, nil) }
+      if skip, record.step == .command {
+        record.step = .recover
+        record.boot = nil
+      }
       return record
     }
     if let saved {

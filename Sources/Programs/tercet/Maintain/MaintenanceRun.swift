@@ -42,7 +42,8 @@ struct MaintenanceRun {
           try await client.status().obstaclesToMaintenance
         }
         record.done.append(record.remaining.removeFirst())
-        (record.step, record.boot) = (.check, nil)
+        record.step = .check
+        record.boot = nil
       }
       try record.save(to: file)
     }

@@ -16,7 +16,9 @@ struct OwnKey {
       let certificate = try? CertificateDetails(pem: configuration.certificatePEM),
       let authority = try? CertificateDetails(pem: configuration.authorityPEM)
     else { return nil }
-    (self.name, self.certificate, self.authority) = (name, certificate, authority)
+    self.name = name
+    self.certificate = certificate
+    self.authority = authority
   }
 
   var id: String { OperatorKey.id(of: certificate.key) }

@@ -53,8 +53,13 @@ enum TimeArgument: Equatable {
     let fields: [Substring?] = [match.1, match.2, match.3, match.4, match.5, match.6]
     let numbers = fields.map { Int32($0 ?? "") ?? 0 }
     var parts = tm()
-    (parts.tm_year, parts.tm_mon, parts.tm_mday) = (numbers[0] - 1_900, numbers[1] - 1, numbers[2])
-    (parts.tm_hour, parts.tm_min, parts.tm_sec, parts.tm_isdst) = (numbers[3], numbers[4], numbers[5], -1)
+    parts.tm_year = numbers[0] - 1_900
+    parts.tm_mon = numbers[1] - 1
+    parts.tm_mday = numbers[2]
+    parts.tm_hour = numbers[3]
+    parts.tm_min = numbers[4]
+    parts.tm_sec = numbers[5]
+    parts.tm_isdst = -1
     var seconds = Int64(match.8 == nil ? mktime(&parts) : timegm(&parts))
     // Both normalize what does not exist, such as February 30.
     let normalized = [
@@ -89,7 +94,8 @@ struct TimeLimit: ExpressibleByArgument, Equatable, CustomStringConvertible {
     case .date(let milliseconds)?:
       let seconds = (milliseconds - TimeArgument.nowMilliseconds + 999) / 1_000
       guard seconds > 0, seconds / 86_400 <= TimeArgument.maximumCount else { return nil }
-      var (rest, text) = (seconds, "")
+      var rest = seconds
+      var text = ""
       for unit in TimeArgument.units where rest >= unit.seconds {
         text += "\(rest / unit.seconds)\(unit.name)"
         rest %= unit.seconds

@@ -13,7 +13,8 @@ struct WaitOptions: ParsableArguments {
 
   static func until(_ timeout: TimeLimit) -> WaitOptions {
     var options = WaitOptions()
-    (options.detach, options.timeout) = (false, timeout)
+    options.detach = false
+    options.timeout = timeout
     return options
   }
 }

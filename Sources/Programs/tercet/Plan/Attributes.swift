@@ -172,7 +172,8 @@ extension DatabaseSpecification {
 
   /// The consequences of removed keys; nil if there are none.
   func effect(replacing old: DatabaseSpecification?) -> String? {
-    let (roleNames, extensionNames) = (roles?.map(\.name) ?? [], extensions?.map(\.name) ?? [])
+    let roleNames = roles?.map(\.name) ?? []
+    let extensionNames = extensions?.map(\.name) ?? []
     let dropped = (old?.roles ?? []).filter { !roleNames.contains($0.name) }
     let kept = (old?.extensions ?? []).filter { !extensionNames.contains($0.name) }
     let parts =

@@ -68,7 +68,8 @@ struct StackSecrets {
       }
       return result
     }
-    (result.secrets, result.certificates) = (nil, nil)
+    result.secrets = nil
+    result.certificates = nil
     for place in result.services.indices {
       result.services[place].template.secrets = nil
       result.services[place].endpoint?.routeTLS = nil

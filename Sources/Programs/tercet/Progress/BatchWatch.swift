@@ -43,7 +43,8 @@ struct BatchWatch {
         return End(batch: batch, index: report.appliedIndex, failure: goal.failure(of: batch, in: report))
       }
       if let step = batch.step, !isSilent { StandardError.line(step.summary) }
-      (goal.index, goal.seen) = (report.appliedIndex, batch)
+      goal.index = report.appliedIndex
+      goal.seen = batch
     }
   }
 }

@@ -27,7 +27,8 @@ struct ObstacleWait {
       var found: [String]
       do { found = try await obstacles() } catch { found = ["\(error)"] }
       if found.isEmpty { return ContinuousClock.now - lastObstacle >= steady }
-      (lastObstacle, shown) = (.now, found)
+      lastObstacle = .now
+      shown = found
       display.show(found.map { .init(name: "waiting until \(goal)", text: $0) })
       return false
     }

@@ -30,7 +30,8 @@ struct CrashLoopDetector {
     }
     guard !services.isEmpty, awaited.allSatisfy({ lastFailure[$0.name] != nil && !$0.awaitsFailureAction })
     else {
-      (counted, countsSince) = ([:], nil)
+      counted = [:]
+      countsSince = nil
       return nil
     }
     guard !awaited.isEmpty else { return nil }

@@ -26,7 +26,9 @@ struct DrainGoal: Goal {
   }
 
   private func blocked(by obstacles: [DrainStatus.Obstacle]) -> Progress {
-    var (tasks, pinned, databases): ([String], [String], [String]) = ([], [], [])
+    var tasks: [String] = []
+    var pinned: [String] = []
+    var databases: [String] = []
     for case .unplacedTask(let name) in obstacles { tasks.append(name) }
     for case .pinnedService(let name) in obstacles { pinned.append(name) }
     for case .onlyCopy(let name) in obstacles { databases.append(name) }

@@ -50,7 +50,8 @@ struct UpdateCommandGoal: Equatable {
     let own = Set(run.tasks.map(\.id))
     var printer = LogPrinter(
       client: client, service: job, tail: 100, follow: false, json: false, isMasked: true)
-    (printer.nodes, printer.shows) = (run.tasks.map(\.node), { own.contains($0.description) })
+    printer.nodes = run.tasks.map(\.node)
+    printer.shows = { own.contains($0.description) }
     try? await printer.run()
     // A node sends no lines that it cannot mask, and an older one none at all.
     StandardError.line("tercet: `tercet job logs \(job)` shows all of it, without masks")

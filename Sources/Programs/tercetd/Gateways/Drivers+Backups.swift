@@ -24,10 +24,10 @@ extension Drivers {
           postgresVersion: backup.version)
         let stanza = catalog.stanzas.first { $0.name == backup.stanza }
         let reach = stanza?.reaches[backup.label]
-        (item.cluster, item.restoredFrom) = (stanza?.cluster, stanza?.restoredFrom)
-        (item.restorableUntilMilliseconds, item.missingSegment) = (
-          reach?.until.map { $0 * 1_000 }, reach?.missing
-        )
+        item.cluster = stanza?.cluster
+        item.restoredFrom = stanza?.restoredFrom
+        item.restorableUntilMilliseconds = reach?.until.map { $0 * 1_000 }
+        item.missingSegment = reach?.missing
         item.passedDrill = backup.hasPassedDrill
         return item
       },

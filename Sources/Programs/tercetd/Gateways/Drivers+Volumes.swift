@@ -56,6 +56,8 @@ extension BackupList.Backup {
       endedMilliseconds: backup.endedMilliseconds, databaseBytes: backup.bytes,
       storedBytes: backup.addedBytes,
       postgresVersion: "")
-    (cluster, restoredFrom, passedDrill) = (backup.cluster, backup.restoredFrom, backup.hasPassedDrill)
+    cluster = backup.cluster
+    restoredFrom = backup.restoredFrom
+    passedDrill = backup.hasPassedDrill
   }
 }

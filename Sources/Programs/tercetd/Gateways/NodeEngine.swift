@@ -147,8 +147,10 @@ final class NodeEngine: EngineGateway {
         state: EndedTask.State(rawValue: record.outcome.rawValue), endedMilliseconds: record.endedMilliseconds
       )
       task.isGlobal = service?.specification.mode == .global
-      (task.exitCode, task.outOfMemory) = (record.exitCode, record.isOutOfMemory)
-      (task.message, task.healthCheck) = (record.message, record.healthCheck)
+      task.exitCode = record.exitCode
+      task.outOfMemory = record.isOutOfMemory
+      task.message = record.message
+      task.healthCheck = record.healthCheck
       task.lacksLines = record.lacksLines
       return task
     }
@@ -164,7 +166,8 @@ final class NodeEngine: EngineGateway {
     var launch = launch
     // As in Docker, another entrypoint does not get the default command.
     if let program = request.entrypoint {
-      (launch.template.entrypoint, launch.template.command) = ([program], nil)
+      launch.template.entrypoint = [program]
+      launch.template.command = nil
     }
     await attend(request, in: .oneOff(launch), send: send)
   }

@@ -14,7 +14,8 @@ struct NodeVolumes {
   private let sources: [String]
 
   init(_ engine: DockerEngine, node: String, state: State) {
-    (self.node, self.state) = (node, state)
+    self.node = node
+    self.state = state
     let known = Set(state.localVolumes.keys + state.services.values.flatMap(\.localVolumes))
     sources = known.filter { !$0.contains("{") }.sorted()
     let paths = state.services.values.flatMap(\.specification.template.mounts).map { mount -> String in
@@ -59,7 +60,8 @@ struct NodeVolumes {
     var copies: [VolumeCopy] = []
     for found in try await store.copies(of: source) {
       var copy = VolumeCopy(source: source, node: node, kind: .volume, path: found.path)
-      (copy.isEmpty, copy.obstacle) = (found.isEmpty, found.obstacle)
+      copy.isEmpty = found.isEmpty
+      copy.obstacle = found.obstacle
       var mark = VolumeMark.unmarkable
       if let proof { mark = try await store.mark(of: found, for: proof) }
       if case .epoch(let epoch) = mark { copy.epoch = epoch }

@@ -41,7 +41,8 @@ struct HostProcess: Sendable {
 
   /// This process and those of the programs, without the ones in containers. It blocks.
   static func all(of programs: Set<Program>) -> [HostProcess] {
-    let (own, namespaces) = (getpid(), namespaces(of: "self"))
+    let own = getpid()
+    let namespaces = namespaces(of: "self")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
     return names.compactMap { name -> HostProcess? in
       guard let pid = pid_t(name), let path = link("/proc/\(name)/exe").map(ReplacedFiles.original),

@@ -28,7 +28,8 @@ struct RestartWatch: ServiceLifecycle.Service {
         case .tercetGuard, .tercetd: true
         }
       })
-    (self.runtime, self.logger) = (runtime, logger)
+    self.runtime = runtime
+    self.logger = logger
   }
 
   func run() async throws {

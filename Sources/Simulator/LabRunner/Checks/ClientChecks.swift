@@ -75,7 +75,8 @@ struct ClientChecks {
       }
       // An operator may choose a copy or a backup on an older timeline.
       while let choice = choices.first, choice <= write.answered {
-        (firsts, choices) = ([:], choices.dropFirst())
+        firsts = [:]
+        choices = choices.dropFirst()
       }
       let rival = firsts.first { other, first in
         other == timeline ? first.zone != write.zone : other > timeline && first.answered < write.sent
@@ -174,7 +175,8 @@ struct ClientChecks {
 
   private static func operation(_ call: ClientHistory.Call, on register: String) -> RegisterHistory.Operation?
   {
-    let (called, returned) = (Instant(seconds: call.called), Instant(seconds: call.returned))
+    let called = Instant(seconds: call.called)
+    let returned = Instant(seconds: call.returned)
     if let value = call.reads?[register] { return .init(.read(value), called: called, returned: returned) }
     guard let value = call.writes?[register], call.result != .refused else { return nil }
     return .init(.write(value), called: called, returned: call.result == .done ? returned : .never)

@@ -21,14 +21,16 @@ package struct Comparison: Sendable {
 
   package init(real: Availability, simulated: [Availability], nodes: [Scenario.Participant]) {
     func count(_ name: String, _ value: (Availability) -> UInt64) -> Row {
-      let (low, high) = (simulated.map(value).min() ?? 0, simulated.map(value).max() ?? 0)
+      let low = simulated.map(value).min() ?? 0
+      let high = simulated.map(value).max() ?? 0
       return Row(
         name: name, real: "\(value(real))", simulated: low == high ? "\(low)" : "\(low) to \(high)",
         isWithin: (low...high).contains(value(real)))
     }
     func time(_ name: String, _ value: (Availability) -> Double) -> Row {
       let values = simulated.map(value)
-      let (low, high) = (values.min() ?? 0, values.max() ?? 0)
+      let low = values.min() ?? 0
+      let high = values.max() ?? 0
       let (seconds, share) = Self.tolerance
       return Row(
         name: name, real: "\(value(real).tenths) s", simulated: "\(low.tenths) to \(high.tenths) s",

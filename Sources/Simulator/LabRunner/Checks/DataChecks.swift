@@ -51,7 +51,8 @@ struct DataChecks {
   func finding(in read: Read) -> Finding? {
     let expected = content(of: read.store, during: read.time)
     let isVolume = read.store.contains("/")
-    let (noun, place) = (isVolume ? "files" : "rows", "at \(read.time.upperBound.tenths) s, \(read.reader)")
+    let noun = isVolume ? "files" : "rows"
+    let place = "at \(read.time.upperBound.tenths) s, \(read.reader)"
     func times(_ items: IndexSet) -> String {
       let times = writes.filter { items.intersects(integersIn: $0.items) }.map(\.sent)
       return "written from \((times.min() ?? 0).tenths) s to \((times.max() ?? 0).tenths) s"
@@ -85,7 +86,8 @@ struct DataChecks {
 
   private func content(after replacement: Replacement) -> Content {
     if let (store, point) = replacement.source {
-      let (new, before) = (content(of: store, during: point), replacement.time.lowerBound.nextDown)
+      let new = content(of: store, during: point)
+      let before = replacement.time.lowerBound.nextDown
       return replacement.hasFailed ? new.or(content(of: replacement.store, during: before...before)) : new
     }
     var content = Content()

@@ -83,7 +83,8 @@ struct DataLog: Codable, Sendable {
   }
 
   private mutating func take(_ words: [String], about subject: String, index: UInt64) {
-    let (text, last) = (words.joined(separator: " "), words[words.count - 1])
+    let text = words.joined(separator: " ")
+    let last = words[words.count - 1]
     let beginnings: [String: DataRun.Kind] = [
       "begin a backup": .backup, "begin a drill": .drill, "restore in place": .restore,
       "restore in place, so that rows and files match": .jointRestore, "restore beside it": .restoreBeside,
@@ -118,7 +119,8 @@ struct DataLog: Codable, Sendable {
     runs[place].done[step] = lastTime
     switch (runs[place].kind, step) {
     case (.restoreBeside, .working):
-      (runs[place].succeeded, runs[place].other) = (lastTime, "restored-\(parts[0])")
+      runs[place].succeeded = lastTime
+      runs[place].other = "restored-\(parts[0])"
     case (.backup, .working) where !message.isEmpty, (.drill, .working), (_, .finishing), (_, .opening),
       (_, .starting):
       runs[place].succeeded = lastTime

@@ -17,7 +17,8 @@ struct Request: Sendable {
   var isDeferred = false
 
   init(_ intent: OperatorIntent, disruption: Disturbance.Disruption = .none) {
-    (self.intent, self.disruption) = (intent, disruption)
+    self.intent = intent
+    self.disruption = disruption
   }
 
   var summary: String {
@@ -26,33 +27,38 @@ struct Request: Sendable {
 
   static func scale(_ service: ServiceName, to replicas: Int) -> Request {
     var request = Request(.scale(service, replicas: replicas), disruption: replicas == 0 ? .web : .none)
-    (request.register, request.value) = (service.description, replicas)
+    request.register = service.description
+    request.value = replicas
     return request
   }
 
   static func deploy(_ stack: Stack, setting service: ServiceName, to replicas: Int) -> Request {
     var request = Request(.deploy(stack))
-    (request.register, request.value) = (service.description, replicas)
+    request.register = service.description
+    request.value = replicas
     return request
   }
 
   static func setDrained(_ isDrained: Bool, _ zone: Zone) -> Request {
     var request = Request(isDrained ? .drain(node: zone.rawValue) : .activate(node: zone.rawValue))
-    (request.register, request.value) = (ClientHistory.register(drained: zone), isDrained ? 1 : 0)
+    request.register = ClientHistory.register(drained: zone)
+    request.value = isDrained ? 1 : 0
     request.disruption = isDrained ? .database : .none
     return request
   }
 
   static func evacuate(_ zone: Zone) -> Request {
     var request = setDrained(true, zone)
-    (request.intent, request.isDeferred) = (.batch(.evacuate(node: zone.rawValue)), true)
+    request.intent = .batch(.evacuate(node: zone.rawValue))
+    request.isDeferred = true
     return request
   }
 
   static func forget(_ zone: Zone) -> Request {
     var request = Request(.forget(node: zone.rawValue), disruption: .web)
     // A forgotten node comes back as a new one, at any time.
-    (request.register, request.value) = (ClientHistory.register(drained: zone), ClientHistory.unknownValue)
+    request.register = ClientHistory.register(drained: zone)
+    request.value = ClientHistory.unknownValue
     return request
   }
 
@@ -79,7 +85,9 @@ extension Clients {
     let response = api.submit(request.intent, at: zone)
     finish(&call, response)
     if let register = request.register { call.writes = [register: request.value] }
-    (call.disruption, call.chosenCopy, call.order) = (request.disruption, request.chosenCopy, request.order)
+    call.disruption = request.disruption
+    call.chosenCopy = request.chosenCopy
+    call.order = request.order
     let reply = try? JSONDecoder().decode(IntentReply.self, from: response.body)
     call.index = reply?.index
     if let reason = reply?.reason {
@@ -130,7 +138,8 @@ extension Clients {
   }
 
   private func finish(_ call: inout ClientHistory.Call, _ response: HTTPClient.Response) {
-    (call.returned, call.error) = (observer.now, response.error)
+    call.returned = observer.now
+    call.error = response.error
     switch response.status {
     case 200: call.result = .done
     case 400..<429:
@@ -179,7 +188,8 @@ extension Clients {
           var ticket = random.below(tickets)
           for share in load.mix {
             if ticket < share.weight {
-              let (zone, draw) = (Zone.allCases[Int(random.below(3))], Int(random.below(1 << 30)))
+              let zone = Zone.allCases[Int(random.below(3))]
+              let draw = Int(random.below(1 << 30))
               if (share.kind == .insert) == isForInserts { ask(share.kind, at: zone, draw: draw, with: api) }
               break
             }
@@ -211,7 +221,10 @@ extension Clients {
       let request =
         kind == .scale
         ? scaling(to: 1 + draw % 6)
-        : deployment { ($0.image, $0.order) = ("shop:\(draw % 4)", draw % 8 < 4 ? .startFirst : .stopFirst) }
+        : deployment {
+          $0.image = "shop:\(draw % 4)"
+          $0.order = draw % 8 < 4 ? .startFirst : .stopFirst
+        }
       submit(request, at: zone, with: api)
     }
   }

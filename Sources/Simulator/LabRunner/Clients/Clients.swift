@@ -66,7 +66,8 @@ final class Clients: Sendable {
       pause = Availability.interval.inSeconds * (isOwn ? 1 : 2)
       if !isPrimary {
         let answer = try? session.query("SELECT pg_is_in_recovery()")
-        (isPrimary, nextRead) = (answer == ["f"], 0)
+        isPrimary = answer == ["f"]
+        nextRead = 0
         if answer == nil { pause *= 2 }
         if isOwn { waitingRows.withLock { $0[zone] = 0 } }
         guard isPrimary else { continue }
@@ -86,7 +87,8 @@ final class Clients: Sendable {
         observer.count(.rows, count)
         if isOwn { observer.noteCommit(seconds: observer.now - write.sent) }
       } catch {
-        (write.error, isPrimary) = (error.text, false)
+        write.error = error.text
+        isPrimary = false
       }
       write.answered = observer.now
       history.withLock { $0.writes.append(write) }

@@ -37,7 +37,8 @@ final class ChildProcess {
       close(ends[0])
       throw Finding(.lab, "'\(command)' cannot be started: \(String(cString: strerror(error)))")
     }
-    (self.pid, output) = (pid, ends[0])
+    self.pid = pid
+    output = ends[0]
   }
 
   private static func newSession() -> posix_spawnattr_t {

@@ -64,7 +64,9 @@ final class Observer: Sendable {
     readLogs()
     state.withLock { state in
       guard let status else { return }
-      (state.counters, state.lines, state.findings) = (Counters(), [], [])
+      state.counters = Counters()
+      state.lines = []
+      state.findings = []
       state.managers = state.managers.map { Manager(term: $0.term, leader: $0.leader) }
       state.index = status.appliedIndex
       for database in status.databases {
@@ -123,7 +125,9 @@ final class Observer: Sendable {
       case .started:
         state.managers[index] = Manager(mayHalt: state.managers[index].mayHalt)
         state.counters[.restarts] += 1
-      case .ended: (state.managers[index].isRunning, state.managers[index].isPaused) = (false, false)
+      case .ended:
+        state.managers[index].isRunning = false
+        state.managers[index].isPaused = false
       case .paused: state.managers[index].isPaused = true
       case .resumed: state.managers[index].isPaused = false
       default: break
@@ -210,7 +214,8 @@ final class Observer: Sendable {
   fileprivate static let modesBySummary = {
     var modes: [String: (Scenario.ModeName, Zone)] = [:]
     for (first, second) in [(Zone.a, Zone.b), (.b, .a)] {
-      let (one, other) = (first.rawValue, second.rawValue)
+      let one = first.rawValue
+      let other = second.rawValue
       for mode: Database.Mode in [
         .initializing(primary: one), .solo(primary: one), .syncing(primary: one, secondary: other),
         .sync(primary: one, secondary: other), .switching(from: one, to: other),
@@ -272,7 +277,8 @@ extension Observer.State {
       counters[roles.isHandedOver ? .switchovers : .failovers] += 1
     }
     if next == .promoting, roles.mode != .promoting { roles.isHandedOver = roles.mode == .stopped }
-    (roles.mode, roles.primary) = (next, first)
+    roles.mode = next
+    roles.primary = first
     roles.recentModes.insert(next)
     databases[database] = roles
     log.modes.append(.init(database: database, name: next.rawValue, time: log.lastTime))
@@ -285,7 +291,8 @@ extension Observer.State {
     func note(_ kind: Trace.Kind) { lines.append(.init(time: time, machine: zone.index, kind: kind)) }
     if words.count >= 4, words[0] == "term", words[3] == "leads", let term = UInt64(words[1].dropLast()) {
       let leader = Zone(rawValue: String(words[2]))
-      (managers[zone.index].term, managers[zone.index].leader) = (term, leader)
+      managers[zone.index].term = term
+      managers[zone.index].leader = leader
       counters[.terms] = max(counters[.terms], term)
       guard leader == zone else { return note(.said(message)) }
       if term > lastElectedTerm { counters[.elections] += 1 }
@@ -293,7 +300,8 @@ extension Observer.State {
       note(.leads(term: term))
     } else if line.contains(" level=critical "), !managers[zone.index].hasHalted {
       counters[.halts] += 1
-      (managers[zone.index].isRunning, managers[zone.index].hasHalted) = (false, true)
+      managers[zone.index].isRunning = false
+      managers[zone.index].hasHalted = true
       note(.halted(message))
       if !managers[zone.index].mayHalt { findings.append(Finding(.noHalt, "\(zone) halted: \(message)")) }
     } else if message.hasPrefix("database ") || !line.contains(" level=info ") {

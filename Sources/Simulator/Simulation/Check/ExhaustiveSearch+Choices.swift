@@ -111,7 +111,8 @@ extension ExhaustiveSearch {
       guard outcome.wrote else { return nil }
       next.budget.spend(.lateWrites)
     }
-    let (before, after) = (local.facts[Int(state.numbers[slot])], local.facts[Int(outcome.next)])
+    let before = local.facts[Int(state.numbers[slot])]
+    let after = local.facts[Int(outcome.next)]
     guard after.term <= Term(bounds.terms) else { return nil }
     next.numbers[slot] = outcome.next
     for message in outcome.sent { next.add(message, after: count) }

@@ -24,12 +24,14 @@ extension LocalNode {
 
   /// A violation if the node's state is inconsistent, or cannot follow from its previous state.
   func contradiction(since before: LocalNode) -> String? {
-    let (id, old) = (raft.id, before.raft)
+    let id = raft.id
+    let old = before.raft
     if case .halted = raft.role { return nil }
     func broken(_ invariant: Invariant, _ text: String) -> String {
       "\(invariant.rawValue): \(id) \(text)"
     }
-    let (commit, last) = (raft.commitIndex, raft.lastPosition)
+    let commit = raft.commitIndex
+    let last = raft.lastPosition
     if raft.snapshotPosition.index > raft.appliedIndex || raft.appliedIndex > commit || commit > last.index
       || raft.durableIndex > last.index
     {

@@ -91,7 +91,9 @@ struct CoreSteps: Sendable {
   private static let beginning = Instant.origin + .seconds(10_000)
   private static let descriptions = names.enumerated().map { place, name in
     var node = NodeDescription(name: name, zone: name, address: "10.0.0.\(place + 1)")
-    (node.runsDatabases, node.runsContainers, node.runsBalancer) = (place < 2, false, false)
+    node.runsDatabases = place < 2
+    node.runsContainers = false
+    node.runsBalancer = false
     return node
   }
 
@@ -171,20 +173,23 @@ struct CoreSteps: Sendable {
     if let known = decisions[input] { return known }
     var leader = leaders[input.leader]
     var state = states[input.state]
-    var (last, heard) = (SortedMap<String, Report>(), SortedMap<String, Instant>())
+    var last = SortedMap<String, Report>()
+    var heard = SortedMap<String, Instant>()
     var listeningSince = Instant.origin
     for (node, name) in Self.names.enumerated() {
       let since = leader.now + Duration(nanoseconds: -Self.jump(input.heard[node].silence).nanoseconds)
       if input.heard[node].report == 0 {
         listeningSince = since
       } else {
-        (last[name], heard[name]) = (reports[input.heard[node].report], since)
+        last[name] = reports[input.heard[node].report]
+        heard[name] = since
       }
     }
     var pass = ControllerInput(
       state: state, reports: last, heard: heard, listeningSince: listeningSince, leadingSince: leader.since,
       now: leader.now)
-    (pass.leader, pass.checksAssertions) = (Self.names[Int(input.node)], true)
+    pass.leader = Self.names[Int(input.node)]
+    pass.checksAssertions = true
     let intents = leader.controllers.decide(pass)
     for intent in intents { _ = Self.apply(intent, to: &state) }
     let decision = Decision(

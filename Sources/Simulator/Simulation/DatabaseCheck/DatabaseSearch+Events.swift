@@ -121,7 +121,8 @@ extension DatabaseSearch {
   }
 
   private func addFaults(on node: UInt8, in state: DatabaseSearchState, to events: inout [Event]) {
-    let (own, budget) = (state.nodes[Int(node)], state.budget)
+    let own = state.nodes[Int(node)]
+    let budget = state.budget
     if budget.crashes > 0, own.isOn { events.append(.crash(node: node)) }
     if budget.kills > 0, own.process != 0 { events.append(.killManager(node: node)) }
     guard node < 2 else { return }
@@ -144,7 +145,8 @@ extension DatabaseSearch {
       state.truth.due = 0
     case .decide:
       guard let decision = decision(in: state) else { break }
-      (state.state, state.controllers) = (decision.state, decision.leader)
+      state.state = decision.state
+      state.controllers = decision.leader
       if let failed = decision.failedAssertion { violate(.assertionsHold, "this is false: \(failed)") }
     case .rest: state.noteRest()
     case .jump(let level): jump(level, &state)
@@ -152,10 +154,12 @@ extension DatabaseSearch {
     case .heal: state.cuts = 0
     case .resume(let activity, let node): state.nodes[Int(node)].delayed &= ~activity.bit
     case .endFaults:
-      (state.cuts, state.budget) = (0, .init())
+      state.cuts = 0
+      state.budget = .init()
       state.budget.remedies = 1
       for node in 0..<3 {
-        (state.nodes[node].delayed, state.nodes[node].snapshot) = (0, nil)
+        state.nodes[node].delayed = 0
+        state.nodes[node].snapshot = nil
         if state.nodes[node].process == 0 { start(node, &state) }
       }
     default: spend(event, &state)
@@ -176,7 +180,8 @@ extension DatabaseSearch {
       state.budget.crashes -= 1
       state.endManager(on: Int(node))
       state.nodes[Int(node)].server.crash()
-      (state.nodes[Int(node)].isOn, state.nodes[Int(node)].delayed) = (false, 0)
+      state.nodes[Int(node)].isOn = false
+      state.nodes[Int(node)].delayed = 0
     case .killManager(let node):
       state.budget.kills -= 1
       state.endManager(on: Int(node))
@@ -253,7 +258,8 @@ extension DatabaseSearch {
   }
 
   func start(_ node: Int, _ state: inout DatabaseSearchState) {
-    (state.nodes[node].isOn, state.nodes[node].process) = (true, core.newProcesses[node])
+    state.nodes[node].isOn = true
+    state.nodes[node].process = core.newProcesses[node]
   }
 
   private mutating func jump(_ level: UInt8, _ state: inout DatabaseSearchState) {
@@ -272,9 +278,12 @@ extension DatabaseSearch {
 
 extension DatabaseSearchState {
   fileprivate mutating func endManager(on node: Int) {
-    (nodes[node].process, nodes[node].state, nodes[node].view) = (0, 0, 0)
+    nodes[node].process = 0
+    nodes[node].state = 0
+    nodes[node].view = 0
     nodes[node].heard = Trio(repeating: .init())
-    (nodes[node].truth.observed, nodes[node].truth.heard) = (0, 0)
+    nodes[node].truth.observed = 0
+    nodes[node].truth.heard = 0
   }
 
   /// A snapshot of a node that can no longer lose its power would only tell equal states apart.

@@ -62,7 +62,8 @@ extension DatabaseSearch {
   private mutating func stop(_ server: inout SmallServer, on node: Int, _ state: inout DatabaseSearchState) {
     if server.isPrimary {
       server.directory.wal.append(.shutdownCheckpoint(node: node))
-      (server.directory.isShutDown, server.waiting) = (true, 0)
+      server.directory.isShutDown = true
+      server.waiting = 0
       let isStreaming = state.streamName(of: 1 - node) != nil && !state.isDelayed(.stream, on: 1 - node)
       state.nodes[node].server = server
       if isStreaming { stream(to: 1 - node, &state) }
@@ -72,7 +73,8 @@ extension DatabaseSearch {
 
   /// A standby receives all WAL of its primary, which then answers the clients that wait for it.
   mutating func stream(to node: Int, _ state: inout DatabaseSearchState) {
-    let (standby, source) = (state.nodes[node].server, state.nodes[1 - node].server)
+    let standby = state.nodes[node].server
+    let source = state.nodes[1 - node].server
     if !source.wal.begins(with: standby.wal) {
       violate(
         .historiesStayApart,
@@ -103,7 +105,8 @@ extension SmallServer {
   fileprivate mutating func startPrimary(standby: Handle, isProven: Bool) -> CoreSteps.StepResult {
     guard directory.hasData, !directory.isMarkedStandby else { return .failed }
     process = .primary(standby: standby, isProven: isProven || standby == 0)
-    (directory.isShutDown, directory.wasPrimary) = (false, true)
+    directory.isShutDown = false
+    directory.wasPrimary = true
     return .done
   }
 
@@ -118,7 +121,9 @@ extension SmallServer {
       guard let source else { return .failed }
       guard passesExamination(by: source) else { return .refused }
     }
-    (directory.isMarkedStandby, directory.isShutDown, process) = (true, false, .standby(name: name))
+    directory.isMarkedStandby = true
+    directory.isShutDown = false
+    process = .standby(name: name)
     return .done
   }
 
@@ -126,7 +131,8 @@ extension SmallServer {
     if !isPrimary {
       guard directory.isMarkedStandby || directory.promotionEpoch == directory.epoch else { return .failed }
       directory.wal.append(.promotion(node: node))
-      (directory.isMarkedStandby, directory.promotionEpoch) = (false, directory.epoch)
+      directory.isMarkedStandby = false
+      directory.promotionEpoch = directory.epoch
     }
     return startPrimary(standby: 0, isProven: true)
   }

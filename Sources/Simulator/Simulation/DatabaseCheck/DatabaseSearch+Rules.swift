@@ -44,7 +44,8 @@ extension DatabaseSearchState {
 
   mutating func noteTakeover(on node: Int) {
     truth.excused |= missing(on: node)
-    (nodes[node].truth.isGivenUp, nodes[1 - node].truth.isGivenUp) = (false, true)
+    nodes[node].truth.isGivenUp = false
+    nodes[1 - node].truth.isGivenUp = true
     truth.mayNeedOperator = true
   }
 
@@ -67,7 +68,10 @@ extension DatabaseSearchState {
     noteUndetectable(hasWaited: level > 1)
   }
 
-  mutating func noteRest() { (truth.recorded, truth.due) = (truth.recorded | truth.due, 0) }
+  mutating func noteRest() {
+    truth.recorded = truth.recorded | truth.due
+    truth.due = 0
+  }
 
   /// The acknowledged commits that a node's copy lacks without an excuse.
   fileprivate func missing(on node: Int) -> Commits {
@@ -87,7 +91,8 @@ extension DatabaseSearchState {
   fileprivate mutating func noteUndetectable(hasWaited: Bool) {
     guard let leader = leader.map(Int.init) else { return }
     for node in 0..<2 where nodes[node].truth.reverted != 0 && areInTouch(node, leader) {
-      let (unknown, other) = (missing(on: node) & nodes[node].truth.reverted & ~known, 1 - node)
+      let unknown = missing(on: node) & nodes[node].truth.reverted & ~known
+      let other = 1 - node
       truth.excused |= unknown & ~nodes[other].server.wal.commits
       let isComparable = hears(leader, other) && !isDelayed(.observe, on: other) && nodes[other].state != 0
       if hasWaited, !isComparable { nodes[node].truth.undetectable |= unknown }
@@ -117,7 +122,8 @@ extension DatabaseSearch {
 
   /// A replaced primary may run on without the latest commits, as long as it cannot acknowledge any.
   private mutating func checkPrimary(on node: Int, _ state: inout DatabaseSearchState) {
-    let (server, lost) = (state.nodes[node].server, state.missing(on: node))
+    let server = state.nodes[node].server
+    let lost = state.missing(on: node)
     guard lost != 0 else { return }
     let canAcknowledge = server.waits(for: 0) || state.streamName(of: 1 - node).map(server.waits) == true
     guard canAcknowledge || core.database(in: state.state).mayServe(on: CoreSteps.names[node]) else { return }

@@ -81,7 +81,10 @@ public struct DatabaseSearch: Sendable {
       state = apply(event, to: state)
       events.append(event)
       next = activities(in: state, firstOnly: true).first
-      if next == nil, jumps < 2 { (next, jumps) = (.jump(level: 3), jumps + 1) }
+      if next == nil, jumps < 2 {
+        next = .jump(level: 3)
+        jumps = jumps + 1
+      }
     }
     if !isHealthy(state) { violate(.convergence, "the database is not replicated without any fault") }
     guard violation == nil else { return fail(after: events) }

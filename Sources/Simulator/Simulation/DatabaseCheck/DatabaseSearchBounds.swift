@@ -65,7 +65,9 @@ public struct DatabaseSearchSlice: Sendable {
 
   private init(_ name: String, _ change: (inout DatabaseSearchBounds) -> Void) {
     var bounds = DatabaseSearchBounds()
-    (bounds.budget.commits, bounds.budget.crashes, bounds.budget.reverts) = (1, 1, 1)
+    bounds.budget.commits = 1
+    bounds.budget.crashes = 1
+    bounds.budget.reverts = 1
     change(&bounds)
     self.name = name
     self.bounds = bounds
@@ -75,7 +77,8 @@ public struct DatabaseSearchSlice: Sendable {
   public static let small: [DatabaseSearchSlice] = [
     DatabaseSearchSlice("two crashes") { $0.budget.crashes = 2 },
     DatabaseSearchSlice("a failed step, with short jumps") {
-      ($0.budget.failures, $0.hasShortJumps) = (1, true)
+      $0.budget.failures = 1
+      $0.hasShortJumps = true
     },
     DatabaseSearchSlice("a delay") { $0.budget.delays = 1 },
   ]
@@ -85,6 +88,9 @@ public struct DatabaseSearchSlice: Sendable {
     DatabaseSearchSlice("a switchover") { $0.budget.switchovers = 1 },
     DatabaseSearchSlice("a cut") { $0.budget.cuts = 1 },
     DatabaseSearchSlice("a killed manager or server") { $0.budget.kills = 1 },
-    DatabaseSearchSlice("two crashes, never relaxing") { ($0.budget.crashes, $0.relaxes) = (2, false) },
+    DatabaseSearchSlice("two crashes, never relaxing") {
+      $0.budget.crashes = 2
+      $0.relaxes = false
+    },
   ]
 }

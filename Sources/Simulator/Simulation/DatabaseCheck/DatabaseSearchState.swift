@@ -4,7 +4,11 @@ struct Trio<Element: Hashable & Sendable>: Hashable, Sendable {
   private var second: Element
   private var third: Element
 
-  init(repeating element: Element) { (first, second, third) = (element, element, element) }
+  init(repeating element: Element) {
+    first = element
+    second = element
+    third = element
+  }
 
   subscript(node: Int) -> Element {
     get { node == 0 ? first : node == 1 ? second : third }
@@ -88,7 +92,8 @@ struct DatabaseSearchState: Hashable, Sendable {
     if let name = streamName(of: node) {
       view.streamName = name
     } else if let name = streamName(of: 1 - node) {
-      (view.streamName, view.streamed) = (name, nodes[1 - node].server.wal)
+      view.streamName = name
+      view.streamed = nodes[1 - node].server.wal
     }
     return view
   }

@@ -41,7 +41,11 @@ struct SmallServer: Hashable, Sendable {
   var wal: SmallWAL { directory.wal }
   var isPrimary: Bool { if case .primary = process { true } else { false } }
 
-  mutating func crash() { (process, waiting, rejectsPeer) = (.stopped, 0, false) }
+  mutating func crash() {
+    process = .stopped
+    waiting = 0
+    rejectsPeer = false
+  }
 
   /// Whether it would stream from that server, given a connection.
   func wouldStream(from source: SmallServer) -> Bool {

@@ -18,7 +18,12 @@ package struct CronRule: Sendable {
   package init() {}
 
   /// Called when a recovery has lost entries and the records in them. Started tasks are still remembered.
-  mutating func forgetRecords() { (records, origin, last, jobs) = (SortedMap(), nil, nil, nil) }
+  mutating func forgetRecords() {
+    records = SortedMap()
+    origin = nil
+    last = nil
+    jobs = nil
+  }
 
   /// The task that was started for the same due time.
   func task(dueWith task: TaskID) -> TaskID? { dueTimes[task].flatMap { started[$0] } }

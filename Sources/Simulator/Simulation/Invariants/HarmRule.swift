@@ -133,7 +133,8 @@ extension ClusterSimulation {
     guard let state = newestState, ingressShortfall(state) == nil else { return false }
     return state.services.allSatisfy { name, service in
       guard runsAllTheTime(name, in: state) else { return true }
-      var (zones, isHealthy) = (dataZones.map { (name: $0, tasks: 0) }, true)
+      var zones = dataZones.map { (name: $0, tasks: 0) }
+      var isHealthy = true
       for machine in machines {
         for container in machine.containers.running {
           guard let application = machine.containers.applications[container.task], application.service == name
@@ -143,7 +144,8 @@ extension ClusterSimulation {
           for place in zones.indices where zones[place].name == machine.zone { zones[place].tasks += 1 }
         }
       }
-      let (counts, desired) = (zones.map(\.tasks), state.desiredTasks(of: service))
+      let counts = zones.map(\.tasks)
+      let desired = state.desiredTasks(of: service)
       return isHealthy && counts.reduce(0, +) == desired && state.tasks(of: name).count == desired
         && (counts.max() ?? 0) - (counts.min() ?? 0) <= 1 && service.rollout?.isMoving != true
     }
@@ -174,7 +176,8 @@ extension ClusterSimulation {
     guard let ended = fault.ended else {
       // An election on slow disks takes seconds, so they prolong another fault.
       if !hasPassingFault, machines.allSatisfy({ $0.disk.latency == .zero }) {
-        (harm.fault, harm.healedAt) = ((fault.began, now), now)
+        harm.fault = (fault.began, now)
+        harm.healedAt = now
       }
       return
     }
@@ -221,7 +224,8 @@ extension ClusterSimulation {
       to: .services, concernsWeb: container.isOfWeb, "\(name) stops the healthy container \(container.name)")
     guard container.isOfWeb, harm.protected.contains(.capacity) else { return }
     if container.isHealthy { checkReplacement(of: container, on: index) }
-    let (left, required) = (workingWebTasks - 1, invariants.fewestRequired(since: now))
+    let left = workingWebTasks - 1
+    let required = invariants.fewestRequired(since: now)
     if left < required {
       violate(
         .tasksStayUntilReplaced,

@@ -71,9 +71,8 @@ extension ClusterSimulation {
     for (index, reader) in readers {
       let nodes = readers.filter { network.connects(index, $0.index) }.map { other, its in
         var node = NodeMonitoring(node: machines[other].name, zone: machines[other].node.zone)
-        (node.hasQuorum, node.alerts) = (
-          its.isCurrent, statusRule.outage.watches[other]?.watch.ledger.alerts ?? []
-        )
+        node.hasQuorum = its.isCurrent
+        node.alerts = statusRule.outage.watches[other]?.watch.ledger.alerts ?? []
         return node
       }
       let answering = nodes.map(\.node).filter { $0 != machines[index].name }

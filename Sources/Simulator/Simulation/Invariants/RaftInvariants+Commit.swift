@@ -4,7 +4,8 @@ import Raft
 extension RaftInvariants {
   /// A node's commit index has changed. Its log must hold the newly committed entries.
   mutating func commitMoved(to new: Index, at slot: Int) {
-    let (node, old) = (known[slot].id, known[slot].commit)
+    let node = known[slot].id
+    let old = known[slot].commit
     known[slot].commit = new
     guard new > old else {
       fail(.nothingGoesBack, "\(node) goes back from commit \(old) to \(new)", [node], new)
@@ -30,7 +31,8 @@ extension RaftInvariants {
 
   /// A node is the first to know that an entry is committed.
   private mutating func firstCommitted(_ index: Index, at slot: Int) {
-    let (node, term) = (known[slot].id, known[slot].submitted.hardState.term)
+    let node = known[slot].id
+    let term = known[slot].submitted.hardState.term
     let entry = Position(index: index, term: committed[Int(index) - 1])
     if known[slot].isLeader, known[slot].term == term, entry.term != term {
       fail(

@@ -14,13 +14,18 @@ extension RaftInvariants {
       fail(.nothingGoesBack, "\(raft.id) goes back to term \(raft.term)", [raft.id], term: raft.term)
     }
     if raft.commitIndex != known[slot].commit { commitMoved(to: raft.commitIndex, at: slot) }
-    (known[slot].term, known[slot].isLeader, known[slot].removed) = (raft.term, isLeader, false)
+    known[slot].term = raft.term
+    known[slot].isLeader = isLeader
+    known[slot].removed = false
     if known[slot].membershipsChanged { checkMembership(raft, at: slot) }
   }
 
   private mutating func checkOrder(_ raft: Raft, at slot: Int) {
-    let (compacted, snapshot) = (raft.compactedPosition.index, raft.snapshotPosition.index)
-    let (applied, commit, last) = (raft.appliedIndex, raft.commitIndex, raft.lastPosition)
+    let compacted = raft.compactedPosition.index
+    let snapshot = raft.snapshotPosition.index
+    let applied = raft.appliedIndex
+    let commit = raft.commitIndex
+    let last = raft.lastPosition
     if compacted > snapshot || snapshot > applied || applied > commit || commit > last.index
       || raft.durableIndex > last.index
     {
@@ -77,7 +82,8 @@ extension RaftInvariants {
     guard raft.isLeader else { return }
     let records = known[slot].submitted.memberships
     for place in records.indices.dropFirst() where new.contains(records[place].index) {
-      let (before, after) = (records[place - 1], records[place])
+      let before = records[place - 1]
+      let after = records[place]
       if before.index > raft.commitIndex {
         fail(
           .membershipSteps,

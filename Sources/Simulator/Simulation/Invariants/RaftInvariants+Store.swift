@@ -30,7 +30,8 @@ extension RaftInvariants {
   }
 
   private mutating func checkHardState(_ write: Write, at slot: Int) {
-    let (node, old) = (known[slot].id, known[slot].submitted.hardState)
+    let node = known[slot].id
+    let old = known[slot].submitted.hardState
     if write.commit < known[slot].submitted.commit {
       fail(.nothingGoesBack, "\(node) stores commit \(write.commit) after a higher one", [node])
     }
@@ -60,7 +61,8 @@ extension RaftInvariants {
   }
 
   private mutating func checkSnapshot(_ position: Position, commit: Index, at slot: Int) {
-    let (node, old) = (known[slot].id, known[slot].submitted.snapshot)
+    let node = known[slot].id
+    let old = known[slot].submitted.snapshot
     known[slot].membershipsChanged = true
     if known[slot].submitted.term(at: position.index) == position.term {
       // The node's own snapshot: check newly committed entries before they are compacted away.
@@ -142,7 +144,8 @@ extension RaftInvariants {
   }
 
   private mutating func acknowledged(_ matched: Index, _ message: Message, at slot: Int) {
-    let (node, image) = (message.from, known[slot].durable)
+    let node = message.from
+    let image = known[slot].durable
     if image.last.index < matched {
       fail(
         .durableBeforeSent, "\(node) acknowledges \(matched) with \(image.last.index) on disk", [node],

@@ -35,9 +35,11 @@ extension ClusterSimulation {
   private static let calmAfter = Duration.seconds(4)
 
   mutating func checkSite() {
-    let (all, cuts) = (counters[.faults], UInt64(faults["cut"] ?? 0))
+    let all = counters[.faults]
+    let cuts = UInt64(faults["cut"] ?? 0)
     if all - cuts != site.faults - site.cuts { site.troubledAt = now }
-    (site.faults, site.cuts) = (all, cuts)
+    site.faults = all
+    site.cuts = cuts
     guard let state = newestState else { return suspendSiteRule(.noQuorum) }
     if let excuse = reasonNotToServe(state) { return suspendSiteRule(excuse) }
     let majority = soundMajority(state)
@@ -78,7 +80,9 @@ extension ClusterSimulation {
   }
 
   private mutating func suspendSiteRule(_ excuse: Excuse) {
-    (site.suspension, site.opportunities, site.troubledAt) = (excuse, SmallMap(), now)
+    site.suspension = excuse
+    site.opportunities = SmallMap()
+    site.troubledAt = now
   }
 
   /// Whether the cluster has to react anew. Further faults of a machine that has failed already buy it no time.

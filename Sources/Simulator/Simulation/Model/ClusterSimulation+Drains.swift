@@ -40,7 +40,8 @@ extension ClusterSimulation {
   private mutating func checkDrain(of index: Int, seenBy viewer: Int, at local: Instant) {
     guard let state = machines[viewer].process?.read({ $0.state }) else { return }
     let node = machines[index].name
-    let (role, running) = (role(of: index, in: state), runningWork(on: index, in: state))
+    let role = role(of: index, in: state)
+    let running = runningWork(on: index, in: state)
     let writable = state.databases.values.first {
       $0.primary != nil && takesWrites($0.specification.name, on: index)
     }

@@ -135,7 +135,8 @@ extension ClusterSimulation {
 
   /// A manager starts from its snapshot. Acting on that would undo what it has done since.
   private mutating func checkStateIsNotOlder(on index: Int) {
-    let (applied, earlier) = (machines[index].status.appliedIndex, machines[index].disk.actedAt)
+    let applied = machines[index].status.appliedIndex
+    let earlier = machines[index].disk.actedAt
     if applied < earlier {
       violate(
         .nothingGoesBack,

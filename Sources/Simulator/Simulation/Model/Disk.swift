@@ -70,7 +70,8 @@ struct Disk: Sendable {
   mutating func wipe(_ founding: Membership) {
     isUnrecognized = isUnrecognized || durable.admission != nil
     durable = .fresh(founding, admission: nil)
-    (waiting, actedAt) = ([], 0)
+    waiting = []
+    actedAt = 0
     isDamaged = false
     incarnation = incarnation.next
   }
@@ -82,7 +83,10 @@ struct Disk: Sendable {
   }
 
   /// An operator rewrites the log.
-  mutating func rewrite(_ log: Restored) { (durable, actedAt) = (log, 0) }
+  mutating func rewrite(_ log: Restored) {
+    durable = log
+    actedAt = 0
+  }
 
   /// The cluster was recovered without this disk.
   mutating func exclude() { isUnrecognized = true }

@@ -140,11 +140,13 @@ struct Network: Sendable {
     let wasOpen = link.isOpen
     body(&link)
     if wasOpen, !link.isOpen {
-      (link.epoch, link.cutSince) = (link.epoch + 1, now)
+      link.epoch = link.epoch + 1
+      link.cutSince = now
     } else if !wasOpen, link.isOpen {
       let longest = UInt64(min(reconnectsWithin, now - link.cutSince).nanoseconds)
       let wait = chance.below(longest + 1, .reconnection, UInt64(number(from, to)), link.epoch)
-      (link.reconnectedAt, link.cutSince) = (now + Duration(nanoseconds: Int64(wait)), .never)
+      link.reconnectedAt = now + Duration(nanoseconds: Int64(wait))
+      link.cutSince = .never
     }
     links[number(from, to)] = link
   }

@@ -15,13 +15,15 @@ extension ClusterSimulation {
       cluster: ExampleStack.lost, node: machines[index].name, databases: [], volumes: [])
     for name in stack.databases.map(\.name) {
       var data = DatabaseModel()
-      (data.identifier, data.epoch) = (1, 7)
+      data.identifier = 1
+      data.epoch = 7
       machines[index].databases[name] = data
       let end = observation(of: name, on: index).position
       copies.databases.append(.init(name: name, systemIdentifier: 1, epoch: data.epoch, reaching: end))
     }
     for volume in stack.volumes ?? [] {
-      let (content, isOutdated) = (volumes.newContent(), volume.name == "index")
+      let content = volumes.newContent()
+      let isOutdated = volume.name == "index"
       volumes.hosts[index].directories[volume.source] = .init(content: content, mark: isOutdated ? 1 : 2)
       volumes[volume.source].newest = isOutdated ? [] : [content]
       copies.volumes.append(.init(name: "\(stack.name)/\(volume.name)", epoch: 2))

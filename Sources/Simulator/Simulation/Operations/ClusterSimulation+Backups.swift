@@ -72,7 +72,8 @@ extension ClusterSimulation {
     guard let driver = backupDriver(on: index) else { return nil }
     var seen = BackupObservation()
     if let run = driver.runs.first(where: { $0.work.database == database }) {
-      (seen.token, seen.outcome) = (run.work.token, run.outcome)
+      seen.token = run.work.token
+      seen.outcome = run.outcome
     }
     if let work = driver.archives.first(where: { $0.database == database }),
       let stanza = work.settings.stanza,
@@ -93,7 +94,9 @@ extension ClusterSimulation {
   }
 
   private mutating func backUp(_ run: BackupDriver.Run, on index: Int) -> BackupOutcome {
-    let (work, name, time) = (run.work, run.work.database, wallMilliseconds(of: index))
+    let work = run.work
+    let name = run.work.database
+    let time = wallMilliseconds(of: index)
     guard !backups.isDown else { return Self.repositoryDown }
     guard work.ownsRepository || histories(of: name).allSatisfy({ work.writtenStanzas.contains($0.stanza) })
     else { return BackupOutcome(.foreignRepository, "the repository holds backups of an earlier database") }

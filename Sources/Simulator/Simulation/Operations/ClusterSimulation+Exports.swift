@@ -26,7 +26,8 @@ struct ExportModel: Sendable {
     let content: ClusterExport?
   }
 
-  static let (own, shared) = ("/exports", "/shared")
+  static let own = "/exports"
+  static let shared = "/shared"
   static let foreign = ExportRecord(
     label: "last", cluster: ExampleStack.lost, history: ExampleStack.lost,
     position: ExportPosition(epoch: 1, number: 900), token: "", startedMilliseconds: 0)
@@ -49,7 +50,9 @@ extension ClusterSimulation {
     guard let yearly = try? Schedule("@yearly") else { return [] }
     var settings = BackupSettings(
       repository: request == .enable ? ExportModel.own : ExportModel.shared, schedule: yearly)
-    (settings.passphrase, settings.retention, settings.isRetentionInDays) = ("of the admins", 2, false)
+    settings.passphrase = "of the admins"
+    settings.retention = 2
+    settings.isRetentionInDays = false
     exports.isUsed = true
     if request == .startOver || request == .inherit { exports.mayTakeOver = true }
     let change: ClusterBackupChange =
@@ -152,7 +155,9 @@ extension State {
     var view = ClusterView.stopped(node: "")
     view.state = self
     var export = ViewReader(view).export
-    (export.appliedIndex, export.omissions, export.soleCopies) = (0, nil, export.soleCopies?.withoutPositions)
+    export.appliedIndex = 0
+    export.omissions = nil
+    export.soleCopies = export.soleCopies?.withoutPositions
     return export
   }
 }

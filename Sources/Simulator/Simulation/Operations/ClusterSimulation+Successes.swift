@@ -6,7 +6,8 @@ import Raft
 extension State {
   /// The effects that are known when an operation begins.
   func promises(of operation: ClusterOperation) -> [OperationLedger.Effect] {
-    let (subject, number) = (operation.subject, operation.id.number)
+    let subject = operation.subject
+    let number = operation.id.number
     switch operation.kind {
     case .databaseBackup, .databaseDrill, .databaseRestore, .databaseCopy, .volumeBackup, .volumeDrill,
       .volumeRestore, .jointRestore:
@@ -53,7 +54,8 @@ extension ClusterSimulation {
   }
 
   private mutating func lack(after operation: ClusterOperation, in state: State) -> String? {
-    let (subject, number) = (operation.subject, operation.id.number)
+    let subject = operation.subject
+    let number = operation.id.number
     let service = state.services.keys.first { $0.description == subject }
     switch operation.kind {
     case .rollout:

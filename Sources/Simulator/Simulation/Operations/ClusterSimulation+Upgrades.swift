@@ -4,7 +4,8 @@ import Raft
 
 /// The data directories of one server that are not in use.
 struct UpgradeModel: Sendable {
-  static let (oldVersion, newVersion) = (15, 18)
+  static let oldVersion = 15
+  static let newVersion = 18
 
   /// The major version of the data in use.
   var version = oldVersion
@@ -63,7 +64,8 @@ extension ClusterSimulation {
     case .convert(let upgrade, let version):
       guard model.upgrade.converted.first?.upgrade != upgrade else { break }
       stop(&model, action.specification.name, on: index)
-      (model.upgrade.hasConversion, model.upgrade.converted) = (true, [])
+      model.upgrade.hasConversion = true
+      model.upgrade.converted = []
       // Only a living manager records the result.
       guard isAlive(index, life) else { break }
       if model.isHalfDone || model.isDamaged || model.identifier == nil {
@@ -74,7 +76,9 @@ extension ClusterSimulation {
       data.identifier = chance.draw(.action, upgrade, UInt64(now.nanoseconds)) | 1
       model.upgrade.converted = [(upgrade, data)]
       operations.conversions.append(data.line)
-    case .cleanUp: (model.upgrade.hasConversion, model.upgrade.converted) = (false, [])
+    case .cleanUp:
+      model.upgrade.hasConversion = false
+      model.upgrade.converted = []
     case .exchange(let replaced): exchange(replaced, &model, action, on: index)
     case .check, .discard, .tuneTables, .vacuum, .checkpoint, .endBlockingReaders:
       preconditionFailure("background steps are not queued")
@@ -111,7 +115,8 @@ extension ClusterSimulation {
   /// Follows the log's upgrade. A rollback gives up the rows that the new version has acknowledged, and no others.
   mutating func noteUpgrade(of database: Database) {
     guard let upgrade = database.upgrade, upgrade.newIdentifier != 0 else { return }
-    let (name, primary) = (database.specification.name, machine(named: database.primary))
+    let name = database.specification.name
+    let primary = machine(named: database.primary)
     guard let line = operations.conversions.first(where: { $0.identifier == upgrade.newIdentifier }) else {
       return violate(.successHasEffect, "\(name) is upgraded to data that no machine has converted")
     }
@@ -121,9 +126,8 @@ extension ClusterSimulation {
       beginHistory(of: name, with: acknowledgedRows[name], on: primary)
       counters[.upgrades] += 1
     }
-    let (known, isRolledBack) = (
-      operations.upgrades[place], database.systemIdentifier == upgrade.oldIdentifier
-    )
+    let known = operations.upgrades[place]
+    let isRolledBack = database.systemIdentifier == upgrade.oldIdentifier
     if upgrade.phase == .finished { operations.upgrades[place].discarded = database.replacedIdentifier }
     // A recovery may lose a rollback.
     operations.upgrades[place].isRolledBack = isRolledBack

@@ -56,7 +56,8 @@ extension ClusterSimulation {
 
   /// Call it when a manager has applied entries that none had applied before.
   mutating func noteOperations(in state: State) {
-    let (before, running) = (operations.running, state.operations)
+    let before = operations.running
+    let running = state.operations
     operations.running = running
     for operation in before where !running.contains(where: { $0.id == operation.id }) {
       if state.result(of: operation.id) == .succeeded { checkSuccess(of: operation, in: state) }
@@ -69,9 +70,9 @@ extension ClusterSimulation {
     }
     if hasUpgrades { for database in state.databases.values { noteUpgrade(of: database) } }
     if running.contains(where: \.stopsServices) { noteStops(in: state) }
-    (operations.tasks, operations.index, operations.level) = (
-      state.tasks, state.appliedIndex, state.featureLevel
-    )
+    operations.tasks = state.tasks
+    operations.index = state.appliedIndex
+    operations.level = state.featureLevel
     for name in operations.stopped.keys where !state.services.has(name) || !state.tasks(of: name).isEmpty {
       operations.stopped[name] = nil
     }
@@ -113,8 +114,10 @@ extension ClusterSimulation {
 
   /// Lost entries take their operations along, and their numbers are used again.
   mutating func forgetLostOperations() {
-    (operations.running, operations.promises) = ([], [:])
-    (operations.tasks, operations.stopped) = (SortedMap(), SmallMap())
+    operations.running = []
+    operations.promises = [:]
+    operations.tasks = SortedMap()
+    operations.stopped = SmallMap()
   }
 
   mutating func sampleOperations() {

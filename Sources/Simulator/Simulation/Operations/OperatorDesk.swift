@@ -57,7 +57,9 @@ extension ClusterSimulation {
     stack.volumes = file.volumes
     for chosen in file.databases {
       stack.update(database: chosen.name) {
-        ($0.zones, $0.backup, $0.vacuumSchedule) = (chosen.zones, chosen.backup, chosen.vacuumSchedule)
+        $0.zones = chosen.zones
+        $0.backup = chosen.backup
+        $0.vacuumSchedule = chosen.vacuumSchedule
       }
     }
     return stack

@@ -140,7 +140,8 @@ package struct RaftCluster: Sendable {
 
   /// Puts a node's disk, memory and clock back: its process continues as if nothing had happened.
   package mutating func resume(from saved: Saved) {
-    let (id, slot) = (saved.node.id, slot(saved.node.id))
+    let id = saved.node.id
+    let slot = slot(saved.node.id)
     crash(id)
     drop { $0.to == id }
     let lives = nodes[slot].lives + 1

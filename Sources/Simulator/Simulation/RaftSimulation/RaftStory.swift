@@ -28,7 +28,9 @@ package enum RaftStory: String, CaseIterable, Sendable {
     return failure.map { "not so: \(rawValue): \($0)" }
   }
 
-  private static let (n1, n2, n3) = (NodeID(1), NodeID(2), NodeID(3))
+  private static let n1 = NodeID(1)
+  private static let n2 = NodeID(2)
+  private static let n3 = NodeID(3)
 
   private static func leaderOnlySends() -> String? {
     var cluster = RaftCluster(3)

@@ -97,7 +97,8 @@ struct CoverageRecorder: Sendable {
       coverage.unhealed = (1, simulation.siteShortfall == nil ? 1 : 0)
     }
     let faults = Int(simulation.counters[.toleratedFaults])
-    (coverage.runs, coverage.tolerated) = (1, (faults, min(faults, 1)))
+    coverage.runs = 1
+    coverage.tolerated = (faults, min(faults, 1))
     for (kind, count) in simulation.completedOperations {
       coverage.counts[Coverage.name(kind), default: .init()].completed += count
     }

@@ -33,7 +33,10 @@ extension Manager.Configuration {
   mutating func adopt(_ settings: [Scenario.ScenarioSetting]) {
     // Shortened for tests.
     control.rebalanceAfter = .seconds(5)
-    var (kept, chunk, uncommitted, inFlight) = (2_000, 256 << 10, 32 << 20, 64)
+    var kept = 2_000
+    var chunk = 256 << 10
+    var uncommitted = 32 << 20
+    var inFlight = 64
     for setting in settings {
       switch setting {
       case .rebalanceAfter(let time): control.rebalanceAfter = time
@@ -44,7 +47,9 @@ extension Manager.Configuration {
       case .uncommittedBytes(let bytes): uncommitted = bytes
       case .inFlight(let count): inFlight = count
       case .noWitness:
-        (node.runsContainers, node.runsDatabases, node.runsBalancer) = (true, true, true)
+        node.runsContainers = true
+        node.runsDatabases = true
+        node.runsBalancer = true
         node.cache = "varnish-\(node.name)"
       case .certificate, .routes, .ploneCheck: break
       case .program(let program): featureLevel = program.featureLevel

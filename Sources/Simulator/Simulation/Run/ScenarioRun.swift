@@ -52,7 +52,8 @@ public struct ScenarioRun: Sendable {
     if scenario.settings.contains(.events) { simulation.eventJob = EventJobModel() }
     simulation.hasProxy = scenario.settings.contains(.proxy)
     for case .provider(let duration) in scenario.settings {
-      (simulation.hasProxy, simulation.provider) = (true, ProviderModel(duration: duration))
+      simulation.hasProxy = true
+      simulation.provider = ProviderModel(duration: duration)
     }
     if scenario.settings.contains(.commands) { simulation.updateCommands = UpdateCommandModel() }
     if scenario.settings.contains(.routes) { simulation.addRoutes() }

@@ -22,7 +22,9 @@ public struct SiteStack: Hashable, Sendable {
   public var isSingle: Bool
 
   public init(_ name: Name, zones: Zones = .both, isSingle: Bool = false) {
-    (self.name, self.zones, self.isSingle) = (name, zones, isSingle)
+    self.name = name
+    self.zones = zones
+    self.isSingle = isSingle
   }
 
   package func stack(dataZones: [String], relaxAfter: Duration?, namesDatabase: Bool) -> Stack {

@@ -18,7 +18,8 @@ struct ApplicationModel: Sendable {
   var isOverloaded = false
 
   init(_ launch: TaskLaunch) {
-    (service, image) = (launch.task.service, launch.template.image)
+    service = launch.task.service
+    image = launch.template.image
     unhealthyAfter = launch.template.healthcheck.map { ($0.interval + $0.timeout) * $0.retries }
   }
 

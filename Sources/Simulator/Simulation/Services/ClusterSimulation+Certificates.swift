@@ -48,7 +48,10 @@ struct IssuerModel: Sendable {
 
   /// A recovery may have lost the account's key, orders, certificates and handovers.
   mutating func forgetOrders(after last: Index) {
-    (accounts, placed, committed, committedAtPlacement) = ([], [:], 0, [:])
+    accounts = []
+    placed = [:]
+    committed = 0
+    committedAtPlacement = [:]
     handovers.targets = [:]
     routeCertificates.loseEntries(after: last)
   }
@@ -118,7 +121,8 @@ extension ClusterSimulation {
     if model.placed.updateValue(time, forKey: work.order) != nil {
       violate(.certificateOrderedOnce, "order \(work.order) reaches the issuer twice")
     }
-    let (name, account) = (work.certificate.name, work.certificate.thumbprint ?? "")
+    let name = work.certificate.name
+    let account = work.certificate.thumbprint ?? ""
     let recent = model.unsuccessful[name, default: []].filter { time - $0 < Duration.seconds(3_600) } + [time]
     model.unsuccessful[name] = recent
     // Only after an arrival may orders use the attempts that the issuer gives back, one every 12 minutes.
@@ -177,7 +181,8 @@ extension ClusterSimulation {
   }
 
   private func bundle(serial: Int, for certificate: CertificateState, on index: Int) -> CertificateBundle {
-    let (content, time) = (SecretContent(Array("\(serial)".utf8)), wallMilliseconds(of: index))
+    let content = SecretContent(Array("\(serial)".utf8))
+    let time = wallMilliseconds(of: index)
     let leaf = LeafCertificate(
       domains: certificate.orderedDomains, directory: serial == 0 ? nil : certificate.specification.directory,
       serial: "\(serial)", issuedMilliseconds: time,

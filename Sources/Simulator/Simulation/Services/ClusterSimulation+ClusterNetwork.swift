@@ -48,7 +48,8 @@ extension ClusterSimulation {
   /// A manager has decided to start a container.
   package mutating func checkInterface(of launch: TaskLaunch, on index: Int) {
     guard let interface = launch.network else { return }
-    let (name, plan) = (launch.task.containerName, machines[index].network.plan)
+    let name = launch.task.containerName
+    let plan = machines[index].network.plan
     if plan?.tasks.contains(launch.task.id) != true || plan?.topology.local.subnet != interface.subnet {
       violate(.networkBeforeStart, "\(machines[index].name) starts \(name) before its network knows the task")
     }

@@ -76,7 +76,8 @@ extension ClusterSimulation {
 
   func hasQuorum(_ leader: Int) -> Bool {
     let removed = removedManagers
-    var (members, reached) = (0, 0)
+    var members = 0
+    var reached = 0
     for index in machines.indices where isTaken(index, despite: removed) {
       members += 1
       if isReachable(index, from: leader) { reached += 1 }

@@ -248,7 +248,8 @@ extension ClusterSimulation {
     checkStanza(of: action.specification, model, on: index)
     // A tool may outlive its manager. But the manager writes the files itself: before its successor does, or never.
     if action.step != .stop, life >= model.configuredInLife {
-      (model.configuration, model.configuredInLife) = (action.specification, life)
+      model.configuration = action.specification
+      model.configuredInLife = life
       model.hasOverride = false
     }
     return .done

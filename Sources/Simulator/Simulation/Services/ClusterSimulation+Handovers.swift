@@ -23,7 +23,8 @@ public enum RouteRequest: String, Hashable, Sendable, CaseIterable {
     let paths =
       self == .split ? [("api", "/api"), ("front", "")] : [(self == .rename ? "next" : "front", "")]
     let names = self == .move ? Self.stacks.reversed() : Self.stacks
-    var (template, settings) = (TaskTemplate(image: "site:1"), RouteTLS())
+    var template = TaskTemplate(image: "site:1")
+    var settings = RouteTLS()
     template.healthcheck = Healthcheck(test: ["CMD", "true"], interval: .seconds(1), retries: 2)
     settings.directory = "https://issuer.test/dir"
     let services = paths.map { name, path in

@@ -75,7 +75,8 @@ extension ClusterSimulation {
       if model.isHeld { model.leftAt = now }
       model.isHeld = false
     } else if !model.isHeld, entry?.mayTake == true, model.hasLease(at: now) {
-      (model.isHeld, model.expiresAt) = (true, now + model.tolerance.addressLifetime)
+      model.isHeld = true
+      model.expiresAt = now + model.tolerance.addressLifetime
       noteOutsideEffect("takes the ingress address")
       if now < ingress.inUseUntil {
         violate(.ingressAddressUnused, "\(machines[index].name) takes the address from another machine")
@@ -91,7 +92,8 @@ extension ClusterSimulation {
     }
     var fence = model.fence ?? IngressFence(at: now)
     fence.adopt(claims, on: plan.node, peers: plan.peers)
-    (model.plan, model.fence) = (plan, fence)
+    model.plan = plan
+    model.fence = fence
     machines[index].ingress = model
     return .done
   }
@@ -104,7 +106,8 @@ extension ClusterSimulation {
       counters[.ingressMoves] += 1
       noteHarm(to: .services, "the ingress moves from \(old) to \(holder)")
     }
-    (ingress.holder, ingress.exists) = (holder, state.ingresses.has(ingressStack) && !state.isRehearsal)
+    ingress.holder = holder
+    ingress.exists = state.ingresses.has(ingressStack) && !state.isRehearsal
   }
 
   /// One step of every guard. Datagrams arrive at once, or not at all.
@@ -138,7 +141,8 @@ extension ClusterSimulation {
 
   private mutating func extendOrExpireAddress(on index: Int) {
     guard machines[index].ingress.isHeld else { return }
-    let (model, now) = (machines[index].ingress, now)
+    let model = machines[index].ingress
+    let now = now
     let isExtended =
       machines[index].process != nil && model.hasLease(at: now)
       || model.fence?.extends(ingressStack, at: now) == true
@@ -169,7 +173,8 @@ extension ClusterSimulation {
     let heard = model.fence?.heardStacks(at: now) ?? []
     let reports = plan.entries.map { entry -> IngressReport in
       var report = IngressReport(stack: entry.stack, generation: entry.generation)
-      (report.isHeld, report.hearsHolder) = (model.isHeld, heard.contains(entry.stack))
+      report.isHeld = model.isHeld
+      report.hearsHolder = heard.contains(entry.stack)
       report.hasConnections = entry.role == .formerHolder && now - model.leftAt < .seconds(2)
       report.isInUse = !entry.unprobed.isEmpty && now < ingress.inUseUntil
       return report

@@ -254,9 +254,10 @@ extension ClusterSimulation {
       counters[excuse == .undetectableRevert ? .undetectedLosses : .acceptedLosses] += 1
     }
     acknowledgedRows[name] = last
-    (losses[name].observed, losses[name].known, losses[name].recorded, losses[name].due) = (
-      SmallMap(), SmallMap(), 0, nil
-    )
+    losses[name].observed = SmallMap()
+    losses[name].known = SmallMap()
+    losses[name].recorded = 0
+    losses[name].due = nil
     losses[name].reverted[index] = nil
   }
 

@@ -60,7 +60,8 @@ extension ClusterSimulation {
     let (from, to): (String, String)
     switch move.mode {
     case .switching(let old, let new), .promoting(let new, let old), .abandoning(let new, let old):
-      (from, to) = (old, new)
+      from = old
+      to = new
     default: return violate(.movesTowardVisitors, "the outside led to \(move.mode.summary)")
     }
     func wasRight(within lag: Duration) -> Bool {

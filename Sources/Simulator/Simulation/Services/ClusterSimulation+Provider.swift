@@ -119,7 +119,8 @@ extension ClusterSimulation {
     guard var model = provider else { return }
     defer { provider = model }
     while let change = model.changes.first, change.at <= now {
-      (model.target, model.isExcused) = (change.target, false)
+      model.target = change.target
+      model.isExcused = false
       model.changes.removeFirst()
     }
     for index in machines.indices where isDrawn && isTroubled(index) { model.troubledAt[index] = now }

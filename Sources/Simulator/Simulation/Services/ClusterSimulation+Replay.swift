@@ -61,7 +61,8 @@ extension ClusterSimulation {
 
   /// Called when a machine begins a step.
   mutating func checkReplay(before action: DatabaseAction, on index: Int) {
-    let (name, node) = (action.specification.name, machines[index].name)
+    let name = action.specification.name
+    let node = machines[index].name
     guard action.step == .stop, !action.isUrgent,
       let server = machines[index].databases[name], server.isServing,
       case .switching(node, let successor)? = machines[index].manager?.state.databases[name]?.mode,

@@ -12,7 +12,8 @@ extension ClusterSimulation {
 
   mutating func addRoutes() {
     var model = IssuerModel(lifetime: .seconds(30))
-    (model.servesRoutes, model.strayDomains) = (true, [Self.strayHost])
+    model.servesRoutes = true
+    model.strayDomains = [Self.strayHost]
     issuer = model
   }
 
@@ -22,7 +23,8 @@ extension ClusterSimulation {
   func addingRoutes(to stack: Stack) -> Stack {
     guard hasRoutes, let place = stack.services.firstIndex(where: { $0.name == ExampleStack.web.service })
     else { return stack }
-    var (stack, settings) = (stack, RouteTLS())
+    var stack = stack
+    var settings = RouteTLS()
     settings.directory = "https://issuer.test/dir"
     let port = Self.port(ofImage: stack.services[place].template.image)
     stack.services[place].template.ports = []

@@ -299,9 +299,8 @@ extension ClusterSimulation {
     guard machines[index].isOn else { return }
     let databases = machines[index].process?.drivers.databases ?? []
     for name in databases { resumeStreaming(of: name, standby: index) }
-    let (runsContainers, runsDatabases) = (
-      machines[index].configuration.node.runsContainers, machines[index].configuration.node.runsDatabases
-    )
+    let runsContainers = machines[index].configuration.node.runsContainers
+    let runsDatabases = machines[index].configuration.node.runsDatabases
     guard runsContainers || runsDatabases, machines[index].process != nil else { return }
     if runsContainers { observeContainers(on: index) }
     observeCaches(on: index)

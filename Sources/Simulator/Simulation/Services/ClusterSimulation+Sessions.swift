@@ -59,7 +59,8 @@ extension ClusterSimulation {
   }
 
   private func reasonToClose(_ session: Session) -> String? {
-    let (client, server) = (session.client, session.server)
+    let client = session.client
+    let server = session.server
     guard machines[client].isOn, !machines[client].balancer.isDown else { return "its load balancer is down" }
     let silence = network.silence(client, server, at: now)
     if silence >= Self.keepalive { return "it has timed out" }

@@ -28,7 +28,8 @@ extension ClusterSimulation {
 
   /// Returns false if no task there gets traffic.
   mutating func spike(_ work: Duration, on hosts: [Int]) -> Bool {
-    let (tasks, now) = (webTasksWithTraffic(on: hosts), now)
+    let tasks = webTasksWithTraffic(on: hosts)
+    let now = now
     for (host, task) in tasks { machines[host].containers.enqueue(work, for: task, at: now) }
     return !tasks.isEmpty
   }
@@ -44,7 +45,10 @@ extension ClusterSimulation {
   mutating func runHealthChecks(on index: Int) {
     let now = now
     let failed = machines[index].containers.checkQueues(at: now)
-    if failed > 0 { (disturbedAt, harm.wasOverloaded) = (max(disturbedAt, now), true) }
+    if failed > 0 {
+      disturbedAt = max(disturbedAt, now)
+      harm.wasOverloaded = true
+    }
     counters[.overloadedTasks] += UInt64(failed)
   }
 }

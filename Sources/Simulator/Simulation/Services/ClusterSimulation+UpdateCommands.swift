@@ -21,7 +21,10 @@ struct UpdateCommandModel: Sendable {
   fileprivate var startedBeforeRecovery: Set<TaskID> = []
 
   /// A recovery may have lost the start or the end of any run.
-  mutating func forgetRuns() { (firstTasks, startedBeforeRecovery) = ([:], Set(started.keys)) }
+  mutating func forgetRuns() {
+    firstTasks = [:]
+    startedBeforeRecovery = Set(started.keys)
+  }
 
   mutating func succeed(_ task: TaskID) {
     if let work = started[task] { succeeded.insert(work) }
@@ -61,12 +64,14 @@ extension ClusterSimulation {
       stack.services[place].updateCommands = UpdateCommands(before: ["migrate"], after: ["upgrade"])
       guard updateCommands?.hasDependent == true else { continue }
       var dependent = stack.services[place]
-      (dependent.name, dependent.mode, dependent.updateCommands) = (
-        ExampleStack.dependent.service, .global, nil
-      )
+      dependent.name = ExampleStack.dependent.service
+      dependent.mode = .global
+      dependent.updateCommands = nil
       dependent.template.image = Self.dependentPrefix + dependent.template.image
       dependent.template.ports = [Port(target: 6060, published: 6060)]
-      (dependent.endpoint, dependent.labels, dependent.dependencies) = (nil, [], [ExampleStack.web.service])
+      dependent.endpoint = nil
+      dependent.labels = []
+      dependent.dependencies = [ExampleStack.web.service]
       stack.services.append(dependent)
     }
     stack.services.sort { $0.name < $1.name }
@@ -87,7 +92,8 @@ extension ClusterSimulation {
 
   /// An engine starts a task.
   mutating func noteForUpdateCommands(_ launch: TaskLaunch, on index: Int) {
-    let (task, image) = (launch.task, launch.template.image)
+    let task = launch.task
+    let image = launch.template.image
     guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
     let release =
       task.service == ExampleStack.dependent ? String(image.dropFirst(Self.dependentPrefix.count)) : image

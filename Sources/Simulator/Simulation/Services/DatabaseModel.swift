@@ -124,7 +124,8 @@ public struct DatabaseModel: Sendable {
   /// WAL that survived a crash is durable: recovery flushes it before reading it (`SyncDataDirectory`).
   mutating func startPrimary() {
     guard server != .primary else { return }
-    (limits.running, limits.required) = (limits.configured, limits.configured)
+    limits.running = limits.configured
+    limits.required = limits.configured
     enter(.primary)
   }
 
@@ -143,7 +144,8 @@ public struct DatabaseModel: Sendable {
   /// record of the new timeline, which is flushed at once (`CreateEndOfRecoveryRecord`).
   mutating func promote(endOfRecovery record: UInt64) {
     if server == .stopped { limits.running = max(limits.configured, limits.required) }
-    (limits.required, wasPromoted) = (limits.running, true)
+    limits.required = limits.running
+    wasPromoted = true
     hasSlot = true
     wal.fork(with: record)
     flushAll()
@@ -174,7 +176,10 @@ public struct DatabaseModel: Sendable {
   mutating func copy(_ source: DatabaseModel) {
     identifier = source.identifier
     upgrade.version = source.upgrade.version
-    (isDamaged, hasCorruptPage, wasPromoted, limits) = (source.isDamaged, false, false, source.limits)
+    isDamaged = source.isDamaged
+    hasCorruptPage = false
+    wasPromoted = false
+    limits = source.limits
     history = source.history
     timeline = source.timeline
     wal = source.wal
@@ -188,10 +193,18 @@ public struct DatabaseModel: Sendable {
 
   /// Another data directory takes the place of this one. The server must be stopped.
   mutating func replaceData(by other: DatabaseModel) {
-    (identifier, timeline, wal, shutdown) = (other.identifier, other.timeline, other.wal, other.shutdown)
-    (isMarkedStandby, upgrade.version, configuration) = (other.isMarkedStandby, other.upgrade.version, nil)
-    (received, replayed, isFreshCopy) = (0, 0, false)
-    (history, isDamaged) = (other.history, other.isDamaged)
+    identifier = other.identifier
+    timeline = other.timeline
+    wal = other.wal
+    shutdown = other.shutdown
+    isMarkedStandby = other.isMarkedStandby
+    upgrade.version = other.upgrade.version
+    configuration = nil
+    received = 0
+    replayed = 0
+    isFreshCopy = false
+    history = other.history
+    isDamaged = other.isDamaged
     flushAll()
   }
 
@@ -199,13 +212,22 @@ public struct DatabaseModel: Sendable {
   mutating func revert(to earlier: DatabaseModel) {
     let present = self
     self = earlier
-    (life, flushes, configuredInLife) = (present.life + 1, present.flushes, present.configuredInLife)
-    (isSlow, isFailing, isHalfDone) = (present.isSlow, present.isFailing, present.isHalfDone)
-    (isOverloaded, isDiskFull) = (present.isOverloaded, present.isDiskFull)
-    (isUnpromotable, hasCorruptPage) = (present.isUnpromotable, present.hasCorruptPage)
-    (isReplayStalled, backlogSince) = (present.isReplayStalled, nil)
-    (fence, isGuardAwake) = (present.fence, present.isGuardAwake)
-    (entitledAt, leaseRenewedAt) = (present.entitledAt, present.leaseRenewedAt)
+    life = present.life + 1
+    flushes = present.flushes
+    configuredInLife = present.configuredInLife
+    isSlow = present.isSlow
+    isFailing = present.isFailing
+    isHalfDone = present.isHalfDone
+    isOverloaded = present.isOverloaded
+    isDiskFull = present.isDiskFull
+    isUnpromotable = present.isUnpromotable
+    hasCorruptPage = present.hasCorruptPage
+    isReplayStalled = present.isReplayStalled
+    backlogSince = nil
+    fence = present.fence
+    isGuardAwake = present.isGuardAwake
+    entitledAt = present.entitledAt
+    leaseRenewedAt = present.leaseRenewedAt
   }
 
   private mutating func enter(_ server: Server) {

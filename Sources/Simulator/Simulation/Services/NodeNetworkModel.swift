@@ -16,7 +16,9 @@ struct NodeNetworkModel: Sendable {
 
   mutating func apply(_ desired: NetworkPlan?, life: Int) -> ActionResult {
     guard fault != .failing, life >= self.life else { return .failed("nft refused the rules") }
-    (plan, hasDrifted, self.life) = (desired, false, life)
+    plan = desired
+    hasDrifted = false
+    self.life = life
     return fault == .halfDone ? .failed("the resolver did not confirm") : .done
   }
 
@@ -24,7 +26,10 @@ struct NodeNetworkModel: Sendable {
     if fault == .reload { hasDrifted = plan != nil } else { self.fault = fault }
   }
 
-  mutating func losePower() { (plan, hasDrifted) = (nil, false) }
+  mutating func losePower() {
+    plan = nil
+    hasDrifted = false
+  }
 
   /// Whether it passes packets to and from the other machine's present subnet.
   func hasTunnel(to other: NodeNetworkModel) -> Bool {

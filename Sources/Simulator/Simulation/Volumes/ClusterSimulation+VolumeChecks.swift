@@ -102,9 +102,8 @@ extension ClusterSimulation {
   }
 
   mutating func checkMismatch(with proof: VolumeProof, _ reason: String, on index: Int) {
-    let (history, directory) = (
-      volumes[proof.source], volumes.hosts[index].directories[proof.source] ?? .init()
-    )
+    let history = volumes[proof.source]
+    let directory = volumes.hosts[index].directories[proof.source] ?? .init()
     let isEmpty = directory.content == VolumeHistory.empty
     guard isEmpty ? history.allows(directory.content) : history.newest == [directory.content] else { return }
     let mayHaveHadData = isEmpty && (history.wasDeleted || history.wasAwaited || recovery != nil)

@@ -51,7 +51,10 @@ extension ClusterSimulation {
     guard volumes.isActive, isAlive(index, life) else { return .done }
     volumes.hosts[index].staged = volumes.hosts[index].staged.filter { plan.tokens.contains($0.key) }
     var driver = volumeDriver(on: index) ?? .init(life: life)
-    if driver.watched != plan.watched { (driver.watched, driver.nextSurvey) = (plan.watched, now) }
+    if driver.watched != plan.watched {
+      driver.watched = plan.watched
+      driver.nextSurvey = now
+    }
     driver.work = plan.steps.map { step in
       driver.work.first { $0.step.id == step.id } ?? begin(step, on: index)
     }
@@ -179,7 +182,8 @@ extension ClusterSimulation {
   }
 
   private mutating func restore(_ job: VolumeJob, on index: Int) -> BackupOutcome {
-    let (volume, token) = (job.run.specification.source, job.run.token)
+    let volume = job.run.specification.source
+    let token = job.run.token
     volumes.hosts[index].create(volume)
     guard let backup = volumes[volume].backup else { return BackupOutcome(.failed, "there is no backup") }
     var outcome = BackupOutcome(.succeeded, "backup \(token) is restored")

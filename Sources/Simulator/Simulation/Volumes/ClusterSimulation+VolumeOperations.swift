@@ -49,7 +49,8 @@ extension ClusterSimulation {
     case .cancelBackup: intent = .volume(.backup(name, .cancel))
     case .restore, .restoreBeside, .restoreJointly:
       var request = BackupRequest(.restore)
-      (request.node, request.isJoint) = (node, operation == .restoreJointly)
+      request.node = node
+      request.isJoint = operation == .restoreJointly
       if operation == .restoreBeside { request.copy = "" }
       intent = .volume(.backup(name, .begin(request)))
     case .restoreElsewhere:

@@ -58,7 +58,9 @@ struct WorkerCluster: Sendable {
       let name = place < 3 ? peers[place].name : "w\(place - 2)"
       var node = NodeDescription(
         name: name, zone: place < 3 ? name : peers[place % 2].zone, address: "10.0.0.\(place + 1)")
-      (node.runsContainers, node.runsBalancer, node.cache) = (place != 2, place != 2, place == 2 ? nil : name)
+      node.runsContainers = place != 2
+      node.runsBalancer = place != 2
+      node.cache = place == 2 ? nil : name
       let id = place < 3 ? peers[place].id : NodeID(NodeID.firstWorker + UInt64(place))
       var configuration = Manager.Configuration(cluster: "simulated", id: id, node: node, managers: peers)
       configuration.checksAssertions = true
@@ -80,7 +82,9 @@ struct WorkerCluster: Sendable {
     hosts[place].life += 1
     hosts[place].wake = .never
     var effects: [Manager.Effect] = []
-    let (configuration, disk, nonce) = (hosts[place].configuration, hosts[place].disk, random.next())
+    let configuration = hosts[place].configuration
+    let disk = hosts[place].disk
+    let nonce = random.next()
     if place < 3 {
       hosts[place].manager = Manager(
         configuration: configuration, restored: disk.durable, disk: disk.incarnation, nonce: nonce, at: now)
@@ -175,7 +179,8 @@ struct WorkerCluster: Sendable {
   }
 
   private mutating func send(_ frame: [UInt8], from: Int, to: Int) {
-    (frames, bytes) = (frames + 1, bytes + frame.count)
+    frames = frames + 1
+    bytes = bytes + frame.count
     if from >= 3, to >= 3 { fail("\(hosts[from].name) sends to another worker") }
     let word = Self.confidentialBytes
     if to >= 3, frame.indices.contains(where: { frame[$0] == word[0] && frame[$0...].starts(with: word) }) {

@@ -25,7 +25,8 @@ public struct WorkerRun: Sendable {
   /// Joins the workers, enables the network, deploys the services and waits until all tasks run.
   public init(workers: Int, services: Int, replicas: Int, seed: UInt64) {
     cluster = WorkerCluster(workers: workers, seed: seed)
-    (self.services, self.replicas) = (services, replicas)
+    self.services = services
+    self.replicas = replicas
     cluster.run(for: .seconds(6))
     cluster.submit(.access(.storeAuthority(key: SecretContent(Array(WorkerCluster.confidential.utf8)))))
     for host in cluster.hosts.dropFirst(3) {
@@ -100,7 +101,8 @@ public struct WorkerRun: Sendable {
       case 10: settings.mtu = 1_300 + step
       case 11: cluster.hosts[place].network = nil
       default:
-        let (token, path) = (cluster.drawToken(), "/page\(step)")
+        let token = cluster.drawToken()
+        let path = "/page\(step)"
         for other in cluster.hosts.indices where other != 2 { cluster.hosts[other].pages.append(path) }
         cluster.tell(
           place, .purge([.init(token: token, origin: "door", purges: [.address(host: nil, path: path)])]))
@@ -133,7 +135,8 @@ public struct WorkerRun: Sendable {
     guard let state = cluster.state else { return }
     if state.network?.settings != settings { cluster.submit(.network(.enable(settings))) }
     for (place, host) in cluster.hosts.enumerated() {
-      let (id, address) = (host.configuration.id, host.configuration.node.address)
+      let id = host.configuration.id
+      let address = host.configuration.node.address
       if state.access.workers[id].map({ $0.address != address }) == true {
         cluster.submit(.access(.moveWorker(id, address: address)))
       }
@@ -251,11 +254,12 @@ public struct WorkerRun: Sendable {
     guard let view = cluster.leader.flatMap({ cluster.hosts[$0].manager?.view(at: cluster.now) }) else {
       return nil
     }
-    var (state, reports, heard) = (view.state, SortedMap<String, Report>(), SortedMap<String, Instant>())
+    var state = view.state
+    var reports = SortedMap<String, Report>()
+    var heard = SortedMap<String, Instant>()
     for received in view.reports {
-      (reports[received.report.description.name], heard[received.report.description.name]) = (
-        received.report, cluster.now
-      )
+      reports[received.report.description.name] = received.report
+      heard[received.report.description.name] = cluster.now
     }
     if losesWorker {
       let lost = Proposal(

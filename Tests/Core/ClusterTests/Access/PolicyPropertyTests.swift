@@ -193,7 +193,8 @@ private struct Game {
     let author = pick(Self.operators)
     let own = author.hasPrefix("ci-") ? String(author.dropFirst(3)) : nil
     let target = chance(oneIn: 10) ? pick(Self.stacks) : own ?? pick(Self.stacks)
-    let (intent, before) = (intent(on: target, isAdmin: own == nil), replica.state)
+    let intent = intent(on: target, isAdmin: own == nil)
+    let before = replica.state
     // An intent that starts no update is not to blame for the rollback of one that runs.
     var failedAnyway = replica
     switch intent {

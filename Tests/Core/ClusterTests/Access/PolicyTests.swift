@@ -204,7 +204,10 @@ struct PolicyTests {
 
   @Test("nor does the automatic rollback of a deployer's update", arguments: levels)
   func automaticRollback(level: FeatureLevel) {
-    let update = deploy { ($0.template.image, $0.update.failureAction) = ("web:2", .rollBack) }
+    let update = deploy {
+      $0.template.image = "web:2"
+      $0.update.failureAction = .rollBack
+    }
     var replica = Replica(withRolesAt: level)
     replica.accept(withCapability, deploy())
     #expect(replica.refusal(of: update).contains("automatic rollback"))
@@ -216,7 +219,10 @@ struct PolicyTests {
   func scaleDuringUpdate(level: FeatureLevel) {
     var replica = Replica(withRolesAt: level)
     replica.accept(withCapability)
-    let update = deploy { ($0.template.image, $0.update.failureAction) = ("web:2", .rollBack) }
+    let update = deploy {
+      $0.template.image = "web:2"
+      $0.update.failureAction = .rollBack
+    }
     replica.accept(update)
     #expect(replica.refusal(of: .scale(shopWeb, replicas: 2)) == "")
     #expect(replica.refusal(of: .rollBack(shopWeb)).contains("cap_add"))
@@ -289,14 +295,19 @@ struct PolicyTests {
       #expect(replica.refusal(of: intent) == "")
     }
     #expect(replica.refusal(of: withCapability).contains("cap_add"))
-    replica.accept(deploy { ($0.template.addedCapabilities, $0.job) = (["SYS_ADMIN"], Job()) })
+    replica.accept(
+      deploy {
+        $0.template.addedCapabilities = ["SYS_ADMIN"]
+        $0.job = Job()
+      })
     #expect(replica.apply(.job(shopWeb, .run), by: "ci") == .accepted)
   }
 
   @Test("a backup's secrets are part of the backup, and those of others cannot be mounted", arguments: levels)
   func backupSecrets(level: FeatureLevel) throws {
     var backup = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
-    (backup.passphraseSecret, backup.secretKeySecret) = ("shop_phrase", "s3")
+    backup.passphraseSecret = "shop_phrase"
+    backup.secretKeySecret = "s3"
     func stack(_ phrase: String) -> Intent {
       database(secrets: [secret("shop_phrase", phrase)]) { $0.backup = backup }
     }

@@ -39,7 +39,9 @@ struct StateAccessTests {
     "a move restarts the services whose tasks on the node were given its address",
     arguments: ["Address", "Zone"])
   func placeholders(field: String) {
-    var (replica, node, web) = (replica(with: .worker), described("a"), template())
+    var replica = replica(with: .worker)
+    var node = described("a")
+    var web = template()
     web.environment = [Setting("NODE", "{{.Node.\(field)}}")]
     replica.accept(.deploy(shop(web)))
     let revision = replica.state.appliedIndex
@@ -112,8 +114,11 @@ struct StateAccessTests {
   @Test("a removed worker is no peer on the cluster network, even before it is forgotten")
   func removedPeer() {
     var replica = replica(with: .worker)
-    var (manager, worker) = (described("a"), NodeDescription(name: "w", zone: "a", address: "10.0.0.9"))
-    (manager.runsContainers, worker.runsContainers, worker.isManager) = (true, true, false)
+    var manager = described("a")
+    var worker = NodeDescription(name: "w", zone: "a", address: "10.0.0.9")
+    manager.runsContainers = true
+    worker.runsContainers = true
+    worker.isManager = false
     replica.accept(redeem(Self.worker), .register(worker), .network(.enable(NetworkSettings())))
     _ = replica.apply(.register(manager))
     func peers() -> [String]? {
@@ -127,8 +132,10 @@ struct StateAccessTests {
   @Test("a removed manager is no peer, until another joins under its name and address")
   func removedManager() {
     var replica = replica(with: .manager(replacing: nil))
-    var (first, second) = (described("a"), NodeDescription(name: "b", zone: "b", address: "10.0.0.2"))
-    (first.runsContainers, second.runsContainers) = (true, true)
+    var first = described("a")
+    var second = NodeDescription(name: "b", zone: "b", address: "10.0.0.2")
+    first.runsContainers = true
+    second.runsContainers = true
     replica.accept(.register(second), .network(.enable(NetworkSettings())), .drain(node: "b"))
     _ = replica.apply(.register(first))
     func peers() -> [String]? {
@@ -184,9 +191,8 @@ struct StateAccessTests {
   @Test("a start undoes the drain of a shutdown, but not an operator's")
   func shutdown() throws {
     var replica = replica(with: .worker)
-    let (down, up) = (
-      Intent.shutdown(node: "a", isShuttingDown: true), Intent.shutdown(node: "a", isShuttingDown: false)
-    )
+    let down = Intent.shutdown(node: "a", isShuttingDown: true)
+    let up = Intent.shutdown(node: "a", isShuttingDown: false)
     replica.accept(down)
     #expect(try State(decoding: replica.state.encoded()).nodes["a"]?.isDrainedForShutdown == true)
     replica.accept(up, down, .drain(node: "a"))

@@ -51,7 +51,8 @@ struct WithholdingTests {
     func outcome(by author: String = "ci", at level: FeatureLevel = .current, _ edit: (inout Stack) -> Void)
       -> Outcome
     {
-      var (replica, stack) = (Replica(withRolesAt: level), Self.withProviderJob(token))
+      var replica = Replica(withRolesAt: level)
+      var stack = Self.withProviderJob(token)
       let secret = SecretDefinition(token, version: "1", content: SecretContent([120]))
       replica.accept(.secret(.create(secret, replaces: false)), .deploy(stack))
       let mayRead = Ownership(Grant(.deployer, stacks: ["shop"]), in: replica.state).mayRead(token)
@@ -120,7 +121,8 @@ struct WithholdingTests {
     let version = "2" + SecretDefinition.templateSuffix
     let change = Intent.secret(
       .create(SecretDefinition(Self.id, version: version, content: SecretContent([121])), replaces: true))
-    var (before, after) = (Replica(withRolesAt: .current), Replica(withRolesAt: .current))
+    var before = Replica(withRolesAt: .current)
+    var after = Replica(withRolesAt: .current)
     before.accept(change)
     after.accept(Self.create, .deploy(Self.uses[0]))
     let outcomes = [before.apply(.deploy(Self.uses[0])), after.apply(change)]

@@ -22,7 +22,9 @@ extension BackupWork {
   fileprivate init(_ kind: BackupRequest.Kind, stanza: String? = nil, exported: BackupOwner? = nil) throws {
     var specification = DatabaseSpecification(name: "db", zones: ["a", "b"], owner: "ana")
     var settings = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
-    (settings.stanza, settings.retention, settings.isRetentionInDays) = (stanza, 2, false)
+    settings.stanza = stanza
+    settings.retention = 2
+    settings.isRetentionInDays = false
     specification.backup = settings
     self.init(token: "1", request: BackupRequest(kind), specification: specification)
     owners =
@@ -91,9 +93,8 @@ struct HistoryChoiceTests {
 
   @Test("histories of earlier releases are taken if there is one, or if the export names one")
   func unlabelled() throws {
-    let (first, second) = (
-      BackupHistory("p1", of: nil, at: 10, until: 100), BackupHistory("s1", of: nil, at: 50)
-    )
+    let first = BackupHistory("p1", of: nil, at: 10, until: 100)
+    let second = BackupHistory("s1", of: nil, at: 50)
     let old = try BackupWork(.restore, exported: BackupOwner(cluster: "prod", stanzas: []))
     #expect(old.answer(first) == "p1" && old.answer(first, second) == "? s1 p1")
     let named = try BackupWork(.restore, exported: export)
@@ -105,7 +106,8 @@ struct HistoryChoiceTests {
     var work = try BackupWork(.restore, exported: export)
     work.request.history = "s1"
     #expect(work.answer(production, staging) == "s1" && work.answer(production) == "none")
-    (work.request.history, work.request.label) = (nil, "s1@50")
+    work.request.history = nil
+    work.request.label = "s1@50"
     #expect(work.answer(production, staging) == "s1")
   }
 
@@ -158,9 +160,8 @@ struct BackupExpiryTests {
   )
   mutating func formerStanzas() {
     work.formerStanzas = ["f", "g"]
-    let (first, second) = (
-      BackupHistory("f", of: "new", at: 1, passed: 1), BackupHistory("g", of: "new", at: 2)
-    )
+    let first = BackupHistory("f", of: "new", at: 1, passed: 1)
+    let second = BackupHistory("g", of: "new", at: 2)
     let other = BackupHistory("s", of: "staging", at: 9, passed: 9)
     #expect(expiry(first, second, other, BackupHistory("n", of: "new", at: 3, 4)).stanzas == [])
     #expect(expiry(first, second, other, BackupHistory("n", of: "new", at: 3, 4, 5)).stanzas == ["g"])

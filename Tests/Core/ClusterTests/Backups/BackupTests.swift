@@ -34,7 +34,8 @@ struct BackupTests {
     -> Outcome
   {
     var request = BackupRequest(kind)
-    (request.copy, request.node) = (copy, node)
+    request.copy = copy
+    request.node = node
     return replica.apply(.backup("db", .begin(request)))
   }
 
@@ -91,7 +92,8 @@ struct BackupTests {
 
   @Test("a restore in place stops the tasks, replaces the data, and lets them start when it serves")
   mutating func inPlace() throws {
-    let (web, epoch) = (ServiceName(stack: "shop", service: "web"), try #require(database?.epoch))
+    let web = ServiceName(stack: "shop", service: "web")
+    let epoch = try #require(database?.epoch)
     replica.accept(
       .assign(remove: [], add: [task(1, on: "a", revision: replica.state.services[web]?.revision ?? 0)]))
     begin(.restore)

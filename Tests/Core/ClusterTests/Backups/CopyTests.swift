@@ -31,13 +31,15 @@ struct CopyTests {
     -> Intent
   {
     var request = BackupRequest(.restore)
-    (request.source, request.targetMilliseconds) = (source, time)
+    request.source = source
+    request.targetMilliseconds = time
     return .backup(target, .begin(request))
   }
 
   @Test("a copy stops the target's stack alone, keeps its specification, and leaves the source as it is")
   mutating func replaces() {
-    let (source, specification) = (replica.state.databases["shop"], staging?.specification)
+    let source = replica.state.databases["shop"]
+    let specification = staging?.specification
     replica.accept(Self.copy(CopySource(database: "shop", script: "DELETE FROM users")))
     let run = replica.state.appliedIndex
     replica.accept(.backup("staging", .finish(run: run, BackupOutcome(.succeeded, "copied"))))

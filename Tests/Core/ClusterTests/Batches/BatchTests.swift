@@ -32,7 +32,8 @@ struct BatchTests {
     stack.databases[0].backup = settings
     stack.volumes = ["files", "images"].map {
       var volume = VolumeSpecification(name: $0, source: "shop_\($0)", backup: settings)
-      (volume.procedure.database, volume.awaitsRestore) = ("db", true)
+      volume.procedure.database = "db"
+      volume.awaitsRestore = true
       return volume
     }
     if isHeld { replica.accept(.volume(.hold(stack: "shop", true, owner: .recovery))) }
@@ -180,8 +181,11 @@ struct BatchTests {
     replica.accept(.deploy(stack))
     replica.accept(
       .assign(remove: [], add: [task(1, on: "a", revision: state.appliedIndex)]), .health(node: "a", .lost))
-    var (restore, backup) = (BackupRequest(.restore), BackupRequest(.backup))
-    (restore.node, restore.abandonsData, backup.startsOver) = ("b", true, true)
+    var restore = BackupRequest(.restore)
+    var backup = BackupRequest(.backup)
+    restore.node = "b"
+    restore.abandonsData = true
+    backup.startsOver = true
     replica.accept(.volume(.beginBatch(.restore(volumes: ["shop/files", "shop/images"], restore))))
     endStep()
     #expect(state.storage.volumeHold(on: shopWeb) != nil)
@@ -233,9 +237,8 @@ struct BatchTests {
 
   @Test("restores go on after one that follows the first has failed")
   mutating func failedVolume() throws {
-    let (names, settings) = (
-      ["x", "y", "z"], BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
-    )
+    let names = ["x", "y", "z"]
+    let settings = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
     var stack = Stack(name: "shop", services: [service("web", names)])
     stack.volumes = names.map { VolumeSpecification(name: $0, source: "shop_\($0)", backup: settings) }
     for place in names.indices { stack.volumes?[place].awaitsRestore = true }

@@ -45,7 +45,8 @@ struct CertificateOrderTests {
     @discardableResult
     mutating func order(failing: String = "", _ change: ((inout OrderRejection) -> Void)? = nil) -> String {
       apply(.begin(node: "a"))
-      let (id, domains) = (replica.state.appliedIndex, self["shop"]?.orderedDomains ?? [])
+      let id = replica.state.appliedIndex
+      let domains = self["shop"]?.orderedDomains ?? []
       var rejection = OrderRejection(reason: "no")
       rejection.domains = domains.filter { failing.contains($0.prefix(1)) }
       change?(&rejection)
@@ -195,7 +196,8 @@ struct CertificateOrderTests {
   @Test("the issuer's window can only bring a renewal forward, and only that of its certificate")
   func advice() throws {
     var story = issued()
-    let (certificate, now) = (try #require(story["shop"]), 10 * Self.day)
+    let certificate = try #require(story["shop"])
+    let now = 10 * Self.day
     #expect(certificate.advice(toRenewIn: (59 * Self.day)...(61 * Self.day), at: now) == nil)
     story.apply(try #require(certificate.advice(toRenewIn: (20 * Self.day)...(21 * Self.day), at: now)))
     #expect(story["shop"]?.nextOrderMilliseconds(at: now).map { $0 / Self.day } == 20)

@@ -136,7 +136,10 @@ struct StateCertificateTests {
   @Test("another stack gets neither the domain nor port 80, and commands cannot change the secrets")
   func conflicts() {
     var replica = issued()
-    let wildcard = stack("blog") { ($0.domains, $0.dns) = (["*.shop.test"], DNSChallenge(provider: "pdns")) }
+    let wildcard = stack("blog") {
+      $0.domains = ["*.shop.test"]
+      $0.dns = DNSChallenge(provider: "pdns")
+    }
     var host = Stack(name: "blog", services: shop().services)
     host.services[0].template.ports = [Port(target: 80, published: 80, mode: .host)]
     let forged = SecretDefinition(chain, version: "v", content: SecretContent([1]))
@@ -182,7 +185,8 @@ struct StateCertificateTests {
     let revision = try #require(replica.state.services[shopWeb]?.revision)
     replica.accept(.assign(remove: [], add: [task(1, on: "a", revision: revision)]))
     let projection = WorkerProjection(replica.state)
-    let (busy, idle) = (projection.state(for: "a"), projection.state(for: "w"))
+    let busy = projection.state(for: "a")
+    let idle = projection.state(for: "w")
     #expect(mounted(busy) == ["chain 1", "key 1"] && idle.secrets.isEmpty)
     #expect(idle.certificates.httpChallenges == [HTTPChallenge(domains: ["www.shop.test"], thumbprint: "t")])
     #expect(

@@ -29,7 +29,8 @@ struct DatabaseChangeTests {
 
   @Test("changed parameters are in force only once they are validated; the rest of the specification at once")
   mutating func parameters() {
-    (specification.parameters, specification.password) = ([Setting("work_mem", "8MB")], "new")
+    specification.parameters = [Setting("work_mem", "8MB")]
+    specification.password = "new"
     replica.accept(deployment)
     let first = replica.state.appliedIndex
     #expect(database?.specification.parameters == [] && database?.specification.password == "new")
@@ -81,9 +82,8 @@ struct DatabaseChangeTests {
       step.reason = .promotionAbandoned
       return .database(step)
     }
-    let (promoting, back) = (
-      Database.Mode.promoting(primary: "b", from: "a"), Database.Mode.solo(primary: "a")
-    )
+    let promoting = Database.Mode.promoting(primary: "b", from: "a")
+    let back = Database.Mode.solo(primary: "a")
     #expect(replica.apply(abandon(back, epoch: database!.epoch)).isRefused)
     replica.accept(step(promoting))
     #expect(replica.apply(abandon(back, epoch: database!.epoch)).isRefused)

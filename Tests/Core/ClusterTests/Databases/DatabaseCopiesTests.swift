@@ -10,7 +10,8 @@ struct DatabaseCopiesTests {
 
   init() {
     database.systemIdentifier = 7
-    (database.lineage.acknowledged, database.lineage.since) = (Self.at(100), 3)
+    database.lineage.acknowledged = Self.at(100)
+    database.lineage.since = 3
   }
 
   private static func at(_ lsn: UInt64, timeline: UInt64 = 2) -> WALPosition {
@@ -106,7 +107,8 @@ struct DatabaseCopiesTests {
   mutating func staleStream() {
     database.mode = .solo(primary: "a")
     database.lineage.uncompared = .init(node: "b", position: Self.at(100), wasPrimary: false)
-    var (primary, secondary) = (Self.stopped(at: nil), Self.standby(received: 100))
+    var primary = Self.stopped(at: nil)
+    var secondary = Self.standby(received: 100)
     primary.server = .primary(position: LSN(100), synchronousStandby: nil, standbys: [])
     #expect(copies(a: primary, b: secondary).mayJoin("b"))
     secondary.follower?.link = .confirmed

@@ -23,7 +23,11 @@ struct DatabaseSetupTests {
     let changes = [
       deploy { $0.extensions?.append(DatabaseExtension(name: "file_fdw")) },
       deploy { $0.extensions?[0].schema = "gis" }, deploy { $0.roles?[0].access = .write },
-      deploy { $0.roles?[0].password = "two" }, deploy { ($0.roles, $0.extensions) = (nil, nil) },
+      deploy { $0.roles?[0].password = "two" },
+      deploy {
+        $0.roles = nil
+        $0.extensions = nil
+      },
     ]
     for change in changes {
       #expect(
@@ -60,7 +64,10 @@ struct DatabaseSetupTests {
       deploy { $0.roles?[0].name = "postgres" }, deploy { $0.roles?[0].name = "tercet_replication" },
       deploy { $0.roles?[0].name = "db" }, deploy { $0.owner = "tercet_read" }, deploy { $0.locale = "de'" },
       deploy { $0.extensions?[0].schema = "a'b" }, deploy { $0.extensions?[0].name = "../x" },
-      deploy { ($0.name, $0.locale) = ("postgres", "de") },
+      deploy {
+        $0.name = "postgres"
+        $0.locale = "de"
+      },
     ]
     for change in changes { #expect(replica.apply(change).isRefused) }
   }

@@ -224,7 +224,8 @@ struct StateDatabaseTests {
     replica.accept(.database(Self.step(Self.syncing, replica)))
     var node = NodeDescription(name: "a", zone: "a", address: "10.0.0.1")
     for (name, runsDatabases) in [("a", true), ("b", true), ("c", false)] {
-      (node.name, node.runsDatabases) = (name, runsDatabases)
+      node.name = name
+      node.runsDatabases = runsDatabases
       replica.accept(.register(node))
     }
     expect(replica.apply(.takeOver(database: "db", on: "b")), refusedWith: "holds every commit")
@@ -242,7 +243,8 @@ struct StateDatabaseTests {
     #expect(replica.state.databases["db"]?.lineage.completeness == .complete)
     replica.accept(.health(node: "a", .ready), .health(node: "b", .lost))
     var other = node
-    (other.name, other.runsDatabases) = ("d", true)
+    other.name = "d"
+    other.runsDatabases = true
     replica.accept(.register(other))
     expect(replica.apply(.takeOver(database: "db", on: "d")), refusedWith: "node a is reachable")
     replica.accept(.takeOver(database: "db", on: "a"))

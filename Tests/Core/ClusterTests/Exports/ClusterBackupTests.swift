@@ -22,7 +22,10 @@ private struct Site {
   {
     var settings = BackupSettings(repository: repository, schedule: try Schedule("@daily"))
     settings.passphrase = "only admins know it"
-    if let count { (settings.retention, settings.isRetentionInDays) = (count, false) }
+    if let count {
+      settings.retention = count
+      settings.isRetentionInDays = false
+    }
     return settings
   }
 
@@ -118,7 +121,8 @@ struct ClusterBackupTests {
     #expect(KnownSecrets(site.replica.state).values().contains(settings.passphrase))
     settings.secretKeySecret = "shop_key"
     #expect(site.apply(.enable(settings, startsOver: false)).isRefused)
-    (settings.secretKeySecret, settings.passphrase) = (nil, "")
+    settings.secretKeySecret = nil
+    settings.passphrase = ""
     #expect(site.apply(.enable(settings, startsOver: false)).isRefused)
   }
 

@@ -38,7 +38,8 @@ struct FailureTests {
     struct Failure: QuotingError { let text: FailureText }
     let text: FailureText = "a \(quoting: "b")\(quoting: "")" + " c"
     #expect(text.encoded == "a \u{fff9}b\u{fffb} c")
-    let (error, optional): (any Error, FailureText?) = (Failure(text: text), text)
+    let error: any Error = Failure(text: text)
+    let optional: FailureText? = text
     let copies: [FailureText] = ["\(text)", "\(error)", FailureText(String(describing: text))]
     #expect(copies == [text, text, text])
     #expect(FailureText(String(describing: optional)).summary == #"Optional("a [output hidden] c")"#)

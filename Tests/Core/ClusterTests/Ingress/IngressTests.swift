@@ -18,7 +18,8 @@ struct IngressTests {
 
   private static func site(_ addresses: String..., name: String = "shop", port: Int? = 80) -> Stack {
     var stack = shop(template(published: port))
-    (stack.name, stack.ingress) = (name, Ingress(addresses: addresses))
+    stack.name = name
+    stack.ingress = Ingress(addresses: addresses)
     return stack
   }
 
@@ -111,7 +112,8 @@ struct IngressTests {
       let grant = Grant(.deployer, stacks: ["shop"], isPrivileged: isPrivileged)
       return Policy(forOperator: "ci", grant, in: replica.state).verdict(on: intent) == .allowed
     }
-    let (deploy, move) = (Intent.deploy(Self.site("10.0.0.9")), Intent.ingress("shop", .move(to: "b")))
+    let deploy = Intent.deploy(Self.site("10.0.0.9"))
+    let move = Intent.ingress("shop", .move(to: "b"))
     #expect(deploy.requiredLevel == .runsIngresses)
     #expect(!allows(deploy) && allows(deploy, isPrivileged: true))
     replica.accept(deploy)

@@ -102,7 +102,10 @@ extension Breach {
       $0.databases["db"]?.mode = .sync(primary: "a", secondary: "a")
     },
     Breach("a paused database has a primary") {
-      $0.databases.updateAll { ($0.isPaused, $0.mode) = (true, .switching(from: "a", to: "b")) }
+      $0.databases.updateAll {
+        $0.isPaused = true
+        $0.mode = .switching(from: "a", to: "b")
+      }
     },
     Breach("no epoch of a database is in its future") { $0.databases["db"]?.incarnation = 5 },
     Breach("a primary is not among the copies that were given up") {
@@ -250,7 +253,8 @@ extension State {
 
   fileprivate mutating func addTask(on node: String, placedAt index: Index) {
     var task = webTask
-    (task.id, task.node) = (TaskID(placedAt: index, recoveries: recoveries, ordinal: 1), node)
+    task.id = TaskID(placedAt: index, recoveries: recoveries, ordinal: 1)
+    task.node = node
     tasks[task.id] = task
   }
 }

@@ -87,7 +87,9 @@ struct Breach: Sendable, CustomTestStringConvertible {
   let commit: @Sendable (inout State) -> Void
 
   init(_ invariant: String, isIgnored: Bool = false, _ commit: @escaping @Sendable (inout State) -> Void) {
-    (self.invariant, self.isIgnored, self.commit) = (invariant, isIgnored, commit)
+    self.invariant = invariant
+    self.isIgnored = isIgnored
+    self.commit = commit
   }
 
   var testDescription: String { invariant }

@@ -102,9 +102,11 @@ struct ScheduleTests {
   func offsets(name: String) throws {
     let zone = try #require(Self.zone(name))
     // `zdump` lists the second before each change and the change, with `gmtoff=` last.
-    let (process, pipe) = (Process(), Pipe())
+    let process = Process()
+    let pipe = Pipe()
     process.executableURL = URL(filePath: "/usr/bin/zdump")
-    (process.arguments, process.standardOutput) = (["-V", "-c", "2026,2100", name], pipe)
+    process.arguments = ["-V", "-c", "2026,2100", name]
+    process.standardOutput = pipe
     try process.run()
     let lines = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
     process.waitUntilExit()

@@ -39,7 +39,8 @@ struct IPAddressTests {
       ("fd00::1", "fd00::", false),
     ])
   func contains(prefix: String, address: String, expected: Bool) throws {
-    let (prefix, address) = (try #require(IPPrefix(prefix)), try #require(IPAddress(address)))
+    let prefix = try #require(IPPrefix(prefix))
+    let address = try #require(IPAddress(address))
     #expect(prefix.contains(address) == expected)
   }
 

@@ -59,7 +59,8 @@ final class StateNetworkTests {
     activate()
     replica.accept(.deploy(shop()))
     #expect(run(2) == .accepted)
-    let (before, narrow) = (network, NetworkSettings(range: Self.small.range, mtu: 1350))
+    let before = network
+    let narrow = NetworkSettings(range: Self.small.range, mtu: 1350)
     #expect(replica.apply(.network(.enable(narrow))).isRefused)
     replica.accept(.raise(.changesMTU), .network(.enable(narrow)))
     #expect(network.settings == narrow && network.isActive && network.attachments == before.attachments)
@@ -87,7 +88,8 @@ final class StateNetworkTests {
     replica.accept(.deploy(shop()))
     #expect(run(253) == .accepted)
     #expect(network.attachments.values.map { "\($0.address)" } == (2...254).map { "172.16.1.\($0)" })
-    let (gone, running) = (replica.state.tasks.keys[5], replica.state.tasks.keys[0])
+    let gone = replica.state.tasks.keys[5]
+    let running = replica.state.tasks.keys[0]
     replica.accept(.assign(remove: [gone], add: []))
     #expect(run() == .refused(reason: "node a has used all 253 addresses of its subnet"))
     replica.accept(.network(.release([gone, running])))
@@ -136,7 +138,8 @@ final class StateNetworkTests {
     activate()
     replica.accept(.deploy(withDatabase(shop())))
     #expect(run(on: "a") == .accepted && run(on: "b") == .accepted)
-    let (near, far) = (IPAddress(ipv4: "172.16.1.2")!, IPAddress(ipv4: "172.16.2.2")!)
+    let near = IPAddress(ipv4: "172.16.1.2")!
+    let far = IPAddress(ipv4: "172.16.2.2")!
     let healthy = try #require(replica.state.networkPlan(for: "a") { _, _ in true })
     #expect(healthy.views[0].records["tasks.shop_web"] == [near, far])
     #expect(healthy.services[0].datagramTargets == [near])
@@ -165,7 +168,8 @@ final class StateNetworkTests {
       var planner = try #require(NetworkPlanner(for: "a", in: replica.state))
       planner.health = network.attachments.keys.indices.map { ($0 + round) % 3 == 0 ? .down : .healthy }
       var fresh = NameTables()
-      let (plan, expected) = (planner.plan(reusing: &kept), planner.plan(reusing: &fresh))
+      let plan = planner.plan(reusing: &kept)
+      let expected = planner.plan(reusing: &fresh)
       #expect(plan == expected)
       let view = try #require(plan?.views.first)
       let addresses = replica.state.tasks.keys.compactMap { network.attachments[$0]?.address }
@@ -179,7 +183,9 @@ final class StateNetworkTests {
     var stack = withDatabase(shop())
     var endpoint = ServiceEndpoint()
     endpoint.aliases = [NetworkAlias(name: "www", network: "shop_default")]
-    (endpoint.resolvesToTasks, endpoint.httpPorts, endpoint.tcpPorts) = (true, [80], [443])
+    endpoint.resolvesToTasks = true
+    endpoint.httpPorts = [80]
+    endpoint.tcpPorts = [443]
     stack.services[0].endpoint = endpoint
     stack.purger = Purger(
       service: .init(name: "purger", networks: ["n"]), cache: "web", port: 80, sites: ["example.org"])

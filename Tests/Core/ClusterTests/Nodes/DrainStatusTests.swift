@@ -69,7 +69,11 @@ struct DrainStatusTests {
 
   @Test("another manager must lead, unless there is only one", arguments: leaders)
   func leadership(leader: String?, managers: [String], obstacles: Obstacles) {
-    #expect(Self.status { ($0.leader, $0.managers) = (leader, managers) }.obstacles == obstacles)
+    #expect(
+      Self.status {
+        $0.leader = leader
+        $0.managers = managers
+      }.obstacles == obstacles)
   }
 
   @Test("the phase is that of the obstacle furthest from finished")

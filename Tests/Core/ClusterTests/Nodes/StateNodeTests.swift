@@ -57,8 +57,10 @@ struct StateNodeTests {
   @Test("the cache of a node that is gone for good keeps purges until the node is forgotten")
   func releasesPurges() {
     var replica = Replica()
-    var (here, gone) = (described("a"), described("b"))
-    (here.cache, gone.cache) = ("va", "vb")
+    var here = described("a")
+    var gone = described("b")
+    here.cache = "va"
+    gone.cache = "vb"
     replica.accept(.register(here), .register(gone), .purge([.address(host: nil, path: "/")]))
     let purge = replica.state.appliedIndex
     replica.accept(.cachePositions([CachePosition(cache: "va", position: purge)]), .health(node: "b", .lost))

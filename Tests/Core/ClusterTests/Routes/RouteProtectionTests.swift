@@ -25,9 +25,11 @@ struct RouteProtectionTests {
   private func service(_ name: String, _ paths: String..., locked: Bool = false, allow: String? = nil)
     -> Service
   {
-    var (service, options) = (Service(name: name, template: TaskTemplate(image: "web")), RouteOptions())
+    var service = Service(name: name, template: TaskTemplate(image: "web"))
+    var options = RouteOptions()
     service.setRoutes(paths.map { HostRoute(host: "a.test", path: $0, port: 80) })
-    (options.password, options.allowedNetworks) = (locked ? Self.staff.name : nil, allow.map { [$0] })
+    options.password = locked ? Self.staff.name : nil
+    options.allowedNetworks = allow.map { [$0] }
     if options.isProtected { service.endpoint?.routeOptions = options }
     return service
   }
@@ -56,9 +58,8 @@ struct RouteProtectionTests {
 
   /// As a worker derives them.
   private func rules(_ path: String) -> RouteRules? {
-    let (part, route) = (
-      WorkerProjection(state).state(for: "a"), HostRoute(host: "a.test", path: path, port: 80)
-    )
+    let part = WorkerProjection(state).state(for: "a")
+    let route = HostRoute(host: "a.test", path: path, port: 80)
     return RouteTable(part.services).rules(of: [route], secrets: part.secrets).first?.rules
   }
 
@@ -77,11 +78,15 @@ struct RouteProtectionTests {
 
   @Test("no command of a plain deployer opens a protected path")
   mutating func policy() {
-    let (web, admin) = (service("web", ""), service("admin", "/a", locked: true, allow: "10.0.0.0/8"))
+    let web = service("web", "")
+    let admin = service("admin", "/a", locked: true, allow: "10.0.0.0/8")
     let name = ServiceName(stack: "shop", service: "admin")
-    var (published, decoy, proxy) = (admin, admin, service("proxy"))
+    var published = admin
+    var decoy = admin
+    var proxy = service("proxy")
     published.template.ports = [Port(target: 80, published: 8_080)]
-    (decoy.name, proxy.template) = ("decoy", published.template)
+    decoy.name = "decoy"
+    proxy.template = published.template
     replica.accept(deploy(web, published), deploy(web, admin))
     let attempts: [Intent] = [
       deploy(web), deploy(web, service("admin", "/a", locked: true)),
@@ -149,7 +154,8 @@ struct RouteProtectionTests {
     var web = service("web")
     web.template.ports = [Port(target: 80, published: 80)]
     replica.accept(deploy(web), deploy(service("web", "", locked: true)))
-    let (before, intent) = (state, Intent.rollBack(ServiceName(stack: "shop", service: "web")))
+    let before = state
+    let intent = Intent.rollBack(ServiceName(stack: "shop", service: "web"))
     #expect(refusal(intent, by: "ci").contains("publishing port 80"))
     replica.accept(intent)
     #expect(ProtectionChange(from: before, to: state).openedLocations == ["a.test"])

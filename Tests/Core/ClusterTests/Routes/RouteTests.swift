@@ -10,7 +10,8 @@ struct RouteTests {
   private var state: State { replica.state }
 
   private static func cluster(at level: FeatureLevel = .current) -> Replica {
-    var (replica, node) = (Replica(), described("a"))
+    var replica = Replica()
+    var node = described("a")
     node.runsBalancer = true
     replica.accept(
       .raise(level), .register(node), .register(described("b")), .network(.enable(NetworkSettings())),
@@ -23,8 +24,11 @@ struct RouteTests {
     _ name: String = "shop", hosts: [String] = ["www.a.test"], port: Int = 80, image: String = "web:1",
     pair: [String] = [], covering domain: String? = nil
   ) -> Stack {
-    var (stack, settings) = (shop(template(image)), RouteTLS())
-    (stack.name, settings.directory, settings.pair) = (name, Self.directory, pair)
+    var stack = shop(template(image))
+    var settings = RouteTLS()
+    stack.name = name
+    settings.directory = Self.directory
+    settings.pair = pair
     stack.services[0].setRoutes(hosts.map { HostRoute(host: $0, port: port) })
     stack.services[0].endpoint?.routeTLS = settings
     if let domain {
@@ -254,7 +258,8 @@ struct RouteTests {
 
   @Test("a trusted host redirects only once its canonical host is trusted too, also on a worker")
   mutating func canonicalHost() {
-    var (stack, options) = (site(hosts: ["a.test", "www.a.test"]), RouteOptions())
+    var stack = site(hosts: ["a.test", "www.a.test"])
+    var options = RouteOptions()
     options.canonicalHost = "www.a.test"
     stack.services[0].endpoint?.routeOptions = options
     replica.accept(.deploy(stack))

@@ -81,7 +81,8 @@ struct StateSecretTests {
   @Test("a stack's changed secret reaches the other stacks that use it")
   mutating func otherStacks() {
     var other = stack("one")
-    (other.name, other.services) = ("vault", [])
+    other.name = "vault"
+    other.services = []
     replica.accept(.deploy(other), .deploy(stack(nil)))
     other.secrets = [definition("two")]
     replica.accept(.deploy(other))

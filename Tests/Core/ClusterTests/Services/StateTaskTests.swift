@@ -34,7 +34,8 @@ struct StateTaskTests {
     let assign = Intent.assign(remove: [], add: [task(1, on: "a", revision: 3)])
     lost.accept(.drain(node: "b"), assign)
     survivor.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")), assign)
-    let (old, new) = (lost.state.tasks.keys[0], survivor.state.tasks.keys[0])
+    let old = lost.state.tasks.keys[0]
+    let new = survivor.state.tasks.keys[0]
     #expect(old.placedAt == new.placedAt)
     #expect((old != new) == differs)
     #expect(try State(decoding: survivor.state.encoded()) == survivor.state)

@@ -14,7 +14,9 @@ struct ServingJudgeTests {
     replica.accept(.raise(.current))
     for name in ["a", "b", "c"] {
       var node = NodeDescription(name: name, zone: name, address: "10.0.0.1")
-      (node.runsBalancer, node.runsContainers, node.runsDatabases) = (name != "c", name != "c", name != "c")
+      node.runsBalancer = name != "c"
+      node.runsContainers = name != "c"
+      node.runsDatabases = name != "c"
       replica.accept(.register(node))
     }
     var proxy = template(published: 443)
@@ -101,7 +103,8 @@ struct ServingJudgeTests {
     withoutOutside = ["a", "b"]
     #expect(withdrawn(on: "a") == [])
     addSite("blog", network: "public", port: 5434, primary: "b")
-    (withoutOutside, unheard) = ([], ["a": ["b"], "b": ["a"]])
+    withoutOutside = []
+    unheard = ["a": ["b"], "b": ["a"]]
     for viewer in ["a", "b", "c"] { #expect(withdrawn(on: viewer) == [], "on \(viewer)") }
   }
 }

@@ -4,12 +4,20 @@ extension RandomValues {
   mutating func backupSettings() -> BackupSettings? {
     guard bool(), let schedule = try? Schedule("\(below(60)) 2 * * *") else { return nil }
     var settings = BackupSettings(repository: text(), schedule: schedule, drill: optional { _ in schedule })
-    (settings.endpoint, settings.region, settings.authorityFile) = (text(), text(), text())
-    (settings.accessKey, settings.secretKey, settings.passphrase) = (text(), text(), text())
-    (settings.accessKeySecret, settings.secretKeySecret) = (optional { $0.text() }, optional { $0.text() })
+    settings.endpoint = text()
+    settings.region = text()
+    settings.authorityFile = text()
+    settings.accessKey = text()
+    settings.secretKey = text()
+    settings.passphrase = text()
+    settings.accessKeySecret = optional { $0.text() }
+    settings.secretKeySecret = optional { $0.text() }
     settings.passphraseSecret = optional { $0.text() }
-    (settings.usesPathStyle, settings.isRetentionInDays) = (bool(), bool())
-    (settings.fullEveryDays, settings.retention, settings.processes) = (int(), int(), int())
+    settings.usesPathStyle = bool()
+    settings.isRetentionInDays = bool()
+    settings.fullEveryDays = int()
+    settings.retention = int()
+    settings.processes = int()
     settings.queueLimitBytes = int64()
     return settings
   }
@@ -20,24 +28,34 @@ extension RandomValues {
     backups.generation = optional {
       BackupGeneration(stanza: $0.text(), systemIdentifier: $0.uint(), cipher: $0.uint())
     }
-    (backups.formerStanzas, backups.location, backups.failures) = (texts(), text(), int())
-    (backups.ownsRepository, backups.needsBackup, backups.needsFull) = (bool(), bool(), bool())
-    (backups.firstBackupMilliseconds, backups.stoppedAt) = (int64(), uint())
+    backups.formerStanzas = texts()
+    backups.location = text()
+    backups.failures = int()
+    backups.ownsRepository = bool()
+    backups.needsBackup = bool()
+    backups.needsFull = bool()
+    backups.firstBackupMilliseconds = int64()
+    backups.stoppedAt = uint()
     backups.run = optional {
       var run = BackupRun(
         id: $0.uint(), token: $0.text(), request: $0.backupRequest(), node: $0.text(),
         startedMilliseconds: $0.int64())
-      (run.phase, run.message) = ($0.raw(3), $0.failure())
+      run.phase = $0.raw(3)
+      run.message = $0.failure()
       run.origin = $0.restoreOrigin()
-      (run.restorePoint, run.warnings) = ($0.restorePoint(), $0.failures())
+      run.restorePoint = $0.restorePoint()
+      run.warnings = $0.failures()
       return run
     }
-    (backups.lastBackup, backups.lastGoodBackup) = (backupResult(), backupResult())
-    (backups.lastDrill, backups.lastGoodDrill, backups.lastRestore) = (
-      backupResult(), backupResult(), backupResult()
-    )
+    backups.lastBackup = backupResult()
+    backups.lastGoodBackup = backupResult()
+    backups.lastDrill = backupResult()
+    backups.lastGoodDrill = backupResult()
+    backups.lastRestore = backupResult()
     backups.seed = optional { RestoreSeed(node: $0.text(), token: $0.text(), isInPlace: $0.bool()) }
-    (backups.ancestors, backups.restoredFrom, backups.isGuest) = (backupOwners(), restoreOrigin(), bool())
+    backups.ancestors = backupOwners()
+    backups.restoredFrom = restoreOrigin()
+    backups.isGuest = bool()
     backups.adoptedAt = uint()
     backups.awaitedSinceMilliseconds = optional { $0.int64() }
     if let point = restorePoint() { backups.gap = RestoreGap(point: point, untilMilliseconds: int64()) }
@@ -67,13 +85,19 @@ extension RandomValues {
 
   mutating func backupObservation() -> BackupObservation {
     var seen = BackupObservation()
-    (seen.token, seen.progress, seen.hasGap) = (text(), text(), bool())
-    (seen.outcome, seen.archiveFailure) = (optional { $0.backupOutcome() }, optional { $0.failure() })
-    (seen.gapReason, seen.confirmedSegment) = (optional { $0.text() }, optional { $0.text() })
+    seen.token = text()
+    seen.progress = text()
+    seen.hasGap = bool()
+    seen.outcome = optional { $0.backupOutcome() }
+    seen.archiveFailure = optional { $0.failure() }
+    seen.gapReason = optional { $0.text() }
+    seen.confirmedSegment = optional { $0.text() }
     seen.backupWithBadPages = optional { $0.text() }
     seen.conflict = optional { ArchiveConflict(stanza: $0.text(), file: $0.text()) }
-    (seen.spooledSegments, seen.spoolFailure) = (int(), optional { $0.failure() })
-    (seen.mark, seen.sharingFailure) = (optional { $0.text() }, optional { $0.failure() })
+    seen.spooledSegments = int()
+    seen.spoolFailure = optional { $0.failure() }
+    seen.mark = optional { $0.text() }
+    seen.sharingFailure = optional { $0.failure() }
     if bool() { seen.restorePoints = [volumeStepReport()] }
     return seen
   }
@@ -95,14 +119,19 @@ extension RandomValues {
 
   mutating func backupRequest() -> BackupRequest {
     var request = BackupRequest(raw(3))
-    (request.isFull, request.startsOver, request.stopsAtBackup) = (bool(), bool(), bool())
-    (request.label, request.copy, request.node) = (
-      optional { $0.text() }, optional { $0.text() }, optional { $0.text() }
-    )
-    (request.targetMilliseconds, request.port) = (optional { $0.int64() }, optional { $0.int() })
+    request.isFull = bool()
+    request.startsOver = bool()
+    request.stopsAtBackup = bool()
+    request.label = optional { $0.text() }
+    request.copy = optional { $0.text() }
+    request.node = optional { $0.text() }
+    request.targetMilliseconds = optional { $0.int64() }
+    request.port = optional { $0.int() }
     request.abandonsData = bool()
     request.history = optional { $0.text() }
-    (request.salvages, request.isJoint, request.point) = (bool(), bool(), restorePoint())
+    request.salvages = bool()
+    request.isJoint = bool()
+    request.point = restorePoint()
     request.source = optional {
       CopySource(database: $0.text(), repository: $0.backupSettings(), script: $0.text())
     }
@@ -111,8 +140,10 @@ extension RandomValues {
 
   mutating func backupOutcome() -> BackupOutcome {
     var outcome = BackupOutcome(raw(5), failure())
-    (outcome.hasExpiredFormer, outcome.origin) = (bool(), restoreOrigin())
-    (outcome.restorePoint, outcome.warnings) = (restorePoint(), failures())
+    outcome.hasExpiredFormer = bool()
+    outcome.origin = restoreOrigin()
+    outcome.restorePoint = restorePoint()
+    outcome.warnings = failures()
     outcome.label = outcome.warnings.first?.encoded
     return outcome
   }

@@ -15,23 +15,29 @@ extension RandomValues {
 
   mutating func routeOptions() -> RouteOptions {
     var options = RouteOptions()
-    (options.canonicalHost, options.password) = (optional { $0.text() }, optional { $0.text() })
+    options.canonicalHost = optional { $0.text() }
+    options.password = optional { $0.text() }
     options.allowedNetworks = optional { [$0.text()] + $0.texts() }
-    (options.compresses, options.unavailablePage) = (bool(), optional { $0.text() })
+    options.compresses = bool()
+    options.unavailablePage = optional { $0.text() }
     return options
   }
 
   mutating func routeTLS() -> RouteTLS {
     var settings = RouteTLS()
-    (settings.pair, settings.email) = (texts(), text())
-    (settings.directory, settings.authority) = (optional { $0.text() }, optional { $0.text() })
+    settings.pair = texts()
+    settings.email = text()
+    settings.directory = optional { $0.text() }
+    settings.authority = optional { $0.text() }
     return settings
   }
 
   private mutating func dnsChallenge() -> DNSChallenge {
     var dns = DNSChallenge(provider: text())
-    (dns.environment, dns.secrets) = (settings(), settings())
-    (dns.resolvers, dns.checksPropagation) = (texts(), bool())
+    dns.environment = settings()
+    dns.secrets = settings()
+    dns.resolvers = texts()
+    dns.checksPropagation = bool()
     return dns
   }
 
@@ -56,15 +62,23 @@ extension RandomValues {
     state.thumbprint = optional { $0.text() }
     state.leaf = optional { $0.leafCertificate() }
     state.order = optional { CertificateState.Order(id: $0.uint(), node: $0.text()) }
-    (state.replacedAt, state.resultIndex, state.orderedMilliseconds) = (uint(), uint(), int64())
-    (state.isRequested, state.failures) = (bool(), int())
-    (state.failedNode, state.failure) = (text(), failure())
+    state.replacedAt = uint()
+    state.resultIndex = uint()
+    state.orderedMilliseconds = int64()
+    state.isRequested = bool()
+    state.failures = int()
+    state.failedNode = text()
+    state.failure = failure()
     let omitted = texts()
     state.order?.omittedDomains = omitted
-    (state.isAccountRetired, state.advisedMilliseconds) = (bool(), optional { $0.int64() })
-    (state.failedDomains, state.lapsedDomains, state.issuerDelayMilliseconds) = (texts(), texts(), int64())
+    state.isAccountRetired = bool()
+    state.advisedMilliseconds = optional { $0.int64() }
+    state.failedDomains = texts()
+    state.lapsedDomains = texts()
+    state.issuerDelayMilliseconds = int64()
     state.pair = optional { CertificatePair(chain: $0.secretContent(), key: $0.secretContent()) }
-    (state.isStandIn, state.failuresAtArrival) = (bool(), optional { $0.int() })
+    state.isStandIn = bool()
+    state.failuresAtArrival = optional { $0.int() }
     return state
   }
 
@@ -83,7 +97,8 @@ extension RandomValues {
 
   private mutating func orderRejection() -> OrderRejection {
     var rejection = OrderRejection(reason: failure())
-    (rejection.domains, rejection.retryAfterMilliseconds) = (texts(), int64())
+    rejection.domains = texts()
+    rejection.retryAfterMilliseconds = int64()
     rejection.closedAccount = optional { $0.text() }
     return rejection
   }

@@ -18,7 +18,8 @@ extension RandomValues {
       change = .node(labelChange(), availability)
     }
     var edit = Edit(change, version: optional { $0.uint() }, document: optional { $0.text() })
-    (edit.isRollback, edit.isInternal) = (bool(), bool())
+    edit.isRollback = bool()
+    edit.isInternal = bool()
     edit.deployment = optional { $0.uint() }
     return edit
   }

@@ -28,10 +28,14 @@ extension RandomValues {
 
   mutating func ingressReport() -> IngressReport {
     var report = IngressReport(stack: text(), generation: uint())
-    (report.isHeld, report.isInUse, report.hasConnections) = (bool(), bool(), bool())
-    (report.hearsHolder, report.isSettled) = (bool(), bool())
+    report.isHeld = bool()
+    report.isInUse = bool()
+    report.hasConnections = bool()
+    report.hearsHolder = bool()
+    report.isSettled = bool()
     report.obstacle = optional { $0.text() }
-    (report.nextHops, report.freeAddresses) = (texts(), texts())
+    report.nextHops = texts()
+    report.freeAddresses = texts()
     report.conflicts = list { .init(address: $0.text(), hardwareAddress: $0.octets()) }
     return report
   }

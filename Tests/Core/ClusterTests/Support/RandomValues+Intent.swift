@@ -94,7 +94,8 @@ extension RandomValues {
       database: name(), expectedEpoch: uint(), mode: databaseMode(),
       systemIdentifier: optional { $0.uint() })
     step.reason = transitionReason()
-    (step.acknowledged, step.uncompared) = (optional { $0.position() }, optional { $0.uncompared() })
+    step.acknowledged = optional { $0.position() }
+    step.uncompared = optional { $0.uncompared() }
     return step
   }
 

@@ -3,9 +3,13 @@ import Cluster
 extension RandomValues {
   mutating func upgrade() -> DatabaseUpgrade {
     var upgrade = DatabaseUpgrade(id: uint(), to: int(), node: text(), epoch: uint(), oldIdentifier: uint())
-    (upgrade.phase, upgrade.from, upgrade.newIdentifier) = (raw(7), int(), uint())
-    (upgrade.onlyChecks, upgrade.wantsRollback) = (bool(), bool())
-    (upgrade.failure, upgrade.secondary) = (optional { $0.failure() }, optional { $0.text() })
+    upgrade.phase = raw(7)
+    upgrade.from = int()
+    upgrade.newIdentifier = uint()
+    upgrade.onlyChecks = bool()
+    upgrade.wantsRollback = bool()
+    upgrade.failure = optional { $0.failure() }
+    upgrade.secondary = optional { $0.text() }
     upgrade.oldPosition = optional { $0.position() }
     return upgrade
   }
@@ -31,13 +35,16 @@ extension RandomValues {
 
   mutating func maintenanceObservation() -> MaintenanceObservation {
     var seen = MaintenanceObservation()
-    (seen.installed, seen.version, seen.hasConversion) = (list { $0.int() }, int(), bool())
+    seen.installed = list { $0.int() }
+    seen.version = int()
+    seen.hasConversion = bool()
     seen.kept = list { .init(version: $0.int(), systemIdentifier: $0.uint()) }
     seen.converted = optional { .init(version: $0.int(), systemIdentifier: $0.uint()) }
     seen.verdict = optional {
       .init(upgrade: $0.uint(), phase: $0.raw(7), failure: $0.optional { $0.failure() })
     }
-    (seen.convertedFor, seen.vacuumed) = (uint(), int64())
+    seen.convertedFor = uint()
+    seen.vacuumed = int64()
     return seen
   }
 }

@@ -24,7 +24,8 @@ extension RandomValues {
     report.reached = texts()
     report.unused = list { $0.taskID() }
     report.error = optional { $0.failure() }
-    (report.publicKey, report.isEncrypted) = (optional { $0.wireGuardKey() }, bool())
+    report.publicKey = optional { $0.wireGuardKey() }
+    report.isEncrypted = bool()
     report.dataPath = optional { $0.dataPathReport() }
     return report
   }

@@ -14,11 +14,13 @@ extension RandomValues {
     report.problems = list { $0.problem() }
     report.images = list { $0.imageReport() }
     report.pullingImages = optional { $0.texts() }
-    (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
+    report.refusedImages = texts()
+    report.oneOffs = list { $0.taskID() }
     report.ingresses = list { $0.ingressReport() }
     report.guardKey = octets()
     report.routes = list { $0.uint() }
-    (report.lacksEngine, report.challenges) = (bool(), list { $0.uint() })
+    report.lacksEngine = bool()
+    report.challenges = list { $0.uint() }
     report.unheard = optional { $0.texts() }
     report.markedVolumes = list { $0.volumeConfirmation() }
     report.volumeSteps = list { $0.volumeStepReport() }
@@ -57,8 +59,10 @@ extension RandomValues {
     report.closedPorts = list { $0.below(65_536) }
     report.container = text()
     report.sidePorts = list { $0.below(65_536) }
-    (report.strayListeners, report.listensElsewhere) = (texts(), bool())
-    (report.wasHealthy, report.isLastResort) = (bool(), bool())
+    report.strayListeners = texts()
+    report.listensElsewhere = bool()
+    report.wasHealthy = bool()
+    report.isLastResort = bool()
     return report
   }
 
@@ -78,7 +82,8 @@ extension RandomValues {
       database: name(), data: databaseData(), server: databaseServer(), epoch: uint())
     seen.findings = list { ServerFinding(ServerFinding.Kind.allCases[$0.below(8)], $0.failure()) }
     seen.health = seen.isDamaged ? [.hung, .diskFull, .damaged][below(3)] : raw(5)
-    (seen.needsConfiguration, seen.isUnproven) = (bool(), bool())
+    seen.needsConfiguration = bool()
+    seen.isUnproven = bool()
     seen.backup = optional { $0.backupObservation() }
     if seen.isMarkedAsStandby { seen.contents?.role = .standby(isUnpromoted: bool()) }
     if seen.isBusy { seen.server = .busy([.unknown, .recovering, .stopping][below(3)]) }
@@ -91,9 +96,11 @@ extension RandomValues {
     seen.follower?.link = [.closed, .unconfirmed, .confirmed][below(3)]
     seen.follower?.isReplayPaused = bool()
     seen.overrides = optional { $0.list { Setting($0.text(), $0.text()) } }
-    (seen.pendingRestart, seen.warnings) = (texts(), texts())
+    seen.pendingRestart = texts()
+    seen.warnings = texts()
     seen.maintenance = maintenanceObservation()
-    (seen.completedRequest, seen.fenceCount) = (uint(), uint())
+    seen.completedRequest = uint()
+    seen.fenceCount = uint()
     seen.dependencies = list { Setting($0.text(), $0.text()) }
     seen.setup = SetupResult(of: databaseSpecification(), failure: optional { $0.failure() })
     seen.verdict = optional { $0.verdict() }

@@ -13,18 +13,21 @@ extension RandomValues {
 
   mutating func serviceState() -> ServiceState {
     var state = ServiceState(specification: service(), revision: uint())
-    (state.keptRoutes, state.isLeaving) = (list { $0.keptRoute() }, bool())
+    state.keptRoutes = list { $0.keptRoute() }
+    state.isLeaving = bool()
     state.previousRevision = optional { $0.uint() }
     state.rollbackRevision = optional { $0.uint() }
     state.fallback = optional {
       var fallback = Fallback(revision: $0.uint())
-      (fallback.predatesMigration, fallback.isUnproven) = ($0.bool(), $0.bool())
+      fallback.predatesMigration = $0.bool()
+      fallback.isUnproven = $0.bool()
       return fallback
     }
     state.gate = raw(3)
     state.wait = optional {
       var wait = UpdateWait.blank
-      (wait.services, wait.deployment) = ($0.texts(), $0.optional { $0.uint() })
+      wait.services = $0.texts()
+      wait.deployment = $0.optional { $0.uint() }
       return wait
     }
     state.updatedService = optional { $0.text() }
@@ -36,7 +39,8 @@ extension RandomValues {
 
   mutating func keptRoute() -> KeptRoute {
     var kept = KeptRoute(HostRoute(host: text(), path: text(), port: int()), ownPath: text(), since: uint())
-    (kept.isDraining, kept.options) = (bool(), routeOptions())
+    kept.isDraining = bool()
+    kept.options = routeOptions()
     return kept
   }
 
@@ -92,7 +96,8 @@ extension RandomValues {
     database.backups = backups()
     database.systemIdentifier = optional { $0.uint() }
     database.lineage.completeness = [.complete, .inDoubt, .lacksCommits(heldBy: [name(), name()])][below(3)]
-    (database.lineage.acknowledged, database.lineage.since) = (optional { $0.position() }, uint())
+    database.lineage.acknowledged = optional { $0.position() }
+    database.lineage.since = uint()
     database.lineage.uncompared = optional { $0.uncompared() }
     database.isPaused = bool()
     database.expected = optional {
@@ -102,7 +107,8 @@ extension RandomValues {
     }
     database.condition = [.normal, .failed, .conflict(with: name())][below(3)]
     database.majorVersion = optional { $0.int() }
-    (database.upgrade, database.vacuum) = (optional { $0.upgrade() }, optional { $0.vacuumRun() })
+    database.upgrade = optional { $0.upgrade() }
+    database.vacuum = optional { $0.vacuumRun() }
     database.parameterChange = optional {
       ParameterChange(
         id: $0.uint(), parameters: [Setting($0.name(), $0.text())], rejection: $0.optional { $0.failure() })

@@ -5,9 +5,13 @@ extension RandomValues {
     var volume = VolumeSpecification(name: text(), source: text(), backup: backupSettings())
     volume.awaitsRestore = optional { $0.bool() }
     volume.procedure.profile = optional { _ in .zodb }
-    (volume.procedure.service, volume.procedure.database) = (optional { $0.text() }, optional { $0.text() })
-    (volume.procedure.before, volume.procedure.after, volume.procedure.check) = (texts(), texts(), texts())
-    (volume.procedure.stops, volume.procedure.timeLimit) = (bool(), duration())
+    volume.procedure.service = optional { $0.text() }
+    volume.procedure.database = optional { $0.text() }
+    volume.procedure.before = texts()
+    volume.procedure.after = texts()
+    volume.procedure.check = texts()
+    volume.procedure.stops = bool()
+    volume.procedure.timeLimit = duration()
     volume.procedure.excludedJobs = texts()
     return volume
   }
@@ -48,7 +52,8 @@ extension RandomValues {
 
   mutating func volumeStepReport() -> VolumeStepReport {
     var report = VolumeStepReport(id: text())
-    (report.progress, report.outcome) = (text(), optional { $0.backupOutcome() })
+    report.progress = text()
+    report.outcome = optional { $0.backupOutcome() }
     return report
   }
 }

@@ -25,7 +25,8 @@ struct JointRestoreTests {
     stack.databases[0].backup = settings
     stack.volumes = ["files", "images"].map {
       var volume = VolumeSpecification(name: $0, source: "shop_\($0)", backup: settings)
-      (volume.procedure.database, volume.procedure.stops) = ("db", true)
+      volume.procedure.database = "db"
+      volume.procedure.stops = true
       return volume
     }
     replica.accept(.raise(.current), .register(described("a")), .register(described("b")), .deploy(stack))
@@ -178,7 +179,8 @@ struct JointRestoreTests {
   @Test("a manager of level 9 gets warnings as text")
   func olderManagers() {
     var outcome = BackupOutcome(.succeeded, "done")
-    (outcome.warnings, outcome.restorePoint) = (["flaw"], Self.point(1))
+    outcome.warnings = ["flaw"]
+    outcome.restorePoint = Self.point(1)
     #expect(outcome.limited(to: .managesVolumeData) == BackupOutcome(.succeeded, "done; flaw"))
   }
 

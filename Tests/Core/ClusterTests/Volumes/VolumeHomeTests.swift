@@ -37,7 +37,8 @@ struct VolumeHomeTests {
           continue
         }
         var mount = Mount(storageNamed: String(word.prefix { $0 != ":" }))
-        (mount.target, mount.isReadOnly) = ("/at/\(service.template.mounts.count)", word.hasSuffix(":ro"))
+        mount.target = "/at/\(service.template.mounts.count)"
+        mount.isReadOnly = word.hasSuffix(":ro")
         service.template.mounts.append(mount)
       }
       return service
@@ -94,7 +95,8 @@ struct VolumeHomeTests {
     -> Outcome
   {
     var request = BackupRequest(kind)
-    (request.node, request.abandonsData) = (node, abandoning)
+    request.node = node
+    request.abandonsData = abandoning
     defer { endSteps() }
     return replica.apply(.volume(.backup("shop/\(volume)", .begin(request))))
   }

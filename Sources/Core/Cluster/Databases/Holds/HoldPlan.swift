@@ -8,7 +8,10 @@ public struct HoldPlan: Hashable, Sendable {
     public var database: String
     public var isReplica: Bool
 
-    public init(database: String, isReplica: Bool) { (self.database, self.isReplica) = (database, isReplica) }
+    public init(database: String, isReplica: Bool) {
+      self.database = database
+      self.isReplica = isReplica
+    }
   }
 
   /// The load balancer ends a hold this long after the manager last renewed it.

@@ -71,21 +71,26 @@ extension Database {
     case .checked(let id, let version):
       guard var next = activeUpgrade, next.id == id, next.phase == .checking else { return Self.outdated }
       if !next.onlyChecks { epoch += 1 }
-      (next.phase, next.from, next.epoch) = (next.onlyChecks ? .checked : .converting, version, epoch)
+      next.phase = next.onlyChecks ? .checked : .converting
+      next.from = version
+      next.epoch = epoch
       upgrade = next
     case .converted(let id, let identifier):
       guard var next = activeUpgrade, next.id == id, next.phase == .converting else { return Self.outdated }
-      (next.phase, next.newIdentifier) = (.upgraded, identifier)
+      next.phase = .upgraded
+      next.newIdentifier = identifier
       replaceData(by: identifier, version: next.to, on: next.node, next)
     case .adopted(var next):
       guard isInDoubt, next.epoch == epoch, next.oldIdentifier == systemIdentifier else {
         return Self.outdated
       }
-      (next.id, next.phase) = (index, .upgraded)
+      next.id = index
+      next.phase = .upgraded
       replaceData(by: next.newIdentifier, version: next.to, on: next.node, next)
     case .rolledBack(let id, let node):
       guard var next = upgrade, next.id == id, next.wantsRollback else { return Self.outdated }
-      (next.phase, next.wantsRollback) = (.rolledBack, false)
+      next.phase = .rolledBack
+      next.wantsRollback = false
       replaceData(by: next.oldIdentifier, version: next.from, on: node, next)
     case .failed(let id, let reason): return abandonUpgrade(id, because: reason)
     case .vacuum(let run): vacuum = run
@@ -129,7 +134,8 @@ extension Database {
     // A step of the new epoch ends the conversion.
     if activeUpgrade?.phase == .converting { epoch += 1 }
     if next.isUnderWay { next.phase = .failed }
-    (next.wantsRollback, next.failure) = (false, reason)
+    next.wantsRollback = false
+    next.failure = reason
     upgrade = next
     return nil
   }
@@ -139,7 +145,10 @@ extension Database {
     by identifier: UInt64, version: Int, on node: String, _ next: DatabaseUpgrade
   ) {
     epoch += 1
-    (mode, systemIdentifier, majorVersion, request) = (.solo(primary: node), identifier, version, nil)
+    mode = .solo(primary: node)
+    systemIdentifier = identifier
+    majorVersion = version
+    request = nil
     upgrade = next
   }
 }

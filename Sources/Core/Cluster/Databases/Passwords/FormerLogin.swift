@@ -62,7 +62,8 @@ extension DatabaseSpecification {
   /// A role that still exists keeps its access.
   mutating func restore(_ login: DatabaseRole) {
     guard login.name != owner else {
-      (password, passwordSecret) = (login.password, login.passwordSecret)
+      password = login.password
+      passwordSecret = login.passwordSecret
       return
     }
     var role = login

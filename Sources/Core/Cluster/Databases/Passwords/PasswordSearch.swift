@@ -6,7 +6,8 @@ struct PasswordSearch {
 
   /// - Parameter successor: the role's present password, which may contain the former one.
   init(for password: String, besides successor: String = "") {
-    (self.password, self.successor) = (Array(password.utf8), Array(successor.utf8))
+    self.password = Array(password.utf8)
+    self.successor = Array(successor.utf8)
   }
 
   func count(in template: TaskTemplate?, _ secrets: SecretMap) -> Int {
@@ -29,7 +30,8 @@ struct PasswordSearch {
   private static func readings(of text: [UInt8]) -> [[UInt8]] {
     func decoded(_ escape: Unicode.Scalar, length: Int, _ value: (ArraySlice<UInt8>) -> UInt8?) -> [[UInt8]] {
       guard text.contains(UInt8(ascii: escape)) else { return [] }
-      var (result, rest) = ([UInt8](), text[...])
+      var result = [UInt8]()
+      var rest = text[...]
       while let byte = rest.popFirst() {
         let escaped = byte == UInt8(ascii: escape) ? value(rest.prefix(length)) : nil
         result.append(escaped ?? byte)
@@ -57,7 +59,8 @@ struct PasswordSearch {
       }
       return character.isASCII && (character.isLetter || character.isNumber || character == "_")
     }
-    var (matched, found) = (0, 0)
+    var matched = 0
+    var found = 0
     for (place, byte) in text.enumerated() {
       matched = extend(matched, by: byte)
       if matched == word.count, !isInWord(place - matched), !isInWord(place + 1) { found += 1 }

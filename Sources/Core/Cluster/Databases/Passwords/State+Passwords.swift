@@ -169,7 +169,8 @@ extension State {
   }
 
   private mutating func takeBack(trialOf login: FormerLogin, after failed: ServiceName, time: Int64) {
-    let (logins, revisions) = (loginsOnTrial(with: login), trial(of: login))
+    let logins = loginsOnTrial(with: login)
+    let revisions = trial(of: login)
     formerLogins.removeAll(where: logins.contains)
     for login in logins.reversed() { restore(login, time: time) }
     let note = "database \(login.database) has its former password again"
@@ -210,8 +211,11 @@ extension Workloads {
     // A waiting command recognises its rollback by `from`, and the update may be older than the password.
     service.rollout = Rollout(
       from: max(from ?? service.revision, index), to: number, phase: .rollingBack(cause))
-    (service.previousRevision, service.rollbackRevision) = (number, nil)
-    (service.gate, service.wait, service.fallback) = (.open, nil, Fallback(revision: number))
+    service.previousRevision = number
+    service.rollbackRevision = nil
+    service.gate = .open
+    service.wait = nil
+    service.fallback = Fallback(revision: number)
     if service.revision != number { service.restore(number, template) }
     services[name] = service
     // A job does not run again for this.

@@ -75,7 +75,8 @@ public struct LocalVolume: Hashable, Sendable {
     homes.removeAll { old.contains($0.node) || $0.node == node }
     homes.append(Home(node: node, role: .sole, epoch: epoch ?? 0, confirmedEpoch: epoch ?? 0))
     slots.updateAll { if old.contains($0) { $0 = node } }
-    (releasedFrom, pendingEpoch) = (nil, nil)
+    releasedFrom = nil
+    pendingEpoch = nil
   }
 
   mutating func forget(node: String) {

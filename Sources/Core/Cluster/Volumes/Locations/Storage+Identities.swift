@@ -54,7 +54,10 @@ extension Storage {
     guard awaits(confirmation, from: node) else { return .unchanged }
     localVolumes.update(confirmation.source) {
       $0.lastEpoch = max($0.lastEpoch, confirmation.mark)
-      $0.updateHome(on: node) { ($0.epoch, $0.confirmedEpoch) = (confirmation.mark, confirmation.mark) }
+      $0.updateHome(on: node) {
+        $0.epoch = confirmation.mark
+        $0.confirmedEpoch = confirmation.mark
+      }
     }
     return .accepted
   }

@@ -26,7 +26,8 @@ extension Storage {
   }
 
   mutating func locateVolumes() {
-    let (before, users) = (localVolumes, volumeUsers)
+    let before = localVolumes
+    let users = volumeUsers
     for (name, users) in users where !users.writers.isEmpty && !localVolumes.has(name) {
       localVolumes[name] = LocalVolume(name: name)
     }

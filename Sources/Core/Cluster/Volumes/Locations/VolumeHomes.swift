@@ -130,7 +130,8 @@ struct VolumeHomes: VolumePins {
 
   func pinGroup(of name: ServiceName, on node: String?) -> [ServiceName] {
     let node = node ?? pinnedNode(of: name)
-    var (group, shared) = ([name], Set(storageNames(of: [name], on: node)))
+    var group = [name]
+    var shared = Set(storageNames(of: [name], on: node))
     guard !shared.isEmpty else { return group }
     var others = services.keys.filter { $0 != name }.map {
       (name: $0, volumes: storageNames(of: [$0], on: node))

@@ -88,7 +88,8 @@ extension DatabaseReconciler {
   private mutating func advance(
     _ progress: StopProgress, _ seen: DatabaseObservation, _ pass: Pass, _ state: State
   ) -> StopProgress {
-    let (id, elapsed) = (progress.stop.id, pass.now - progress.since)
+    let id = progress.stop.id
+    let elapsed = pass.now - progress.since
     func entering(_ phase: PlannedStop.Phase) -> StopProgress {
       StopProgress(stop: PlannedStop(id: id, phase: phase), since: pass.now)
     }

@@ -76,7 +76,10 @@ struct RequestHolds: Sendable {
         continue
       }
       if holds[name]?.stop.id == stop.id {
-        holds.update(name) { ($0.stop, $0.confirmedAt) = (stop, now) }
+        holds.update(name) {
+          $0.stop = stop
+          $0.confirmedAt = now
+        }
       } else {
         holds[name] = Hold(stop: stop, announcer: announcer, since: now, confirmedAt: now)
       }
@@ -168,12 +171,14 @@ struct RequestHolds: Sendable {
       }
       report.holds.append(own)
     }
-    (next.routes, next.exempt) = (Set(routes.joined()).sorted(), exempt.sorted())
+    next.routes = Set(routes.joined()).sorted()
+    next.exempt = exempt.sorted()
     next.closed = closed.flatMap { $0 ?? [] }
     plan = next.stops.isEmpty ? nil : next
     for (place, names) in routes.enumerated() {
       if pass.facts.isBalancerDown {
-        (report.holds[place].running, report.holds[place].isClosed) = (0, true)
+        report.holds[place].running = 0
+        report.holds[place].isClosed = true
       } else if let observation, observation.plan == next {
         report.holds[place].running = names.reduce(0) { $0 + (observation.running[$1] ?? 0) }
         if let addresses = closed[place] {

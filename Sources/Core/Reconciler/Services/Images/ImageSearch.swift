@@ -39,7 +39,10 @@ struct ImageSearch: Hashable, Sendable {
   /// Tasks and updates wait no longer. The rounds go on.
   private(set) var hasFailed = false
 
-  init(at now: Instant) { (began, roundBegan) = (now, now) }
+  init(at now: Instant) {
+    began = now
+    roundBegan = now
+  }
 
   var failure: FailureText {
     switch (ownFailure, copyFailure) {
@@ -52,7 +55,11 @@ struct ImageSearch: Hashable, Sendable {
 
   /// The request that should be under way; nil between rounds.
   mutating func next(among options: Options, at now: Instant) -> ImageRequest? {
-    if let due = nextRound, now >= due { (tried, roundBegan, nextRound) = ([], now, nil) }
+    if let due = nextRound, now >= due {
+      tried = []
+      roundBegan = now
+      nextRound = nil
+    }
     let pull = options.pulls.first { !tried.contains($0) }
     let copy = options.copies.first { !tried.contains($0) }
     isPulling = pull != nil && roundBegan == began
@@ -82,10 +89,12 @@ struct ImageSearch: Hashable, Sendable {
       ownFailure = result.failure ?? ownFailure
     case .registry:
       tried.append(request)
-      (ownFailure, mayBeOutage) = (result.failure, isRefused)
+      ownFailure = result.failure
+      mayBeOutage = isRefused
     case .node:
       tried.append(request)
-      (copyFailure, cannotStore) = (result.failure, isRefused)
+      copyFailure = result.failure
+      cannotStore = isRefused
     }
   }
 }

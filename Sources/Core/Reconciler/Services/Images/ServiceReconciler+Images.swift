@@ -58,9 +58,14 @@ extension ServiceReconciler {
       if image.isHeld || image.checkedAt == nil && urgency != .awaited,
         running.contains(where: { $0.imageKey == key })
       {
-        (image.isHeld, image.checkedAt) = (true, pass.now)
+        image.isHeld = true
+        image.checkedAt = pass.now
       }
-      if urgency == .spare { (image.search, image.failure, image.wasDemanded) = (nil, nil, false) }
+      if urgency == .spare {
+        image.search = nil
+        image.failure = nil
+        image.wasDemanded = false
+      }
       let isWatched = urgency != .spare || image.isHeld || offersSpares && need.image.isResolved
       if isWatched, let request = advance(&image, key, urgency, own, pass) {
         requests.append((urgency, request))
@@ -94,7 +99,8 @@ extension ServiceReconciler {
     guard search.hasFailed else { return nil }
     image.failure = search.failure
     for (task, awaited) in awaitingImages where awaited == key {
-      (imageFailures[task], awaitingImages[task]) = (search.failure, nil)
+      imageFailures[task] = search.failure
+      awaitingImages[task] = nil
     }
     // If the image exists, another node may succeed with the task.
     let exists = image.need.image.isResolved || pass.others.contains { $0.holds(image: key) }
@@ -107,7 +113,9 @@ extension ServiceReconciler {
   private func options(for need: ImageNeeds.Need, isDemanded: Bool, _ own: Node, _ pass: Pass)
     -> ImageSearch.Options
   {
-    let (image, key, nodes) = (need.image, need.image.key, pass.excerpt.state.nodes)
+    let image = need.image
+    let key = need.image.key
+    let nodes = pass.excerpt.state.nodes
     let senders = pass.others.filter { report in
       guard report.copiesImages, !report.lacksEngine, let sender = nodes[report.description.name] else {
         return false
@@ -130,7 +138,10 @@ extension ServiceReconciler {
   mutating func awaitImage(of launch: TaskLaunch, at now: Instant) {
     let key = launch.template.imageKey
     awaitingImages[launch.task.id] = key
-    images.update(key) { ($0.isHeld, $0.checkedAt) = (false, now) }
+    images.update(key) {
+      $0.isHeld = false
+      $0.checkedAt = now
+    }
     guard let search = images[key]?.search, search.hasFailed else { return }
     images.update(key) { $0.search = nil }
     attempts.forgetFailures(of: .image(key))

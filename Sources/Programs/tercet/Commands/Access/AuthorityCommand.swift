@@ -101,7 +101,8 @@ struct AuthorityCommand: ParsableCommand {
         return try issuer.renew(old, validity: validity, address: address)
       }
       // Only the certificate is sent, whatever else the file holds.
-      let (certificate, client) = (try CertificateDetails(pem: old).pem, try cluster.client())
+      let certificate = try CertificateDetails(pem: old).pem
+      let client = try cluster.client()
       do throws(ClientError) {
         return try await client.renew(certificate: certificate, address: address).certificate
       } catch {

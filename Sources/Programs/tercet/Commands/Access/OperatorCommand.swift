@@ -88,7 +88,8 @@ struct OperatorCommand: ParsableCommand {
         let key = try CertificateDetails(pem: credentials.certificatePEM).key
         _ = try await cluster.client().submit(.grantOperator(.init(name: name, grant: grant, key: key)))
         // The cluster learns a key's end from its first request. If this one fails, the operator's own will do.
-        (known.certificatePEM, known.keyPEM) = (credentials.certificatePEM, credentials.keyPEM)
+        known.certificatePEM = credentials.certificatePEM
+        known.keyPEM = credentials.keyPEM
         _ = try? await OperatorClient(known, beginningWith: cluster.manager).status()
       }
       var files = NewFiles()

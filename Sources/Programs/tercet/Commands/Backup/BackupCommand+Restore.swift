@@ -90,9 +90,13 @@ extension BackupCommand {
 
     func run(with client: OperatorClient) async throws {
       var order = BackupOrder(database: database, action: inPlace ? .restoreInPlace : .restore)
-      (order.label, order.node, order.into, order.port) = (backup, node, into, port)
+      order.label = backup
+      order.node = node
+      order.into = into
+      order.port = port
       order.history = history
-      (order.toBackup, order.toMilliseconds) = (to == .endOfBackup, to?.time?.milliseconds)
+      order.toBackup = to == .endOfBackup
+      order.toMilliseconds = to?.time?.milliseconds
       let subject = try await BackupCommand.status(of: database, client)
       if let volume = subject.volume { return try await restore(volume, order, client) }
       let stack = subject.stack
@@ -151,7 +155,8 @@ extension BackupCommand {
     {
       var order = order
       let joined = inPlace && !volumeOnly ? volume.database : nil
-      (order.joint, order.salvage) = (joined == nil ? nil : true, salvage ? true : nil)
+      order.joint = joined == nil ? nil : true
+      order.salvage = salvage ? true : nil
       let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
       try await restoration.check(order)
       let others = try await connectedVolumes(client).filter {

@@ -27,7 +27,8 @@ struct BackupCommand: ParsableCommand {
 
     var options: WaitOptions {
       var options = WaitOptions()
-      (options.detach, options.timeout) = (detach, timeout)
+      options.detach = detach
+      options.timeout = timeout
       return options
     }
   }
@@ -177,7 +178,8 @@ struct BackupCommand: ParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       var order = BackupOrder(database: database, action: .create)
-      (order.full, order.startOver) = (full, startOver)
+      order.full = full
+      order.startOver = startOver
       try await BackupCommand.run(order, client, cluster, waiting)
     }
   }
@@ -212,7 +214,8 @@ struct BackupCommand: ParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       var order = BackupOrder(database: database, action: .verify)
-      (order.label, order.history) = (backup, history)
+      order.label = backup
+      order.history = history
       try await BackupCommand.run(order, client, cluster, waiting)
     }
   }

@@ -10,7 +10,9 @@ final class Restoration {
   private var warnings: [String] = []
 
   init(client: OperatorClient, cluster: ClusterOptions, timeout: TimeLimit) {
-    (self.client, self.cluster, self.timeout) = (client, cluster, timeout)
+    self.client = client
+    self.cluster = cluster
+    self.timeout = timeout
   }
 
   /// Prints nothing but progress and warnings.

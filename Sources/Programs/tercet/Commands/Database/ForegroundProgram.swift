@@ -38,7 +38,9 @@ enum ForegroundProgram {
 
   private static func start(_ arguments: [String], _ environment: [String]) throws -> pid_t {
     // A child inherits ignored signals and this thread's mask, and worker threads block SIGINT.
-    var (attributes, signals, child) = (posix_spawnattr_t(), sigset_t(), pid_t(0))
+    var attributes = posix_spawnattr_t()
+    var signals = sigset_t()
+    var child = pid_t(0)
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
     sigemptyset(&signals)

@@ -62,7 +62,10 @@ extension VolumeList.Volume {
     copies = copies?.map { [self] in
       var copy = $0
       // The marks change before the log does.
-      if activity != nil { (copy.problem, copy.epoch) = (nil, nil) }
+      if activity != nil {
+        copy.problem = nil
+        copy.epoch = nil
+      }
       guard copy.kind == .kept else { return copy }
       copy.obstacle = copy.obstacle ?? activity.map { "the volume is busy: \($0)" }
       if !copy.isEmpty { copy.doubt = doubt(silentNodes: silentNodes) ?? copy.doubt }

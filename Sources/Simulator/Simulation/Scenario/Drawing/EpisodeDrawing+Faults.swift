@@ -86,7 +86,8 @@ extension EpisodeDrawing {
   /// A fault that shows only in some operation comes with that operation.
   private func episode(around fault: ServerFault, on server: Target) -> Episode? {
     func once(_ weight: UInt64) -> Episode { Episode(.fault, weight: weight, .postgres(server, fault)) }
-    let (healing, soon) = (Incident.postgres(.all, .healthy), dice.below(2_000, "request"))
+    let healing = Incident.postgres(.all, .healthy)
+    let soon = dice.below(2_000, "request")
     switch fault {
     case .crash: return once(10)
     case .override: return once(3)

@@ -30,7 +30,9 @@ struct ScheduleDrawing: Sendable {
 
   init(site: SiteDrawing, limits: Scenario.Limits) {
     let dice = site.dice.own("schedule")
-    (self.site, self.limits, self.dice) = (site, limits, dice)
+    self.site = site
+    self.limits = limits
+    self.dice = dice
     // A site of several parts has more ways to fall apart.
     let hasOpening = site.nodes.count > 2 && dice.below(12, "opening") < (site.has(.stacks) ? 7 : 1)
     openingStart = site.hasShortFaults ? 3_000 + 2 * (site.toleranceMilliseconds + 1_500) : 0
@@ -125,7 +127,8 @@ struct ScheduleDrawing: Sendable {
       return fault.steps(from: time + fault.lead + dice.below(anyOf: [30, 500, 2_000, 5_000], "delay"))
     }
     var steps = fault.steps(from: 1_000)
-    (steps[0].time, steps[0].wait) = (0, dice.pick(episode.moments, "moment"))
+    steps[0].time = 0
+    steps[0].wait = dice.pick(episode.moments, "moment")
     return steps
   }
 
@@ -185,9 +188,8 @@ struct ScheduleDrawing: Sendable {
       let last = steps.lastIndex(where: { $0.incidents == [.restore(.all)] })
     else { return nil }
     let node = dice.pick(site.nodes + site.dataNodes, "minority")
-    let (victim, other) = (
-      Target.named(node.name), site.nodes.last { $0 != node }.map { Target.named($0.name) }
-    )
+    let victim = Target.named(node.name)
+    let other = site.nodes.last { $0 != node }.map { Target.named($0.name) }
     let lasting: [Incident] = [
       .powerOff(victim), .isolate(victim), .freeze(victim), .kill(victim), .pause(victim),
       .disk(victim, .stall),

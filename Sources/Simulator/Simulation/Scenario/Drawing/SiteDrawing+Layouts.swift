@@ -12,7 +12,8 @@ extension SiteDrawing {
     if !supports(.managesVolumeData) {
       layout = VolumeLayout(members: layout.members.filter { !$0.isJob || supports(.runsJobs) })
     } else if dice.isOne(in: 5, "imported volumes") {
-      (layout.imported, layout.backedUp) = (layout.backedUp, [])
+      layout.imported = layout.backedUp
+      layout.backedUp = []
     }
     return layout
   }

@@ -270,7 +270,8 @@ extension ScenarioLine {
   }
 
   mutating func tolerance() throws(ScenarioError) -> Duration {
-    let (column, time) = (column, try duration())
+    let column = column
+    let time = try duration()
     guard (Tolerance.shortest...Tolerance.longest).contains(Tolerance(time)) else {
       throw error(
         at: column, expected: "a tolerance from \(Tolerance.shortest) to \(Tolerance.longest)",
@@ -280,7 +281,8 @@ extension ScenarioLine {
   }
 
   private mutating func knownDatabase() throws(ScenarioError) -> String {
-    let (name, known) = (try word("a database"), Scenario.databases + [ExampleStack.staging])
+    let name = try word("a database")
+    let known = Scenario.databases + [ExampleStack.staging]
     guard known.contains(name.text) else { throw unknown(name, expected: "a database", among: known) }
     return name.text
   }

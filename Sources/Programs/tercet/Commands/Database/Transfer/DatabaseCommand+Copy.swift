@@ -60,8 +60,11 @@ extension DatabaseCommand {
 
     func run(with client: OperatorClient) async throws {
       var order = BackupOrder(database: target, action: .copy)
-      (order.source, order.history, order.sql) = (source, history, try sql.map(Self.script))
-      (order.toBackup, order.toMilliseconds) = (to == .endOfBackup, to?.time?.milliseconds)
+      order.source = source
+      order.history = history
+      order.sql = try sql.map(Self.script)
+      order.toBackup = to == .endOfBackup
+      order.toMilliseconds = to?.time?.milliseconds
       order.repository = try foreign.settings(environment: ProcessInfo.processInfo.environment)
       let status = try await client.status(isCurrent: true)
       try status.require(

@@ -20,7 +20,8 @@ struct DumpFile: Sendable {
     if try !isDirectory.boolValue && Self.isPlain(path, name: name) {
       let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
       defer { try? file.close() }
-      (entries, preamble) = (nil, DumpPreamble(try file.read(upToCount: 16 << 20) ?? Data()))
+      entries = nil
+      preamble = DumpPreamble(try file.read(upToCount: 16 << 20) ?? Data())
       return
     }
     let all = try await postgres.output(of: "pg_restore", ["--list", "--create", path], logsIn: false)
@@ -30,7 +31,8 @@ struct DumpFile: Sendable {
       of: "pg_restore", ["--create", "--use-list", list.path, "--file", "-", path], logsIn: false)
     withExtendedLifetime(list) {}
     // Without `--create`, pg_restore passes over the database's own entries.
-    (entries, preamble) = (all, DumpPreamble(Data(text.utf8)))
+    entries = all
+    preamble = DumpPreamble(Data(text.utf8))
   }
 
   /// Runs `first` and then the dump in one transaction. If anything fails, no COMMIT reaches the server.
@@ -50,7 +52,8 @@ struct DumpFile: Sendable {
     }
     guard let entries else {
       let (text, end) = preamble.omitting(target.omits)
-      let (head, tail) = (try ScratchFile(holding: text), try ScratchFile(holding: Data("\nCOMMIT;\n".utf8)))
+      let head = try ScratchFile(holding: text)
+      let tail = try ScratchFile(holding: Data("\nCOMMIT;\n".utf8))
       defer { withExtendedLifetime((head, tail)) {} }
       let input = try FileDescriptor.open(FilePath(path), .readOnly, options: .closeOnExec)
       try input.seek(offset: Int64(end), from: .start)

@@ -105,8 +105,10 @@ extension DumpFilter {
     var failure: CommandFailure {
       CommandFailure(.error, "cannot pass the dump to psql: \(Errno(rawValue: errno))")
     }
-    let (readers, writer) = (inputs.map { fdopen($0.rawValue, "r") }, fdopen(pipe.rawValue, "w"))
-    var (buffer, capacity) = (UnsafeMutablePointer<CChar>?.none, 0)
+    let readers = inputs.map { fdopen($0.rawValue, "r") }
+    let writer = fdopen(pipe.rawValue, "w")
+    var buffer = UnsafeMutablePointer<CChar>?.none
+    var capacity = 0
     defer {
       free(buffer)
       for case let stream? in readers + [writer] { fclose(stream) }

@@ -47,7 +47,8 @@ struct DumpPreamble: Sendable {
 
   /// The text up to the last omitted statement, with empty lines for those, and the offset at which the dump goes on.
   func omitting(_ isOmitted: (Subject) -> Bool) -> (text: Data, end: Int) {
-    var (kept, end) = (Data(), 0)
+    var kept = Data()
+    var end = 0
     for (subject, bytes) in statements where isOmitted(subject) {
       kept += text[end..<bytes.lowerBound] + text[bytes].filter { $0 == 10 }
       end = bytes.upperBound

@@ -73,10 +73,12 @@ struct ImportTarget: Decodable, Sendable {
   ///
   /// - Throws: `CommandFailure` if the dump needs extensions that the owner cannot create.
   func check(_ extensions: [DatabaseExtension], for database: DatabaseSpecification) throws -> [String] {
-    var (warnings, missing) = ([String](), [String]())
+    var warnings = [String]()
+    var missing = [String]()
     let key = "`extensions` of \(database.name) in the stack file"
     for entry in extensions {
-      let (name, schema) = (entry.name, entry.schema ?? "public")
+      let name = entry.name
+      let schema = entry.schema ?? "public"
       let declaration =
         ["public", "pg_catalog"].contains(schema) ? name : "{name: \(name), schema: \(schema)}"
       if let present = provided[name] {

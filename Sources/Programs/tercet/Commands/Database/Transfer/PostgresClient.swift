@@ -42,7 +42,8 @@ struct PostgresClient: Sendable {
   }
 
   private init(_ route: DatabaseRoute, version: Int?, binaries: String?) {
-    let (specification, name) = (route.specification, route.specification.name)
+    let specification = route.specification
+    let name = route.specification.name
     self.specification = specification
     self.version = version
     let debian = version.map { "/usr/lib/postgresql/\($0)/bin" }
@@ -70,9 +71,8 @@ struct PostgresClient: Sendable {
     _ program: String, _ arguments: [String], logsIn: Bool = true, input: FileDescriptor? = nil,
     output: FileDescriptor? = nil, progress: (@Sendable (String) -> Void)? = nil
   ) async throws {
-    let (path, input) = (
-      try path(of: program), try input ?? .open("/dev/null", .readOnly, options: .closeOnExec)
-    )
+    let path = try path(of: program)
+    let input = try input ?? .open("/dev/null", .readOnly, options: .closeOnExec)
     let output = try output ?? .open("/dev/null", .writeOnly, options: .closeOnExec)
     var variables = ProcessInfo.processInfo.environment
     if logsIn {
