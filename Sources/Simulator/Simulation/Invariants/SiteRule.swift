@@ -204,7 +204,8 @@ extension Machine {
 extension DatabaseModel {
   fileprivate var hasFault: Bool {
     [
-      isSlow, isFailing, isHalfDone, isOverloaded, isDiskFull, isDamaged, isUnpromotable, isReplayStalled,
+      isSlow, isFailing, isHalfDone, isOverloaded, isDiskFull, isDamaged, isUnpromotable, isUnobserved,
+      isReplayStalled,
       isReplayPaused, unresponsiveSince != nil,
     ].contains(true)
   }

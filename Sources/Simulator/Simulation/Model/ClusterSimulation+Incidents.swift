@@ -354,6 +354,7 @@ extension ClusterSimulation {
       case .corruptPage: machines[index].databases[name]?.hasCorruptPage = true
       case .unpromotable: machines[index].databases[name]?.isUnpromotable = true
       case .stallReplay: machines[index].databases[name]?.isReplayStalled = true
+      case .unobserved: machines[index].databases[name]?.isUnobserved = true
       case .thaw:
         machines[index].databases[name]?.unresponsiveSince = nil
         machines[index].databases[name]?.isFrozen = false
@@ -364,6 +365,7 @@ extension ClusterSimulation {
       case .healthy:
         machines[index].databases[name]?.hasCorruptPage = false
         machines[index].databases[name]?.isUnpromotable = false
+        machines[index].databases[name]?.isUnobserved = false
         machines[index].databases[name]?.isOverloaded = false
         machines[index].databases[name]?.isDiskFull = false
         machines[index].databases[name]?.isSlow = false

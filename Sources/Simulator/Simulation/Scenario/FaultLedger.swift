@@ -127,7 +127,7 @@ public struct FaultLedger: Sendable {
     switch fault {
     case .freeze, .hang: begin(.serverFrozen, target, at: place)
     case .thaw: end([.serverFrozen], of: target)
-    case .slow, .failing, .halfDone, .overload, .fill, .corruptPage, .unpromotable, .stallReplay:
+    case .slow, .failing, .halfDone, .overload, .fill, .corruptPage, .unpromotable, .stallReplay, .unobserved:
       begin(.serverOdd, target, at: place)
     case .healthy: end([.serverOdd], of: target)
     case .crash, .override, .raiseLimit, .damage: break

@@ -226,6 +226,8 @@ public enum ServerFault: String, Hashable, Sendable, CaseIterable {
   case unpromotable
   /// As a standby it receives and flushes WAL, and replays none.
   case stallReplay = "stall-replay"
+  /// It runs on, but its driver cannot observe it, so its node reports no server.
+  case unobserved
   /// Actions take 3 s longer, and flushes half a second.
   case slow
   /// Each action fails, without effect.

@@ -308,7 +308,17 @@ extension ClusterSimulation {
     observeVolumes(on: index)
     advanceBackups(on: index)
     if machines[index].configuration.node.runsBalancer { observeBalancer(on: index) }
-    for name in databases where runsDatabases {
+    if runsDatabases { observeServers(of: databases, on: index) }
+  }
+
+  private mutating func observeServers(of databases: [String], on index: Int) {
+    // The real driver's trouble with one database hides them all.
+    if machines[index].databases.values.contains(where: \.isUnobserved) {
+      guard !machines[index].lastObservations.databases.isEmpty else { return }
+      machines[index].lastObservations.databases = .init()
+      return tell(.unavailable(.databases, reason: "no answer"), on: index)
+    }
+    for name in databases {
       let seen = observation(of: name, on: index)
       if losses.isActive { noteObserved(seen, on: index) }
       if machines[index].lastObservations.databases[name].change(to: seen) {

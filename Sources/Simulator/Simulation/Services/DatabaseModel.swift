@@ -29,6 +29,7 @@ public struct DatabaseModel: Sendable {
   var isDamaged = false
   var hasCorruptPage = false
   var isUnpromotable = false
+  var isUnobserved = false
   var isReplayStalled = false
   /// When the stalled replay first left a record waiting.
   var backlogSince: Instant?
@@ -221,6 +222,7 @@ public struct DatabaseModel: Sendable {
     isOverloaded = present.isOverloaded
     isDiskFull = present.isDiskFull
     isUnpromotable = present.isUnpromotable
+    isUnobserved = present.isUnobserved
     hasCorruptPage = present.hasCorruptPage
     isReplayStalled = present.isReplayStalled
     backlogSince = nil

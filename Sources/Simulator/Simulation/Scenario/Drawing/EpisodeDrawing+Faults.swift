@@ -107,7 +107,7 @@ extension EpisodeDrawing {
     case .damage:
       return site.supports(.reportsDamagedCopies) && site.nodes.count > 1
         ? Episode(.loss, weight: 2, .postgres(server, fault)) : nil
-    case .thaw, .healthy: return nil
+    case .thaw, .healthy, .unobserved: return nil
     }
   }
 
