@@ -3,7 +3,7 @@
 import os
 import signal
 import time
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 import cluster
 import lab
@@ -85,39 +85,49 @@ def test_damage_behind_a_full_disk(drill):
 
 
 @contextmanager
-def rule_for_copies(action):
-    """Applies an nftables action to the packets that a's server sends to b."""
-    rules = "add table ip copies; add chain ip copies output { type filter hook output priority 0; }; "
-    rules += f"add rule ip copies output ip daddr {lab.address('b')} tcp sport {PORT} {action}"
-    lab.run("exec", "a", "nft", rules)
+def rule_towards_b(table, rule):
+    """Applies an nftables rule to the packets that a sends to b."""
+    rules = f"add table ip {table}; add chain ip {table} output {{ type filter hook output priority 0; }}; "
+    lab.run("exec", "a", "nft", rules + f"add rule ip {table} output ip daddr {lab.address('b')} {rule}")
     yield
-    lab.run("exec", "a", "nft", "delete table ip copies")
+    lab.run("exec", "a", "nft", f"delete table ip {table}")
+
+
+def slow_copies():
+    return rule_towards_b("slow", f"tcp sport {PORT} limit rate over 6 mbytes/second drop")
 
 
 def lose_catalog():
-    """a restarts without its file of pg_proc, so it takes connections and runs no query. b is to be copied."""
+    """b is to be copied. a restarts without its file of pg_proc, so it takes connections and runs no query."""
     ((path,),) = servers.query("a", "SELECT pg_relation_filepath('pg_proc')")
     # The recovery would write the file's changed pages again.
     servers.query("a", "CHECKPOINT")
-    (servers.directory("a") / "data" / path).unlink()
-    os.kill(servers.postmaster("a"), signal.SIGQUIT)
+    postmaster = servers.postmaster("a")
     cluster.tercet("db", "reinit", NAME, "b", "--detach")
+    (servers.directory("a") / "data" / path).unlink()
+    os.kill(postmaster, signal.SIGQUIT)
 
 
 def damage_then_cut(drill):
-    with rule_for_copies("reject with tcp reset"):
-        lose_catalog()
-        wait_for_problem("on a: its data is damaged", 20)
-        lab.run("exec", "a", "nft", "add table ip cut; add chain ip cut output { type filter hook output priority 0; }")
-        lab.run("exec", "a", "nft", f"add rule ip cut output ip daddr {lab.address('b')} tcp sport != {PORT} drop")
-    throughout(12, "b is not copied from a primary that it does not hear", lambda: not drill.logged("b", "cloned from"))
-    lab.run("exec", "a", "nft", "delete table ip cut")
+    with ExitStack() as cut:
+        with ExitStack() as rejecting:
+            with slow_copies():
+                lose_catalog()
+                rejecting.enter_context(rule_towards_b("rejected", f"tcp sport {PORT} reject with tcp reset"))
+            wait_for_problem("on a: its data is damaged", 20)
+            cut.enter_context(rule_towards_b("cut", f"tcp sport != {PORT} drop"))
+        throughout(12, "b is not copied from a primary that it does not hear", lambda: not is_copied(drill))
 
 
 def damage_in_slow_copy(drill):
-    with rule_for_copies("limit rate over 6 mbytes/second drop"):
+    with slow_copies():
         lose_catalog()
-        within(90, "a copy ends", lambda: drill.logged("b", "cloned from") or drill.logged("b", "data is damaged"))
+        wait_for_problem("on a: its data is damaged", 20)
+        throughout(20, "a copy that has begun does not replace b's data", lambda: not is_copied(drill))
+
+
+def is_copied(drill):
+    return drill.logged("b", "cloned from") > 0
 
 
 @case()
@@ -127,7 +137,6 @@ def test_reinit_from_damaged_primary(drill, fault):
     drill.inserts.stop()
     servers.query("a", "CREATE TABLE kept AS SELECT 7")
     fault(drill)
-    check(not drill.logged("b", "cloned from"), "b's data is not replaced")
     wait_for_problem(f"`tercet db promote {NAME} --node b --accept-lost-commits`", 60)
     cluster.tercet("promote", NAME, "--node", "b", "--accept-lost-commits")
     check(servers.query("b", "SELECT * FROM kept") == [(7,)], "b has its data")

@@ -10,12 +10,13 @@ import pytest
 import servers
 from checks import Failure, check
 from drill import case, check_seconds
-from sessions import connect_from, owner_parameters
+from sessions import PORT, connect_from, owner_parameters
 from timing import throughout, within
 
 # A replaced primary serves no read later than this after the tolerance.
 STALE_SECONDS = 2.5
 FENCED = "was fenced"
+PEER_PORT = 7444
 
 at_default = case(tolerance=lab.DEFAULT_TOLERANCE, shared=True)
 
@@ -127,7 +128,7 @@ def check_replaced(drill, seconds, new_tolerance=None):
 def drop_connections(source, target):
     """Each manager sends on a connection of its own, so the target's messages still arrive."""
     rules = "add table ip one_way; add chain ip one_way output { type filter hook output priority 0; }; "
-    rules += f"add rule ip one_way output ip daddr {lab.address(target)} ct direction original drop"
+    rules += f"add rule ip one_way output ip daddr {lab.address(target)} tcp dport {{ {PEER_PORT}, {PORT} }} drop"
     lab.run("exec", source, "nft", rules)
     return time.monotonic()
 
@@ -137,10 +138,6 @@ def drop_connections(source, target):
 def test_unheard_primary(drill):
     """A primary that still hears the leader is fenced on time once the leader no longer hears it."""
     session = drill.session("a")
-    for zone in "ab":
-        # The connections must be tracked from before the cut.
-        tracking = "add table ip tracked; add chain ip tracked output { type filter hook output priority 0; }; "
-        lab.run("exec", zone, "nft", tracking + "add rule ip tracked output ct state new counter")
     drop_connections("b", "a")
     time.sleep(1.2)
     cut = drop_connections("a", "c")
