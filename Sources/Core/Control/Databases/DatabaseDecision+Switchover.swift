@@ -16,7 +16,7 @@ extension DatabaseDecision {
     case lagging
     /// It is hung or damaged, has a full disk or a paused replay, or lacks the database's locale or programs.
     case unfit
-    /// Its node is silent, or does not observe it. That neither prevents nor ends a switchover.
+    /// Its node is silent, or does not observe it. Such a node may not promote it either, so the primary keeps running.
     case unreported
   }
 
@@ -46,12 +46,13 @@ extension DatabaseDecision {
     .step(to: .sync(primary: pair.primary, secondary: pair.secondary), reason: .switchoverAbandoned)
   }
 
-  /// A primary that still runs goes on if its secondary does not follow, is unfit, or lags for too long. The primary's
-  /// node sees the same reports, and does not stop its server for such a secondary.
+  /// A primary that still runs goes on if its secondary does not follow, is unfit, or lags or is unreported for too long.
+  /// The primary's node does not stop its server while it hears such a report.
   private mutating func abandonForSecondary(_ pair: Pair) -> Ruling? {
     guard runsAsPrimary(pair.primary) else { return nil }
     if following(pair) == .doesNotFollow || readiness(of: pair.secondary) == .unfit { return abandon(pair) }
-    guard let follower = copies[pair.secondary]?.follower, follower.lags else { return nil }
+    let lags = copies[pair.secondary]?.follower?.lags ?? false
+    guard lags || readiness(of: pair.secondary) == .unreported else { return nil }
     return hasHeld(.switching(database: name), for: Self.replayWithin) ? abandon(pair) : nil
   }
 

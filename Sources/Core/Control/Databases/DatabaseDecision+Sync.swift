@@ -69,7 +69,8 @@ extension DatabaseDecision {
   }
 
   private enum SwitchoverObstacle {
-    case secondaryLost, secondaryDrained, secondaryUnfit, replayLags, primaryFailed, notFollowing, otherOperation, missingFiles
+    case secondaryLost, secondaryDrained, secondaryUnreported, secondaryUnfit, replayLags
+    case primaryFailed, notFollowing, otherOperation, missingFiles
   }
 
   /// The first reason not to stop a working primary in favour of its secondary.
@@ -79,7 +80,8 @@ extension DatabaseDecision {
     switch readiness(of: pair.secondary) {
     case .unfit: return .secondaryUnfit
     case .lagging: return .replayLags
-    case .ready, .unreported: break
+    case .unreported: return .secondaryUnreported
+    case .ready: break
     }
     if needsFailoverRules(pair) { return .primaryFailed }
     if following(pair) != .follows { return .notFollowing }

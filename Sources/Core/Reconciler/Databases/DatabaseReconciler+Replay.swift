@@ -41,16 +41,18 @@ extension DatabaseReconciler {
       let standby = seen.primary?.follower(database.standbyName(of: successor))
       wait.target = wait.target ?? standby?.flushed ?? theirs?.follower?.received
       let replayed = max(standby?.replayed ?? LSN(0), theirs?.follower?.replayed ?? LSN(0))
-      if let target = wait.target { wait.isOver = replayed >= target && !Self.reportsLag(theirs) }
+      let isDelayed = Self.delaysSwitchover(pass.report(of: successor), of: name)
+      if let target = wait.target { wait.isOver = replayed >= target && !isDelayed }
       replayWaits[name] = wait
     }
   }
 
-  /// Whether the successor reports that its replay lags too far for a switchover.
+  /// Whether the successor reports that its replay lags too far for a switchover, or reports no server.
   ///
   /// A silent successor does not prolong the wait. The primary's own view of the replay must then reach the target.
-  private static func reportsLag(_ successor: DatabaseObservation?) -> Bool {
+  private static func delaysSwitchover(_ successor: Report?, of database: String) -> Bool {
     guard let successor else { return false }
-    return successor.delaysSwitchover
+    guard let server = successor.databases.first(where: { $0.database == database }) else { return true }
+    return server.delaysSwitchover
   }
 }

@@ -158,7 +158,7 @@ struct DatabaseReconciler: Sendable {
     own.isUnproven = isUnproven
     copies.add(own, on: node)
     return DatabaseTurn(
-      node: node, copies: copies, seen: seen, memory: memory, nodes: state.nodes, now: now,
+      node: node, copies: copies, others: others, seen: seen, memory: memory, nodes: state.nodes, now: now,
       assignment: assignment)
   }
 

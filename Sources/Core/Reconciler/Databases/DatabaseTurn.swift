@@ -13,6 +13,8 @@ struct DatabaseTurn {
 
   let node: String
   let copies: DatabaseCopies
+  /// The recent reports of other nodes.
+  let others: [Report]
   let seen: DatabaseObservation
   let memory: DatabaseMemory
   let nodes: SortedMap<String, Node>
@@ -106,13 +108,13 @@ struct DatabaseTurn {
     return !database.belongs(on: own)
   }
 
-  /// Whether the target of a switchover reports that it cannot take over. The leader abandons the switchover when it
-  /// sees that report, so the primary keeps running.
+  /// Whether the target of a switchover reports that it cannot take over, or reports no server and so would not promote
+  /// it. The leader abandons the switchover when it sees that report, so the primary keeps running.
   ///
   /// A silent target does not refuse: the leader may hear it although this node does not. A needless stop interrupts
   /// clients until the leader finishes or abandons the switchover, but loses no commit.
   private func refusesSwitchover(_ target: String) -> Bool {
-    guard let theirs = copies[target] else { return false }
+    guard let theirs = copies[target] else { return others.contains { $0.description.name == target } }
     return !theirs.allowsSwitchover
   }
 
