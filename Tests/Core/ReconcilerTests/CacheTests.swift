@@ -90,7 +90,7 @@ struct CacheTests {
   @Test("a cache that was dropped and taken in anew between two passes forgets everything")
   func takenInAnew() {
     var with = Subject.described("a")
-    var without = Subject.described("a")
+    let without = Subject.described("a")
     with.cache = "one"
     func command(_ intent: Intent, _ token: UInt64) -> [UInt8] { Proposal.of(intent, token: token).encoded() }
     var subject = Subject(node: with)

@@ -17,7 +17,7 @@ extension DatabaseDecision {
   func isLost(_ node: String) -> Bool { input.silence(of: node) >= settings.nodeLostAfter }
 
   /// Whether a node was heard within half of `suspectAfter`, which a step that cannot be undone requires of its target.
-  /// A pause of this manager excuses a silence elsewhere, but here it is no sign of life.
+  /// Unlike `isLost`, this counts the time for which this manager was paused: that time shows no sign of life.
   mutating func isHeardNow(_ node: String) -> Bool {
     if input.age(of: node).nanoseconds < settings.suspectAfter.nanoseconds / 2 { return true }
     if !isLost(node) { decideAgain(after: .milliseconds(50)) }
@@ -35,7 +35,9 @@ extension DatabaseDecision {
 
   /// Whether the primary reports that the secondary streams from it. It is `unreported` while no running primary
   /// reports, which is evidence of neither.
-  func following(_ pair: Pair) -> DatabaseCopies.Following { copies.following(of: pair.primary, by: pair.secondary) }
+  func following(_ pair: Pair) -> DatabaseCopies.Following {
+    copies.following(of: pair.primary, by: pair.secondary)
+  }
 
   /// For how long commits have waited for a reply from the secondary. Nil while it replies, and without the primary's
   /// report.
@@ -59,7 +61,8 @@ extension DatabaseDecision {
     let mayServe =
       switch copies.verdict(on: secondary, as: .successor) {
       case .serve: true
-      case .serveUncompared: hasHeld(.successorUncompared(database: name), for: settings.databaseRestartWithin)
+      case .serveUncompared:
+        hasHeld(.successorUncompared(database: name), for: settings.databaseRestartWithin)
       case .wait, .follow, .replace: false
       }
     return runs && mayServe && isHeardNow(secondary)

@@ -11,7 +11,9 @@ extension DatabaseDecision {
     if isUnheard, mustKeepUnheardPrimary(pair) { return .wait }
     if canTakeOver(pair.secondary) { return promote(pair, because: failure) }
     // If either copy lacks commits, `offerTakeover` reports that with its remedy.
-    guard failure != .primaryBehind, copies.lack(of: pair.secondary, as: .successor) == nil else { return .wait }
+    guard failure != .primaryBehind, copies.lack(of: pair.secondary, as: .successor) == nil else {
+      return .wait
+    }
     let obstacle = copies.verdict(on: pair.secondary, as: .successor).obstacle.map { ": \($0)" } ?? ""
     note(
       .databasePrimaryLost, on: pair.primary,
@@ -23,8 +25,8 @@ extension DatabaseDecision {
     .step(to: .promoting(primary: pair.secondary, from: pair.primary), reason: reason)
   }
 
-  /// Whether the silence of the primary's node does not justify a promotion: after a recovery of the cluster, or while
-  /// another manager should decide.
+  /// Whether the silence of the primary's node does not justify a promotion: after `tercetd recover` has rebuilt the
+  /// cluster from one manager's log, or while another manager should decide.
   mutating func mustKeepUnheardPrimary(_ pair: Pair) -> Bool {
     guard database.isInDoubt else { return awaitsMediator(toReach: pair.primary) }
     // The recovery may have lost the step by which the primary went on alone. Its server then still takes commits.
@@ -40,7 +42,8 @@ extension DatabaseDecision {
     // The secondary's probe fails at the first delay, so the server gets the same time as its manager. That time also
     // runs while the manager is heard.
     let isServerLost =
-      !reachesPrimary(pair.secondary) && hasHeld(.primaryUnreached(database: name), for: settings.suspicionLasts)
+      !reachesPrimary(pair.secondary)
+      && hasHeld(.primaryUnreached(database: name), for: settings.suspicionLasts)
     let silence = input.silenceAsLeader(of: pair.primary)
     guard silence < settings.databaseFailoverAfter else {
       return isServerLost ? .primaryLost : failureOfManager(pair, silentFor: silence)
@@ -57,7 +60,9 @@ extension DatabaseDecision {
   }
 
   /// Only the primary's manager is away, as in an upgrade. It gets `databaseManagerGrace` to return.
-  private mutating func failureOfManager(_ pair: Pair, silentFor silence: Duration) -> DatabaseTransition.Reason? {
+  private mutating func failureOfManager(_ pair: Pair, silentFor silence: Duration) -> DatabaseTransition
+    .Reason?
+  {
     let isRemoved = input.state.nodes[pair.primary]?.isRemovedManager != nil
     if isRemoved || silence >= settings.databaseManagerGrace { return .primaryManagerLost }
     if reachesPrimary(pair.secondary) {
@@ -78,7 +83,7 @@ extension DatabaseDecision {
     let secondaryHealth = lastSeen(on: pair.secondary)?.health
     guard secondaryHealth != .diskFull, secondaryHealth != .damaged else { return nil }
     guard let fault = fault(of: pair.primary) else { return nil }
-    // A server counts as hung only after ten seconds.
+    // The node reports a server as hung only after it has not answered for ten seconds, so no further wait is needed.
     if fault == .primaryHung { return fault }
     // The node restarts its server, which is quicker than a failover. A requested restart gets longer.
     let isRestarting = database.request?.kind == .restart && database.request?.nodes.first == pair.primary
@@ -86,7 +91,8 @@ extension DatabaseDecision {
     return hasHeld(.primaryDown(database: name), for: patience) ? fault : nil
   }
 
-  /// A node that reports no server counts as one whose server is down: its driver could neither watch nor stop it.
+  /// A node that reports no server counts as one whose server is down: it cannot restart a server that it
+  /// does not see.
   private func fault(of primary: String) -> DatabaseTransition.Reason? {
     guard let seen = lastSeen(on: primary) else { return .primaryDown }
     switch seen.health {

@@ -14,10 +14,12 @@ extension DatabaseDecision {
     guard following(pair) != .unreported, visitorsReachOnlySecondary(pair) else { return nil }
     let lasted = timers.duration(of: .outsideLost(database: name))
     let isReplicating = following(pair) == .follows && silenceOfStandby(on: pair.primary) == nil
-    return isReplicating ? switchOverForVisitors(pair, after: lasted) : failOverForVisitors(pair, after: lasted)
+    return isReplicating
+      ? switchOverForVisitors(pair, after: lasted) : failOverForVisitors(pair, after: lasted)
   }
 
-  /// After a recovery of the cluster, the secondary is not known to have every commit.
+  /// It does not apply while the database is in doubt: after `tercetd recover`, the log may lack steps of the database,
+  /// until both servers are seen in step.
   func visitorsReachOnlySecondary(_ pair: Pair) -> Bool {
     input.onlyOutsideReaches(pair.secondary, not: pair.primary) && !database.isInDoubt
   }
@@ -29,7 +31,8 @@ extension DatabaseDecision {
     if let seen = copies[pair.secondary], seen.delaysSwitchover { return nil }
     guard !needsFailoverRules(pair), isHeardNow(pair.secondary) else { return nil }
     recordMove()
-    return .step(to: .switching(from: pair.primary, to: pair.secondary), reason: .outsideUnreachable)
+    let cause = reason(toLeave: pair.primary) ?? .outsideUnreachable
+    return .step(to: .switching(from: pair.primary, to: pair.secondary), reason: cause)
   }
 
   /// The primary must not go on alone meanwhile, because it could then not be replaced without loss.

@@ -29,7 +29,9 @@ extension DatabaseDecision {
   /// Whether the primary has failed while its secondary has WAL to replay. `failOver` first lets the node restart that
   /// server, which is quicker than such a promotion. This needs both reports; without them a switchover goes on.
   func needsFailoverRules(_ pair: Pair) -> Bool {
-    guard let primary = copies[pair.primary], let follower = copies[pair.secondary]?.follower else { return false }
+    guard let primary = copies[pair.primary], let follower = copies[pair.secondary]?.follower else {
+      return false
+    }
     return primary.hasFailedAsPrimary && follower.backlogBytes > 0
   }
 
@@ -56,11 +58,14 @@ extension DatabaseDecision {
     return hasHeld(.switching(database: name), for: Self.replayWithin) ? abandon(pair) : nil
   }
 
-  private func abandonForFailedPrimary(_ pair: Pair) -> Ruling? { needsFailoverRules(pair) ? abandon(pair) : nil }
+  private func abandonForFailedPrimary(_ pair: Pair) -> Ruling? {
+    needsFailoverRules(pair) ? abandon(pair) : nil
+  }
 
   private mutating func followNodes(_ pair: Pair) -> Ruling? {
     // While the primary waits for its clients' requests, it is replaced as quickly as in `sync`.
-    let isPrimaryLost = isLost(pair.primary) || delaysStop(pair.primary) && failureOfPrimary(pair) == .primaryLost
+    let isPrimaryLost =
+      isLost(pair.primary) || delaysStop(pair.primary) && failureOfPrimary(pair) == .primaryLost
     if isPrimaryLost { return replaceLostPrimary(pair) ?? followShutdown(pair, mayRestart: false) }
     return abandonForLostSecondary(pair) ?? followShutdown(pair, mayRestart: true)
   }
@@ -76,13 +81,20 @@ extension DatabaseDecision {
 
   /// Applies once the primary's node has reported that its server stops or has stopped, however old that report is.
   private mutating func followShutdown(_ pair: Pair, mayRestart: Bool) -> Ruling? {
-    guard let seen = lastSeen(on: pair.primary), seen.server == .stopped || seen.isStopping else { return nil }
+    guard let seen = lastSeen(on: pair.primary), seen.server == .stopped || seen.isStopping else {
+      return nil
+    }
     // After its shutdown checkpoint a server writes nothing more, however long its archiver runs on.
-    if let end = seen.contents?.shutdown { return .step(to: .stopped(from: pair.primary, to: pair.secondary, at: end)) }
+    if let end = seen.contents?.shutdown {
+      return .step(to: .stopped(from: pair.primary, to: pair.secondary, at: end))
+    }
     // That checkpoint only saves the old primary a rewind.
     let shuttingDown = Condition.shuttingDown(database: name)
-    if hasHeld(shuttingDown, for: settings.shutdownCheckpointWithin), !database.isInDoubt, canTakeOver(pair.secondary) {
-      return promote(pair, because: .slowShutdown)
+    if hasHeld(shuttingDown, for: settings.shutdownCheckpointWithin), !database.isInDoubt,
+      canTakeOver(pair.secondary)
+    {
+      // A server that is down before its node has begun to stop it has crashed.
+      return promote(pair, because: delaysStop(pair.primary) ? .primaryLost : .slowShutdown)
     }
     // It has crashed, and nothing takes its place.
     guard seen.server == .stopped, mayRestart else { return nil }
@@ -114,16 +126,21 @@ extension DatabaseDecision {
 
   /// Whether a confirmed cut keeps the last WAL from arriving, and the old primary is to serve the site alone.
   private func isSiteServedWithout(_ pair: Pair) -> Bool {
-    guard database.specification.relaxAfter != nil, canResume(pair.primary), let site = input.site(of: database.stack)
+    guard database.specification.relaxAfter != nil, mayServeAgain(pair.primary),
+      let site = input.site(of: database.stack)
     else { return false }
     return site.other.zone == input.state.nodes[pair.secondary]?.zone
   }
 
   /// Whether the old primary reports data that may serve again. Without a report it may not.
-  private func canResume(_ primary: String) -> Bool { copies.verdict(on: primary, as: .primary).obstacle == nil }
+  private func mayServeAgain(_ primary: String) -> Bool {
+    copies.verdict(on: primary, as: .primary).obstacle == nil
+  }
 
   private func promoteCaughtUp(_ pair: Pair, reaching end: LSN, if canPromote: Bool) -> Ruling? {
-    guard canPromote, let follower = copies[pair.secondary]?.follower, follower.received >= end else { return nil }
+    guard canPromote, let follower = copies[pair.secondary]?.follower, follower.received >= end else {
+      return nil
+    }
     return promote(pair, because: nil)
   }
 
@@ -160,8 +177,9 @@ extension DatabaseDecision {
           + "deploy it with a time for relax_after to have it go on without")
       return .wait
     }
-    if canResume(pair.primary) {
-      return isHeardNow(pair.primary) ? .step(to: .solo(primary: pair.primary), reason: .switchoverAbandoned) : .wait
+    if mayServeAgain(pair.primary) {
+      return isHeardNow(pair.primary)
+        ? .step(to: .solo(primary: pair.primary), reason: .switchoverAbandoned) : .wait
     }
     // A node that is still reading the old primary's WAL may yet find it complete. One without a report is not awaited.
     if let seen = copies[pair.primary], !seen.isSettled { return .wait }

@@ -18,7 +18,8 @@ extension DatabaseDecision {
   /// A secondary on a removed node, or in a zone that the stack file no longer names, is released. It stays while a
   /// failover may need it: until the primary has just reported that it serves and lacks no commit.
   func releaseSecondary(_ pair: Pair) -> Ruling? {
-    guard database.relocation(among: input.state.nodes, at: level) == .release, copies.serves(on: pair.primary),
+    guard database.relocation(among: input.state.nodes, at: level) == .release,
+      copies.serves(on: pair.primary),
       copies.lack(of: pair.primary) == nil, input.age(of: pair.primary) < settings.suspectAfter
     else { return nil }
     return goOnAlone(pair)
@@ -65,7 +66,8 @@ extension DatabaseDecision {
       database.relocation(among: input.state.nodes, at: level) == .switchOver
       && !input.onlyOutsideReaches(pair.primary, not: pair.secondary)
     guard isDrained(pair.primary) || isMisplaced, obstacle(toSwitchingOver: pair) == nil else { return nil }
-    return .step(to: .switching(from: pair.primary, to: pair.secondary), reason: reason(toLeave: pair.primary))
+    return .step(
+      to: .switching(from: pair.primary, to: pair.secondary), reason: reason(toLeave: pair.primary))
   }
 
   private enum SwitchoverObstacle {
