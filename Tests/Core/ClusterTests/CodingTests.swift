@@ -113,6 +113,15 @@ struct CodingTests {
     }
   }
 
+  @Test("an observation that is both overloaded and damaged is read as it would be written")
+  func overloadedAndDamaged() throws {
+    var seen = DatabaseObservation(database: "db", data: .absent, server: .stopped, epoch: 1)
+    seen.health = .damaged
+    // Of two fields with one number, the last counts.
+    let overload = WireCoder.encode { _ = $0.value(6, DatabaseObservation.Health.overloaded.rawValue) }
+    #expect(try DatabaseObservation(decoding: seen.encoded() + overload) == seen)
+  }
+
   @Test("changing a report leaves its copies alone")
   func copies() throws {
     var random = RandomValues(seed: 1, style: .full)

@@ -39,8 +39,11 @@ extension DatabaseObservation: WireRecord {
     coder.field(64, &setup)
     coder.field(200, &fenceCount)
     coder.skipUnknownFields()
+    guard coder.isReading else { return }
     // It sets the responsiveness. A newer manager may know more states.
-    if coder.isReading { health = Health(rawValue: reportedHealth) ?? .healthy }
+    health = Health(rawValue: reportedHealth) ?? .healthy
+    // Damage hides an overload in `health`, so that pair could not be written again.
+    if health == .damaged { responsiveness = .normal }
   }
 }
 
