@@ -71,7 +71,7 @@ struct DatabaseStepTests {
   mutating func finishedUpgrade() throws {
     var node = Subject.described("a")
     node.runsDatabases = true
-    subject = Subject(managers: 3, node: node)
+    subject = Subject(managers: 3, node: node, understanding: .current)
     func change(_ change: MaintenanceChange) -> Intent { .databaseChange("db", .maintenance(change)) }
     subject.commit(
       .raise(.current), .register(node), .deploy(Stack(name: "data", databases: [Self.database])),
@@ -291,8 +291,7 @@ struct DatabaseStepTests {
     }
   }
 
-  /// The primary's node is silent while eight steps fail, and is heard again right after the last. The
-  /// reconciler then gets one pass, and no time: a step that still has any delay is not taken.
+  /// The primary's node is silent while eight steps fail, and is heard again right after the last.
   private mutating func failWhileApart() {
     subject.hears = nil
     subject.pass(.seconds(5))
@@ -303,6 +302,11 @@ struct DatabaseStepTests {
       subject.finishActions(.failed("the primary does not answer"))
     }
     #expect(failures == 8)
+    hearPrimaryAgain()
+  }
+
+  /// The reconciler gets one pass, and no time: a step that still has any delay is not taken.
+  private mutating func hearPrimaryAgain() {
     hearPrimary()
     // A report does not cause a pass, but any change of the state does.
     subject.commit(.register(Subject.described("c")))
@@ -327,7 +331,31 @@ struct DatabaseStepTests {
   mutating func copiesAfterCut() throws {
     beSecondary()
     try findDivergence()
-    failWhileApart()
+    for delay in [1, 2, 4, 8, 16] {
+      subject.finish(try #require(databaseSteps().last).id, .failed("the connection was reset"))
+      subject.pass(.seconds(delay + 1))
+    }
+    let copy = try #require(databaseSteps().last)
+    #expect(copy.step == clone)
+    subject.hears = nil
+    subject.pass(.seconds(5))
+    // The sixth failure would delay the next copy by 32 s.
+    subject.finish(copy.id, .failed("the primary does not answer"))
+    hearPrimaryAgain()
+    #expect(databaseSteps().map(\.step) == [clone])
+  }
+
+  @Test("no copy replaces data while the primary's node is not heard")
+  mutating func noCopyDuringCut() throws {
+    beSecondary()
+    try findDivergence()
+    let copy = try #require(databaseSteps().last)
+    subject.hears = nil
+    subject.pass(.seconds(5))
+    subject.finish(copy.id, .failed("the primary does not answer"))
+    subject.pass(.seconds(300))
+    #expect(databaseSteps().isEmpty)
+    hearPrimaryAgain()
     #expect(databaseSteps().map(\.step) == [clone])
   }
 
@@ -360,11 +388,24 @@ struct DatabaseStepTests {
     subject.pass(.seconds(2))
     #expect(subject.leases.isEmpty)
     bePrimary(of: Self.database)
-    subject.answerRead()
-    subject.pass(.seconds(3))
+    for _ in 0..<30 {
+      subject.answerRead()
+      subject.pass(.milliseconds(100))
+    }
     #expect(subject.leases.count >= 9 && Set(subject.leases) == ["db"])
     subject.hears = nil
     subject.pass(.milliseconds(1_100))
+    subject.leases = []
+    subject.pass(.seconds(10))
+    #expect(subject.leases.isEmpty)
+  }
+
+  @Test("a leader whose heartbeats arrive, but that answers no read, soon renews no lease")
+  mutating func leaseWithoutReads() {
+    bePrimary(of: Self.database)
+    subject.answerRead()
+    subject.pass(.milliseconds(1_250))
+    #expect(!subject.leases.isEmpty)
     subject.leases = []
     subject.pass(.seconds(10))
     #expect(subject.leases.isEmpty)
@@ -437,7 +478,7 @@ struct DatabaseStepTests {
       step(6, .solo(primary: "a")), step(7, .syncing(primary: "a", secondary: "b")),
       step(8, .sync(primary: "a", secondary: "b")))
     let standby = DatabaseObservation.Standby(
-      name: "tercet_b_8", isStreaming: true, isSynchronous: true, flushed: LSN(9))
+      name: "tercet_b_8", isStreaming: true, isSynchronous: true, flushed: LSN(9), replayed: LSN(9))
     let server = DatabaseObservation.Server.primary(
       position: LSN(9), synchronousStandby: "tercet_b_8", standbys: [standby])
     see(server, epoch: 9)
