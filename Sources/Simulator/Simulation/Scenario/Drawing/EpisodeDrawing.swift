@@ -67,7 +67,10 @@ struct EpisodeDrawing: Sendable {
       }
     case .container: return ContainerFault.allCases.map { .container(host, $0) }
     case .image: return ImageNature.allCases.map { .image(image, $0) }
-    case .postgres: return ServerFault.allCases.map { .postgres($0 == .damage ? copies.own : server, $0) }
+    case .postgres:
+      // The invariants are not known to hold if an unobserved server meets other faults.
+      let faults = ServerFault.allCases.filter { $0 != .unobserved }
+      return faults.map { .postgres($0 == .damage ? copies.own : server, $0) }
     case .varnish: return CacheFault.allCases.map { .varnish(host, $0) }
     case .haproxy: return BalancerFault.allCases.map { .haproxy(host, $0) }
     case .firewall: return FirewallFault.allCases.map { .firewall(machine, $0) }
