@@ -4,6 +4,8 @@ public indirect enum Observation: Hashable, Sendable {
   case containers([ContainerObservation])
   /// The one-off containers that exist on the node or are being created; sorted.
   case oneOffs([TaskID])
+  /// See `Report.memoryLimitBytes`.
+  case memoryLimit(bytes: Int64)
   case database(DatabaseObservation)
   /// The steps of the node's `VolumePlan`.
   case volumes([VolumeStepReport])

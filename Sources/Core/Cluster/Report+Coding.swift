@@ -54,6 +54,7 @@ extension Report: WireRecord {
     coder.field(50, &guardKey)
     coder.field(30, boxed: &unheard)
     coder.field(64, &isShuttingDown)
+    coder.field(65, &memoryLimitBytes)
     coder.field(74, &tags, memo: &memos.tags)
     coder.field(100, &holds, unless: .blank)
     coder.skipUnknownFields()
@@ -93,6 +94,9 @@ extension TaskReport: WireRecord {
     coder.field(30, &strayListeners)
     coder.field(31, &listensElsewhere)
     coder.field(32, &sidePorts)
+    coder.field(33, &identity)
+    coder.field(34, &isHung)
+    coder.field(35, &listensOnPort)
     coder.skipUnknownFields()
   }
 }

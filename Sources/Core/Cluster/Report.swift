@@ -45,6 +45,8 @@ public struct Report: Hashable, Sendable {
   public var holds = HoldReport()
   /// The machine shuts down, and asks to be drained.
   public var isShuttingDown = false
+  /// The memory limit of the cgroup that holds the node's containers; 0 if there is none, or it is not known.
+  public var memoryLimitBytes: Int64 = 0
 
   public init(description: NodeDescription, process: UInt64, sequence: UInt64, appliedIndex: Index) {
     self.description = description

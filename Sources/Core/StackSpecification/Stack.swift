@@ -390,6 +390,8 @@ public struct UpdatePolicy: Hashable, Codable, Sendable {
   /// Failures tolerated, in thousandths of the tasks.
   public var maximumFailurePermille: Int
   public var order: Order
+  /// The stack file itself says `order: stop-first`, which is also the default.
+  public var isStopFirstWritten = false
 
   public init(
     parallelism: Int = 1, delay: Duration = .zero, monitor: Duration = .seconds(5),

@@ -5,11 +5,19 @@ public struct Balancing: Hashable, Sendable {
     public var name: String
     public var address: String
     public var port: Int
+    /// Nil for a node.
+    public var task: TaskID?
 
     public init(name: String, address: String, port: Int) {
       self.name = name
       self.address = address
       self.port = port
+    }
+
+    /// - Parameter port: the port in the container; 0 behind a service address.
+    public init(task: TaskID, address: String, port: Int) {
+      self.init(name: "\(task)_\(port)", address: address, port: port)
+      self.task = task
     }
   }
 

@@ -20,6 +20,9 @@ extension ContainerObservation {
     return open.contains(where: isReachable) ? [] : open.prefix(Self.reportedListeners).map(\.description)
   }
 
+  /// Whether the program is known to accept connections from outside its container.
+  public var listensOnPort: Bool { (listeners ?? []).contains(where: isReachable) }
+
   private func isReachable(_ socket: ListeningSocket) -> Bool {
     socket.address.bytes.allSatisfy { $0 == 0 } || socket.address.description == address
   }

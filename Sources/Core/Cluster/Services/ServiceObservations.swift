@@ -1,3 +1,5 @@
+public import Raft
+
 public struct ContainerObservation: Hashable, Sendable {
   public enum Condition: Hashable, Sendable {
     case created
@@ -13,8 +15,9 @@ public struct ContainerObservation: Hashable, Sendable {
     case unhealthy = 3
   }
 
-  /// From the container's label.
+  /// From the container's labels, like `identity`.
   public var task: TaskID
+  public var identity: TaskIdentity
   public var name: String
   /// Docker's identity of the container, 64 hexadecimal digits.
   public var container: String
@@ -28,9 +31,18 @@ public struct ContainerObservation: Hashable, Sendable {
   public var startedMilliseconds: Int64 = 0
   /// Nil if the driver has not read them; it repeats that only while the container is young.
   public var listeners: [ListeningSocket]?
+  /// `retries` × (`interval` + `timeout`) of the health check that the engine runs, which may be the image's. The driver
+  /// need not tell it unless the container is unhealthy.
+  public var checkTime = Duration.zero
+  /// For how long the unhealthy container has been watched without a sign of progress, such as an answer to a request.
+  /// Nil if it is not unhealthy, or the driver cannot see its progress.
+  public var stall: Duration?
 
-  public init(task: TaskID, name: String, container: String, condition: Condition, health: Health) {
+  public init(
+    task: TaskID, identity: TaskIdentity, name: String, container: String, condition: Condition, health: Health
+  ) {
     self.task = task
+    self.identity = identity
     self.name = name
     self.container = container
     self.condition = condition
@@ -51,14 +63,14 @@ public struct BalancerObservation: Hashable, Sendable {
     }
   }
 
-  /// Names of servers that pass their check and take traffic, sorted.
-  public var serving: [String]
-  /// Names of servers whose check gets no connection, sorted.
-  public var closed: [String]
+  /// The tasks' servers that pass their check and take traffic, sorted.
+  public var serving: [TaskServer]
+  /// The tasks' servers whose check gets no connection, sorted.
+  public var closed: [TaskServer]
   /// Those that HAProxy cannot load. An earlier pair of the same name stays in use.
   public var refusedCertificates: [RefusedCertificate] = []
 
-  public init(serving: [String], closed: [String] = []) {
+  public init(serving: [TaskServer], closed: [TaskServer] = []) {
     self.serving = serving.sorted()
     self.closed = closed.sorted()
   }
@@ -98,8 +110,10 @@ public struct TaskReport: Hashable, Sendable {
   }
 
   public var task: TaskID
-  /// The container's name, which gives the service and slot even when the task is no longer in the state.
+  /// The container's name.
   public var name: String
+  /// Nil from a node of a release up to 95c5fab4, so ask `isOf`.
+  public var identity: TaskIdentity?
   public var phase: Phase
   /// The published ports at which the healthy task has accepted no connection for a while.
   public var closedPorts: [Int] = []
@@ -115,6 +129,10 @@ public struct TaskReport: Hashable, Sendable {
   public var wasHealthy = false
   /// It is unhealthy, and gets traffic because no other task of its service serves.
   public var isLastResort = false
+  /// It is unhealthy, and has shown no progress for as long as its check takes to fail. An orphan may be hung too.
+  public var isHung = false
+  /// Its program accepts TCP connections on an address that other containers can reach.
+  public var listensOnPort = false
 
   public init(task: TaskID, name: String, phase: Phase) {
     self.task = task

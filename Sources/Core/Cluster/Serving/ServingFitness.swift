@@ -62,10 +62,7 @@ extension Report {
   public func ingress(of stack: String) -> IngressReport? { ingresses.first { $0.stack == stack } }
 
   /// The service's containers on the node, orphans included.
-  public func containers(of service: ServiceName) -> [TaskReport] {
-    let prefix = "\(service.stack)_\(service.service)."
-    return tasks.filter { $0.name.utf8.starts(with: prefix.utf8) }
-  }
+  public func containers(of service: ServiceName) -> [TaskReport] { tasks.filter { $0.isOf(service) } }
 
   public func serves(_ service: ServiceName) -> Bool {
     containers(of: service).contains(where: \.getsTraffic)

@@ -93,5 +93,6 @@ extension UpdatePolicy: WireRecord {
     coder.field(4, &failureAction)
     coder.field(5, &maximumFailurePermille)
     coder.field(6, &order)
+    coder.field(7, &isStopFirstWritten)
   }
 }

@@ -1,0 +1,31 @@
+/// A reason for which a task and its replacement must not run at the same time, on whichever nodes. The scheduler adds the
+/// reasons that apply to one node: a host port, a shared volume, and memory.
+public enum OverlapObstacle: Hashable, Sendable {
+  /// The task runs to completion, so a second one would repeat its work.
+  case startsOnce
+  /// The task is pinned to the node with its data.
+  case pinned
+  /// It is a single replica, and its stack file says `order: stop-first`.
+  case stopFirst
+  /// It is a single replica that listens on no port and lacks `order: start-first`, such as a scheduler. Nobody waits
+  /// for its answers, and two of them may do the same work twice.
+  case noPort
+}
+
+extension ServiceState {
+  /// Why a task has to stop before its replacement starts, when it fails or moves; nil if both may run.
+  ///
+  /// - Parameter listens: whether a task of the service reports `TaskReport.listensOnPort`. Without such a report only a
+  ///   declared port counts.
+  public func obstacleToOverlap(listens: Bool) -> OverlapObstacle? {
+    if startsOnce { return .startsOnce }
+    if needsPin { return .pinned }
+    guard specification.isSingle, specification.update.order == .stopFirst else { return nil }
+    if specification.update.isStopFirstWritten { return .stopFirst }
+    return listens || specification.declaresPort ? nil : .noPort
+  }
+}
+
+extension Service {
+  fileprivate var declaresPort: Bool { !template.ports.isEmpty || !routes.isEmpty || !declaredProtocols.isEmpty }
+}
