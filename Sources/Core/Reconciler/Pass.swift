@@ -30,7 +30,7 @@ struct LocalFacts {
   var containers: [ContainerObservation]?
   /// The containers as they were before the engine stopped answering.
   var lastContainers: [ContainerObservation]?
-  /// See `UnhealthyTasks.avoided`.
+  /// See `LocalTask.Stage.isAvoided`.
   var avoidedTasks: [TaskID] = []
   /// The tasks whose containers are being created.
   var launching: [TaskID] = []

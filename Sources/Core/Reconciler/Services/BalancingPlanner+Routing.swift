@@ -34,10 +34,7 @@ extension BalancingPlanner {
     if let purger = state.purgers[name.stack], purger.cache == name.service { protocols[purger.port] = .http }
     let servers = containers.compactMap { container -> Balancing.Server? in
       let isDesired = state.tasks[container.task].map { $0.service == name && $0.node == node } == true
-      guard isDesired || isNeededOrphan(container, of: name), let address = container.address else {
-        return nil
-      }
-      return Balancing.Server(name: Balancing.serverName(container.task), address: address, port: 0)
+      return isDesired || orphan(container, of: name) != nil ? container.server(at: 0) : nil
     }
     var result = ServiceRouting.ServiceRoute(
       name: route.name, address: route.address, httpPorts: protocols.filter { $1 == .http }.map(\.0),
@@ -80,9 +77,4 @@ extension ClusterNetwork {
       return ("\(stack)_\(service)_\(address)", address)
     }
   }
-}
-
-extension Balancing {
-  /// A task's server behind its service address.
-  static func serverName(_ task: TaskID) -> String { "\(task)_0" }
 }

@@ -7,10 +7,7 @@ struct BalancingPlanner: Equatable, Sendable {
   let excerpt: SharedExcerpt
   /// The node's healthy containers, and those of last resort.
   let containers: [ContainerObservation]
-  /// Those that must keep serving without a task.
-  let orphans: ServiceReconciler.Orphans
-  /// The orphans' servers that the load balancer has. One that was left out is not added again.
-  let orphansWithTraffic: [String]
+  let orphans: [RetainedOrphan]
 
   var state: StateExcerpt { excerpt.state }
 
@@ -69,25 +66,23 @@ struct BalancingPlanner: Equatable, Sendable {
   {
     containers.compactMap { container in
       guard let task = state.tasks[container.task] else {
-        let isKept =
-          isNeededOrphan(container, of: name)
-          && orphansWithTraffic.contains(Balancing.serverName(container.task, published))
-        return isKept ? container.server(for: published) : nil
+        guard let orphan = orphan(container, of: name), let service = state.services[name] else { return nil }
+        return orphan.target(behind: published, of: service).flatMap(container.server)
       }
       guard task.service == name, task.node == node, let port = ofRevision(task.revision) else { return nil }
-      return container.server(for: port)
+      return container.server(at: port.target)
     }
   }
 
-  func isNeededOrphan(_ container: ContainerObservation, of name: ServiceName) -> Bool {
-    orphans[name]?.contains(container) == true
+  /// Nil unless the container is a retained orphan of the service.
+  func orphan(_ container: ContainerObservation, of name: ServiceName) -> RetainedOrphan? {
+    orphans.first { $0.container.task == container.task && $0.container.identity.service == name }
   }
 }
 
 extension ContainerObservation {
-  func server(for port: Port) -> Balancing.Server? {
-    address.map {
-      Balancing.Server(name: Balancing.serverName(task, port), address: $0, port: port.target)
-    }
+  /// - Parameter port: 0 behind the service address.
+  func server(at port: Int) -> Balancing.Server? {
+    address.map { Balancing.Server(task: task, address: $0, port: port) }
   }
 }

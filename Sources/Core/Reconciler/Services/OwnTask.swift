@@ -11,10 +11,8 @@ final class OwnTask: Equatable, Sendable {
   /// Nil if its revision is unknown.
   let imageKey: String?
   let stopGracePeriod: Duration?
-  /// Its server behind the service address.
-  let server: String
-  /// Its servers behind the published ports; nil if its service is unknown.
-  let publishedServers: [String]?
+  /// Its servers behind the published ports and the routes; nil if its service is unknown.
+  let publishedServers: [TaskServer]?
   /// It runs to completion, and is not done yet.
   let startsOnce: Bool
 
@@ -29,8 +27,7 @@ final class OwnTask: Equatable, Sendable {
     let revision = service?.revisions.first { $0.number == task.revision }
     imageKey = revision?.template.imageKey
     stopGracePeriod = revision?.template.stopGracePeriod
-    server = Balancing.serverName(task.id)
-    publishedServers = service?.balancedPorts(of: task.revision).map { Balancing.serverName(task.id, $0) }
+    publishedServers = service?.balancedPorts(of: task.revision).map { TaskServer(task.id, at: $0) }
   }
 
   static func == (left: OwnTask, right: OwnTask) -> Bool { left === right }

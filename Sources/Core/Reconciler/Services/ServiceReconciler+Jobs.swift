@@ -25,15 +25,16 @@ extension ServiceReconciler {
   {
     if let container = containers.first(where: { $0.task == task.id }) {
       if container.condition != .created {
-        startedJobs[task.id] = StartedJob(container: container, seen: now)
+        records.update(task.id) { $0.job = StartedJob(container: container, seen: now) }
       }
-    } else if let last = startedJobs[task.id], !last.container.hasExited,
+    } else if let last = records[task.id]?.job, !last.container.hasExited,
       now - last.seen >= Self.missingJobPatience
     {
-      startedJobs.update(task.id) {
-        $0.container.condition = .exited(code: -1, outOfMemory: false, message: "its container was removed")
+      records.update(task.id) {
+        $0.job?.container.condition = .exited(
+          code: -1, outOfMemory: false, message: "its container was removed")
       }
     }
-    return startedJobs.has(task.id) || state.workloads.isSuperseded(task)
+    return records[task.id]?.job != nil || state.workloads.isSuperseded(task)
   }
 }

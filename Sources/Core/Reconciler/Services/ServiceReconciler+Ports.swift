@@ -3,11 +3,11 @@ import Raft
 
 // MARK: Published ports on which nothing listens
 
-/// The published ports at which the node's healthy tasks accept no connections.
+/// The published ports at which a healthy task accepts no connections.
 ///
 /// Swarm looks only at the health check. A task here also waits for its ports, so that an update does not replace
 /// working tasks by ones that are still starting, but not forever for a port that the service does not use.
-struct ClosedPorts: Sendable {
+struct PortWatch: Hashable, Sendable {
   fileprivate struct Closure: Hashable, Sendable {
     /// Nil if the port was closed before this process started.
     var since: Instant?
@@ -22,24 +22,27 @@ struct ClosedPorts: Sendable {
     var since: Instant
   }
 
-  /// By the server's name. An entry outlasts a reload, after which the load balancer briefly knows nothing.
-  fileprivate var closures = SortedMap<String, Closure>()
-  fileprivate var hasSeenBalancer = false
-  /// Of the tasks with a closed port. A change shows that the program is still starting.
-  fileprivate var strays = SortedMap<TaskID, StrayListeners>()
-  /// For each unfinished rollout, the published ports at which the replaced tasks were last seen serving. A `stop-first`
-  /// update stops the only one before its successor starts.
-  fileprivate var served = SortedMap<ServiceName, [Int]>()
-  /// The new tasks of updates that have opened their internal ports only on an address such as 127.0.0.1, with those sockets.
-  fileprivate(set) var unreachable = SortedMap<TaskID, [String]>()
-  /// For each unfinished rollout, the last `TaskReport.sidePorts` of the replaced tasks.
-  fileprivate var sidePorts = SortedMap<ServiceName, [Int]>()
+  /// An entry outlasts a reload, after which the load balancer briefly knows nothing.
+  fileprivate var closures = SortedMap<TaskServer, Closure>()
+  /// The program's other sockets. A change shows that it is still starting.
+  fileprivate var strays: StrayListeners?
+  /// The sockets of an update's new task that has opened its internal ports only on an address such as 127.0.0.1.
+  fileprivate(set) var unreachable: [String] = []
   /// See `TaskReport.listensElsewhere`.
-  fileprivate(set) var listeningElsewhere: [TaskID] = []
+  fileprivate(set) var listensElsewhere = false
   /// The published ports that have been closed for longer than a start usually takes.
-  fileprivate(set) var overdue = SortedMap<TaskID, [Int]>()
-  /// The servers that their tasks no longer wait for.
-  fileprivate(set) var tolerated: [String] = []
+  fileprivate(set) var overdue: [Int] = []
+  /// The servers that the task no longer waits for.
+  fileprivate(set) var tolerated: [TaskServer] = []
+}
+
+/// The ports of the tasks that a rollout replaces, as last seen. A `stop-first` update stops the only such task before its
+/// successor starts.
+struct ReplacedPorts: Hashable, Sendable {
+  /// The published ports at which they served.
+  fileprivate var served: [Int]
+  /// See `TaskReport.sidePorts`.
+  fileprivate var side: [Int]
 }
 
 extension ServiceReconciler {
@@ -52,91 +55,101 @@ extension ServiceReconciler {
   /// Linux gives these to programs that ask for any port, as JMX and Erlang do while they start.
   private static let ephemeralPorts = 32_768...60_999
 
-  mutating func noteClosedPorts(_ pass: Pass, _ state: State) {
+  /// Brings the `PortWatch` of each task up to date.
+  mutating func watchPorts(of tasks: [OwnTask], _ pass: Pass, _ state: State) {
     guard let balancer else { return }
-    var next = ClosedPorts()
-    next.hasSeenBalancer = true
-    let unfinished = state.services.filter {
-      $0.1.isUpdating || $0.1.rollout?.isPaused == true
-    }
-    notePredecessors(of: unfinished, in: &next, pass, state)
-    for (name, service) in unfinished {
-      noteInternalPorts(of: name, service, in: &next, state, at: pass.now)
-    }
-    defer { closedPorts = next }
-    guard !balancer.closed.isEmpty || !closedPorts.closures.isEmpty else { return }
-    let fresh = ClosedPorts.Closure(since: closedPorts.hasSeenBalancer ? pass.now : nil)
-    for task in ownTasks(state).map(\.task) {
-      guard let service = state.services[task.service] else { continue }
-      let ports = service.balancedPorts(of: task.revision)
-      let closed = ports.compactMap { port -> (port: Int, server: String, closure: ClosedPorts.Closure)? in
-        let server = Balancing.serverName(task.id, port)
-        guard !balancer.serving.contains(server) else { return nil }
-        let closure = closedPorts.closures[server] ?? (balancer.closed.contains(server) ? fresh : nil)
-        return closure.map { (port.published, server, $0) }
-      }
-      guard !closed.isEmpty else { continue }
-      var container = (containers ?? lastContainers)?.first { $0.task == task.id }
-      // A slow starter may open such ports long before its main one.
-      let side = next.sidePorts[task.service] ?? []
-      container?.listeners?.removeAll { socket in
-        !ports.contains { $0.target == socket.port }
-          && (side.contains(socket.port) || Self.ephemeralPorts.contains(socket.port))
-      }
-      let sockets = container?.strayListeners(expecting: ports.map(\.target)) ?? []
-      let isSettled =
-        container.map { noteStrays(sockets, of: $0, expecting: ports.map(\.target), in: &next, at: pass.now) }
-        == true
-      let isCurrent = task.revision == service.revision
-      let evidence = PortEvidence(
-        hasOpenPort: closed.count < ports.count, passesCheck: container?.health == .healthy,
-        hasStrays: !sockets.isEmpty, isUpdate: isCurrent && service.rollout?.phase == .updating,
-        served: isCurrent ? next.served[task.service] : nil)
-      for (port, server, closure) in closed {
-        next.closures[server] = closure
-        guard closure.hasLasted(Self.portPatience, at: pass.now) else { continue }
-        next.overdue[task.id] = (next.overdue[task.id] ?? []) + [port]
-        if let patience = Self.patience(for: port, evidence) {
-          if closure.hasLasted(patience, at: pass.now) { next.tolerated.append(server) }
-        } else if evidence.hasStrays, isSettled {
-          next.listeningElsewhere.append(task.id)
-        }
-      }
+    defer { hasSeenBalancer = true }
+    let unfinished = state.services.filter { $0.1.isUpdating || $0.1.rollout?.isPaused == true }
+    noteReplacedPorts(of: unfinished, pass, state)
+    for own in tasks {
+      guard let last = records[own.id]?.ports else { continue }
+      let isRollingOut = unfinished.contains { $0.0 == own.task.service }
+      guard isRollingOut || !balancer.closed.isEmpty || last != PortWatch(),
+        let service = state.services[own.task.service]
+      else { continue }
+      let container = (containers ?? lastContainers)?.first { $0.task == own.id }
+      let next =
+        own.balancedPorts.isEmpty && isRollingOut
+        ? watchInternalPorts(of: own.task, in: service, container, after: last, state, at: pass.now)
+        : watchBalancedPorts(of: own.task, in: service, container, after: last, balancer, at: pass.now)
+      if next != last { records.update(own.id) { $0.ports = next } }
     }
   }
 
+  private func watchBalancedPorts(
+    of task: DesiredTask, in service: ServiceState, _ observed: ContainerObservation?, after last: PortWatch,
+    _ balancer: BalancerObservation, at now: Instant
+  ) -> PortWatch {
+    var next = PortWatch()
+    let ports = service.balancedPorts(of: task.revision)
+    let fresh = PortWatch.Closure(since: hasSeenBalancer ? now : nil)
+    let closed = ports.compactMap { port -> (server: TaskServer, closure: PortWatch.Closure)? in
+      let server = TaskServer(task.id, at: port)
+      guard !balancer.serving.contains(server) else { return nil }
+      let closure = last.closures[server] ?? (balancer.closed.contains(server) ? fresh : nil)
+      return closure.map { (server, $0) }
+    }
+    guard !closed.isEmpty else { return next }
+    let targets = ports.map(\.target)
+    // A slow starter may open such ports long before its main one.
+    let side = replacedPorts[task.service]?.side ?? []
+    var container = observed
+    container?.listeners?.removeAll { socket in
+      !targets.contains(socket.port)
+        && (side.contains(socket.port) || Self.ephemeralPorts.contains(socket.port))
+    }
+    let sockets = container?.strayListeners(expecting: targets) ?? []
+    var isSettled = false
+    if let container {
+      isSettled = Self.noteStrays(sockets, of: container, expecting: targets, after: last, in: &next, at: now)
+    }
+    let isCurrent = task.revision == service.revision
+    let evidence = PortEvidence(
+      hasOpenPort: closed.count < ports.count, passesCheck: container?.health == .healthy,
+      hasStrays: !sockets.isEmpty, isUpdate: isCurrent && service.rollout?.phase == .updating,
+      served: isCurrent ? replacedPorts[task.service]?.served : nil)
+    for (server, closure) in closed {
+      next.closures[server] = closure
+      guard closure.hasLasted(Self.portPatience, at: now) else { continue }
+      next.overdue.append(server.published)
+      if let patience = Self.patience(for: server.published, evidence) {
+        if closure.hasLasted(patience, at: now) { next.tolerated.append(server) }
+      } else if evidence.hasStrays, isSettled {
+        next.listensElsewhere = true
+      }
+    }
+    return next
+  }
+
   /// Returns whether the task has had these sockets for longer than a step of its start takes.
-  private func noteStrays(
-    _ sockets: [String], of container: ContainerObservation, expecting ports: [Int],
-    in next: inout ClosedPorts, at now: Instant
+  private static func noteStrays(
+    _ sockets: [String], of container: ContainerObservation, expecting ports: [Int], after last: PortWatch,
+    in next: inout PortWatch, at now: Instant
   ) -> Bool {
-    let since = closedPorts.strays[container.task].flatMap { $0.sockets == sockets ? $0.since : nil } ?? now
-    next.strays[container.task] = .init(sockets: sockets, since: since)
+    let since = last.strays.flatMap { $0.sockets == sockets ? $0.since : nil } ?? now
+    next.strays = .init(sockets: sockets, since: since)
     let isCertain = container.health == .healthy && !container.unreachableListeners(on: ports).isEmpty
-    return now - since >= (isCertain ? Self.wrongAddressPatience : Self.longPortPatience)
+    return now - since >= (isCertain ? wrongAddressPatience : longPortPatience)
   }
 
   /// The load balancer does not check the ports of a service behind Traefik or a cache, so its sockets are the only
   /// evidence. A declared port that is not open at all proves nothing: Traefik's label often names a dummy.
-  private mutating func noteInternalPorts(
-    of name: ServiceName, _ service: ServiceState, in next: inout ClosedPorts, _ state: State, at now: Instant
-  ) {
+  private func watchInternalPorts(
+    of task: DesiredTask, in service: ServiceState, _ container: ContainerObservation?, after last: PortWatch,
+    _ state: State, at now: Instant
+  ) -> PortWatch {
+    var next = PortWatch()
     guard let rollout = service.rollout, rollout.to > rollout.from, service.differs(from: rollout.from),
-      service.balancedPorts(of: service.revision).isEmpty
-    else { return }
-    for own in ownTasks(state) where own.task.service == name && own.task.revision == service.revision {
-      guard let container = (containers ?? lastContainers)?.first(where: { $0.task == own.id }),
-        container.isHealthy,
-        state.network?.attachments.has(own.id) == true
-      else { continue }
-      let ports = service.specification.declaredProtocols.keys
-      let sockets = container.unreachableListeners(on: ports)
-      guard !sockets.isEmpty else { continue }
-      next.unreachable[own.id] = sockets
-      if noteStrays(sockets, of: container, expecting: ports, in: &next, at: now) {
-        next.listeningElsewhere.append(own.id)
-      }
-    }
+      task.revision == service.revision, let container, container.isHealthy,
+      state.network?.attachments.has(task.id) == true
+    else { return next }
+    let ports = service.specification.declaredProtocols.keys
+    let sockets = container.unreachableListeners(on: ports)
+    guard !sockets.isEmpty else { return next }
+    let isSettled = Self.noteStrays(sockets, of: container, expecting: ports, after: last, in: &next, at: now)
+    next.unreachable = sockets
+    next.listensElsewhere = isSettled
+    return next
   }
 
   /// The facts about a task with a closed port.
@@ -145,7 +158,7 @@ extension ServiceReconciler {
     let passesCheck: Bool
     let hasStrays: Bool
     let isUpdate: Bool
-    /// See `ClosedPorts.served`; nil if this process has seen no predecessor.
+    /// See `ReplacedPorts.served`; nil if this process has seen no predecessor.
     let served: [Int]?
   }
 
@@ -161,10 +174,10 @@ extension ServiceReconciler {
     return task.passesCheck && !losesTraffic ? longPortPatience : nil
   }
 
-  /// Sets `served` and `sidePorts`.
-  private mutating func notePredecessors(
-    of unfinished: [(ServiceName, ServiceState)], in next: inout ClosedPorts, _ pass: Pass, _ state: State
+  private mutating func noteReplacedPorts(
+    of unfinished: [(ServiceName, ServiceState)], _ pass: Pass, _ state: State
   ) {
+    replacedPorts.removeAll { name, _ in !unfinished.contains { $0.0 == name } }
     guard !unfinished.isEmpty else { return }
     let serving = (taskReports(state) + pass.others.flatMap(\.tasks)).filter { $0.phase == .serving }
     for (name, service) in unfinished {
@@ -174,10 +187,9 @@ extension ServiceReconciler {
         let ports = service.balancedPorts(of: task.revision).map(\.published)
         return ports.isEmpty ? nil : (ports.filter { !report.closedPorts.contains($0) }, report.sidePorts)
       }
-      next.served[name] =
-        replaced.isEmpty ? closedPorts.served[name] : Set(replaced.flatMap(\.served)).sorted()
-      next.sidePorts[name] =
-        replaced.isEmpty ? closedPorts.sidePorts[name] : Set(replaced.flatMap(\.side)).sorted()
+      guard !replaced.isEmpty else { continue }
+      replacedPorts[name] = ReplacedPorts(
+        served: Set(replaced.flatMap(\.served)).sorted(), side: Set(replaced.flatMap(\.side)).sorted())
     }
   }
 }

@@ -10,39 +10,24 @@ struct ServiceReconciler: Sendable {
   var containers: [ContainerObservation]?
   var balancer: BalancerObservation?
   var oneOffs: [TaskID] = []
+  private var memoryLimitBytes: Int64 = 0
   var outages = Outages()
 
   // MARK: Memory of this process
   /// The last observation before the engine became unreachable.
   var lastContainers: [ContainerObservation]?
-  /// Tasks whose container could not be made, with the reason.
-  var launchFailures = SortedMap<TaskID, FailureText>()
-  var startedJobs = SortedMap<TaskID, StartedJob>()
-  /// Since when the load balancer should have left out a container that is to be stopped.
-  var leavingSince = SortedMap<TaskID, Instant>()
-  /// Containers whose last requests were waited for.
-  var drained = SortedMap<TaskID, Drained>()
-  /// The containers without a task.
-  var orphans = SortedMap<TaskID, Orphan>()
-  /// Other nodes' orphans, with the index at which this node first saw them as such.
-  var undesiredElsewhere = SortedMap<TaskID, Index>()
+  /// One for each task of the node, and for each container without a task.
+  var records = SortedMap<TaskID, LocalTask>()
   var hasSeenContainers = false
-  var closedPorts = ClosedPorts()
-  var unhealthy = UnhealthyTasks()
+  var hasSeenBalancer = false
+  /// For each unfinished rollout.
+  var replacedPorts = SortedMap<ServiceName, ReplacedPorts>()
   /// By the image's key.
   var images = SortedMap<String, TrackedImage>()
-  /// The tasks whose launch found no image, with its key.
-  var awaitingImages = SortedMap<TaskID, String>()
-  /// Those that wait no longer: see `TaskLaunch.imageFailure`.
-  var imageFailures = SortedMap<TaskID, FailureText>()
   /// By the image's key.
   var faults = SortedMap<String, NodeFault>()
-  /// How long a task's container may take to stop, kept beyond the task itself.
-  var gracePeriods = SortedMap<TaskID, Duration>()
   /// The last configuration that the load balancer accepted.
   var balancing: Balancing?
-  /// Tasks that a failed update may have added to it. Looked up only, never iterated.
-  var perhapsBalanced: Set<TaskID> = []
 
   // MARK: Derived
   private var ownTaskLists = Memo<OwnTask.Source, [OwnTask]>()
@@ -70,42 +55,16 @@ struct ServiceReconciler: Sendable {
     }
   }
 
-  /// Drops the memory of removed tasks, whose actions never recur.
-  mutating func forgetTasks(besides tasks: [OwnTask], _ containers: [ContainerObservation]) {
-    func isGone(_ task: TaskID) -> Bool {
-      !tasks.contains { $0.id == task } && !containers.contains { $0.task == task }
-    }
-    launchFailures.removeAll { task, _ in isGone(task) }
-    imageFailures.removeAll { task, _ in isGone(task) }
-    gracePeriods.removeAll { task, _ in isGone(task) }
-    startedJobs.removeAll { task, _ in isGone(task) }
-    leavingSince.removeAll { task, _ in isGone(task) }
-    drained.removeAll { task, _ in isGone(task) }
-    guard attempts.hasFailures else { return }
-    attempts.forgetFailures { target in
-      target.kind == .container && !tasks.contains { $0.containerName == target.name }
-        && !containers.contains { $0.name == target.name }
-    }
-  }
-
   func share(_ facts: inout LocalFacts) {
     facts.containers = containers
     facts.lastContainers = lastContainers
-    facts.avoidedTasks = unhealthy.avoided
+    facts.avoidedTasks = avoidedTasks
     facts.balancing = balancing
     facts.isBalancerDown = isUnavailable("balancer")
     facts.launching = attempts.compactMapUnderWay {
       if case .runTask(let launch) = $0 { launch.task.id } else { nil }
     }
   }
-}
-
-/// The state of a container between its drain and its removal.
-enum Drained: Hashable, Sendable {
-  /// It does not serve again, even if a retained orphan is needed by now.
-  case awaitingRemoval
-  /// It may serve again if it is needed; it is then drained anew.
-  case removalFailed
 }
 
 extension ServiceReconciler: ResourceReconciler {
@@ -126,6 +85,9 @@ extension ServiceReconciler: ResourceReconciler {
     case .oneOffs(let seen):
       defer { oneOffs = seen }
       return oneOffs != seen
+    case .memoryLimit(let bytes):
+      defer { memoryLimitBytes = bytes }
+      return memoryLimitBytes != bytes
     case .balancer(let seen):
       defer { balancer = seen }
       return outages.sees("balancer") || balancer != seen
@@ -147,15 +109,18 @@ extension ServiceReconciler: ResourceReconciler {
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     let now = pass.now
     let tasks = ownTasks(state)
+    noteTasks(tasks, state, wasAway: pass.wasAway, at: now)
     let fetches = imageFetches(for: tasks, pass)
     forgetFaults(state, at: now)
-    noteOrphans(state, wasAway: pass.wasAway, at: now)
-    noteClosedPorts(pass, state)
-    noteUnhealthyTasks(pass, state)
+    watchPorts(of: tasks, pass, state)
+    noteContainers(of: tasks, pass, state)
     if !awaitsBalancer(state, at: now) {
-      let needed = orphansNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
+      let needed = orphansNeeded(pass, state)
       balance(pass.excerpt, with: needed, &desired)
-      runContainers(of: tasks, state, besides: needed, pass, &desired)
+      if state.nodes.has(node) {
+        launch(tasks, pass, state, &desired)
+        stopOrphans(besides: needed, pass, state, &desired)
+      }
     }
     desired += fetches
   }
@@ -166,7 +131,7 @@ extension ServiceReconciler: ResourceReconciler {
     case .fetchImage(let image):
       switch image.source {
       case .local: nil
-      case .registry: awaitingImages.values.contains(image.key) ? .pull : .fetch
+      case .registry: isAwaited(image: image.key) ? .pull : .fetch
       case .node: .copy
       }
     // A container that is stopped has left the load balancer, and its successor waits for its end: all stop together.
@@ -174,10 +139,14 @@ extension ServiceReconciler: ResourceReconciler {
     }
   }
 
-  /// A pull may hang, so the other sources of its image do not wait for it.
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool {
-    guard case (.fetchImage(let new), .fetchImage(let old)) = (action, underWay) else { return false }
-    return old.source == .registry && new.source != .registry
+    switch (action, underWay) {
+    // A pull may hang, so the other sources of its image do not wait for it.
+    case (.fetchImage(let new), .fetchImage(let old)): old.source == .registry && new.source != .registry
+    // The drain's limit has become shorter.
+    case (.removeTask, .drainTask): true
+    default: false
+    }
   }
 
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
@@ -190,19 +159,17 @@ extension ServiceReconciler: ResourceReconciler {
   private mutating func didFinish(_ action: Action, at now: Instant) {
     switch action {
     case .runTask(let launch):
-      launchFailures[launch.task.id] = nil
       noteLaunched(launch.task)
     case .drainTask(let task, _, _):
-      drained[task] = .awaitingRemoval
+      handle(.drainEnded, of: task)
     case .removeTask(let task, _, _):
-      drained[task] = nil
       containers?.removeAll { $0.task == task }
       lastContainers?.removeAll { $0.task == task }
-      gracePeriods[task] = nil
-      launchFailures[task] = nil
     case .balance(let balancing):
       self.balancing = balancing
-      perhapsBalanced = []
+      for (task, record) in records where record.isPerhapsListed {
+        records.update(task) { $0.isPerhapsListed = false }
+      }
     default:
       preconditionFailure("the service reconciler started another resource's action")
     }
@@ -210,12 +177,14 @@ extension ServiceReconciler: ResourceReconciler {
 
   private mutating func didFail(_ action: Action, _ message: FailureText) {
     switch action {
-    case .runTask(let launch): launchFailures[launch.task.id] = message
+    case .runTask(let launch): handle(.launchFailed(message), of: launch.task.id)
     // An unreachable load balancer must not keep a container forever.
-    case .drainTask(let task, _, _): drained[task] = .awaitingRemoval
-    case .removeTask(let task, _, _): drained.update(task) { $0 = .removalFailed }
+    case .drainTask(let task, _, _): handle(.drainEnded, of: task)
+    case .removeTask(let task, _, _): handle(.removalFailed, of: task)
     case .balance(let balancing):
-      perhapsBalanced.formUnion((containers ?? []).map(\.task).filter(balancing.contains))
+      for task in records.keys where balancing.contains(task) {
+        records.update(task) { $0.isPerhapsListed = true }
+      }
     default: break
     }
   }
@@ -240,6 +209,7 @@ extension ServiceReconciler: ResourceReconciler {
     if state.featureLevel >= .skipsUnknownFields {
       report.refusedImages = faults.keys
       report.oneOffs = oneOffs
+      report.memoryLimitBytes = memoryLimitBytes
     }
     report.lacksEngine = isUnavailable("containers")
   }

@@ -45,7 +45,7 @@ struct VolumeReconciler: ResourceReconciler {
     }
     return !isLaunching
       && !containers.contains { container in
-        !container.hasExited && services.contains { $0.named(container.name) }
+        !container.hasExited && services.contains(container.identity.service)
       }
   }
 

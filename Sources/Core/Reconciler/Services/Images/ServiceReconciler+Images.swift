@@ -44,14 +44,17 @@ extension ServiceReconciler {
       attempts.forgetFailures(of: .image(key))
     }
     // An adopted pin changes a task's key.
-    awaitingImages.removeAll { task, key in !tasks.contains { $0.id == task && $0.imageKey == key } }
+    for own in tasks {
+      guard let key = records[own.id]?.stage.awaitedImage, key != own.imageKey else { continue }
+      handle(.imageSearchEnded(failure: nil), of: own.id)
+    }
     let running = tasks.filter { task in
       containers.contains { $0.task == task.id && $0.condition == .running }
     }
     let offersSpares = own.description.isManager && pass.excerpt.state.featureLevel >= .copiesImages
     var requests: [(urgency: ImageNeeds.Urgency, request: ImageRequest)] = []
     for (key, need) in needs {
-      let urgency = awaitingImages.values.contains(key) ? .awaited : need.urgency
+      let urgency = isAwaited(image: key) ? .awaited : need.urgency
       var image = images[key] ?? TrackedImage(need: need)
       image.follow(need)
       // A bare name may have moved to another image, which an update has to check.
@@ -98,10 +101,7 @@ extension ServiceReconciler {
     }
     guard search.hasFailed else { return nil }
     image.failure = search.failure
-    for (task, awaited) in awaitingImages where awaited == key {
-      imageFailures[task] = search.failure
-      awaitingImages[task] = nil
-    }
+    endWait(forImage: key, failure: search.failure)
     // If the image exists, another node may succeed with the task.
     let exists = image.need.image.isResolved || pass.others.contains { $0.holds(image: key) }
     if search.cannotStore || search.mayBeOutage && exists && urgency == .awaited {
@@ -137,7 +137,7 @@ extension ServiceReconciler {
   /// A launch never pulls, so that a task which is removed during a long pull has nothing under way.
   mutating func awaitImage(of launch: TaskLaunch, at now: Instant) {
     let key = launch.template.imageKey
-    awaitingImages[launch.task.id] = key
+    handle(.imageMissing(key: key), of: launch.task.id)
     images.update(key) {
       $0.isHeld = false
       $0.checkedAt = now
@@ -145,6 +145,14 @@ extension ServiceReconciler {
     guard let search = images[key]?.search, search.hasFailed else { return }
     images.update(key) { $0.search = nil }
     attempts.forgetFailures(of: .image(key))
+  }
+
+  func isAwaited(image key: String) -> Bool { records.values.contains { $0.stage.awaitedImage == key } }
+
+  private mutating func endWait(forImage key: String, failure: FailureText?) {
+    for (task, record) in records where record.stage.awaitedImage == key {
+      handle(.imageSearchEnded(failure: failure), of: task)
+    }
   }
 
   mutating func didFetch(_ request: ImageRequest, _ result: ActionResult, at now: Instant) {
@@ -157,7 +165,7 @@ extension ServiceReconciler {
       // Finding an image that was there all along shows nothing about a fault.
       if image.search != nil { faults[key] = nil }
       image = TrackedImage(need: image.need, isHeld: true, checkedAt: now)
-      awaitingImages.removeAll { _, awaited in awaited == key }
+      endWait(forImage: key, failure: nil)
       attempts.forgetFailures(of: .image(key))
     // The engine has not answered a check, or a pull has ended after a copy overtook it.
     case .refused where image.isHeld: break

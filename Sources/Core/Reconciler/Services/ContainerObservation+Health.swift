@@ -1,0 +1,48 @@
+import Cluster
+import Raft
+
+extension ContainerObservation {
+  var isHealthy: Bool { condition == .running && (health == .healthy || health == .unchecked) }
+
+  /// Whether it fails a check that it has passed before. It is then either busy or hung.
+  var mayRecover: Bool { condition == .running && health == .unhealthy && wasHealthy }
+
+  /// Whether it has also shown no progress for as long as its check takes to fail. A container whose progress the driver
+  /// cannot see counts as busy.
+  var isHung: Bool {
+    guard mayRecover, let stall else { return false }
+    return checkTime > .zero && stall >= checkTime
+  }
+
+  /// - Parameter avoided: see `LocalTask.Stage.isAvoided`.
+  func getsTraffic(avoiding avoided: [TaskID]) -> Bool { isHealthy || mayRecover && !avoided.contains(task) }
+
+  /// Corrects an observation after an engine restart. The engine restarts the health check of a container
+  /// that kept running (moby/moby#47051), so a healthy one stays healthy until the first result. A container
+  /// that ended with the engine counts as failed even with code 0, at the risk of repeating a job that
+  /// finished at that moment.
+  func goingOn(from before: [ContainerObservation], afterAbsence wasAway: Bool) -> ContainerObservation {
+    guard let last = before.first(where: { $0.task == task && $0.container == container }) else {
+      return self
+    }
+    var same = self
+    if condition == .running { same.listeners = listeners ?? last.listeners }
+    // A slow engine may not have told when it began.
+    let hasRunOn =
+      [0, last.startedMilliseconds].contains(startedMilliseconds) || last.startedMilliseconds == 0
+    if condition == .running, health == .starting, last.condition == .running, last.health == .healthy,
+      hasRunOn
+    {
+      same.health = .healthy
+    }
+    if startedMilliseconds > 0, case .exited(0, _, _) = condition,
+      last.condition == Self.endedWithEngine || wasAway && last.condition == .running
+    {
+      same.condition = Self.endedWithEngine
+    }
+    return same
+  }
+
+  private static let endedWithEngine = Condition.exited(
+    code: 143, outOfMemory: false, message: "it ended with its container engine")
+}

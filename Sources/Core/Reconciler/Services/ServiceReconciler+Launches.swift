@@ -1,0 +1,95 @@
+import Cluster
+import Raft
+
+// MARK: Starting containers
+
+extension ServiceReconciler {
+  /// An exited container stays until the leader replaces its task, and a done task needs no container.
+  mutating func launch(_ tasks: [OwnTask], _ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    guard let containers else { return }
+    for own in tasks where own.imageKey != nil {
+      if own.startsOnce, holdsBack(job: own.task, containers, state, at: pass.now) { continue }
+      guard case .launching(let imageFailure)? = records[own.id]?.stage, !own.task.isDone,
+        !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, state, pass.facts),
+        var launch = state.launch(of: own.task, cluster: cluster)
+      else { continue }
+      launch.imageFailure = imageFailure
+      desired.append(.runTask(launch))
+    }
+  }
+
+  private func mayLaunch(_ task: DesiredTask, _ state: State, _ facts: LocalFacts) -> Bool {
+    guard !awaitsNetwork(task.id, state, facts), let service = state.services[task.service],
+      let template = service.template(of: task.revision),
+      !state.secrets.awaitsCertificate(template), !state.storage.mountsStaleCopy(template, on: node),
+      state.featureLevel < .locatesVolumes
+        || state.pins.hasData(for: task.service, revision: task.revision, on: node)
+    else { return false }
+    return !runningOrphans.contains { isInTheWay($0, of: task, template, in: service, state) }
+  }
+
+  private var runningOrphans: [ContainerObservation] {
+    (containers ?? []).filter { !$0.hasExited && records[$0.task]?.stage.isOrphan ?? false }
+  }
+
+  /// Whether a task has to wait until an orphan has exited. The leader replaces a failed task in one step, so only the
+  /// node can keep the two apart.
+  private func isInTheWay(
+    _ orphan: ContainerObservation, of task: DesiredTask, _ template: TaskTemplate, in service: ServiceState,
+    _ state: State
+  ) -> Bool {
+    let owner = orphan.identity.service
+    guard owner == task.service else {
+      // A renamed service must not write to its volume beside its former self.
+      return state.services.rivals(of: task.service, for: template.ports).contains { $0.service == owner }
+        || state.pins.formerWriters(besides: task.service).contains(owner)
+    }
+    if template.ports.contains(where: { $0.mode == .host }) { return true }
+    let isPredecessor = orphan.identity.slot == task.slot
+    // The leader starts a replacement before it removes an unhealthy task, unless the two may not run at once. A container
+    // that the engine cannot stop must not keep the service down.
+    if isPredecessor, let record = records[orphan.task], record.wasUnhealthy,
+      record.stage != .stopping(hasFailed: true)
+    {
+      return true
+    }
+    // One of several replicas waits only for its own slot. Retained orphans serve until enough successors do, and
+    // `orphansNeeded` leaves a slot free for those.
+    guard service.replacement.order == .stopFirst, isPredecessor || service.specification.isSingle else {
+      return false
+    }
+    return !template.localVolumes.isEmpty || service.obstacleToOverlap(listens: orphan.listensOnPort) != nil
+  }
+
+  /// A container that started earlier would find neither names nor neighbours. Orphans go first: one may have
+  /// the task's address.
+  private func awaitsNetwork(_ task: TaskID, _ state: State, _ facts: LocalFacts) -> Bool {
+    guard state.network?.attachments.has(task) == true else { return false }
+    return !facts.networkedTasks.contains(task)
+      || (containers ?? []).contains { isDetached($0, state) }
+  }
+
+  /// Whether a container has an address that the log does not know of: its node was forgotten, or its entry was lost
+  /// in a recovery.
+  func isDetached(_ container: ContainerObservation, _ state: State) -> Bool {
+    guard !state.tasks.has(container.task), !container.hasExited, let cluster = state.network,
+      cluster.isActive,
+      !cluster.attachments.has(container.task),
+      let address = container.address.flatMap(IPAddress.init(ipv4:))
+    else { return false }
+    return cluster.range.contains(address)
+  }
+
+  /// A container that was just started counts as running until the engine reports it.
+  mutating func noteLaunched(_ task: DesiredTask) {
+    guard let known = containers, !known.contains(where: { $0.task == task.id && $0.condition != .created })
+    else {
+      return
+    }
+    containers?.removeAll { $0.task == task.id }
+    containers?.append(
+      ContainerObservation(
+        task: task.id, identity: task.identity, name: task.containerName, container: "", condition: .running,
+        health: .starting))
+  }
+}
