@@ -16,6 +16,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case failed(TaskID)
   /// The task's replacement serves.
   case replaced(TaskID)
+  /// The service has unhealthy tasks, and none of its hung containers is being stopped.
+  case noHungOrphan(ServiceName)
   case done(TaskID)
   case jobTaskRunning(TaskID)
   /// A node does not reach any task of a service that a job observes.

@@ -136,16 +136,13 @@ public struct ServiceState: Hashable, Sendable {
     return policy
   }
 
-  /// Whether a task has something that no second one may have: its only start, its data or a host port.
-  public var isExclusive: Bool {
-    startsOnce || needsPin || liveTemplates.contains { $0.ports.contains { $0.mode == .host } }
-  }
+  /// Whether a version that may run has a host port, which only one container of a node can have.
+  public var hasHostPort: Bool { liveTemplates.contains { $0.ports.contains { $0.mode == .host } } }
 
-  /// Whether an unhealthy task may keep running beside its replacement.
-  public var mayRunTwice: Bool {
-    !isExclusive
-      && (replacement.order == .startFirst
-        || !liveTemplates.contains { $0.mounts.contains(where: \.isSharedWithSuccessor) })
+  /// Whether a task and its replacement could write to the same files, and no `start-first` says that they may.
+  public var sharesFilesWithSuccessor: Bool {
+    replacement.order == .stopFirst
+      && liveTemplates.contains { $0.mounts.contains(where: \.isSharedWithSuccessor) }
   }
 }
 

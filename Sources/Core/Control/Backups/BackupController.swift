@@ -73,7 +73,6 @@ extension Controllers {
   /// Whether every node that can tell has none of the containers running that the entry at `index` stopped.
   func hasStopped(_ services: [ServiceName], since index: Index, _ input: ControllerInput) -> Bool {
     let state = input.state
-    let prefixes = services.map { "\($0.stack)_\($0.service)." }
     return state.nodes.values.allSatisfy { node in
       guard node.health == .ready, !input.engineless.contains(node.name) else { return true }
       guard let report = input.reports[node.name], report.appliedIndex >= index else { return false }
@@ -84,7 +83,7 @@ extension Controllers {
         return false
       }
       return report.tasks.allSatisfy { task in
-        task.phase.hasEnded || state.tasks.has(task.task) || !prefixes.contains { task.name.hasPrefix($0) }
+        task.phase.hasEnded || state.tasks.has(task.task) || !services.contains { task.isOf($0) }
       }
     }
   }

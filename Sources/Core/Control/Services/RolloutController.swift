@@ -134,7 +134,11 @@ extension ServicePlan {
     if updated > 0, !timers.hasHeld(.rolloutMayGoOn(name, updated: updated), for: policy.delay, &pass) {
       return
     }
-    let candidates = places.filter { $0.isOutdated && contribution(of: $0) == .serves }
+    // A place whose successor would have to wait for an earlier container keeps its task until then.
+    let candidates = places.filter { place in
+      place.isOutdated && contribution(of: place) == .serves
+        && (policy.order == .startFirst || !input.hasOrphan(of: name, slot: place.slot, on: place.node))
+    }
     for place in prepared(candidates, besides: missing + idle, atMost: limit - inProgress, &pass) {
       guard replace(place, &pass) else { return }
     }
@@ -163,7 +167,7 @@ extension ServicePlan {
     for place in places where chosen.count < limit && !waiting.contains(place.tasks[0].task.node) {
       var trial = next
       switch nextNode(for: place, in: &trial) {
-      case .success(let node) where report(of: image, on: node)?.isThere == true:
+      case .success(let node) where holds(image, on: node):
         chosen.append(place)
         next = trial
         continue
@@ -206,6 +210,11 @@ extension ServicePlan {
     if let node = place.node { return .success(node) }
     trial.release(place.tasks[0].task)
     return trial.place(name, service, slot: place.slot)
+  }
+
+  /// A node that has not reported the image does not hold it. The update then waits, and the old tasks serve on.
+  private func holds(_ image: String, on node: String) -> Bool {
+    report(of: image, on: node)?.isThere ?? false
   }
 
   /// The node's report on the new image, once the node has applied the revision.

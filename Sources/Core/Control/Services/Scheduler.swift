@@ -40,6 +40,8 @@ struct Scheduler {
   private var assumed: State?
   /// A zone that a forecast takes for lost.
   var excludedZone: String?
+  /// The next task is the second copy of a failed one: see `hasMemory(forSecond:on:)`.
+  var countsMemoryLimits = false
   /// The drained nodes that `placeReturning` may use.
   private var returnNodes: [String] = []
 
@@ -85,6 +87,12 @@ struct Scheduler {
   mutating func count(_ service: ServiceName, on node: String) {
     keep(service, on: node)
     added[node] = (added[node] ?? 0) + 1
+  }
+
+  /// Takes back a task that this pass has placed.
+  mutating func withdraw(_ assignment: Assignment) {
+    placed.remove(assignment.service, on: assignment.node)
+    added.update(assignment.node) { $0 -= 1 }
   }
 
   /// Counts a released task again.
@@ -142,7 +150,7 @@ struct Scheduler {
   }
 
   /// Why a node cannot have one more task of a service; nil when it can.
-  private func obstacle(for name: ServiceName, _ service: ServiceState, revision: UInt64, on node: Node)
+  func obstacle(for name: ServiceName, _ service: ServiceState, revision: UInt64, on node: Node)
     -> String?
   {
     misfit(of: name, service, revision: revision, on: node) ?? addressShortage(on: node.name)
@@ -190,6 +198,9 @@ struct Scheduler {
     }
     if let port = service.specification.template.ports.first(where: { $0.mode == .host }), here > 0 {
       return "has its port \(port.published) in use"
+    }
+    if countsMemoryLimits, !hasMemory(forSecond: service, on: node) {
+      return "does not have enough free memory"
     }
     return takenPort(of: name, service, on: node.name) ?? shortage(for: service, on: node)
   }

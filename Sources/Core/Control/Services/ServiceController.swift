@@ -17,10 +17,11 @@ extension Controllers {
       var plan = ServicePlan(survey, input: input, settings: settings, scheduler: consume scheduler)
       plan.assess(&timers, &pass)
       plan.recordFinishedTasks(&timers, &pass)
+      plan.chooseHungTask(&timers, &pass)
       plan.settlePlaces(&timers, &pass)
       plan.adjustCount(&pass)
       plan.advanceRollout(&timers, &pass)
-      plan.joinSite()
+      plan.joinSite(&pass)
       plan.rebalance(&timers, &pass)
       plan.checkAssignments(&pass)
       scheduler = plan.finish(&pass)
@@ -45,6 +46,8 @@ struct ServicePlan: ~Copyable {
   var scheduler: Scheduler
   /// By `Place.Entry.position`; empty if all tasks serve.
   var contributions: [Contribution] = []
+  /// The hung task that this pass may stop: see `chooseHungTask`.
+  var hungTask: TaskID?
   /// Invariant: existing tasks of this service.
   var remove: [TaskID] = []
   /// Invariant: each has a slot and a kept revision. Its node takes tasks, has the service's data if that is

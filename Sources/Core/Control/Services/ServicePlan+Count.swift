@@ -14,7 +14,7 @@ extension ServicePlan {
       }
       for node in input.state.eligibleNodes(for: service.specification)
       where !places.contains(where: { $0.node == node }) {
-        if policy.order == .stopFirst, input.hasOrphan(of: name, slot: 1, on: node) { continue }
+        if awaitsOrphan(inSlot: 1, on: node) { continue }
         _ = start(slot: 1, on: node, revision: revisionOfNewPlaces, &pass)
       }
     }
@@ -65,7 +65,7 @@ extension ServicePlan {
     var slot = 0
     for _ in 0..<min(missing, Self.startsAtOnce) {
       repeat { slot += 1 } while places.contains { $0.slot == slot }
-      if policy.order == .stopFirst, input.hasOrphan(of: name, slot: slot) { continue }
+      if awaitsOrphan(inSlot: slot) { continue }
       guard start(slot: slot, on: nil, revision: revision, &pass) else { return }
     }
   }

@@ -14,8 +14,10 @@ extension ServicePlan {
     guard let fallback = service.fallback, fallback.isUnproven, !places.isEmpty else { return false }
     for place in places {
       for entry in place.tasks {
+        // One crash shows nothing while its replacement still starts.
+        let failures = entry.task.attempt + (entry.standing.isFailed ? 1 : 0)
         let keepsFailing =
-          entry.task.attempt > 0 && !entry.mayRecover && (entry.standing.isFailed || entry.phase == .starting)
+          failures > 1 && !entry.mayRecover && (entry.standing.isFailed || entry.phase == .starting)
         guard entry.task.revision == fallback.revision,
           keepsFailing || report(of: entry.task)?.listensElsewhere == true
         else { return false }

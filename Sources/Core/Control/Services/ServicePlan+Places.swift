@@ -14,6 +14,7 @@ extension ServicePlan {
       let newest = place.tasks[place.tasks.count - 1]
       for entry in place.tasks { keepTimers(of: entry, &timers) }
       if let fallback, withdrawUnproven(from: place, for: fallback) { continue }
+      if stopHungOriginal(in: place) || stopReturnedOriginal(in: place) { continue }
       if moveUnnoticed(newest, in: place, &timers, &pass) { continue }
       if isLeavingData(place) {
         drop(newest.task)
@@ -23,6 +24,25 @@ extension ServicePlan {
         settle(newest, in: place, &timers, &pass)
       }
     }
+  }
+
+  /// A hung task that has a successor goes, whatever that does. Returns whether the place had one.
+  private mutating func stopHungOriginal(in place: Place) -> Bool {
+    guard let hung = place.tasks.dropLast().first(where: { $0.task.id == hungTask }) else { return false }
+    drop(hung.task)
+    return true
+  }
+
+  /// A single task that was replaced while nobody reached its node goes as soon as that node reports it, without waiting
+  /// until the replacement serves. Returns whether the place had one.
+  private mutating func stopReturnedOriginal(in place: Place) -> Bool {
+    guard place.tasks.count > 1, policy.order == .stopFirst,
+      obstacleToOverlap == .stopFirst || obstacleToOverlap == .noPort,
+      let newest = place.tasks.last, newest.standing.holds,
+      let original = place.tasks.dropLast().first(where: { $0.isSeenRunning && mustStopFirst($0) })
+    else { return false }
+    drop(original.task)
+    return true
   }
 
   private func keepTimers(of entry: Place.Entry, _ timers: inout Timers) {
@@ -87,7 +107,7 @@ extension ServicePlan {
       return drop(newest.task)
     }
     for old in older where hasRecovered(old, before: newest, timers) {
-      if !awaitsRecovery(of: newest, &timers, &pass) { drop(newest.task) }
+      if mayStop(newest, successor: .works, &timers, &pass) { drop(newest.task) }
       return
     }
     // While a rollout is paused the old revision keeps its places, so a task that moves one also takes over.
@@ -97,12 +117,14 @@ extension ServicePlan {
     let serves = (newest.standing.isServing || moves) && contribution(of: newest) == .serves
     switch newest.standing {
     case _ where serves:
-      for old in older where !staysForVisitors(old) && !awaitsRecovery(of: old, &timers, &pass) {
+      for old in older where !staysForVisitors(old) && mayStop(old, successor: .works, &timers, &pass) {
         if !awaitsReturn(of: old, replacedBy: newest, &timers, &pass) { drop(old.task) }
       }
     case .good,
       .outdated where moves:
-      dropFailed(older, &timers, &pass)
+      for old in older where old.standing.isFailed && mayStop(old, successor: .starts, &timers, &pass) {
+        drop(old.task)
+      }
     case .abandoned(let message):
       let goesOn = policy.failureAction == .proceed && service.isUpdating
       guard !goesOn, older.contains(where: \.standing.holds) else {
@@ -128,7 +150,7 @@ extension ServicePlan {
         }
         drop(newest.task)
       } else if !newest.mayRecover, let old = older.first(where: \.mayRecover),
-        mayBeInTheWay(old, &timers, &pass)
+        mayStop(old, successor: .hasFailed, &timers, &pass)
       {
         drop(old.task)
         // An empty place is filled anew, with all its attempts. In a paused update it would lose its revision.
@@ -137,7 +159,7 @@ extension ServicePlan {
         countFailure(of: newest.task, message)
       } else {
         for old in older where old.standing.isFailed && (!old.mayRecover || newest.mayRecover) {
-          if !awaitsRecovery(of: old, &timers, &pass) { drop(old.task) }
+          if mayStop(old, successor: .works, &timers, &pass) { drop(old.task) }
         }
         replaceFailed(newest, message, in: place, &timers, &pass)
       }
@@ -190,10 +212,10 @@ extension ServicePlan {
         if task.revision != revision(inPlaceOf: task) { drop(task) }
         return
       }
-      guard !isNeverRestarted || hasNewRevision(for: task) else { return }
+      guard !isNeverRestarted || hasNewRevision(for: task), !awaitsLostNode(of: task, &pass) else { return }
       // Keep the lost task: if its node returns first, it serves until the replacement does.
+      guard !service.isUpdating || hasRoomBesidesMissing(inPlaceOf: task) else { return }
       scheduler.release(task)
-      guard !service.isUpdating || hasRoomBesidesMissing else { return }
       let next = isNeverRestarted ? service.revision : revision(inPlaceOf: task)
       _ = start(slot: task.slot, on: nil, revision: next, &pass)
     case .leaving:
@@ -203,11 +225,8 @@ extension ServicePlan {
       if place.node != nil {
         if !staysForVisitors(entry) { drop(task) }
       } else {
-        scheduler.release(task)
-        let isMoving = service.isUpdating
-        guard !isMoving || hasRoomBesidesMissing else { return }
-        let revision = isMoving ? service.revision : revision(inPlaceOf: task)
-        _ = start(slot: task.slot, on: nil, revision: revision, &pass)
+        guard !service.isUpdating || hasRoomBesidesMissing(inPlaceOf: task) else { return }
+        move(entry, revision: service.isUpdating ? service.revision : revision(inPlaceOf: task), &pass)
       }
     }
   }
@@ -241,31 +260,18 @@ extension ServicePlan {
     let healthy = timers.duration(of: .healthy(task.id))
     let failing = timers.duration(of: .failed(task.id))
     guard mayRestart(task, &timers, &pass) else { return }
-    let window = service.specification.restart.window
-    let limit = service.specification.restart.maximumAttempts
-    let life = Duration(nanoseconds: healthy.nanoseconds - failing.nanoseconds)
-    let ranLongEnough = window > .zero && life >= window
-    // A task that keeps failing gets the new revision early, which may fix it. A new leader does not
-    // know how long the task was healthy.
-    let wasSeen = input.now - input.leadingSince >= window + failing
-    // As in Swarm, the limit counts failures within the window. Failures this far apart never reach it.
-    let isRare = window > .zero && life.nanoseconds >= window.nanoseconds / Int64(max(1, limit))
-    // A slot that an earlier leader may have abandoned gets one attempt at once, and one more after the
-    // window.
-    let isTried =
-      !wasSeen && (task.attempt <= limit || timers.hasHeld(.failed(task.id), for: window, &pass))
-    let isAtLimit = limit > 0 && task.attempt >= limit && !isRare && !isTried
-    let failsAgain = task.attempt > 0 && window > .zero && !ranLongEnough && wasSeen
-    // Beside a task that still runs, only the new revision can take over during a rollout.
-    let isHopeless =
-      (failsAgain || isAtLimit || entry.mayRecover && service.mayRunTwice && policy.order == .startFirst)
-      && service.isUpdating
-      && input.state.pins.volumeSplit(of: name) == nil
-    let revision = isHopeless ? service.revision : revision(inPlaceOf: task)
-    // Rare failures must not exhaust the limit, or a new leader could not tell the slot from an abandoned
-    // one.
-    let next = isRare && limit > 0 ? min(task.attempt, limit - 1) + 1 : task.attempt + 1
-    let attempt = ranLongEnough || revision != task.revision ? 0 : next
+    let history = FailureHistory(
+      attempt: task.attempt, life: Duration(nanoseconds: healthy.nanoseconds - failing.nanoseconds),
+      leading: input.now - input.leadingSince, failing: failing, restart: service.specification.restart)
+    let isAtLimit = history.isAtLimit { timers.hasHeld(.failed(task.id), for: $0, &pass) }
+    // A task that keeps failing gets the new revision early, which may fix it. Beside a task that still runs, only the
+    // new revision can take over during a rollout.
+    let getsNewRevision =
+      history.failsAgain(monitor: policy.monitor) || isAtLimit
+      || entry.mayRecover && mayRunBesideFailedTask && policy.order == .startFirst
+    let mayUpdate = service.isUpdating && input.state.pins.volumeSplit(of: name) == nil
+    let revision = getsNewRevision && mayUpdate ? service.revision : revision(inPlaceOf: task)
+    let attempt = revision == task.revision ? history.nextAttempt : 0
     guard !isAtLimit || attempt == 0 else {
       pass.note(
         .taskRestartLimit,
@@ -318,10 +324,11 @@ extension ServicePlan {
 
   /// Whether one more task fits besides those that the update has just stopped. Their capacity must not go to
   /// a task of the old revision.
-  private var hasRoomBesidesMissing: Bool {
+  private func hasRoomBesidesMissing(inPlaceOf task: DesiredTask) -> Bool {
     // If many are missing the service was scaled, and trying them all would take too long.
     guard (1...10).contains(missing) else { return true }
     var trial = scheduler
+    trial.release(task)
     return (0...missing).allSatisfy { _ in
       if case .success = trial.place(name, service) { true } else { false }
     }

@@ -3,10 +3,10 @@ import Raft
 
 extension ServicePlan {
   /// Moves one task at a time, start-first, to a zone that has two fewer, once the target node has been
-  /// available for a while. Tasks that run to completion stay, because they would have to start over.
+  /// available for a while. A task that must not run twice stays: the spread is worth no interruption.
   mutating func rebalance(_ timers: inout Timers, _ pass: inout ControllerPass) {
     guard isQuiet, places.count > 1, service.specification.mode != .global,
-      !service.specification.isOver(succeeded: true), !service.isUpdating
+      !service.isUpdating, obstacleToOverlap == nil
     else { return }
     let nodes = input.state.nodes
     let places = places

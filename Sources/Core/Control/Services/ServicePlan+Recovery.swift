@@ -4,10 +4,13 @@ import Raft
 // MARK: Tasks that may recover
 
 /// A lost node and a failing health check are only suspicions: the node may be paused, and the task may be busy. So the
-/// original task stays until its replacement serves, and keeps its place if it recovers first.
+/// original task stays until its replacement serves, and keeps its place if it recovers first. A hung task gets no such
+/// protection.
 extension ServicePlan {
   /// The longest that a suspect task is awaited once it could be removed.
   private static let longestPatience = Duration.seconds(60)
+  /// The time in which tasks that waited for a stopped container's locks show progress, and report it.
+  private static let progressShowsWithin = Duration.seconds(3)
 
   // MARK: Starting a replacement
 
@@ -18,7 +21,9 @@ extension ServicePlan {
     _ pass: inout ControllerPass
   ) -> Bool {
     let task = entry.task
-    if place.tasks.contains(where: \.mayRecover), !mayStartReplacement(for: entry, &timers, &pass) {
+    if place.tasks.contains(where: \.mayRecover), task.id != hungTask,
+      !mayStartReplacement(for: entry, &timers, &pass)
+    {
       return false
     }
     let older = place.tasks.dropLast().filter { !remove.contains($0.task.id) }
@@ -28,14 +33,16 @@ extension ServicePlan {
       if let node = nodeForReplacement(beside: task, in: place, revision: revision) {
         return start(slot: task.slot, on: node, revision: revision, attempt: attempt, &pass)
       }
-      guard !awaitsRecovery(of: entry, &timers, &pass) else { return false }
+      guard mayStop(entry, successor: .waitsForIt, &timers, &pass) else { return false }
     }
+    let node = place.node ?? nodeForReplacement(after: entry, in: place, revision: revision)
     scheduler.release(task)
-    guard start(slot: task.slot, on: place.node, revision: revision, attempt: attempt, &pass) else {
-      return false
-    }
+    guard start(slot: task.slot, on: node, revision: revision, attempt: attempt, &pass) else { return false }
     remove.append(task.id)
-    return true
+    guard node == nil, entry.phase == .unhealthy, obstacleToOverlap != nil else { return true }
+    // The task's own node takes no replacement, and another node would not wait for its container.
+    scheduler.withdraw(add.removeLast())
+    return false
   }
 
   /// Whether a suspect task's replacement may start now. One task starts at a time, because a start adds to the load that
@@ -58,33 +65,68 @@ extension ServicePlan {
     return true
   }
 
-  /// The node on which a replacement can start while the task still runs; nil if the task has to stop first.
-  private func nodeForReplacement(beside task: DesiredTask, in place: Place, revision: UInt64) -> String? {
-    let isOutdated = task.revision != service.revision && service.rollout?.isPaused != true
-    guard service.mayRunTwice, survey.pinnedNode == nil, !isOutdated || policy.order == .startFirst,
-      let host = input.state.nodes[task.node]
-    else { return nil }
-    if let node = place.node { return scheduler.shortage(for: service, on: host) == nil ? node : nil }
-    // The spread is judged without the task, unless the replacement would then be given its room.
-    var trial = scheduler
-    if scheduler.misfit(of: name, service, revision: revision, on: host) == nil { trial.release(task) }
-    return try? trial.place(name, service, slot: task.slot, revision: revision).get()
-  }
-
   // MARK: Removing the original
 
-  /// Whether an unhealthy task is still given time to work off its requests: as long again as its check can take to
-  /// declare it unhealthy.
-  func awaitsRecovery(of entry: Place.Entry, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
-    guard entry.mayRecover else { return false }
+  /// The state of the task that is to take a failed task's place.
+  enum Successor {
+    /// It serves, or has served.
+    case works
+    /// It cannot start before the failed task has stopped.
+    case waitsForIt
+    case starts
+    /// It has failed without ever being healthy, perhaps for a lock that the failed task holds.
+    case hasFailed
+  }
+
+  /// Whether a task may be stopped for the sake of another one in its place. A task that has failed for good always may,
+  /// and so may the hung task of this pass. A busy one gets time to work off its requests.
+  func mayStop(
+    _ entry: Place.Entry, successor: Successor, _ timers: inout Timers, _ pass: inout ControllerPass
+  ) -> Bool {
+    guard entry.mayRecover, entry.task.id != hungTask else { return true }
+    let patience =
+      switch successor {
+      case .works, .waitsForIt: recoveryTime(of: entry.task)
+      case .starts: settings.progressWithin
+      // If no task serves, both may fail for the same outside reason, and this one is the last resort.
+      case .hasFailed:
+        places.contains { contribution(of: $0) == .serves }
+          ? recoveryTime(of: entry.task) : Self.longestPatience * 2
+      }
+    return timers.hasHeld(.failed(entry.task.id), for: patience, &pass)
+  }
+
+  /// As long again as the task's check can take to declare it unhealthy, and at least the tolerance.
+  private func recoveryTime(of task: DesiredTask) -> Duration {
     var patience = Self.longestPatience
     // Zero stands for the image's value, which the leader does not know.
-    if let check = service.template(of: entry.task.revision)?.healthcheck, check.interval > .zero,
+    if let check = service.template(of: task.revision)?.healthcheck, check.interval > .zero,
       check.timeout > .zero, (1...100).contains(check.retries)
     {
       patience = min(patience, (check.interval + check.timeout) * check.retries)
     }
-    return !timers.hasHeld(.failed(entry.task.id), for: max(patience, settings.nodeLostAfter), &pass)
+    return max(patience, settings.nodeLostAfter)
+  }
+
+  /// Sets `hungTask`. One lock can make all replicas look hung, so they are stopped one at a time, and the others get a
+  /// moment to show progress. The task that failed first most probably holds the lock.
+  mutating func chooseHungTask(_ timers: inout Timers, _ pass: inout ControllerPass) {
+    guard places.contains(where: { $0.tasks.contains(where: \.mayRecover) }) else { return }
+    let isStopping = input.index.orphans.contains { node, report in
+      report.isHung && report.isOf(name) && !isSilent(node)
+    }
+    guard !isStopping, timers.hasHeld(.noHungOrphan(name), for: Self.progressShowsWithin, &pass) else {
+      return
+    }
+    var longest = Duration.zero
+    for entry in places.flatMap(\.tasks) where entry.isHung && !isSilent(entry.task.node) {
+      // A tolerated pause of its database also stops all progress.
+      guard timers.hasHeld(.failed(entry.task.id), for: settings.nodeLostAfter, &pass) else { continue }
+      let failing = timers.duration(of: .failed(entry.task.id))
+      guard failing > longest else { continue }
+      longest = failing
+      hungTask = entry.task.id
+    }
   }
 
   /// Whether an original stays although its replacement serves, because only its `tercetd` seems to be away. Its container
@@ -103,37 +145,6 @@ extension ServicePlan {
     return mayServe && !timers.hasHeld(.replaced(original.task.id), for: Self.longestPatience, &pass)
   }
 
-  /// Whether an unhealthy task whose replacement has failed is given up, since it may hold a lock that the replacement
-  /// needs. If no task serves, both may fail for the same outside reason, and it is kept for longer as the last resort.
-  func mayBeInTheWay(_ entry: Place.Entry, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
-    for place in places where contribution(of: place) == .serves {
-      return !awaitsRecovery(of: entry, &timers, &pass)
-    }
-    return timers.hasHeld(.failed(entry.task.id), for: Self.longestPatience * 2, &pass)
-  }
-
-  /// Removes the failed tasks of a place whose newest task does not serve yet. An unhealthy one goes only after a long time,
-  /// in case it holds a lock that its replacement needs.
-  mutating func dropFailed(
-    _ older: ArraySlice<Place.Entry>, _ timers: inout Timers, _ pass: inout ControllerPass
-  ) {
-    for old in older where old.standing.isFailed {
-      if !old.mayRecover || timers.hasHeld(.failed(old.task.id), for: settings.progressWithin, &pass) {
-        drop(old.task)
-      }
-    }
-  }
-
-  /// Whether another node hears the lost node's manager, or reaches its machine through the tunnel.
-  private func isReached(_ node: Node) -> Bool {
-    input.reports.contains { other, report in
-      guard other != node.name, !isSilent(other) else { return false }
-      return report.network?.reached.contains(node.name) == true
-        || node.description.isManager && node.isRemovedManager == nil
-          && report.unheard?.contains(node.name) == false
-    }
-  }
-
   // MARK: Withdrawing the replacement
 
   /// Whether an original serves again, so that its replacement is not needed.
@@ -147,7 +158,9 @@ extension ServicePlan {
       return false
     }
     // During a cut between the two nodes, the site may need the replacement.
-    return input.reports[newest.task.node]?.unheard?.contains(original.task.node) != true
+    // A node that does not report whom it hears shows no such cut.
+    let unheard = input.reports[newest.task.node]?.unheard ?? []
+    return !unheard.contains(original.task.node)
   }
 
   private func mayStay(_ entry: Place.Entry) -> Bool {
@@ -156,7 +169,8 @@ extension ServicePlan {
 
   /// Whether the newest task has no other purpose than to stand in for the original.
   private func mayWin(_ original: Place.Entry, over newest: Place.Entry, _ timers: Timers) -> Bool {
-    guard original.task.revision == newest.task.revision, !service.isExclusive else { return false }
+    guard original.task.revision == newest.task.revision, obstacleToOverlap == nil, !service.hasHostPort
+    else { return false }
     // The replacement has all the requests of a task that was unhealthy until now.
     if timers.isRunning(.failed(original.task.id)), newest.phase == .serving { return false }
     return !isMove(from: original.task.node, to: newest.task.node)
@@ -173,6 +187,14 @@ extension ServicePlan {
 }
 
 extension Place.Entry {
+  /// Whether its node is ready, and reports a container that runs.
+  var isSeenRunning: Bool {
+    switch phase {
+    case .starting?, .healthy?, .serving?, .unhealthy?: standing != .lost
+    case nil, .preparing?, .ended?: false
+    }
+  }
+
   /// Whether it is on its way to serving.
   var isStarting: Bool {
     switch phase {

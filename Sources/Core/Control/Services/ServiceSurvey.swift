@@ -22,7 +22,7 @@ final class ServiceSurvey: Sendable {
       let entry = Place.Entry(
         task, at: position, phase: index.phase(of: task),
         standing: index.standing(of: task, in: service, pinnedTo: pinnedNode),
-        wasHealthy: index.onceHealthy.contains(task.id))
+        facts: index.facts(of: task))
       // The tasks come by slot.
       let last = places.last?.slot == task.slot ? places.count - 1 : nil
       let known = isGlobal ? places.firstIndex { $0.slot == task.slot && $0.node == task.node } : last
@@ -52,15 +52,21 @@ struct Place {
     let standing: Standing
     /// It has failed only its health check, which it passed before.
     let mayRecover: Bool
+    /// It may recover, but its node sees no progress.
+    let isHung: Bool
+    let listensOnPort: Bool
 
     init(
-      _ task: DesiredTask, at position: Int, phase: TaskReport.Phase?, standing: Standing, wasHealthy: Bool
+      _ task: DesiredTask, at position: Int, phase: TaskReport.Phase?, standing: Standing,
+      facts: TaskIndex.Facts?
     ) {
       self.task = task
       self.position = position
       self.phase = phase
       self.standing = standing
-      mayRecover = wasHealthy && phase == .unhealthy && standing.isFailed
+      mayRecover = phase == .unhealthy && standing.isFailed && facts?.wasHealthy ?? false
+      isHung = mayRecover && facts?.isHung ?? false
+      listensOnPort = facts?.listensOnPort ?? false
     }
   }
 

@@ -92,9 +92,8 @@ extension ControllerInput {
   /// Whether an orphaned container of a slot still runs, on `fixed` or on any node. A stop-first service
   /// waits for it to exit, but not for Docker to remove it.
   func hasOrphan(of name: ServiceName, slot: Int, on fixed: String? = nil) -> Bool {
-    let prefix = "\(name.stack)_\(name.service).\(slot)."
-    return index.orphans.contains { node, container in
-      (fixed == nil || fixed == node) && container.hasPrefix(prefix) && state.nodes[node]?.health == .ready
+    index.orphans.contains { node, report in
+      (fixed == nil || fixed == node) && report.isOf(name, slot: slot) && state.nodes[node]?.health == .ready
     }
   }
 }

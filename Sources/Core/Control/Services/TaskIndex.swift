@@ -2,41 +2,46 @@ import Cluster
 
 /// The tasks and their reports, arranged so that a pass takes time in proportion to their number.
 final class TaskIndex: Sendable {
+  /// The part of a task's report that every pass reads.
+  struct Facts: Sendable {
+    let phase: TaskReport.Phase
+    let wasHealthy: Bool
+    let isHung: Bool
+    let listensOnPort: Bool
+  }
+
   static let empty = TaskIndex(.empty, reported: SortedMap(), engineless: [])
 
   let layout: TaskLayout
   /// Nodes whose container engine has been away for so long that their tasks count as lost.
   let engineless: [String]
   /// The running containers without a task.
-  let orphans: [(node: String, container: String)]
-  /// See `TaskReport.wasHealthy`. Looked up only.
-  let onceHealthy: Set<TaskID>
-  /// As reported by each task's own node; by `TaskLayout.positions`.
-  private let phases: [TaskReport.Phase?]
+  let orphans: [(node: String, report: TaskReport)]
+  /// From each task's own node; by `TaskLayout.positions`.
+  private let facts: [Facts?]
 
   /// - Parameter reported: the tasks of each node's last report.
   init(_ layout: TaskLayout, reported: SortedMap<String, [TaskReport]>, engineless: [String]) {
     let tasks = layout.tasks
     let positions = layout.positions
-    var phases: [TaskReport.Phase?] = tasks.map { _ in nil }
-    var orphans: [(node: String, container: String)] = []
-    var onceHealthy: Set<TaskID> = []
+    var facts: [Facts?] = tasks.map { _ in nil }
+    var orphans: [(node: String, report: TaskReport)] = []
     for (node, reports) in reported {
       for seen in reports {
         if let position = positions[seen.task] {
           guard tasks[position].node == node else { continue }
-          phases[position] = seen.phase
-          if seen.wasHealthy { onceHealthy.insert(seen.task) }
+          facts[position] = Facts(
+            phase: seen.phase, wasHealthy: seen.wasHealthy, isHung: seen.isHung,
+            listensOnPort: seen.listensOnPort)
         } else if !seen.phase.hasEnded {
-          orphans.append((node, seen.name))
+          orphans.append((node, seen))
         }
       }
     }
     self.layout = layout
     self.engineless = engineless
     self.orphans = orphans
-    self.phases = phases
-    self.onceHealthy = onceHealthy
+    self.facts = facts
   }
 
   /// An index in which no node has reported.
@@ -47,11 +52,14 @@ final class TaskIndex: Sendable {
   /// By slot, then identity.
   func tasks(of service: ServiceName) -> [DesiredTask] { layout.tasksByService[service] ?? [] }
 
+  /// Nil if the task's node has not reported it.
+  func facts(of task: DesiredTask) -> Facts? { layout.positions[task.id].flatMap { facts[$0] } }
+
   /// A task's last reported phase; nil if its node has not reported it. A done task stays ended. The message
   /// omits the container's output, because decisions quote it in the log.
   func phase(of task: DesiredTask) -> TaskReport.Phase? {
     if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
-    let phase = layout.positions[task.id].flatMap { phases[$0] }
+    let phase = facts(of: task)?.phase
     guard case .ended(let succeeded, let message)? = phase else { return phase }
     return .ended(succeeded: succeeded, message: message.withoutContainerOutput)
   }

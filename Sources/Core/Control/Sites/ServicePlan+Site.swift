@@ -1,8 +1,8 @@
 import Cluster
 
 extension ServicePlan {
-  /// Moves one task, start-first, to the zone that serves the site during a cut, if that has none.
-  mutating func joinSite() {
+  /// Moves one task to the zone that serves the site during a cut, if that has none.
+  mutating func joinSite(_ pass: inout ControllerPass) {
     guard let abandoned = input.site(of: name.stack)?.other.zone, isQuiet, service.isNeededBySite,
       service.specification.mode != .global, survey.pinnedNode == nil
     else { return }
@@ -21,7 +21,6 @@ extension ServicePlan {
     guard case .success(let node) = trial.place(name, service, slot: task.slot, revision: revision),
       nodes[node]?.zone != abandoned, !trial.avoids(node, for: name)
     else { return }
-    scheduler = trial
-    add.append(Assignment(service: name, slot: task.slot, node: node, revision: revision))
+    move(place.tasks[0], revision: revision, &pass)
   }
 }

@@ -1,0 +1,109 @@
+import Cluster
+import Raft
+
+// MARK: Whether a task and its replacement may run at once
+
+/// Every failure and every move asks here. An update does not: its `order` is the operator's own answer.
+extension ServicePlan {
+  /// Why two must not run at once on any nodes; nil if they may.
+  var obstacleToOverlap: OverlapObstacle? {
+    service.obstacleToOverlap(listens: places.contains { $0.tasks.contains(where: \.listensOnPort) })
+  }
+
+  /// The node on which a failed task's replacement can start while the task still runs; nil if the task has to stop first.
+  func nodeForReplacement(beside task: DesiredTask, in place: Place, revision: UInt64) -> String? {
+    let isOutdated = task.revision != service.revision && service.rollout?.isPaused != true
+    guard mayRunBesideFailedTask, !isOutdated || policy.order == .startFirst,
+      let host = input.state.nodes[task.node]
+    else { return nil }
+    if let node = place.node {
+      return scheduler.shortage(for: service, on: host) == nil
+        && scheduler.hasMemory(forSecond: service, on: host)
+        ? node : nil
+    }
+    var trial = scheduler
+    trial.countsMemoryLimits = true
+    // The spread is judged without the task, unless the replacement would then be given its room.
+    if trial.misfit(of: name, service, revision: revision, on: host) == nil { trial.release(task) }
+    return try? trial.place(name, service, slot: task.slot, revision: revision).get()
+  }
+
+  /// A failed task's replacement may go to the same node, so the two would also share that node's ports and files.
+  var mayRunBesideFailedTask: Bool {
+    obstacleToOverlap == nil && survey.pinnedNode == nil && !service.hasHostPort
+      && !service.sharesFilesWithSuccessor
+  }
+
+  /// The node for the replacement of a failed task that is removed in the same step; nil if any node will do. A container
+  /// that still runs keeps its node, which starts the replacement after it has exited. The replacement then also gets
+  /// its memory.
+  func nodeForReplacement(after entry: Place.Entry, in place: Place, revision: UInt64) -> String? {
+    guard entry.phase == .unhealthy, let host = input.state.nodes[entry.task.node] else { return nil }
+    var trial = scheduler
+    trial.release(entry.task)
+    guard trial.obstacle(for: name, service, revision: revision, on: host) == nil else { return nil }
+    guard obstacleToOverlap == nil else { return host.name }
+    guard let next = try? trial.place(name, service, slot: place.slot, revision: revision).get(),
+      let other = input.state.nodes[next], !scheduler.hasMemory(forSecond: service, on: other)
+    else { return nil }
+    return host.name
+  }
+
+  /// Moves a working task to another node, if one takes it. A task that must not run twice is only removed, and
+  /// `adjustCount` fills its slot once its container has exited. Until then it keeps running where it is.
+  mutating func move(_ entry: Place.Entry, revision: UInt64, _ pass: inout ControllerPass) {
+    let task = entry.task
+    scheduler.release(task)
+    guard start(slot: task.slot, on: nil, revision: revision, &pass), mustStopFirst(entry) else { return }
+    scheduler.withdraw(add.removeLast())
+    // The node must know the task, or it would not report the container for which the slot has to wait.
+    if entry.phase != nil { remove.append(task.id) }
+  }
+
+  /// Visitors that a provider still routes to the task's node need both tasks for a while.
+  func mustStopFirst(_ entry: Place.Entry) -> Bool {
+    obstacleToOverlap != nil && !input.state.isNeededByVisitors(entry.task)
+  }
+
+  /// Whether a task that must not run twice probably still runs on its lost node, because another node reaches that
+  /// machine. If nobody does, the task is replaced although it may run: nothing tells a cut from a failure. An operator
+  /// who drains the node has decided the same.
+  func awaitsLostNode(of task: DesiredTask, _ pass: inout ControllerPass) -> Bool {
+    guard let obstacle = obstacleToOverlap, obstacle != .pinned, let node = input.state.nodes[task.node],
+      node.health == .lost, node.availability == .active, isReached(node)
+    else { return false }
+    pass.note(
+      .taskUnplaceable,
+      "\(name) must not run twice, and may still run on \(node.name), which is lost but answers other nodes; "
+        + "start tercetd there, or stop the container and run `tercet drain \(node.name)`", subject: "\(name)"
+    )
+    return true
+  }
+
+  /// Whether a new task of a slot has to wait for a container that the log has removed.
+  ///
+  /// - Parameter fixed: the only node that matters, as for a global service.
+  func awaitsOrphan(inSlot slot: Int, on fixed: String? = nil) -> Bool {
+    guard obstacleToOverlap != nil else {
+      return policy.order == .stopFirst && input.hasOrphan(of: name, slot: slot, on: fixed)
+    }
+    // A new leader does not know of an orphan until its node has reported.
+    let isUnknown = input.state.nodes.values.contains { node in
+      node.health == .ready && node.description.runsContainers && !input.reports.has(node.name)
+    }
+    return isUnknown || input.hasOrphan(of: name, slot: slot, on: fixed)
+  }
+
+  /// Whether another node hears the lost node's manager, or reaches its machine through the tunnel. A node that reports
+  /// neither is no witness.
+  func isReached(_ node: Node) -> Bool {
+    input.reports.contains { other, report in
+      guard other != node.name, !isSilent(other) else { return false }
+      if let network = report.network, network.reached.contains(node.name) { return true }
+      guard node.description.isManager, node.isRemovedManager == nil, let unheard = report.unheard else {
+        return false
+      }
+      return !unheard.contains(node.name)
+    }
+  }
+}
