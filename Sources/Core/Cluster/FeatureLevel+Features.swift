@@ -260,4 +260,6 @@ extension FeatureLevel {
   public static let keepsEveryPath = FeatureLevel(rawValue: 12)
   /// A volume also gets its home from a task whose revision a later deploy has withdrawn.
   public static let locatesWithdrawnVolumes = FeatureLevel(rawValue: 12)
+  /// A service records that its file writes `order: stop-first`: `UpdatePolicy.isStopFirstWritten`.
+  public static let recordsWrittenOrder = FeatureLevel(rawValue: 12)
 }

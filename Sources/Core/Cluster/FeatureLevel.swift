@@ -64,6 +64,7 @@ extension Stack {
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
       (.runsUpdateCommands, hasUpdateCommands),
       (.bindsPorts, hasPortAddresses),
+      (.recordsWrittenOrder, services.contains(where: \.hasWrittenOrder)),
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first
   }
@@ -71,6 +72,9 @@ extension Stack {
 
 extension Service {
   var hasRouteFields: Bool { !routes.isEmpty || routeTLS != nil }
+
+  /// No reader sets the flag in `rollback`, but a client of the API may send it.
+  public var hasWrittenOrder: Bool { update.isStopFirstWritten || rollback.isStopFirstWritten }
 }
 
 extension JobChange {

@@ -68,6 +68,7 @@ enum DeployReader {
       "stop-first": UpdatePolicy.Order.stopFirst, "start-first": .startFirst,
     ]) {
       policy.order = order
+      policy.isStopFirstWritten = !isRollback && order == .stopFirst
     }
     let actions: KeyValuePairs = [
       "pause": UpdatePolicy.FailureAction.pause, "continue": .proceed, "rollback": .rollBack,

@@ -16,6 +16,17 @@ struct ServiceTests {
     #expect(service.template.stopGracePeriod == .seconds(10))
   }
 
+  @Test("only `update_config.order: stop-first` counts as a written order")
+  func writtenOrder() throws {
+    #expect(try service("deploy: {update_config: {order: stop-first}}").update.isStopFirstWritten)
+    for keys in [
+      "update_config: {order: start-first}", "update_config: {delay: 1s}",
+      "rollback_config: {order: stop-first}",
+    ] {
+      #expect(try !service("deploy: {\(keys)}").hasWrittenOrder)
+    }
+  }
+
   @Test(
     "a command is a list, or one line split as by a shell",
     arguments: [

@@ -1,8 +1,17 @@
 extension Intent {
   /// Older programs accept `app_protocol`, `endpoint_mode`, `internal` and `depends_on` and ignore them, and so does
-  /// a cluster that still has one.
+  /// a cluster that still has one. They also take a written `order: stop-first` for the default.
   public func adapted(to level: FeatureLevel) -> Intent {
-    guard level < .holdsDependents, case .deploy(var stack) = self else { return self }
+    guard level < .recordsWrittenOrder else { return self }
+    if case .edit(var edit) = self,
+      case .service(let service, let stack, let login, let restarts) = edit.change
+    {
+      edit.change = .service(service.withoutWrittenOrder, stack: stack, login: login, restarts: restarts)
+      return .edit(edit)
+    }
+    guard case .deploy(var stack) = self else { return self }
+    stack = stack.withoutWrittenOrder
+    guard level < .holdsDependents else { return .deploy(stack) }
     for index in stack.services.indices { stack.services[index].dependencies = nil }
     guard level < .isolatesNetworks else { return .deploy(stack) }
     stack = stack.withoutInternalNetworks
@@ -15,7 +24,24 @@ extension Intent {
   }
 }
 
+extension Service {
+  /// As programs below `FeatureLevel.recordsWrittenOrder` read its file.
+  public var withoutWrittenOrder: Service {
+    var service = self
+    service.update.isStopFirstWritten = false
+    service.rollback.isStopFirstWritten = false
+    return service
+  }
+}
+
 extension Stack {
+  /// As programs below `FeatureLevel.recordsWrittenOrder` read its file.
+  public var withoutWrittenOrder: Stack {
+    var stack = self
+    stack.services = services.map(\.withoutWrittenOrder)
+    return stack
+  }
+
   /// The stack without the keys that programs below `FeatureLevel.fullStackFormat` accept and ignore.
   public var withoutFormerlyIgnoredKeys: Stack {
     var stack = self

@@ -61,6 +61,8 @@ struct ServiceTranslation {
 
     defineRouteSecrets(in: root["Labels"])
     guard var service = try parse(Value(.mapping(keys), at: "")) else { return nil }
+    // The order may be the schema's default: see `WrittenOrder`.
+    service.update.isStopFirstWritten = false
     service.template.imagePin = image.digest.map { ImagePin(digest: $0) }
     keepEarlierSecrets(of: task["ContainerSpec"], in: &service.template)
     return service

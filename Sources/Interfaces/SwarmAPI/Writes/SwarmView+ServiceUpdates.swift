@@ -4,7 +4,10 @@ internal import NIOHTTP1
 // An update has the effect that it has in Swarm, also where Tercet's model would not change.
 
 extension SwarmView {
-  func replace(_ known: NamedService, by specification: JSON, _ request: APIRequest, in write: inout Write)
+  func replace(
+    _ known: NamedService, by specification: JSON, order: WrittenOrder, _ request: APIRequest,
+    in write: inout Write
+  )
     throws(APIError)
   {
     let name = known.name
@@ -31,6 +34,8 @@ extension SwarmView {
       )
     }
     var service = merged ?? translated
+    service.update.isStopFirstWritten = order.isStopFirst(
+      after: old, recorded: known.state.specification.update.isStopFirstWritten)
     let login = try Self.login(request, for: service.with(imageOf: translated))
     chooseImage(for: &service, from: translated, known, UpdateRequest(old: old, new: new), login, in: &write)
     try submit(service, over: known, UpdateRequest(old: old, new: new), login: login, in: &write)

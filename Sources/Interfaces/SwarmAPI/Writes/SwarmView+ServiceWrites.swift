@@ -13,14 +13,16 @@ extension SwarmView {
     let name = try self.name(ofNew: specification)
     try require(stack: name.stack)
     var identifier = id(name)
+    let order = WrittenOrder(body: body, isFromStackFile: deployment(of: name.stack) != nil)
     if state.isReplaced(name) {
       write.warnings = ["\(name.swarmName) is not deployed: \(Self.replacement)"]
     } else if let known = state.services[name], try overtakesWriter(of: .service(name), in: name.stack) {
-      try replace((name, known), by: specification, request, in: &write)
+      try replace((name, known), by: specification, order: order, request, in: &write)
     } else if state.services.keys.contains(where: { $0.swarmName == name.swarmName }) {
       throw APIError(
         .conflict, "name conflicts with an existing object: service \(name.swarmName) already exists")
-    } else if let service = try translate(&specification, as: name, in: &write) {
+    } else if var service = try translate(&specification, as: name, in: &write) {
+      service.update.isStopFirstWritten = order.isStopFirst
       let login = try Self.login(request, for: service)
       write.edit = Edit(
         .service(service, stack: name.stack, login: login, restarts: false),
@@ -44,7 +46,8 @@ extension SwarmView {
     switch request.query["rollback"] ?? "" {
     case "", "none":
       let specification = try serviceSpecification(in: body, warnings: &write.warnings)
-      try replace(known, by: specification, request, in: &write)
+      let order = WrittenOrder(body: body, isFromStackFile: deployment(of: name.stack) != nil)
+      try replace(known, by: specification, order: order, request, in: &write)
     case "previous": try rollBack(known, in: &write)
     default: throw APIError(.badRequest, "invalid rollback: use `previous` or `none`")
     }

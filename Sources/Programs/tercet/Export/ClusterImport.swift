@@ -143,7 +143,9 @@ struct ClusterImport {
     for var stack in export.stacks {
       stack.certificates?.removeAll { $0.isForRoute == true }
       guard let deployed = try await client.stack(named: stack.name) else { continue }
-      if !Plan(from: deployed.withoutLocalPins, to: stack).isEmpty { conflicts.append("stack \(stack.name)") }
+      // An older cluster has dropped the written order from an earlier run of this import.
+      let plan = Plan(from: deployed.withoutLocalPins.withoutWrittenOrder, to: stack.withoutWrittenOrder)
+      if !plan.isEmpty { conflicts.append("stack \(stack.name)") }
     }
     guard conflicts.isEmpty else {
       throw CommandFailure(

@@ -73,12 +73,13 @@ struct Plan: Encodable, Equatable {
     names(old.map(\.name), new.map(\.name)).compactMap { name in
       let before = old.first { $0.name == name }
       let after = new.first { $0.name == name }
-      if before == after { return nil }
+      let orderEffect = before.flatMap { after?.effectOfWrittenOrder(replacing: $0) }
+      if before?.withoutWrittenOrder == after?.withoutWrittenOrder, orderEffect == nil { return nil }
       return Change(
         kind: .service, name: name, action: action(before, after),
         keys: keys(
           from: before?.attributes, to: after?.attributes, defaults: Service.defaults, secrets),
-        effect: effect(before, after),
+        effect: effect(before, after) ?? orderEffect,
         downtime: before.flatMap { after?.downtime(replacing: $0, onNodes: globalTasks[name]) })
     }
   }

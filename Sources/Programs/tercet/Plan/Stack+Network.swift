@@ -12,6 +12,15 @@ extension Stack {
       .fittingPortsAndNameServers(preflight)
       .fittingDatabases(preflight)
       .fittingPortAddresses(preflight)
+      .fittingWrittenOrder(preflight)
+  }
+
+  /// Older managers do not record that the file writes `order: stop-first`, so every plan would show it as a change.
+  private func fittingWrittenOrder(_ preflight: Preflight) async throws -> Stack {
+    guard services.contains(where: \.hasWrittenOrder), try await !preflight.supports(.writtenOrder) else {
+      return self
+    }
+    return withoutWrittenOrder
   }
 
   /// An older manager would drop a route's options, and so serve a protected site without its password.

@@ -28,6 +28,7 @@ enum ClusterCapability: CaseIterable {
   case rehearsals
   case dataAdoption
   case clusterBackups
+  case writtenOrder
 
   /// The lowest feature level that has the capability.
   var level: FeatureLevel {
@@ -51,6 +52,7 @@ enum ClusterCapability: CaseIterable {
     case .rehearsals: .rehearsesRecoveries
     case .dataAdoption: .adoptsSoleCopies
     case .clusterBackups: .storesExports
+    case .writtenOrder: .recordsWrittenOrder
     }
   }
 }
