@@ -230,6 +230,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
     public var serving: Int
     /// Tasks on `unheard` nodes; missing if there are none.
     public var unknown: Int?
+    /// Containers that still run although their tasks were removed; missing if there are none.
+    public var orphans: Int?
     /// Nothing is left to do: see `ServiceStatus.converged`.
     public var converged: Bool
     /// Missing when the service never changed.
@@ -238,7 +240,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
     public var pin: PinStatus?
 
     private enum CodingKeys: String, CodingKey {
-      case name, serving, unknown, converged, rollout, pin
+      case name, serving, unknown, orphans, converged, rollout, pin
       case desired = "wanted"
     }
 

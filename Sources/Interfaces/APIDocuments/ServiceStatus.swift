@@ -13,6 +13,8 @@ public struct ServiceList: Hashable, Codable, Sendable, ViewDocument {
   public var unheard: [String]?
   /// Sorted by name.
   public var services: [ServiceStatus]
+  /// Sorted by container. Missing if there are none; older managers omit it.
+  public var orphans: [OrphanStatus]?
   /// Only in `tercet ps --all --json`, which asks each node.
   public var ended: [EndedTask]?
 
@@ -53,9 +55,22 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   public var missingImages: [MissingImage]?
   /// Missing unless the service is a job; `desired` and `serving` are 0 then.
   public var job: JobStatus?
+  /// Why a task that moves to another node stops before its replacement starts. Missing if both may run, or if its
+  /// tasks do not move; older managers omit it.
+  public var stopsFirst: StopReason?
+
+  public enum StopReason: OpenEnum {
+    case startsOnce, writtenOrder, noPort
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .startsOnce: "startsOnce", .writtenOrder: "writtenOrder", .noPort: "noPort",
+    ]
+  }
 
   private enum CodingKeys: String, CodingKey {
     case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle, missingImages
+    case stopsFirst
     case desired = "wanted"
   }
 
@@ -124,9 +139,12 @@ public struct TaskStatus: Hashable, Codable, Sendable {
   public var placedMilliseconds: Int64?
   /// True if it has failed at the limit of its restart policy, or listens in the wrong place; otherwise missing.
   public var stuck: Bool?
+  /// For an unhealthy task that was healthy: true if it is hung, false if it is busy. Otherwise missing, and also if its
+  /// node runs a release up to 95c5fab4.
+  public var hung: Bool?
 
   private enum CodingKeys: String, CodingKey {
-    case id, service, slot, node, zone, revision, image, phase, message, placedMilliseconds, stuck
+    case id, service, slot, node, zone, revision, image, phase, message, placedMilliseconds, stuck, hung
     case desired = "wanted"
   }
 

@@ -55,7 +55,9 @@ struct WorkerLinkTests {
       (1, ContainerObservation.Condition.running), (2, .exited(code: 0, outOfMemory: false, message: "")),
     ].map {
       ContainerObservation(
-        task: TaskID(UInt64($0)), name: "shop_job.\($0)", container: "\($0)", condition: $1,
+        task: TaskID(UInt64($0)),
+        identity: TaskIdentity(service: ServiceName(stack: "shop", service: "job"), slot: $0, revision: 1),
+        name: "shop_job.\($0)", container: "\($0)", condition: $1,
         health: .unchecked)
     }
     var effects: [Manager.Effect] = []

@@ -284,11 +284,10 @@ struct ProblemCauses {
   /// The lost node whose task this one replaces: its last report has the slot, and the task was placed soon after.
   private func predecessor(of task: DesiredTask) -> String? {
     guard task.attempt == 0, let placed = reader.placedMilliseconds(task.id) else { return nil }
-    let slot = "\(task.service.stack)_\(task.service.service).\(task.slot)."
     return reader.view.reports.first { received in
       reader.state.nodes[received.report.description.name]?.health == .lost
         && placed <= reader.view.wallClockMilliseconds - Int64(received.age.milliseconds) + 60_000
-        && received.report.tasks.contains { $0.name.hasPrefix(slot) }
+        && received.report.tasks.contains { $0.isOf(task.service, slot: task.slot) }
     }?.report.description.name
   }
 }

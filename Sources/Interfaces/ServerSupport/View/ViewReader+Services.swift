@@ -30,6 +30,7 @@ extension ViewReader {
       status.rollout?.fallbackObstacle = isNamed ? nil : obstacle
     }
     status.volumeObstacle = volumeObstacle(of: name, in: state)
+    status.stopsFirst = stopReason(of: service, tasks: tasks)
     let missing = missingImages(of: name, service)
     if !missing.isEmpty { status.missingImages = missing }
     if let job = job(name) {
@@ -49,7 +50,25 @@ extension ViewReader {
       desired: task.revision == service.revision || state.isJob(task.service), phase: phase, message: message,
       placedMilliseconds: state.workloads.run(of: task)?.startedMilliseconds ?? placedMilliseconds(task.id))
     if isStuck(task, in: phase, service) { status.stuck = true }
+    // A node that reports no identity does not tell busy from hung either.
+    if phase == .unhealthy, let report = report(of: task.id), report.wasHealthy, report.identity != nil {
+      status.hung = report.isHung
+    }
     return status
+  }
+
+  private func stopReason(of service: ServiceState, tasks: [DesiredTask]) -> ServiceStatus.StopReason? {
+    let specification = service.specification
+    guard !service.isJob, !service.needsPin, specification.mode != .global else { return nil }
+    let listens = tasks.contains { report(of: $0.id)?.listensOnPort == true }
+    switch service.obstacleToOverlap(listens: listens) {
+    case .startsOnce:
+      // Any other such task stays on its node until it ends.
+      return specification.isServer || specification.restart.condition == .onFailure ? .startsOnce : nil
+    case .stopFirst: return .writtenOrder
+    case .noPort: return .noPort
+    case .pinned, nil: return nil
+    }
   }
 
   private func isStuck(_ task: DesiredTask, in phase: TaskStatus.Phase, _ service: ServiceState) -> Bool {

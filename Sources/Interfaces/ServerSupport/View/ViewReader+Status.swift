@@ -57,6 +57,7 @@ extension ViewReader {
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds, services: services(ofStack: stack))
     list.unheard = unheard
+    if case let orphans = orphans(ofStack: stack), !orphans.isEmpty { list.orphans = orphans }
     return list
   }
 
@@ -146,12 +147,14 @@ extension ViewReader {
   }
 
   private var serviceSummaries: [ClusterStatus.Service] {
-    services().map {
+    let orphans = Dictionary(grouping: orphans(ofStack: nil), by: \.service)
+    return services().map {
       var summary = ClusterStatus.Service(
         name: $0.name, desired: $0.desired, serving: $0.serving, converged: $0.converged, rollout: $0.rollout,
         pin: $0.pin)
       let unknown = $0.tasks.count { $0.phase == .unknown && isUnheard($0.node) }
       summary.unknown = unknown > 0 ? unknown : nil
+      summary.orphans = orphans[$0.name]?.count
       return summary
     }
   }

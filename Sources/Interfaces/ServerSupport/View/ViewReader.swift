@@ -39,16 +39,12 @@ package struct ViewReader {
   /// A task's entry in its node's fresh report.
   func report(of task: TaskID) -> TaskReport? { taskReports[task] }
 
-  /// Whether a container of the service still runs although its task was removed. The container's name
-  /// identifies the service.
-  func hasLeavingTasks(_ name: ServiceName) -> Bool {
-    let prefix = "\(name.stack)_\(name.service)."
-    return leavingTasks.contains { $0.name.hasPrefix(prefix) }
-  }
+  /// Whether a container of the service still runs although its task was removed.
+  func hasLeavingTasks(_ name: ServiceName) -> Bool { leavingTasks.contains { $0.isOf(name) } }
 
   /// Whether such a container still gets traffic.
   func hasServingOrphan(_ name: ServiceName) -> Bool {
-    leavingTasks.contains { $0.getsTraffic && $0.name.hasPrefix("\(name.stack)_\(name.service).") }
+    leavingTasks.contains { $0.getsTraffic && $0.isOf(name) }
   }
 
   /// A task's message, with the container's output only if the operator may read the stack's logs.

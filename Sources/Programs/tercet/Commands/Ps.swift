@@ -7,6 +7,8 @@ struct Ps: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Lists the tasks of all services, or of one stack.",
     discussion: """
+      It also lists the containers that still run although their tasks were removed.
+
       Examples:
         tercet ps
         tercet ps shop
@@ -41,9 +43,17 @@ struct Ps: ClusterCommand {
       let data = (task.phase == .failed ? nil : service.volumeObstacle?.message) ?? service.pin?.summary
       table.add([
         "\(task.service).\(task.slot)", task.node, task.image,
-        task.phase.words + (task.desired ? "" : ", to be stopped"),
+        task.phase.words + progress(hung: task.hung) + (task.desired ? "" : ", to be stopped"),
         age(task.placedMilliseconds, now: now),
         [task.message, data].compactMap(\.self).joined(separator: "; "),
+      ])
+    }
+    for orphan in list.orphans ?? [] {
+      let slot = orphan.service.flatMap { service in orphan.slot.map { "\(service).\($0)" } }
+      table.add([
+        slot ?? orphan.container, orphan.node, orphan.image ?? "-",
+        (orphan.serving ? "removed, still serving" : "stopping") + progress(hung: orphan.hung), "-",
+        "container \(orphan.container)",
       ])
     }
     for service in list.services where service.tasks.count < service.desired {
@@ -63,6 +73,8 @@ struct Ps: ClusterCommand {
     }
     return table
   }
+
+  private static func progress(hung: Bool?) -> String { hung.map { $0 ? ", hung" : ", busy" } ?? "" }
 
   /// In the largest suitable unit.
   static func age(_ since: Int64?, now: Int64) -> String {

@@ -96,8 +96,10 @@ struct StatusText {
     var table = TextTable(["service", "ready", "rollout"])
     for service in services {
       let unknown = service.unknown.map { ", \($0) unknown" } ?? ""
+      let orphans = service.orphans.map { ", \($0) removed but running" } ?? ""
       table.add([
-        service.name, "\(service.serving)/\(service.desired)\(unknown)", service.rollout?.phase.words ?? "-",
+        service.name, "\(service.serving)/\(service.desired)\(unknown)\(orphans)",
+        service.rollout?.phase.words ?? "-",
       ])
     }
     return table.text + "\n"

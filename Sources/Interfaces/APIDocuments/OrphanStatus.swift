@@ -1,0 +1,26 @@
+/// A container that still runs although its task was removed. Property names are the JSON keys.
+public struct OrphanStatus: Hashable, Codable, Sendable {
+  /// The removed task's ID.
+  public var id: String
+  /// The container's name.
+  public var container: String
+  public var node: String
+  /// `stack/service`. Missing if the service is removed and the node runs a release up to 95c5fab4.
+  public var service: String?
+  /// Missing, like `revision`, if the node runs such a release.
+  public var slot: Int?
+  public var revision: UInt64?
+  /// Missing if the revision is not kept any more.
+  public var image: String?
+  /// It still gets new requests, because too few other tasks serve. Otherwise its node is stopping it.
+  public var serving: Bool
+  /// True if it is hung, so that its requests are not waited for; otherwise missing.
+  public var hung: Bool?
+
+  package init(id: String, container: String, node: String, serving: Bool) {
+    self.id = id
+    self.container = container
+    self.node = node
+    self.serving = serving
+  }
+}
