@@ -9,7 +9,8 @@ struct Drain: ClusterCommand {
     discussion: """
       Tasks move start-first, databases switch over, and another manager becomes the leader. Waits until \
       that is done and running jobs have ended. Exit code 4 if no other node can take a task or a database. A \
-      service that is pinned to the node stays, unless you add --move-volumes.
+      service that is pinned to the node stays, unless you add --move-volumes. A task that must not run twice \
+      stops before its replacement starts; the command names these tasks first.
 
       Example:
         tercet node drain a && ssh a reboot
@@ -34,8 +35,9 @@ struct Drain: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let change = Change(client: client, cluster: cluster, waiting: waiting)
     let interrupted = "\(node) is still draining; `tercet node activate \(node)` takes it back"
+    let tasks = await InterruptedTask.announce(on: node, client)
     func goal(at index: UInt64) -> DrainGoal {
-      DrainGoal(index: index, node: node, managers: client.managers.map(\.name))
+      DrainGoal(index: index, node: node, managers: client.managers.map(\.name), interrupted: tasks)
     }
     let needsMoves = moveVolumes ? try await hasData(client) : false
     guard needsMoves, try await client.supports(.batches) else {

@@ -33,9 +33,12 @@ extension NodeCommand {
       }
       let known = status.nodes.first { $0.name == node }
       if known?.health == .ready, !force {
+        let tasks = await InterruptedTask.announce(on: node, client)
         let index = try await client.submit(.drain(node: node)).index
         _ = try await Waiting(client: client, options: .until(timeout), isSilent: cluster.json)
-          .wait(for: DrainGoal(index: index, node: node, managers: status.managers.map(\.name)))
+          .wait(
+            for: DrainGoal(
+              index: index, node: node, managers: status.managers.map(\.name), interrupted: tasks))
       }
       _ = try await client.submit(.removeWorker(node))
       let deadline = ContinuousClock.now + .seconds(30)

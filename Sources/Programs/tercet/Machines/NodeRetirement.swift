@@ -36,10 +36,11 @@ struct NodeRetirement {
 
   private func drain(managers: [String]) async throws {
     options.say("\(name): draining")
+    let tasks = await InterruptedTask.announce(on: name, client)
     let index = try await client.submit(.drain(node: name)).index
     do {
       _ = try await Waiting(client: client, options: .until(timeout), isSilent: options.json)
-        .wait(for: DrainGoal(index: index, node: name, managers: managers))
+        .wait(for: DrainGoal(index: index, node: name, managers: managers, interrupted: tasks))
     } catch let failure as CommandFailure {
       let note =
         "\n\(name) is not removed. Run the command again, or end its drain with `tercet node activate \(name)`."

@@ -51,9 +51,10 @@ struct MaintenanceRun {
 
   private mutating func drain(_ node: String) async throws {
     say("\(node): draining")
+    let tasks = await InterruptedTask.announce(on: node, client)
     let goal = DrainGoal(
       index: try await client.submit(.drain(node: node)).index, node: node,
-      managers: try await client.status().managers.map(\.name))
+      managers: try await client.status().managers.map(\.name), interrupted: tasks)
     let deadline = ContinuousClock.now + timeout.duration
     do {
       _ = try await Waiting(client: client, options: .until(timeout), isSilent: isSilent).wait(for: goal)

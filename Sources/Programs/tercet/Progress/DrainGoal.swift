@@ -6,6 +6,8 @@ struct DrainGoal: Goal {
   let index: UInt64
   let node: String
   let managers: [String]
+  /// The goal includes their replacements. Any other task leaves the node only when its replacement serves.
+  var interrupted: [InterruptedTask] = []
 
   func progress(in report: ProgressReport) -> Progress {
     let status = DrainStatus(report.drainInput(of: node, managers: managers))
@@ -20,9 +22,21 @@ struct DrainGoal: Goal {
     return switch status.phase {
     case .notDrained: .failed("\(node) was activated meanwhile")
     case .moving, .waiting: .moving
-    case .blocked: blocked(by: status.obstacles)
-    case .finished: .done
+    case .blocked: replacementProgress(in: report) ?? blocked(by: status.obstacles)
+    case .finished: replacementProgress(in: report) ?? .done
     }
+  }
+
+  func startingServices(in report: ProgressReport) -> [ServiceStatus] {
+    guard DrainStatus(report.drainInput(of: node, managers: managers)).phase <= .blocked else { return [] }
+    let awaited = interrupted.filter { $0.progress(in: report) != .done }.map(\.service)
+    return report.services.filter { awaited.contains($0.name) }
+  }
+
+  /// Nil once the replacements of all interrupted tasks are ready.
+  private func replacementProgress(in report: ProgressReport) -> Progress? {
+    let open = interrupted.map { $0.progress(in: report) }.filter { $0 != .done }
+    return open.contains(.moving) ? .moving : open.first
   }
 
   private func blocked(by obstacles: [DrainStatus.Obstacle]) -> Progress {
