@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <linux/mount.h>
+#include <linux/netlink.h>
 #include <linux/sched.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -45,6 +46,21 @@ static inline int tercet_socket_in(int other, int home, int is_stream) {
   if (syscall(SYS_setns, other, CLONE_NEWNET) < 0) return -1;
   int type = (is_stream ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK | SOCK_CLOEXEC;
   return tercet_return_to_network_namespace(home, socket(AF_INET, type, 0));
+}
+
+/* Returns a non-blocking sock_diag socket of another network namespace, which has joined the multicast groups in the
+   mask. `home` is the calling thread's. */
+static inline int tercet_socket_diagnostics_in(int other, int home, unsigned groups) {
+  /* Fails where the way back would. */
+  if (syscall(SYS_setns, home, CLONE_NEWNET) < 0 || syscall(SYS_setns, other, CLONE_NEWNET) < 0) return -1;
+  int type = SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+  int descriptor = tercet_return_to_network_namespace(home, socket(AF_NETLINK, type, NETLINK_SOCK_DIAG));
+  struct sockaddr_nl address = {.nl_family = AF_NETLINK, .nl_groups = groups};
+  if (descriptor < 0 || bind(descriptor, (struct sockaddr *)&address, sizeof address) == 0) return descriptor;
+  int code = errno;
+  close(descriptor);
+  errno = code;
+  return -1;
 }
 
 static inline int tercet_accept(int listener) { return syscall(SYS_accept4, listener, NULL, NULL, SOCK_CLOEXEC); }
