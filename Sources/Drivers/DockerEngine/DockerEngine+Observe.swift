@@ -9,28 +9,34 @@ extension DockerEngine {
 
   /// Nil when the container is gone, or about to be.
   ///
-  /// - Parameter isFirstSight: its sockets are read whatever its age.
-  func observe(_ container: String, task: TaskID, isFirstSight: Bool) async throws -> ContainerObservation? {
+  /// - Parameter last: the previous inspection of the same container.
+  func inspect(_ container: String, task: TaskID, last: Inspection?) async throws -> Inspection? {
     guard let details = try await details(of: container, within: Self.inspectLimit),
       details.state.status != "removing"
     else {
       return nil
     }
     var observation = ContainerObservation(
-      task: task, name: String(details.name.drop { $0 == "/" }), container: details.id,
+      task: task, identity: Labels.identity(details.config.labels ?? [:]),
+      name: String(details.name.drop { $0 == "/" }), container: details.id,
       condition: try await condition(details), health: details.health)
     observation.startedMilliseconds = Timestamp.milliseconds(details.state.startedAt) ?? 0
     if observation.hasExited { await archiveExit(of: details, observation.condition) }
-    if observation.condition == .running {
-      observation.address = details.networkSettings?.address(in: details.hostConfig?.networkMode)
-      if isFirstSight
-        || Self.now(CLOCK_REALTIME) - observation.startedMilliseconds < SocketTable.readsForMilliseconds,
-        let process = details.state.process
-      {
-        observation.listeners = SocketTable.listeners(ofProcess: process, container: details.id)
-      }
+    guard observation.condition == .running else { return Inspection(observation: observation) }
+    observation.address = details.networkSettings?.address(in: details.hostConfig?.networkMode)
+    if observation.health != .unchecked {
+      observation.checkTime = (details.config.healthcheck ?? .init()).checkTime
     }
-    return observation
+    var inspection = Inspection(observation: observation)
+    inspection.process = details.state.process.flatMap {
+      ContainerProcess($0, container: details.id, in: processDirectory)
+    }
+    inspection.isFailing =
+      observation.health == .unhealthy
+      || observation.health == .healthy && details.state.health?.failures ?? 0 > 0
+    inspection.readListeners(
+      after: last, age: .milliseconds(Int(Self.now(CLOCK_REALTIME) - observation.startedMilliseconds)))
+    return inspection
   }
 
   func condition(_ details: ContainerDetails) async throws -> ContainerObservation.Condition {

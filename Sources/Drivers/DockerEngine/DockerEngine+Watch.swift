@@ -21,13 +21,16 @@ extension DockerEngine {
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
     var failures = 0
     var lastReason: String?
+    var memoryLimit = MemoryLimitWatch()
     while !Task.isCancelled {
-      let inventory = Inventory(engine: self)
+      let inventory = Inventory(engine: self, memoryLimit: memoryLimit)
       do {
         try await watch(inventory) { observation in report(observation) }
       } catch {
         if Task.isCancelled { return }
         client.forgetVersion()
+        memoryLimit = await inventory.memoryLimit
+        memoryLimit.learnAgain()
         engineLogging.withLock { $0 = nil }
         if await inventory.hasReported {
           failures = 0
@@ -50,13 +53,17 @@ extension DockerEngine {
   {
     let events = try await client.stream(eventsRequest)
     let (wakes, wake) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    let (failingChecks, noteFailingCheck) = AsyncStream.makeStream(
+      of: Void.self, bufferingPolicy: .bufferingNewest(1))
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { [client, socket = client.socket] in
         var splitter = LineSplitter()
         try await client.translated {
           for try await chunk in events {
             for line in splitter.lines(in: chunk.readableBytesView) {
-              await inventory.invalidate(try? JSONDecoder().decode(EventLine.self, from: Data(line)).actor.id)
+              let event = try? JSONDecoder().decode(EventLine.self, from: Data(line))
+              if let event, event.isPassedCheck, await !inventory.isFailing(event.actor.id) { continue }
+              await inventory.invalidate(event?.actor.id)
               wake.yield()
             }
           }
@@ -78,10 +85,23 @@ extension DockerEngine {
         }
       }
       group.addTask {
-        for first in try await inventory.refreshed() { report(first) }
+        // A task of its own, so that a slow engine does not delay the samples.
+        for await _ in failingChecks {
+          while await inventory.watchesProgress {
+            try await sleep(ProgressWatch.interval)
+            if await inventory.sampleProgress() { wake.yield() }
+          }
+        }
+      }
+      group.addTask {
+        func refresh() async throws {
+          for changed in try await inventory.refreshed() { report(changed) }
+          if await inventory.watchesProgress { noteFailingCheck.yield() }
+        }
+        try await refresh()
         for await _ in wakes {
           try await sleep(Self.debounce)
-          for changed in try await inventory.refreshed() { report(changed) }
+          try await refresh()
         }
       }
       defer { group.cancelAll() }
@@ -92,98 +112,10 @@ extension DockerEngine {
   private var eventsRequest: EngineRequest {
     let kinds = [
       "create", "start", "die", "oom", "destroy", "rename", "pause", "unpause", "health_status",
+      // The end of each health check, so that progress is watched from the first one that fails.
+      "exec_die",
     ]
     let filter = filters(["type": ["container"], "event": kinds, "label": ["\(Labels.cluster)=\(cluster)"]])
     return EngineRequest(.get, "/events", query: ["filters": filter], what: "follow events")
-  }
-}
-
-/// The cluster's containers on this engine, as last seen. The actor guards a cache of observations, so that a
-/// change to one container does not require inspecting all.
-actor Inventory {
-  private struct Seen {
-    let condition: String
-    let observation: ContainerObservation
-    /// The inspection failed, so the observation rests on the container list alone.
-    var isGuessed = false
-  }
-
-  /// Hung containers time out in parallel, up to this many.
-  private static let concurrentInspections = 32
-
-  private let engine: DockerEngine
-  private var seen: [String: Seen] = [:]
-  private var reported: [ContainerObservation]?
-  private var reportedOneOffs: [TaskID] = []
-  private var staleContainers: Set<String> = []
-  private var isAllStale = false
-
-  init(engine: DockerEngine) { self.engine = engine }
-
-  var hasReported: Bool { reported != nil }
-
-  /// Makes the next refresh inspect this container again; nil means all that have not exited.
-  func invalidate(_ container: String?) {
-    if let container { staleContainers.insert(container) } else { isAllStale = true }
-  }
-
-  /// Empty when nothing changed since the last time.
-  func refreshed() async throws -> [Observation] {
-    let stale = staleContainers
-    let all = isAllStale
-    staleContainers = []
-    isAllStale = false
-    var next: [String: Seen] = [:]
-    var unknown: [(ContainerSummary, TaskID)] = []
-    // Read before the listing: a task is marked after its container was created, so one that the listing lacks
-    // was removed.
-    let started = await engine.archive?.lastObservations ?? []
-    let listed = try await engine.containers(matching: ["\(Labels.cluster)=\(engine.cluster)"])
-    for summary in listed where summary.isOfTask {
-      guard let task = Labels.taskID(summary.labels[Labels.task]) else { continue }
-      if let known = seen[summary.id], known.condition == summary.condition, !stale.contains(summary.id),
-        !all || summary.state == "exited" && !known.isGuessed
-      {
-        next[summary.id] = known
-      } else {
-        unknown.append((summary, task))
-      }
-    }
-    try await withThrowingTaskGroup(of: (String, Seen?).self) { group in
-      for (index, (summary, task)) in unknown.enumerated() {
-        if index >= Self.concurrentInspections, let (id, seen) = try await group.next() { next[id] = seen }
-        group.addTask {
-          let seen = try await self.inspect(summary, task)
-          return (summary.id, seen)
-        }
-      }
-      for try await (id, seen) in group { next[id] = seen }
-    }
-    seen = next
-    let inspected = next.values.map(\.observation)
-    let present = await engine.archive?.recordHealth(of: inspected) ?? inspected
-    let removed = started.filter { last in !present.contains { $0.task == last.task } }
-    let observations = (present + removed).sorted { ($0.task, $0.container) < ($1.task, $1.container) }
-    let oneOffs = engine.oneOffs(among: listed)
-    var changes: [Observation] = []
-    if oneOffs != reportedOneOffs { changes.append(.oneOffs(oneOffs)) }
-    if observations != reported { changes.append(.containers(observations)) }
-    reported = observations
-    reportedOneOffs = oneOffs
-    return changes
-  }
-
-  /// Nil when the container is gone.
-  private func inspect(_ summary: ContainerSummary, _ task: TaskID) async throws -> Seen? {
-    do {
-      return try await engine.observe(summary.id, task: task, isFirstSight: seen[summary.id] == nil)
-        .map { Seen(condition: summary.condition, observation: $0) }
-    } catch {
-      try Task.checkCancellation()
-      // One container can hang, as when it starts on a lost network disk, while the engine answers for the
-      // others.
-      let known = seen[summary.id].flatMap { $0.condition == summary.condition ? $0.observation : nil }
-      return Seen(condition: summary.condition, observation: known ?? summary.outline(task), isGuessed: true)
-    }
   }
 }

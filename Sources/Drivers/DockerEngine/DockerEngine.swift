@@ -20,6 +20,7 @@ public final class DockerEngine: Sendable {
   let ledger: ImageLedger
   let archive: TaskArchive?
   let pullPauses: [Duration]
+  let processDirectory: String
   /// The one-off containers that this process runs for a client.
   let oneOffSessions = Mutex<Set<TaskID>>([])
   /// An image has arrived since `retainImages` last began.
@@ -43,16 +44,18 @@ public final class DockerEngine: Sendable {
   ///     encrypts them; nil records none.
   ///   - endedTaskBytes: the most that the ended tasks and their logs take in that directory.
   ///   - retriesPulls: whether `ensureImage` waits up to 15 s for a registry that fails.
+  ///   - processDirectory: the `/proc` of the engine's PID namespace.
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
     credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,
     tasks: (directory: String, secret: String)? = nil, endedTaskBytes: Int = 1 << 30,
-    retriesPulls: Bool = false
+    retriesPulls: Bool = false, processDirectory: String = "/proc"
   ) {
     client = EngineClient(socket: socket)
     self.cluster = cluster
     self.node = node
     self.logger = logger
+    self.processDirectory = processDirectory
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Raft
 package import Support
 
 /// The parts of the engine's responses that the driver reads. The keys are those of the Engine API.
@@ -84,7 +85,8 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
           message: "the engine does not say why it ended")
       }
     var observation = ContainerObservation(
-      task: task, name: Labels.containerName(labels), container: id, condition: condition, health: health)
+      task: task, identity: Labels.identity(labels), name: Labels.containerName(labels), container: id,
+      condition: condition, health: health)
     if condition == .running { observation.address = networkSettings?.address(in: hostConfig?.networkMode) }
     return observation
   }
@@ -140,10 +142,13 @@ package struct ContainerDetails: Decodable, Sendable {
       let status: String?
       /// The last few, the newest last.
       let checks: [Check]?
+      /// The checks that have failed since the last one passed.
+      let failures: Int?
 
       enum CodingKeys: String, CodingKey {
         case status = "Status"
         case checks = "Log"
+        case failures = "FailingStreak"
       }
     }
 
@@ -175,6 +180,8 @@ package struct ContainerDetails: Decodable, Sendable {
     let environment: [String]?
     @DefaultEmpty var hasTerminal: Bool
     let stopTimeoutSeconds: Int?
+    /// The engine has merged it with the image's.
+    let healthcheck: CheckSettings?
 
     enum CodingKeys: String, CodingKey {
       case labels = "Labels"
@@ -182,6 +189,29 @@ package struct ContainerDetails: Decodable, Sendable {
       case environment = "Env"
       case hasTerminal = "Tty"
       case stopTimeoutSeconds = "StopTimeout"
+      case healthcheck = "Healthcheck"
+    }
+  }
+
+  /// Times are in nanoseconds. A value that is missing or 0 stands for Docker's default.
+  struct CheckSettings: Decodable, Sendable {
+    var interval: Int64?
+    var timeout: Int64?
+    var retries: Int64?
+
+    enum CodingKeys: String, CodingKey {
+      case interval = "Interval"
+      case timeout = "Timeout"
+      case retries = "Retries"
+    }
+
+    /// See `ContainerObservation.checkTime`. It is at most a year, so that an image's absurd values cannot overflow.
+    var checkTime: Duration {
+      func value(_ setting: Int64?, default standard: Double) -> Double {
+        setting.flatMap { $0 > 0 ? Double($0) : nil } ?? standard
+      }
+      let round = value(interval, default: 30e9) + value(timeout, default: 30e9)
+      return .milliseconds(Int(min(value(retries, default: 3) * round / 1e6, 365 * 86_400e3)))
     }
   }
 
@@ -224,14 +254,30 @@ package struct ContainerDetails: Decodable, Sendable {
 
 /// A line of `GET /events`
 struct EventLine: Decodable {
+  let action: String?
   let actor: Actor
 
   struct Actor: Decodable {
     let id: String
-    enum CodingKeys: String, CodingKey { case id = "ID" }
+    let attributes: Attributes?
+
+    enum CodingKeys: String, CodingKey {
+      case id = "ID"
+      case attributes = "Attributes"
+    }
   }
 
-  enum CodingKeys: String, CodingKey { case actor = "Actor" }
+  struct Attributes: Decodable {
+    let exitCode: String?
+  }
+
+  enum CodingKeys: String, CodingKey {
+    case action = "Action"
+    case actor = "Actor"
+  }
+
+  /// A command in the container has succeeded, which nearly always is its health check.
+  var isPassedCheck: Bool { action == "exec_die" && actor.attributes?.exitCode == "0" }
 }
 
 /// A line of `POST /images/create`: progress, or an error that the HTTP status does not show.

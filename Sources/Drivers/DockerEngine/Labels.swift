@@ -42,6 +42,13 @@ package enum Labels {
     "\(labels[stack] ?? "")_\(labels[service] ?? "").\(labels[slot] ?? "").\(labels[task] ?? "")"
   }
 
+  /// The containers of every release have these labels. A container with a damaged one must still be observed.
+  static func identity(_ labels: [String: String]) -> TaskIdentity {
+    TaskIdentity(
+      service: ServiceName(stack: labels[stack] ?? "", service: labels[service] ?? ""),
+      slot: labels[slot].flatMap { Int($0) } ?? 0, revision: labels[revision].flatMap { UInt64($0) } ?? 0)
+  }
+
   /// The labels of networks and volumes, which outlive a container.
   static func shared(_ launch: TaskLaunch) -> [String: String] {
     [cluster: launch.cluster, stack: launch.task.service.stack]

@@ -1,20 +1,24 @@
 internal import Cluster
-internal import Foundation
+internal import Raft
 
 /// Reads a container's listening TCP sockets from `/proc`, so its image needs no tools.
 enum SocketTable {
-  /// Each read walks the machine's whole connection table, so it is repeated only for as long as a start may take.
-  static let readsForMilliseconds: Int64 = 15 * 60_000
+  private static let longestStart = Duration.seconds(15 * 60)
+  private static let latePortInterval = Duration.seconds(60)
   private static let listeningState = "0A"
   /// Docker's resolver, which the engine opens in the container's network namespace.
   private static let resolver = IPAddress("127.0.0.11")
 
-  /// Sorted by port; nil if the process cannot be seen.
-  static func listeners(ofProcess process: Int, container: String) -> [ListeningSocket]? {
-    // The process ID may have been reused, or belong to another PID namespace.
-    guard head(of: "/proc/\(process)/cgroup").contains(container) else { return nil }
-    return listeners(
-      in: ["tcp", "tcp6"].map { head(of: "/proc/\(process)/net/\($0)") }.joined(separator: "\n"))
+  /// Whether a container's sockets are read again. Each read walks the machine's whole connection table, so after the
+  /// time that a start may take, it is repeated only rarely, and only while the program has opened no port.
+  static func isReadDue(age: Duration, sinceLastRead: Duration, listensOnPort: Bool) -> Bool {
+    age < longestStart || !listensOnPort && sinceLastRead >= latePortInterval
+  }
+
+  /// Sorted by port.
+  static func listeners(of process: ContainerProcess) -> [ListeningSocket] {
+    // Listening sockets come first in a table. A kernel without IPv6 lacks the second table.
+    listeners(in: ["tcp", "tcp6"].map { process.head(of: "net/\($0)") }.joined(separator: "\n"))
   }
 
   /// Parses lines such as `0: 0100007F:1F90 00000000:0000 0A …` (Linux, `Documentation/networking/proc_net_tcp.rst`).
@@ -39,15 +43,14 @@ enum SocketTable {
       guard let word = UInt32(digits.dropFirst(start).prefix(8), radix: 16) else { return nil }
       bytes += withUnsafeBytes(of: word) { Array($0) }
     }
-    // Java binds IPv4 addresses in their mapped form.
-    let isMapped = bytes.starts(with: [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF])
-    return IPAddress(bytes: isMapped ? Array(bytes.suffix(4)) : bytes)
+    return IPAddress(unmapping: bytes)
   }
+}
 
-  /// Listening sockets come first in a table. Empty if the process has ended, or the kernel has no IPv6.
-  private static func head(of path: String) -> String {
-    guard let file = FileHandle(forReadingAtPath: path) else { return "" }
-    defer { try? file.close() }
-    return String(decoding: (try? file.read(upToCount: 64 << 10)) ?? Data(), as: UTF8.self)
+extension IPAddress {
+  /// A socket for both families, as Java opens them, has IPv4 addresses in their mapped form.
+  init(unmapping bytes: [UInt8]) {
+    let isMapped = bytes.starts(with: [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF])
+    self.init(bytes: isMapped ? Array(bytes.suffix(4)) : bytes)
   }
 }

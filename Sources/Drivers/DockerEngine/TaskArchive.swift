@@ -99,7 +99,7 @@ actor TaskArchive {
 
   /// Returns when the mark is on disk.
   func markStarted(_ task: DesiredTask, container: String) throws {
-    let text = "\(task.containerName) \(container)"
+    let text = StartMark.text(for: task, container: container)
     do {
       try directory.create()
       try AtomicFile(path(task.id, "started")).write(Array(text.utf8), mode: 0o600)
@@ -125,15 +125,15 @@ actor TaskArchive {
   /// How each marked task is reported if its container is gone.
   var lastObservations: [ContainerObservation] {
     started.map { task, text in
-      let words = text.split(separator: " ").map(String.init)
+      let mark = StartMark(text)
       let record = index.entries[task]?.record
       let condition = ContainerObservation.Condition.exited(
         code: record?.exitCode ?? -1, outOfMemory: record?.isOutOfMemory ?? false,
         message: record.map { FailureText($0.message ?? "exit code \($0.exitCode ?? -1)") }
           ?? "its container was removed")
       return ContainerObservation(
-        task: task, name: words.first ?? "", container: words.last ?? "", condition: condition,
-        health: .unchecked)
+        task: task, identity: mark.identity ?? record?.identity ?? mark.identityByName, name: mark.name,
+        container: mark.container, condition: condition, health: .unchecked)
     }
   }
 

@@ -30,6 +30,8 @@ package struct TaskRecord: Codable, Hashable, Sendable {
 
   package var name: ServiceName { ServiceName(stack: stack, service: service) }
 
+  var identity: TaskIdentity { TaskIdentity(service: name, slot: slot, revision: revision) }
+
   init(_ task: DesiredTask, image: String) {
     self.task = task.id
     stack = task.service.stack

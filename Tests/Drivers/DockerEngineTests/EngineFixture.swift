@@ -24,6 +24,15 @@ final class EngineFixture: Sendable {
 
   var socket: String { "\(directory)/docker.sock" }
 
+  /// The `/proc` of the engine's own PID namespace.
+  func processDirectory() throws -> String {
+    for name in try FileManager.default.contentsOfDirectory(atPath: "/proc") where Int(name) != nil {
+      let command = (try? String(contentsOfFile: "/proc/\(name)/cmdline", encoding: .utf8)) ?? ""
+      if command.contains("--data-root\0\(directory)/data\0") { return "/proc/\(name)/root/proc" }
+    }
+    throw CannotStart(description: "the engine does not run")
+  }
+
   private init() throws {
     directory = "/tmp/tercet-docker-\(getpid())"
     let script = Repository.url("Tests/Support/docker-engine").path

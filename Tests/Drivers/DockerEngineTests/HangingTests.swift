@@ -28,8 +28,11 @@ extension RealContainers {
         try await lab.watching { sightings in
           try await eventually("a report") { sightings.count > 0 }
           #expect(ContinuousClock.now - started < .seconds(8))
-          // A list does not tell when they were started.
-          for index in known.indices { known[index].startedMilliseconds = 0 }
+          // A list does not tell when they were started, nor the settings of their checks.
+          for index in known.indices {
+            known[index].startedMilliseconds = 0
+            known[index].checkTime = .zero
+          }
           #expect(sightings.last == .containers(known))
         }
       }

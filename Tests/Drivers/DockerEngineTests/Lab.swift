@@ -79,6 +79,20 @@ final class Lab: Sendable {
     let engine = DockerEngine(
       socket: fixture.socket, cluster: cluster, node: "a", logger: Logger(label: "test"),
       tasks: (directory, "secret"))
+    try await watching(thenShuttingDown: engine, body)
+  }
+
+  /// Watches as a daemon in the engine's PID namespace does, which sees the containers' sockets and cgroups.
+  func watchingProcesses(_ body: (Sightings) async throws -> Void) async throws {
+    let engine = DockerEngine(
+      socket: fixture.socket, cluster: cluster, node: "a", logger: Logger(label: "test"),
+      processDirectory: try fixture.processDirectory())
+    try await watching(thenShuttingDown: engine, body)
+  }
+
+  private func watching(thenShuttingDown engine: DockerEngine, _ body: (Sightings) async throws -> Void)
+    async throws
+  {
     do { try await watching(engine, body) } catch {
       try await engine.shutdown()
       throw error
@@ -102,8 +116,18 @@ final class Lab: Sendable {
 /// The engine's reports.
 final class Sightings: Sendable {
   private let all = Mutex<[Observation]>([])
+  /// Kept apart, because the machine that runs the tests may have a limit.
+  private let limits = Mutex<[Int64]>([])
 
-  func add(_ observation: Observation) { all.withLock { $0.append(observation) } }
+  func add(_ observation: Observation) {
+    if case .memoryLimit(let bytes) = observation {
+      limits.withLock { $0.append(bytes) }
+    } else {
+      all.withLock { $0.append(observation) }
+    }
+  }
+
+  var memoryLimits: [Int64] { limits.withLock { $0 } }
 
   var count: Int { all.withLock { $0.count } }
   var last: Observation? { all.withLock { $0.last } }

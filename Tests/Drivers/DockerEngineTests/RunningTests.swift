@@ -24,6 +24,7 @@ extension RealContainers {
           let seen = try await sightings.wait(for: launch, "it runs") { $0.condition == .running }
           #expect(seen.name == launch.task.containerName && seen.container.count == 64)
           #expect(seen.health == .unchecked)
+          #expect(seen.identity == launch.task.identity)
           #expect(seen.address?.contains(".") == true)
           #expect(abs(seen.startedMilliseconds - Int64(Date().timeIntervalSince1970 * 1000)) < 60_000)
         }

@@ -1,4 +1,5 @@
 import Cluster
+import Raft
 import Testing
 
 @testable import DockerEngine
@@ -24,6 +25,18 @@ struct SocketTableTests {
 
   @Test("a process outside the container is not read")
   func foreignProcess() {
-    #expect(SocketTable.listeners(ofProcess: 1, container: "no-such-container") == nil)
+    #expect(ContainerProcess(1, container: "no-such-container") == nil)
+  }
+
+  @Test(
+    "an old container is read again once a minute, and only while it has no port",
+    arguments: [
+      (60, 1, true, true), (3_600, 600, true, false), (3_600, 59, false, false), (3_600, 60, false, true),
+    ])
+  func repetition(ageSeconds: Int, secondsSinceRead: Int, listens: Bool, isDue: Bool) {
+    #expect(
+      SocketTable.isReadDue(
+        age: .seconds(ageSeconds), sinceLastRead: .seconds(secondsSinceRead), listensOnPort: listens) == isDue
+    )
   }
 }

@@ -1,0 +1,128 @@
+internal import Cluster
+internal import Raft
+
+/// The cluster's containers on this engine, as last seen. The actor guards a cache of observations, so that a
+/// change to one container does not require inspecting all.
+actor Inventory {
+  private struct Seen {
+    let condition: String
+    let inspection: Inspection
+    /// The inspection failed, so the observation rests on the container list alone.
+    var isGuessed = false
+  }
+
+  /// Hung containers time out in parallel, up to this many.
+  private static let concurrentInspections = 32
+
+  private let engine: DockerEngine
+  private var seen: [String: Seen] = [:]
+  private var reported: [ContainerObservation]?
+  private var reportedOneOffs: [TaskID] = []
+  private var staleContainers: Set<String> = []
+  private var isAllStale = false
+  /// Of the containers that fail their checks.
+  private var progress: [String: ProgressWatch] = [:]
+  private(set) var memoryLimit: MemoryLimitWatch
+
+  init(engine: DockerEngine, memoryLimit: MemoryLimitWatch) {
+    self.engine = engine
+    self.memoryLimit = memoryLimit
+  }
+
+  var hasReported: Bool { reported != nil }
+  var watchesProgress: Bool { !progress.isEmpty }
+
+  func isFailing(_ container: String) -> Bool { seen[container]?.inspection.isFailing == true }
+
+  /// Returns whether the next refresh has another stall to report.
+  func sampleProgress() -> Bool {
+    progress = progress.compactMapValues { $0.advanced() }
+    return (reported ?? []).contains { $0.stall != stall(of: $0) }
+  }
+
+  private func stall(of container: ContainerObservation) -> Duration? {
+    container.health == .unhealthy ? progress[container.container]?.stall : nil
+  }
+
+  private func watchFailingContainers() {
+    progress = progress.filter { isFailing($0.key) }
+    for (id, known) in seen where known.inspection.isFailing && progress[id] == nil {
+      progress[id] = known.inspection.process.flatMap(ProgressWatch.init)
+    }
+  }
+
+  /// Makes the next refresh inspect this container again; nil means all that have not exited.
+  func invalidate(_ container: String?) {
+    if let container { staleContainers.insert(container) } else { isAllStale = true }
+  }
+
+  /// Empty when nothing changed since the last time.
+  func refreshed() async throws -> [Observation] {
+    let stale = staleContainers
+    let all = isAllStale
+    staleContainers = []
+    isAllStale = false
+    var next: [String: Seen] = [:]
+    var unknown: [(ContainerSummary, TaskID)] = []
+    // Read before the listing: a task is marked after its container was created, so one that the listing lacks
+    // was removed.
+    let started = await engine.archive?.lastObservations ?? []
+    let listed = try await engine.containers(matching: ["\(Labels.cluster)=\(engine.cluster)"])
+    for summary in listed where summary.isOfTask {
+      guard let task = Labels.taskID(summary.labels[Labels.task]) else { continue }
+      if let known = seen[summary.id], known.condition == summary.condition, !stale.contains(summary.id),
+        !all || summary.state == "exited" && !known.isGuessed
+      {
+        next[summary.id] = known
+      } else {
+        unknown.append((summary, task))
+      }
+    }
+    try await withThrowingTaskGroup(of: (String, Seen?).self) { group in
+      for (index, (summary, task)) in unknown.enumerated() {
+        if index >= Self.concurrentInspections, let (id, seen) = try await group.next() { next[id] = seen }
+        group.addTask {
+          let seen = try await self.inspect(summary, task)
+          return (summary.id, seen)
+        }
+      }
+      for try await (id, seen) in group { next[id] = seen }
+    }
+    seen = next
+    watchFailingContainers()
+    let inspected = next.values.map { known in
+      var observation = known.inspection.observation
+      observation.stall = stall(of: observation)
+      return observation
+    }
+    let present = await engine.archive?.recordHealth(of: inspected) ?? inspected
+    let removed = started.filter { last in !present.contains { $0.task == last.task } }
+    let observations = (present + removed).sorted { ($0.task, $0.container) < ($1.task, $1.container) }
+    let oneOffs = engine.oneOffs(among: listed)
+    var changes: [Observation] = []
+    if all || !unknown.isEmpty || reported == nil {
+      let process = next.values.lazy.compactMap(\.inspection.process).first
+      if let change = memoryLimit.change(learningFrom: process) { changes.append(change) }
+    }
+    if oneOffs != reportedOneOffs { changes.append(.oneOffs(oneOffs)) }
+    if observations != reported { changes.append(.containers(observations)) }
+    reported = observations
+    reportedOneOffs = oneOffs
+    return changes
+  }
+
+  /// Nil when the container is gone.
+  private func inspect(_ summary: ContainerSummary, _ task: TaskID) async throws -> Seen? {
+    do {
+      return try await engine.inspect(summary.id, task: task, last: seen[summary.id]?.inspection)
+        .map { Seen(condition: summary.condition, inspection: $0) }
+    } catch {
+      try Task.checkCancellation()
+      // One container can hang, as when it starts on a lost network disk, while the engine answers for the
+      // others.
+      let known = seen[summary.id].flatMap { $0.condition == summary.condition ? $0.inspection : nil }
+      let inspection = known ?? Inspection(observation: summary.outline(task))
+      return Seen(condition: summary.condition, inspection: inspection, isGuessed: true)
+    }
+  }
+}
