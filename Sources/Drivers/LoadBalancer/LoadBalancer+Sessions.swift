@@ -24,6 +24,8 @@ extension LoadBalancer {
   /// Where no other task serves, HTTP streams are not waited for. They are closed, because a server that shuts down
   /// gracefully would wait for them again.
   public func finishRequests(of task: TaskID, within limit: Duration) async {
+    let ticket = drains.begin(task)
+    defer { drains.end(ticket) }
     let began = NIODeadline.now()
     var lastSeen = began
     var aloneSince = began
@@ -32,6 +34,7 @@ extension LoadBalancer {
     let isFinished = try? await waitUntil(
       every: .milliseconds(min(10 + 10 * attempts, 200)), within: .milliseconds(limit.milliseconds)
     ) {
+      guard drains.isRunning(ticket) else { return true }
       attempts += 1
       do throws(LoadBalancerError) {
         let current = try await worker.servers()
@@ -44,12 +47,15 @@ extension LoadBalancer {
         return .now() > lastSeen + Self.longestAbsence
       }
     }
-    guard isFinished != true else { return }
+    guard isFinished != true, drains.isRunning(ticket) else { return }
     var metadata: Logger.Metadata = ["task": "\(task)"]
     metadata["reason"] = failure.map { "\($0)" }
     logger.warning(
       "a task may still have connections at the end of its stop_grace_period", metadata: metadata)
   }
+
+  /// Makes the running calls of `finishRequests` for a task return soon and without a warning.
+  public nonisolated func abandonRequests(of task: TaskID) { drains.endAll(of: task) }
 
   /// Returns whether the task has nothing left that is worth waiting for.
   ///
@@ -61,7 +67,7 @@ extension LoadBalancer {
   {
     var isDrained = true
     for (worker, rows) in [(worker, current)] + (try await master.oldWorkers()) {
-      for row in rows where row.isBusy && row.name.hasPrefix("\(task)_") {
+      for row in rows where row.isBusy && row.task == task {
         if !row.isLastServer(among: current) {
           isDrained = false
           aloneSince = .now()
@@ -119,7 +125,7 @@ extension StatisticsRow {
   fileprivate func isLastServer(among rows: [StatisticsRow]) -> Bool {
     guard let route = Route.parse(backend: proxy)?.name else { return false }
     return !rows.contains { row in
-      guard !row.name.contains(":"), let other = Route.parse(backend: row.proxy), other.name == route else {
+      guard !row.isInternal, let other = Route.parse(backend: row.proxy), other.name == route else {
         return false
       }
       guard other.tier == .local else { return row.status.hasPrefix("UP") && row.passedCheck }

@@ -27,6 +27,7 @@ public actor LoadBalancer {
   private var observedRefusals: [BalancerObservation.RefusedCertificate] = []
   /// Since when a replaced worker has had sessions to a former address of a database server.
   var reroutedSince: NIODeadline?
+  nonisolated let drains = RunningDrains()
 
   /// Does not connect until first use.
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {

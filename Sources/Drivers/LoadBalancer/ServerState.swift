@@ -22,6 +22,9 @@ public struct ServerState: Hashable, Sendable {
   /// Its checks get no connection.
   public var isDown: Bool { status.hasPrefix("DOWN") }
 
+  /// Nil for a server of a configuration that is not Tercet's.
+  public var taskServer: TaskServer? { TaskServer(route: frontend, server: name) }
+
   /// The node's tasks, sorted. A task is a server for HTTP and one for TCP, and serves when both do.
   static func tasks(in rows: [StatisticsRow]) -> [ServerState] {
     let states = rows.filter { !$0.isRemoved }.compactMap { row in
@@ -47,6 +50,8 @@ public struct ServerState: Hashable, Sendable {
 
 extension BalancerObservation {
   public init(_ servers: [ServerState]) {
-    self.init(serving: servers.filter(\.isServing).map(\.name), closed: servers.filter(\.isDown).map(\.name))
+    self.init(
+      serving: servers.filter(\.isServing).compactMap(\.taskServer),
+      closed: servers.filter(\.isDown).compactMap(\.taskServer))
   }
 }

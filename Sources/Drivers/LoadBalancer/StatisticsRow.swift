@@ -23,12 +23,14 @@ struct StatisticsRow {
   /// `L4OK`, `L7OK`…; during a check the last result is prefixed with an asterisk.
   var passedCheck: Bool { checkStatus.hasSuffix("OK") }
 
+  /// Whether the server is one of HAProxy's own, such as `tercet:reroute`.
+  var isInternal: Bool { name.contains(":") }
+
   /// The name of the published port or service, if the server is a task of this node.
   var taskRoute: String? {
     // The configuration of an older version, which HAProxy runs until the first change after an upgrade.
     guard proxy.contains(":") else { return proxy.hasSuffix(".elsewhere") ? nil : proxy }
-    guard let route = Route.parse(backend: proxy), route.kind != .purger, route.tier == .local,
-      !name.contains(":")
+    guard let route = Route.parse(backend: proxy), route.kind != .purger, route.tier == .local, !isInternal
     else { return nil }
     return route.name
   }

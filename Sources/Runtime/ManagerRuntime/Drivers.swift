@@ -48,6 +48,9 @@ public struct Drivers: Sendable {
       return .done
     case .removeTask(let task, let name, let grace):
       guard let containers else { return .notManaged("containers") }
+      balancer?.abandonRequests(of: task)
+      // Actions run concurrently, so a drain that was asked for earlier may begin only now.
+      defer { balancer?.abandonRequests(of: task) }
       return await containers.perform(removeTask: task, containerName: name, stopGracePeriod: grace)
     case .fetchImage(let image):
       guard let containers else { return .notManaged("containers") }

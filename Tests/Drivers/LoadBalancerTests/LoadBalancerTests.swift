@@ -23,7 +23,7 @@ struct LoadBalancerTests {
       let port = FreePorts.take()
       let nobody = Balancing.Server(name: "nobody", address: "127.0.0.1", port: FreePorts.take())
       try await balancer.carryOut(balancing(port, [one.server, two.server, nobody]))
-      try await eventually("two serve") { try await balancer.observe().serving == ["one", "two"] }
+      try await eventually("two serve") { try await balancer.servingNames() == ["one", "two"] }
       try await eventually("the third is down") {
         try await balancer.servers().first { $0.name == "nobody" }?.status == "DOWN"
       }
@@ -33,7 +33,7 @@ struct LoadBalancerTests {
         #expect(answers == ["one", "two"])
       }
       await one.stop()
-      try await eventually("one serves no more") { try await balancer.observe().serving == ["two"] }
+      try await eventually("one serves no more") { try await balancer.servingNames() == ["two"] }
       await two.stop()
     }
   }
@@ -73,9 +73,9 @@ struct LoadBalancerTests {
       try await Visitor.visit(port: port) { visit in
         #expect(try await visit.get("/").server == "one")
         try await balancer.carryOut(balancing(port, [one.server, two.server]))
-        try await eventually("both serve") { try await balancer.observe().serving == ["one", "two"] }
+        try await eventually("both serve") { try await balancer.servingNames() == ["one", "two"] }
         try await balancer.carryOut(balancing(port, [two.server]))
-        #expect(try await balancer.observe().serving == ["two"])
+        #expect(try await balancer.servingNames() == ["two"])
         #expect(try await visit.get("/").server == "two")
       }
       // For HAProxy's next start.
@@ -96,7 +96,9 @@ struct LoadBalancerTests {
       let two = try await Web.start("2_80")
       let port = FreePorts.take()
       try await balancer.carryOut(balancing(port, [one.server]))
-      try await eventually("one serves") { try await balancer.observe().serving == ["1_80"] }
+      try await eventually("one serves") {
+        try await balancer.observe().serving == [TaskServer(task: TaskID(1), published: port, target: 80)]
+      }
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
           let answer = try await Visitor.visit(port: port) { try await $0.get("/slow") }
@@ -132,7 +134,7 @@ struct LoadBalancerTests {
       let port = FreePorts.take()
       var webs = [try await Web.start("0_80"), try await Web.start("1_80")]
       try await balancer.carryOut(balancing(port, webs.map(\.server)))
-      try await eventually("both serve") { try await balancer.observe().serving.count == 2 }
+      try await eventually("both serve") { try await balancer.servingNames().count == 2 }
       let visitors = Visitors(port: port)
       try await withThrowingTaskGroup(of: Void.self) { group in
         for _ in 0..<4 { group.addTask { try await visitors.run() } }
@@ -140,7 +142,7 @@ struct LoadBalancerTests {
           webs.append(try await Web.start("\(version)_80"))
           try await balancer.carryOut(balancing(port, webs.map(\.server)))
           try await eventually("the new one serves") {
-            try await balancer.observe().serving.contains("\(version)_80")
+            try await balancer.servingNames().contains("\(version)_80")
           }
           let old = webs.removeFirst()
           try await balancer.carryOut(balancing(port, webs.map(\.server)))
@@ -200,7 +202,7 @@ struct LoadBalancerTests {
         try await there.carryOut(balancing(therePort, [web.server], elsewhere: herePort))
         #expect(try await status(therePort) == 200)
         try await eventually("the other node's load balancer was seen") { try await status(herePort) == 200 }
-        #expect(try await here.observe().serving == [])
+        #expect(try await here.servingNames() == [])
 
         try await there.carryOut(balancing(therePort, [], elsewhere: herePort))
         #expect(try await status(herePort) == 503)
@@ -332,7 +334,7 @@ struct LoadBalancerTests {
       let one = try await Web.start("one")
       let port = FreePorts.take()
       try await balancer.carryOut(balancing(port, [one.server]))
-      try await eventually("one serves") { try await balancer.observe().serving == ["one"] }
+      try await eventually("one serves") { try await balancer.servingNames() == ["one"] }
       let taken = balancing(one.server.port, [one.server])
       let both = Balancing(frontends: taken.frontends + balancing(port, [one.server]).frontends)
       let visitors = Visitors(port: port)

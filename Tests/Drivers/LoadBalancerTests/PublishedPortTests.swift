@@ -168,6 +168,31 @@ struct PublishedPortTests {
     }
   }
 
+  @Test("a drain ends when its task's requests are abandoned, but not for another task's")
+  func abandonedDrain() async throws {
+    let task = try await Origin("1_80")
+    try await withPair([task], isOnNetwork: true) { nodes in
+      let client = try await nodes[0].visit()
+      async let response = client.request("POST /slow")
+      try await eventually("the request has arrived") { task.count(of: "/slow") == 1 }
+      try await nodes[0].publish([])
+      let balancer = nodes[0].balancer
+      let began = ContinuousClock.now
+      async let removals: Void = {
+        try await Task.sleep(for: .seconds(1))
+        balancer.abandonRequests(of: TaskID(2))
+        try await Task.sleep(for: .seconds(1))
+        balancer.abandonRequests(of: TaskID(1))
+      }()
+      await balancer.finishRequests(of: TaskID(1), within: .seconds(60))
+      let waited = ContinuousClock.now - began
+      #expect(waited >= .seconds(2) && waited < .seconds(20))
+      try await removals
+      task.release()
+      #expect(try await response.status == 200)
+    }
+  }
+
   @Test("an idle TCP session is waited for while another node serves, but not while none does")
   func drainingLastTask() async throws {
     let task = try await Origin("1_80")
@@ -224,10 +249,13 @@ struct PublishedPortTests {
   func closedPort() async throws {
     let task = try await Origin("1_80")
     try await withPair([task], isOnNetwork: true) { nodes in
-      #expect(try await nodes[0].balancer.observe().closed == [])
+      let port = nodes[0].port
+      try await nodes[0].publish([task]) { $0.name = "shop_web_\(port)" }
+      let server = TaskServer(task: TaskID(1), published: port, target: 80)
+      #expect(try await nodes[0].balancer.observe() == BalancerObservation(serving: [server]))
       try await task.stop()
       try await eventually("it is closed") {
-        try await nodes[0].balancer.observe() == BalancerObservation(serving: [], closed: ["1_80"])
+        try await nodes[0].balancer.observe() == BalancerObservation(serving: [], closed: [server])
       }
     }
   }
@@ -281,7 +309,7 @@ struct PublishedPortTests {
           try haproxy.text() + previousConfiguration(port: port, task: old.server.port, peer: node.port)
         try text.write(toFile: haproxy.file, atomically: true, encoding: .utf8)
         try await haproxy.running { balancer in
-          try await eventually("its task is observed") { try await balancer.observe().serving == ["old"] }
+          try await eventually("its task is observed") { try await balancer.servingNames() == ["old"] }
           try await node.publish([])
           let response = try await node.visit().request()
           #expect(response["server"] == "old" && response["seen-x-forwarded-for"] == Connection.visitor)

@@ -33,7 +33,9 @@ struct ServiceAddressTests {
       for id in 1...4 { tasks.append(try await node.startTask(id, port: 4567)) }
       try await node.serve([tasks[0]])
       try await node.serve(tasks)
-      #expect(try await node.balancer.observe().serving == ["1_0", "2_0", "3_0", "4_0"])
+      #expect(
+        try await node.balancer.observe().serving
+          == (1...4).map { TaskServer(behindServiceAddress: TaskID($0)) })
       for task in tasks[1...2] { try await task.stop() }
       let client = try await node.connect(4567)
       var servers: Set<String?> = []
