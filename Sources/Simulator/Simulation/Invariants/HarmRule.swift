@@ -245,7 +245,7 @@ extension ClusterSimulation {
     // Otherwise it may be a move that spreads the tasks.
     for host in machines.indices where tasks(inZoneOf: host) >= tasks(inZoneOf: index) {
       for other in machines[host].containers.running
-      where other.slotName == original.slotName && other.task > original.task
+      where other.sharesSlot(with: original) && other.task > original.task
         && other.startedMilliseconds < back.milliseconds
       {
         guard let ready = machines[host].containers.applications[other.task]?.healthyAt,

@@ -46,8 +46,8 @@ extension ClusterSimulation {
     }
     guard !taken.isEmpty else { return }
     var left = 0
-    // The slots in which a desired task goes on serving.
-    var filled: [Substring] = []
+    // The desired tasks that go on serving.
+    var filled: [ContainerObservation] = []
     for place in machines.indices {
       let balancing = machines[place].balancer.balancing
       let then = if place == index, case .balance(let desired) = action { desired } else { balancing }
@@ -57,11 +57,11 @@ extension ClusterSimulation {
         if machines[place].containers.isOverloaded(container) { left += 1 }
         guard container.isHealthy, then.has(container.task) else { continue }
         left += 1
-        if state.tasks.has(container.task) { filled.append(container.slotName) }
+        if state.tasks.has(container.task) { filled.append(container) }
       }
     }
     // A task may always give way to its successor or to a recovered original, however few others there are.
-    guard !taken.allSatisfy({ filled.contains($0.slotName) }) else { return }
+    guard !taken.allSatisfy({ filled.contains(where: $0.sharesSlot) }) else { return }
     // A removal may have been decided when fewer were required.
     let required = invariants.fewestRequired(since: recently)
     if left < required {
@@ -84,15 +84,12 @@ extension Action {
 }
 
 extension ContainerObservation {
-  var isOfWeb: Bool { name.hasPrefix("example_web.") }
-
-  /// Its name without the task's identity: service and slot.
-  var slotName: Substring { name.prefix(upTo: name.lastIndex(of: ".") ?? name.endIndex) }
+  var isOfWeb: Bool { isOf(ExampleStack.web) }
 }
 
 extension Balancing {
+  /// Whether a frontend has the task.
   fileprivate func has(_ task: TaskID) -> Bool {
-    let prefix = "\(task)_"
-    return frontends.contains { $0.servers.contains { $0.name.hasPrefix(prefix) } }
+    frontends.contains { $0.servers.contains { $0.task == task } }
   }
 }

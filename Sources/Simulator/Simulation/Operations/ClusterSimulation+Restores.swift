@@ -112,7 +112,7 @@ extension ClusterSimulation {
     else { return }
     for index in machines.indices {
       for old in machines[index].containers.running
-      where old.isRunning && old.name.hasPrefix("\(database.stack)_")
+      where old.isRunning && old.identity.service.stack == database.stack
         && old.task.placedAt < database.backups.stoppedAt
       {
         violate(

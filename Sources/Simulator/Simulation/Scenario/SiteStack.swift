@@ -56,5 +56,5 @@ extension Scenario {
 }
 
 extension ContainerObservation {
-  var isOfSiteStack: Bool { SiteStack.Name.allCases.contains { name.hasPrefix($0.rawValue + "_") } }
+  var isOfSiteStack: Bool { SiteStack.Name(rawValue: identity.service.stack) != nil }
 }

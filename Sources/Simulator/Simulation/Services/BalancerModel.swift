@@ -13,16 +13,17 @@ public struct BalancerModel: Sendable {
   @Indirect private var file = Balancing()
   /// The configuration in force.
   public private(set) var balancing = Balancing()
-  /// The servers of `balancing` that are named after a task, sorted by name.
+  /// The servers of `balancing` that lead to a task, sorted.
   private(set) var servers: [Server] = []
 
   struct Server: Sendable {
-    let name: String
-    let task: TaskID
-    /// It belongs to a route of the cluster network, not to a frontend.
-    let isRouted: Bool
+    let id: TaskServer
     /// When it was added.
     let since: Instant
+
+    var task: TaskID { id.task }
+    /// It belongs to a route of the cluster network, not to a frontend.
+    var isRouted: Bool { id.published == 0 }
   }
 
   /// Applies a configuration as the driver does. If HAProxy is down, only the file changes
@@ -57,11 +58,8 @@ public struct BalancerModel: Sendable {
 
   private mutating func change(to desired: Balancing, at now: Instant) {
     balancing = desired
-    let routed = desired.routing?.services.flatMap(\.servers) ?? []
-    let names = desired.frontends.flatMap(\.servers).map { ($0.name, false) } + routed.map { ($0.name, true) }
-    servers = names.sorted { $0.0 < $1.0 }.compactMap { name, isRouted in
-      servers.first { $0.name == name && $0.isRouted == isRouted }
-        ?? TaskID(serverName: name).map { Server(name: name, task: $0, isRouted: isRouted, since: now) }
+    servers = desired.taskServers.sorted().map { id in
+      servers.first { $0.id == id } ?? Server(id: id, since: now)
     }
   }
 
@@ -83,15 +81,5 @@ public struct BalancerModel: Sendable {
   /// Whether a frontend has had the task since before an instant.
   func had(_ task: TaskID, before instant: Instant) -> Bool {
     servers.contains { $0.task == task && !$0.isRouted && $0.since < instant }
-  }
-}
-
-extension TaskID {
-  /// The inverse of `Balancing.serverName`.
-  fileprivate init?(serverName name: String) {
-    guard let end = name.utf8.firstIndex(of: UInt8(ascii: "_")), let number = UInt64(name[..<end], radix: 36)
-    else { return nil }
-    self.init(number)
-    guard description == name[..<end] else { return nil }
   }
 }

@@ -16,7 +16,7 @@ extension ClusterSimulation {
     let refusing = machines[index].containers.running.filter { $0.isOnLoopback && $0.isRunning }.map(\.task)
     guard !refusing.isEmpty else { return BalancerObservation(serving: running) }
     let closed = machines[index].balancer.servers.filter { !$0.isRouted && refusing.contains($0.task) }.map(
-      \.name)
+      \.id)
     return BalancerObservation(serving: running.filter { !closed.contains($0) }, closed: closed)
   }
 

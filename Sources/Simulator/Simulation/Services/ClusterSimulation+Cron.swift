@@ -64,7 +64,7 @@ extension ClusterSimulation {
 }
 
 extension ContainerObservation {
-  var isOfCron: Bool { name.hasPrefix("cron_tick.") }
+  var isOfCron: Bool { isOf(ExampleStack.cron) }
 }
 
 /// The cron job's policy when it is due while a run is active.

@@ -80,5 +80,5 @@ extension ClusterSimulation {
 }
 
 extension ContainerObservation {
-  var isOfRepair: Bool { name.hasPrefix("example_repair.") }
+  var isOfRepair: Bool { isOf(ExampleStack.repair) }
 }

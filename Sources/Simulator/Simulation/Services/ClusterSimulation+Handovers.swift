@@ -44,7 +44,7 @@ public enum RouteRequest: String, Hashable, Sendable, CaseIterable {
 }
 
 extension ContainerObservation {
-  var isOfHandover: Bool { RouteRequest.stacks.contains { name.hasPrefix($0 + "_") } }
+  var isOfHandover: Bool { RouteRequest.stacks.contains(identity.service.stack) }
 }
 
 extension Balancing {

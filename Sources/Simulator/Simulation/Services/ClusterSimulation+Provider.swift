@@ -175,6 +175,6 @@ extension ClusterSimulation {
 }
 
 extension ContainerObservation {
-  var isOfRoute: Bool { name.hasPrefix("edge_route.") }
-  fileprivate var isOfProxy: Bool { name.hasPrefix("edge_proxy.") }
+  var isOfRoute: Bool { isOf(ExampleStack.route) }
+  fileprivate var isOfProxy: Bool { isOf(ExampleStack.proxy) }
 }

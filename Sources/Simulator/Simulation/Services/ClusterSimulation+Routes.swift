@@ -33,6 +33,11 @@ extension ClusterSimulation {
     return stack
   }
 
+  /// The ports without a published one on which a task's program listens.
+  func routedPorts(of launch: TaskLaunch) -> [Int] {
+    hasRoutes && launch.task.service == ExampleStack.web ? [Self.port(ofImage: launch.template.image)] : []
+  }
+
   mutating func noteListener(of launch: TaskLaunch) {
     guard hasRoutes else { return }
     let service = launch.task.service

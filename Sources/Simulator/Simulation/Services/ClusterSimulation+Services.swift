@@ -150,7 +150,10 @@ extension ClusterSimulation {
       schedule(.workEnds(machine: index, launch.task.id, succeeded: true), after: .seconds(1))
     }
     let nature = images[launch.template.image] ?? .healthy
-    guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }
+    let ports = launch.template.ports.map(\.target) + routedPorts(of: launch)
+    guard let started = machines[index].containers.run(launch, as: nature, listeningOn: ports, at: now) else {
+      return
+    }
     if agentsAreCaches, launch.task.service == ExampleStack.agent {
       machines[index].contained[launch.task.containerName] = CacheModel()
     }
@@ -365,17 +368,17 @@ extension ClusterSimulation {
 
   mutating func tell(_ observation: Observation, on index: Int) { step(index, .observed(observation)) }
 
-  /// The sorted names of the servers that take traffic at a machine's load balancer: those whose container runs, on any
-  /// machine that has power.
-  func serving(at index: Int, withRoutes: Bool = false) -> [String] {
-    var names: [String] = []
-    names.reserveCapacity(machines[index].balancer.servers.count)
+  /// The servers that take traffic at a machine's load balancer: those whose container runs, on any machine that has
+  /// power.
+  func serving(at index: Int, withRoutes: Bool = false) -> [TaskServer] {
+    var found: [TaskServer] = []
+    found.reserveCapacity(machines[index].balancer.servers.count)
     for server in machines[index].balancer.servers where withRoutes || !server.isRouted {
       if machines.indices.contains(where: { machines[$0].isOn && machines[$0].containers.runs(server.task) })
       {
-        names.append(server.name)
+        found.append(server.id)
       }
     }
-    return names
+    return found
   }
 }

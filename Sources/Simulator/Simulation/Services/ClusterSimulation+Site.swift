@@ -71,10 +71,9 @@ extension ClusterSimulation {
       if !reached.contains(where: { commitsNow(name, on: $0) }) { return .noWrites(database: name) }
     }
     for service in siteServices(in: state) {
-      let prefix = "\(service.stack)_\(service.service)."
       let answers = reached.contains { host in
         machines[host].containers.running.contains { container in
-          machines[host].containers.answers(container) && container.name.hasPrefix(prefix)
+          machines[host].containers.answers(container) && container.isOf(service)
             && (host != index && container.isHealthy || machines[host].balancer.has(container.task))
         }
       }

@@ -152,5 +152,7 @@ extension ServiceName {
 }
 
 extension ContainerObservation {
-  var isOfUpdateCommand: Bool { name.hasPrefix("example_web-") }
+  var isOfUpdateCommand: Bool {
+    UpdateCommands.Stage.allCases.contains { isOf($0.job(of: ExampleStack.web)) }
+  }
 }

@@ -89,5 +89,5 @@ extension ClusterSimulation {
 }
 
 extension ContainerObservation {
-  var isOfWork: Bool { name.hasPrefix("example_work.") }
+  var isOfWork: Bool { isOf(ExampleStack.work) }
 }

@@ -43,21 +43,25 @@ public struct ContainerModel: Sendable {
   }
 
   /// Starts a task's container, unless it is there.
-  mutating func run(_ launch: TaskLaunch, as nature: ImageNature, at now: Instant) -> Started? {
+  ///
+  /// - Parameter ports: those on which its program listens.
+  mutating func run(_ launch: TaskLaunch, as nature: ImageNature, listeningOn ports: [Int], at now: Instant)
+    -> Started?
+  {
     guard !has(launch.task.id) else { return nil }
     starts += 1
     let isChecked = launch.template.healthcheck != nil
     var container = ContainerObservation(
-      task: launch.task.id, name: launch.task.containerName, container: "c\(launch.task.id)",
+      task: launch.task.id, identity: launch.task.identity, name: launch.task.containerName,
+      container: "c\(launch.task.id)",
       condition: .running,
       health: isChecked ? .starting : .unchecked)
     container.address = launch.network?.address.description ?? "172.17.0.2"
     if launch.network?.isTransitional == false { joined.insert(launch.task.id) }
     container.startedMilliseconds = now.nanoseconds / 1_000_000
     if nature == .broken { container.condition = .exited(code: 1, outOfMemory: false, message: "broken") }
-    if nature == .loopback, !launch.template.ports.isEmpty {
-      container.listeners = launch.template.ports.map { ListeningSocket(address: .loopback, port: $0.target) }
-    }
+    let isLocal = nature == .loopback && !launch.template.ports.isEmpty
+    container.listeners = ports.map { ListeningSocket(address: isLocal ? .loopback : .wildcard, port: $0) }
     let place = running.firstIndex { $0.task > launch.task.id } ?? running.endIndex
     running.insert(container, at: place)
     applications[launch.task.id] = ApplicationModel(launch)
@@ -81,7 +85,7 @@ public struct ContainerModel: Sendable {
     }
     for place in places {
       running[place].listeners = running[place].listeners?.map {
-        ListeningSocket(address: IPAddress(ipv4Bits: 0), port: $0.port)
+        ListeningSocket(address: .wildcard, port: $0.port)
       }
     }
     return !places.isEmpty
@@ -200,6 +204,12 @@ public struct ContainerModel: Sendable {
 }
 
 extension ContainerObservation {
+  func isOf(_ service: ServiceName) -> Bool { identity.service == service }
+
+  func sharesSlot(with other: ContainerObservation) -> Bool {
+    identity.slot == other.identity.slot && isOf(other.identity.service)
+  }
+
   var isRunning: Bool { if case .running = condition { true } else { false } }
   /// Whether it works, which takes more than Docker's health check.
   var isHealthy: Bool { isRunning && (health == .healthy || health == .unchecked) && !isOnLoopback }
@@ -207,5 +217,6 @@ extension ContainerObservation {
 }
 
 extension IPAddress {
+  fileprivate static let wildcard = IPAddress(ipv4Bits: 0)
   fileprivate static let loopback = IPAddress(ipv4Bits: 0x7F00_0001)
 }

@@ -86,9 +86,3 @@ extension ClusterSimulation {
       || state.jobs[name]?.activeRuns.contains { $0.reason.isUnplaceable } == true
   }
 }
-
-extension ContainerObservation {
-  func isOf(_ service: ServiceName) -> Bool {
-    name.hasPrefix("\(service.stack)_\(service.service).")
-  }
-}

@@ -66,6 +66,6 @@ extension TaskLaunch {
 }
 
 extension ContainerObservation {
-  var isOfStore: Bool { name.hasPrefix("example_store.") }
-  var isOfLayout: Bool { VolumeLayout.stackNames.contains { name.hasPrefix($0 + "_") } }
+  var isOfStore: Bool { isOf(ExampleStack.store) }
+  var isOfLayout: Bool { VolumeLayout.stackNames.contains(identity.service.stack) }
 }

@@ -205,7 +205,8 @@ struct WorkerCluster: Sendable {
         fail("\(launch.task.containerName) starts without the secret or the environment of its revision")
       }
       var container = ContainerObservation(
-        task: launch.task.id, name: launch.task.containerName, container: "\(launch.task.id)",
+        task: launch.task.id, identity: launch.task.identity, name: launch.task.containerName,
+        container: "\(launch.task.id)",
         condition: .running,
         health: .unchecked)
       container.address = launch.network?.address.description ?? "172.17.0.2"
@@ -217,7 +218,7 @@ struct WorkerCluster: Sendable {
     case .balance(let balancing):
       seen = [
         .balancer(
-          BalancerObservation(serving: balancing.routing?.services.flatMap(\.servers).map(\.name) ?? []))
+          BalancerObservation(serving: balancing.taskServers.filter { $0.published == 0 }))
       ]
     case .network(let plan?):
       hosts[place].network = plan
