@@ -75,6 +75,7 @@ extension ClusterSimulation {
   }
 
   mutating func noteForHarmRule(_ intent: Intent) {
+    noteForLifecycle(intent)
     guard case .settings(.tolerance(let new)) = intent else {
       return excuse(excused(by: intent), .requestedChange)
     }
@@ -272,7 +273,7 @@ extension ClusterSimulation {
       "all tasks are unhealthy, and \(task.containerName) starts beside \(first.name)")
   }
 
-  private var workingWebTasks: Int {
+  var workingWebTasks: Int {
     machines.indices.reduce(0) { sum, index in
       sum + machines[index].containers.running.count { $0.isOfWeb && machines[index].containers.answers($0) }
     }

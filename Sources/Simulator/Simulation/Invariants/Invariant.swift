@@ -111,6 +111,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case shortFaultsDoNoHarm = "short-faults-do-no-harm"
   /// Neither a silence nor a spike stops a task before its replacement serves, or takes the traffic from all tasks.
   case tasksStayUntilReplaced = "tasks-stay-until-replaced"
+  /// Without other faults, a hung task's container ends within a bound, and no update stops its successor before that.
+  case hungTaskEnds = "hung-task-ends"
   /// No task fails for its image before its node has asked a manager that holds it.
   case imagesReachNodes = "images-reach-nodes"
   /// A node whose drain has finished runs no serving container and no primary, and does not lead.
@@ -159,7 +161,7 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case ingressHasHolder = "ingress-has-holder"
   /// The ingress leaves a machine that is cut off from the primary, whichever stacks they belong to.
   case ingressReachesPrimary = "ingress-reaches-primary"
-  /// A site that one zone could serve is served within a bound.
+  /// A site that one zone could serve is served within a bound, once no hung task holds it up.
   case siteIsServed = "site-is-served"
   /// The machine to which a provider routes the visitors keeps the address and its proxy.
   case routedNodeServes = "routed-node-serves"

@@ -58,6 +58,14 @@ extension ClusterSimulation {
       site.opportunities = SmallMap()
       return
     }
+    // `Invariant.hungTaskEnds` bounds this time.
+    let awaitsHungTask = shortfalls.contains { _, reason in
+      if case .noTask(let service) = reason { isHeldUpByHungTask(service) } else { false }
+    }
+    if awaitsHungTask {
+      site.opportunities = SmallMap()
+      return
+    }
     let patience = siteDatabases(in: state).compactMap(\.specification.relaxAfter).max() ?? .zero
     for index in machines.indices {
       let open = sound.contains(index) ? opportunity(of: index, state) : nil

@@ -20,6 +20,7 @@ extension ClusterSimulation {
       for name in machines[index].databases.keys { noteContact(ofPrimary: name, on: index) }
     }
     noteForHarmRule(after: incident)
+    noteForLifecycle(after: incident)
     if incident.isFault {
       counters[.faults] += 1
       faults[incident.kind, default: 0] += 1
@@ -102,7 +103,7 @@ extension ClusterSimulation {
     case .docker(let target, let fault):
       return each(eligible(target) { $0.node.runsContainers }) { $0.injectEngineFault($1, fault) }
     case .container(let target, let fault):
-      let affected = machines(target).filter { machines[$0].containers.inject(fault) }
+      let affected = machines(target).filter { inject(fault, on: $0) }
       for index in affected {
         if isDrawn { provider?.noteFault(of: index, at: now) }
         changed(index)
@@ -147,6 +148,7 @@ extension ClusterSimulation {
     thaw(index)
     injectDiskFault(index, .release)
     machines[index].containers.emptyQueues()
+    machines[index].containers.loosenHangs()
     machines[index].disk.isFull = false
     if machines[index].hasHalted { kill(index, keeping: 0) }
     setDrift(0, of: index)

@@ -30,6 +30,7 @@ extension ClusterSimulation {
     machines[index].lastObservations = LastObservations()
     machines[index].refused = []
     machines[index].containers.recallPruned()
+    machines[index].containers.forgetStalls()
     machines[index].process = Process(manager: manager)
     machines[index].isManagerPaused = false
     trace?.note(now, index, .started)

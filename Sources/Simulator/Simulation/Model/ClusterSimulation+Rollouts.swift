@@ -53,8 +53,10 @@ extension ClusterSimulation {
       let then = if place == index, case .balance(let desired) = action { desired } else { balancing }
       for container in machines[place].containers.running
       where container.isOfWeb && !taken.contains(container) {
-        // A spike takes a task out of service whatever the rollout does.
-        if machines[place].containers.isOverloaded(container) { left += 1 }
+        // A spike or another task's lock takes a task out of service whatever the rollout does.
+        let waits =
+          !container.isHealthy && machines[place].containers.hang(of: container.task)?.isWaiting == true
+        if waits || machines[place].containers.isOverloaded(container) { left += 1 }
         guard container.isHealthy, then.has(container.task) else { continue }
         left += 1
         if state.tasks.has(container.task) { filled.append(container) }

@@ -43,6 +43,7 @@ public struct ClusterSimulation: Sendable {
   var databaseNames = [ExampleStack.database]
   @Indirect var site = SiteRule()
   var harm = HarmRule()
+  var lifecycle = LifecycleRule()
   var excused = ExcuseTally()
   var sessions: [Session] = []
   var tolerances = ToleranceHistory()
@@ -285,6 +286,7 @@ public struct ClusterSimulation: Sendable {
     if now >= statusRule.nextCheck { checkStatus() }
     if now >= harm.nextSample {
       sampleHarm()
+      sampleLifecycle()
       noteUnheardDataNodes()
       dropSilentConnections()
     }
@@ -319,6 +321,8 @@ public struct ClusterSimulation: Sendable {
     case .notice(let index):
       machines[index].isObservationDue = false
       observe(index)
+    case .health(let index, let task, .healthy) where awaitsStartLock(task, on: index):
+      schedule(.health(machine: index, task, .healthy), after: Self.lockRetry)
     case .health(let index, let task, let health):
       machines[index].containers.setHealth(health, of: task, at: time)
       if health == .healthy, machines[index].containers.runs(task) { operations.healthy.insert(task) }

@@ -147,6 +147,7 @@ public struct ScenarioRun: Sendable {
     origin = simulation.now
     // The requests of the setup have been answered.
     simulation.harm.excuses = [:]
+    simulation.lifecycle.troubledAt = nil
     simulation.excused = ExcuseTally()
     simulation.harm.origin = origin
     lastStep = origin

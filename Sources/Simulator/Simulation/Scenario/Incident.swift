@@ -182,9 +182,13 @@ public enum EngineFault: Hashable, Sendable {
 
 public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
   case crash
-  /// Its health check fails from now on.
+  /// Its health check fails from now on. It answers nothing, and ignores the stop signal.
   case hang
   case outOfMemory = "oom"
+  /// A task of `web` hangs, and the other working ones wait until its container ends.
+  case rowLock = "hang-with-row-lock"
+  /// A task of `web` hangs, and no new one becomes healthy until its container ends.
+  case startLock = "hang-with-start-lock"
 }
 
 public enum ImageNature: String, Hashable, Sendable, CaseIterable {

@@ -1,12 +1,36 @@
 import Cluster
 import Raft
 
+/// A program that answers nothing.
+struct Hang: Sendable {
+  enum Lock: Sendable {
+    /// The service's other tasks wait for it.
+    case row
+    /// The service's new tasks need it to become healthy.
+    case start
+  }
+
+  let since: Instant
+  /// It only waits for another task's lock, and works again once that is free.
+  var isWaiting = false
+  var lock: Lock?
+  /// Its requests never end, and it ignores the stop signal.
+  var isStuck = true
+  /// Since when a driver has seen it unhealthy.
+  var watchedSince: Instant?
+  /// The limit of its last drain.
+  var drainEnd: Instant?
+  /// The end of its grace period, once it has been signalled.
+  var killedAt: Instant?
+}
+
 /// The program in a container. It has one queue, so its health check waits behind the visitors' requests.
 struct ApplicationModel: Sendable {
   let service: ServiceName
   let image: String
   /// How long its checks must time out until Docker calls it unhealthy; nil without a health check.
-  private let unhealthyAfter: Duration?
+  let unhealthyAfter: Duration?
+  let gracePeriod: Duration
   /// When its check last began to pass.
   var healthyAt: Instant?
   var wasHealthy: Bool { healthyAt != nil }
@@ -16,10 +40,13 @@ struct ApplicationModel: Sendable {
   var busy: Range<Instant>?
   /// It is unhealthy only because of its queue.
   var isOverloaded = false
+  /// Nil unless it has worked, and now makes no progress.
+  var hang: Hang?
 
   init(_ launch: TaskLaunch) {
     service = launch.task.service
     image = launch.template.image
+    gracePeriod = launch.template.stopGracePeriod
     unhealthyAfter = launch.template.healthcheck.map { ($0.interval + $0.timeout) * $0.retries }
   }
 

@@ -44,6 +44,7 @@ extension ClusterSimulation {
   mutating func begin(_ action: Action, _ id: Manager.ActionID, on index: Int, life: Int) {
     trace?.note(now, index, .acts(action))
     if case .balance(let desired) = action { noteReadyServices(in: desired) }
+    noteLimit(of: action, on: index)
     if case .runTask(let launch) = action {
       checkInterface(of: launch, on: index)
       checkSecrets(of: launch)
@@ -67,6 +68,10 @@ extension ClusterSimulation {
       isAlive || chance.below(2, .action, UInt64(index), id ^ UInt64(life) << 32) == 0
     else { return }
     if case .database = action, life <= machines[index].revertedInLife { return }
+    if awaitsHungTask(action, on: index) {
+      if isAlive { schedule(.finished(machine: index, life: life, id, action), after: Self.lockRetry) }
+      return
+    }
     if isStalled(action, on: index) {
       if isAlive { schedule(.finished(machine: index, life: life, id, action), after: .seconds(1)) }
       return
@@ -162,6 +167,7 @@ extension ClusterSimulation {
 
   private mutating func remove(_ task: TaskID, named name: String, on index: Int) {
     noteStop(of: task, on: index)
+    checkLifecycle(beforeRemoving: task, on: index)
     let backlog = machines[index].containers.backlog(of: task, at: now)
     machines[index].containers.remove(task)
     machines[index].contained[name] = nil

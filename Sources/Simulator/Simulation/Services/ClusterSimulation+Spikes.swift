@@ -44,6 +44,7 @@ extension ClusterSimulation {
 
   mutating func runHealthChecks(on index: Int) {
     let now = now
+    checkHangs(on: index)
     let failed = machines[index].containers.checkQueues(at: now)
     if failed > 0 {
       disturbedAt = max(disturbedAt, now)

@@ -15,6 +15,8 @@ public struct ContainerModel: Sendable {
   private(set) var applications = SmallMap<TaskID, ApplicationModel>()
   /// The tasks that have requests in their queue, or have not been checked since.
   private var loaded: [TaskID] = []
+  /// The tasks with a `Hang`. Some may have exited since the last check.
+  private(set) var hung: [TaskID] = []
   var isFailing = false
   var isHalfDone = false
   var answersTwice = false
@@ -103,7 +105,8 @@ public struct ContainerModel: Sendable {
 
   /// Whether it answers requests, however late.
   func answers(_ container: ContainerObservation) -> Bool {
-    container.isHealthy || isOverloaded(container) && !container.isOnLoopback
+    (container.isHealthy || isOverloaded(container) && !container.isOnLoopback)
+      && hang(of: container.task) == nil
   }
 
   func backlog(of task: TaskID, at now: Instant) -> Duration {
@@ -124,9 +127,8 @@ public struct ContainerModel: Sendable {
       guard let health = applications[task]?.check(at: now),
         let place = running.firstIndex(where: { $0.task == task && $0.isRunning })
       else { continue }
-      running[place].health = health
+      setSuspect(health == .unhealthy, at: place)
       if health == .unhealthy { failed += 1 }
-      running[place].wasHealthy = health == .unhealthy
     }
     loaded = loaded.filter { applications[$0]?.busy != nil }
     return failed
@@ -142,6 +144,7 @@ public struct ContainerModel: Sendable {
   mutating func remove(_ task: TaskID) {
     running.removeAll { $0.task == task }
     applications[task] = nil
+    hung.removeAll { $0 == task }
   }
 
   /// The real driver keeps a mark on disk, and reports a pruned container as ended. The model does so only for a manager
@@ -179,26 +182,135 @@ public struct ContainerModel: Sendable {
     return true
   }
 
-  /// Applies the fault to the first running container; returns whether there was one.
-  mutating func inject(_ fault: ContainerFault) -> Bool {
-    guard let place = running.firstIndex(where: { $0.condition == .running }) else { return false }
+  /// Applies the fault to the first running container that it can affect; returns that container's task.
+  mutating func inject(_ fault: ContainerFault, at now: Instant) -> TaskID? {
+    let found = running.firstIndex { container in
+      container.isRunning && fault.service.map { container.isOf($0) && container.health == .healthy } ?? true
+    }
+    guard let place = found else { return nil }
+    let task = running[place].task
     switch fault {
     case .crash: running[place].condition = .exited(code: 1, outOfMemory: false, message: "crashed")
     case .outOfMemory: running[place].condition = .exited(code: 137, outOfMemory: true, message: "killed")
-    case .hang where running[place].health == .unchecked: return false
-    case .hang:
-      running[place].health = .unhealthy
-      running[place].wasHealthy = applications[running[place].task]?.wasHealthy == true
-      applications[running[place].task]?.busy = nil
-      applications[running[place].task]?.isOverloaded = false
+    default:
+      guard running[place].health != .unchecked else { return nil }
+      guard applications[task]?.wasHealthy == true else {
+        running[place].health = .unhealthy
+        return task
+      }
+      // A second fault must not free a lock, or end a grace period.
+      var hang = hang(of: task) ?? Hang(since: now)
+      hang.isWaiting = false
+      hang.lock = hang.lock ?? fault.lock
+      hang.watchedSince = hang.watchedSince ?? now
+      begin(hang, of: task)
+      if running[place].health != .unhealthy { setSuspect(true, at: place) }
     }
-    return true
+    return task
+  }
+
+  /// A task that has been healthy fails its check, or passes it again.
+  private mutating func setSuspect(_ isSuspect: Bool, at place: Int) {
+    running[place].health = isSuspect ? .unhealthy : .healthy
+    running[place].wasHealthy = isSuspect
+    running[place].stall = isSuspect ? .zero : nil
+    running[place].checkTime = applications[running[place].task]?.unhealthyAfter ?? .zero
   }
 
   /// The machine lost its power: all containers have exited, and Docker still lists them.
   mutating func losePower() {
     for place in running.indices where running[place].condition == .running {
       running[place].condition = .exited(code: 137, outOfMemory: false, message: "")
+    }
+  }
+}
+
+// MARK: Hangs
+
+extension ContainerModel {
+  /// Nil unless the container runs.
+  func hang(of task: TaskID) -> Hang? { hung.contains(task) && runs(task) ? applications[task]?.hang : nil }
+
+  mutating func updateHang(of task: TaskID, _ change: (inout Hang) -> Void) {
+    guard var hang = hang(of: task) else { return }
+    change(&hang)
+    applications[task]?.hang = hang
+  }
+
+  private mutating func begin(_ hang: Hang, of task: TaskID) {
+    applications[task]?.hang = hang
+    applications[task]?.busy = nil
+    applications[task]?.isOverloaded = false
+    if !hung.contains(task) { hung.append(task) }
+  }
+
+  /// The working tasks of a service begin to wait for a lock.
+  mutating func block(_ service: ServiceName, at now: Instant) {
+    for container in running where container.isOf(service) && answers(container) {
+      begin(Hang(since: now, isWaiting: true), of: container.task)
+    }
+  }
+
+  /// Follows the health and the stall of the hung tasks. Returns whether the health of one has changed.
+  ///
+  /// The stall grows in whole seconds up to the check's time, which keeps the observations few.
+  mutating func checkHangs(isRowLocked: Bool, at now: Instant) -> Bool {
+    hung = hung.filter { runs($0) }
+    var hasChanged = false
+    for place in running.indices {
+      let task = running[place].task
+      guard let hang = hang(of: task), let checkTime = applications[task]?.unhealthyAfter else { continue }
+      if hang.isWaiting, !isRowLocked {
+        applications[task]?.hang = nil
+        hung.removeAll { $0 == task }
+        // The stop signal that it has received ends it before its next check.
+        guard hang.killedAt == nil, running[place].health == .unhealthy else { continue }
+        applications[task]?.healthyAt = now
+        setSuspect(false, at: place)
+        hasChanged = true
+      } else if running[place].health == .unhealthy {
+        let watched = hang.watchedSince ?? now
+        applications[task]?.hang?.watchedSince = watched
+        running[place].stall = min(checkTime, .seconds((now - watched).milliseconds / 1_000))
+      } else if now - hang.since >= checkTime {
+        setSuspect(true, at: place)
+        hasChanged = true
+      }
+    }
+    return hasChanged
+  }
+
+  /// A new manager's driver has watched no container yet.
+  mutating func forgetStalls() {
+    for place in running.indices where hung.contains(running[place].task) && running[place].stall != nil {
+      running[place].stall = .zero
+      applications[running[place].task]?.hang?.watchedSince = nil
+    }
+  }
+
+  /// The hung tasks give up their locks and requests, and obey the stop signal. Their checks still fail.
+  mutating func loosenHangs() {
+    for task in hung {
+      applications[task]?.hang?.lock = nil
+      applications[task]?.hang?.isStuck = false
+    }
+  }
+}
+
+extension ContainerFault {
+  /// The service whose first healthy container it affects; nil for the first running container of any.
+  fileprivate var service: ServiceName? {
+    switch self {
+    case .crash, .hang, .outOfMemory: nil
+    case .rowLock, .startLock: ExampleStack.web
+    }
+  }
+
+  var lock: Hang.Lock? {
+    switch self {
+    case .rowLock: .row
+    case .startLock: .start
+    default: nil
     }
   }
 }

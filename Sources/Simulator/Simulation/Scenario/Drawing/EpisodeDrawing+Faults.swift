@@ -60,6 +60,11 @@ extension EpisodeDrawing {
     case .docker(_, .noLogin), .docker(_, .stalledPulls):
       // It shows only with a new image.
       return once(4).at(0, ask: deployment).at(5_000 + length, .docker(.all, .healthy))
+    case .container(_, .rowLock), .container(_, .startLock):
+      // The faults end long before the Plone example's check and grace period.
+      guard site.isCurrent, !site.has(.ploneCheck) else { return nil }
+      return dice.isOne(in: 3, "update") ? once(6).at(length, ask: deployment) : once(6)
+    case .container(_, .hang) where dice.isOne(in: 3, "update"): return once(3).at(length, ask: deployment)
     case .docker(_, .prune), .container: return once(3)
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): return nil
     case .image(let image, let nature): return badDeployment(of: image, nature, after: once(6))
