@@ -113,6 +113,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case tasksStayUntilReplaced = "tasks-stay-until-replaced"
   /// Without other faults, a hung task's container ends within a bound, and no update stops its successor before that.
   case hungTaskEnds = "hung-task-ends"
+  /// A single replica that must not overlap never runs twice, unless no other node has lately reached one of the two.
+  case singleTaskRunsOnce = "single-task-runs-once"
   /// No task fails for its image before its node has asked a manager that holds it.
   case imagesReachNodes = "images-reach-nodes"
   /// A node whose drain has finished runs no serving container and no primary, and does not lead.

@@ -11,6 +11,16 @@ struct LifecycleRule: Sendable {
   var troubledAt: Instant?
   /// When a hung task's container last ended. The next one has had to wait for that.
   var hungTaskEndedAt = Instant.origin
+  /// Nil without a scheduler.
+  var scheduler: SchedulerKind?
+  /// By machine, the last time at which no other node could tell the leader of it and its containers.
+  var unreachedAt = SmallMap<Int, Instant>()
+
+  /// The setup is over.
+  mutating func begin() {
+    troubledAt = nil
+    unreachedAt = SmallMap()
+  }
 
   /// Whether nothing else has happened since shortly before an instant.
   func isUntroubled(since instant: Instant) -> Bool { troubledAt.map { instant - $0 > Self.slack } ?? true }
@@ -19,6 +29,9 @@ struct LifecycleRule: Sendable {
 extension ClusterSimulation {
   mutating func noteForLifecycle(after incident: Incident) {
     if case .container = incident { return }
+    noteUnreachedNodes()
+    // To the machine whose clock has jumped, all others have been silent.
+    if case .clockJump = incident { for index in machines.indices { lifecycle.unreachedAt[index] = now } }
     if incident.isFault { lifecycle.troubledAt = now }
   }
 
@@ -31,6 +44,7 @@ extension ClusterSimulation {
 
   mutating func sampleLifecycle() {
     if harm.fault != nil { lifecycle.troubledAt = now }
+    noteUnreachedNodes()
     guard machines.indices.contains(where: { !machines[$0].containers.hung.isEmpty }) else { return }
     // Earlier levels do not report a hang.
     guard canSchedule, operations.level >= .current, taken.count == machines.count,
@@ -42,6 +56,61 @@ extension ClusterSimulation {
     for index in machines.indices {
       for task in machines[index].containers.hung {
         checkEnd(of: task, on: index, tolerance: state.settings.tolerance.duration)
+      }
+    }
+  }
+
+  // MARK: `Invariant.singleTaskRunsOnce`
+
+  /// A node that is back has ended the containers that the log has given up by then, also hung ones.
+  private static let caughtUpWithin = Duration.seconds(30)
+
+  private mutating func noteUnreachedNodes() {
+    guard lifecycle.scheduler != nil else { return }
+    let leader = leader
+    let members = taken
+    for index in machines.indices where machines[index].configuration.node.runsContainers {
+      if !members.contains(index) || !isReached(index, leader: leader, among: members) {
+        lifecycle.unreachedAt[index] = now
+      }
+    }
+  }
+
+  /// Whether the leader can learn that the node runs, from the node itself or from one other.
+  private func isReached(_ index: Int, leader: Int?, among members: [Int]) -> Bool {
+    func works(_ host: Int) -> Bool {
+      isAwake(host) && !machines[host].disk.hasFault && machines[host].disk.latency == .zero
+    }
+    func areInTouch(_ one: Int, _ other: Int) -> Bool {
+      one == other
+        || flapping.isEmpty && network.isSound(from: one, to: other, at: now)
+          && network.isSound(from: other, to: one, at: now)
+    }
+    guard works(index), !machines[index].containers.isDown, !machines[index].containers.isFailing else {
+      return false
+    }
+    guard let leader else { return members.allSatisfy { !works($0) || areInTouch(index, $0) } }
+    if areInTouch(index, leader) { return true }
+    // With a drain, an operator gives up a node that the leader does not hear.
+    return !checksDrains && members.contains { works($0) && areInTouch(index, $0) && areInTouch($0, leader) }
+  }
+
+  /// An engine is about to start the scheduler.
+  mutating func checkSingleTask(_ task: DesiredTask, on index: Int) {
+    // To forget a node is to declare it unreachable for good.
+    func wasUnreached(_ host: Int) -> Bool {
+      forgottenNodes.contains(machines[host].name)
+        || lifecycle.unreachedAt[host].map { now - $0 < Self.caughtUpWithin } == true
+    }
+    guard operations.level >= .current, !machines[index].containers.has(task.id), !wasUnreached(index) else {
+      return
+    }
+    for host in machines.indices where !wasUnreached(host) {
+      for other in machines[host].containers.running where other.isRunning && other.isOf(task.service) {
+        violate(
+          .singleTaskRunsOnce,
+          "\(machines[index].name) starts \(task.containerName), while \(other.name) runs on \(machines[host].name)"
+        )
       }
     }
   }

@@ -141,13 +141,16 @@ extension ClusterSimulation {
     let running = containers.reduce(0) { $0 + $1.count { $0.isHealthy } }
     let present = containers.reduce(0) { $0 + $1.count }
     let isServing = machines.indices.allSatisfy { index in
-      let own = containers[index].count { $0.isHealthy && !$0.isOfHandover }
+      let own = containers[index].count { $0.isHealthy && !$0.isOfHandover && !$0.isOfBackground }
       return own == 0 || serving(at: index).count >= own
     }
     return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
       && followsSchedule(state) && ingressShortfall(state) == nil
       && servers.allSatisfy { $0.1.rollout?.isMoving != true }
-      && isSpread(containers.map { $0.count { !$0.isOfStore && !$0.isOfSiteStack && !$0.isOfHandover } })
+      && isSpread(
+        containers.map {
+          $0.count { !$0.isOfStore && !$0.isOfSiteStack && !$0.isOfHandover && !$0.isOfBackground }
+        })
       && volumeShortfall(state) == nil
   }
 

@@ -29,6 +29,7 @@ public struct ScenarioRun: Sendable {
     simulation.isDrawn = scenario.allowsMisses
     simulation.hasAgents = scenario.settings.contains(.agents)
     simulation.jobs = scenario.jobs
+    for case .scheduler(let kind) in scenario.settings { simulation.lifecycle.scheduler = kind }
     simulation.hasPloneCheck = scenario.settings.contains(.ploneCheck)
     // The steps of files without a tolerance are timed for links that are heard at once.
     for case .tolerance in scenario.settings { simulation.network.reconnectsWithin = .milliseconds(300) }
@@ -147,7 +148,7 @@ public struct ScenarioRun: Sendable {
     origin = simulation.now
     // The requests of the setup have been answered.
     simulation.harm.excuses = [:]
-    simulation.lifecycle.troubledAt = nil
+    simulation.lifecycle.begin()
     simulation.excused = ExcuseTally()
     simulation.harm.origin = origin
     lastStep = origin
@@ -174,6 +175,7 @@ public struct ScenarioRun: Sendable {
     if scenario.settings.contains(.rehearsal) { beginRehearsal(within: limit) }
     deploy(jobs: 0)
     deploySiteStacks(within: limit)
+    deployBackground(within: limit)
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {
       if simulation.newestState?.services.isEmpty == false, goals.allSatisfy({ simulation.meets($0) }) {
@@ -234,6 +236,16 @@ public struct ScenarioRun: Sendable {
         fail(.convergence, "stack \(stack.name) was not deployed")
       }
     }
+  }
+
+  private mutating func deployBackground(within limit: Duration) {
+    guard let stack = ExampleStack.backgroundStack(for: scenario.settings) else { return }
+    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
+    simulation.submit(.deploy(stack), to: 0)
+    let isDeployed = awaitSetup(within: limit) {
+      $0.newestState?.services.keys.contains { $0.stack == stack.name } == true
+    }
+    if !isDeployed, simulation.isGoingOn { fail(.convergence, "stack \(stack.name) was not deployed") }
   }
 
   private mutating func beginRehearsal(within limit: Duration) {

@@ -189,6 +189,7 @@ public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
   case rowLock = "hang-with-row-lock"
   /// A task of `web` hangs, and no new one becomes healthy until its container ends.
   case startLock = "hang-with-start-lock"
+  case schedulerHangs = "hang-scheduler"
 }
 
 public enum ImageNature: String, Hashable, Sendable, CaseIterable {

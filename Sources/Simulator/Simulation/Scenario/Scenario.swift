@@ -140,6 +140,8 @@ extension Scenario {
     case tolerance(Duration)
     /// `web` has the health check and the grace period of the Plone example.
     case ploneCheck
+    /// A single replica that must never run twice.
+    case scheduler(SchedulerKind)
   }
 
   /// `load clients 4 rate 20/s mix insert:60 scale:20 purge:20 until 90s`

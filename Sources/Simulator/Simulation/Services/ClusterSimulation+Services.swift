@@ -144,6 +144,7 @@ extension ClusterSimulation {
   private mutating func run(_ launch: TaskLaunch, on index: Int) {
     counters[.starts] += 1
     if launch.task.service == ExampleStack.web { noteStart(ofWeb: launch.task) }
+    if launch.task.service == ExampleStack.scheduler { checkSingleTask(launch.task, on: index) }
     operations.launched.append(launch.task)
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
@@ -155,7 +156,7 @@ extension ClusterSimulation {
       schedule(.workEnds(machine: index, launch.task.id, succeeded: true), after: .seconds(1))
     }
     let nature = images[launch.template.image] ?? .healthy
-    let ports = launch.template.ports.map(\.target) + routedPorts(of: launch)
+    let ports = launch.template.ports.map(\.target) + routedPorts(of: launch) + undeclaredPorts(of: launch)
     guard let started = machines[index].containers.run(launch, as: nature, listeningOn: ports, at: now) else {
       return
     }

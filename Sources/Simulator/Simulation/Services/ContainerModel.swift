@@ -303,6 +303,7 @@ extension ContainerFault {
     switch self {
     case .crash, .hang, .outOfMemory: nil
     case .rowLock, .startLock: ExampleStack.web
+    case .schedulerHangs: ExampleStack.scheduler
     }
   }
 

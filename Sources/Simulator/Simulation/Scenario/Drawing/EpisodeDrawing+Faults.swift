@@ -64,6 +64,8 @@ extension EpisodeDrawing {
       // The faults end long before the Plone example's check and grace period.
       guard site.isCurrent, !site.has(.ploneCheck) else { return nil }
       return dice.isOne(in: 3, "update") ? once(6).at(length, ask: deployment) : once(6)
+    case .container(_, .schedulerHangs):
+      return site.has(.scheduler) ? Episode(.fault, weight: 20, .container(.all, .schedulerHangs)) : nil
     case .container(_, .hang) where dice.isOne(in: 3, "update"): return once(3).at(length, ask: deployment)
     case .docker(_, .prune), .container: return once(3)
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): return nil

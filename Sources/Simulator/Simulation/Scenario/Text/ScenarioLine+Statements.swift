@@ -93,6 +93,7 @@ extension ScenarioLine {
       case .program: .program(try choice("a version of the program"))
       case .tolerance: .tolerance(try tolerance())
       case .ploneCheck: try flag(.ploneCheck, "plone")
+      case .scheduler: .scheduler(try choice("a kind of scheduler"))
       }
     try finish()
     return setting
@@ -222,6 +223,7 @@ extension Scenario.ScenarioSetting {
     case routes
     case tolerance
     case ploneCheck = "healthcheck"
+    case scheduler
   }
 
   var key: Key {
@@ -256,6 +258,7 @@ extension Scenario.ScenarioSetting {
     case .rehearsal: .rehearsal
     case .tolerance: .tolerance
     case .ploneCheck: .ploneCheck
+    case .scheduler: .scheduler
     case .program: .program
     }
   }
@@ -287,6 +290,7 @@ extension Scenario.ScenarioSetting {
       case .mortalGuards: "mortal"
       case .rehearsal: "unconfirmed"
       case .ploneCheck: "plone"
+      case .scheduler(let kind): kind.rawValue
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"

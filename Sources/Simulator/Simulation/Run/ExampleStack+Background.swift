@@ -1,0 +1,42 @@
+import Cluster
+import Raft
+
+/// Why the scheduler's replacement has to wait for its end.
+public enum SchedulerKind: String, Hashable, Sendable, CaseIterable {
+  case noPort = "no-port"
+  /// It listens on a port, and its file says `order: stop-first`.
+  case stopFirst = "stop-first"
+}
+
+// MARK: Services that no visitor needs
+
+extension ExampleStack {
+  static let backgroundStackName = "background"
+  static let scheduler = ServiceName(stack: backgroundStackName, service: "scheduler")
+
+  /// Nil if the settings ask for none of its services.
+  static func backgroundStack(for settings: [Scenario.ScenarioSetting]) -> Stack? {
+    var template = TaskTemplate(image: "background:1")
+    template.healthcheck = Healthcheck(
+      test: ["CMD", "true"], interval: .seconds(1), timeout: .seconds(1), retries: 2)
+    var services: [Service] = []
+    for case .scheduler(let kind) in settings {
+      var service = Service(name: scheduler.service, template: template)
+      service.update.isStopFirstWritten = kind == .stopFirst
+      services.append(service)
+    }
+    return services.isEmpty ? nil : Stack(name: backgroundStackName, services: services)
+  }
+}
+
+extension ClusterSimulation {
+  /// The ports on which a program listens, although its stack file declares none.
+  func undeclaredPorts(of launch: TaskLaunch) -> [Int] {
+    guard launch.task.service.stack == ExampleStack.backgroundStackName else { return [] }
+    return launch.task.service == ExampleStack.scheduler && lifecycle.scheduler == .noPort ? [] : [9000]
+  }
+}
+
+extension ContainerObservation {
+  var isOfBackground: Bool { identity.service.stack == ExampleStack.backgroundStackName }
+}
