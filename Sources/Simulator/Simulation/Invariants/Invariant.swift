@@ -115,6 +115,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case hungTaskEnds = "hung-task-ends"
   /// A single replica that must not overlap never runs twice, unless no other node has lately reached one of the two.
   case singleTaskRunsOnce = "single-task-runs-once"
+  /// Without other faults, a hung task's replacement does not start beside it on a node that lacks the memory for both.
+  case replacementFitsMemory = "replacement-fits-memory"
   /// No task fails for its image before its node has asked a manager that holds it.
   case imagesReachNodes = "images-reach-nodes"
   /// A node whose drain has finished runs no serving container and no primary, and does not lead.

@@ -115,6 +115,21 @@ extension ClusterSimulation {
     }
   }
 
+  // MARK: `Invariant.replacementFitsMemory`
+
+  /// An engine is about to start a task of `large`. A second copy overfills the node, which kills its neighbour.
+  mutating func takeMemory(for task: DesiredTask, on index: Int) {
+    let copies = machines[index].containers.running.filter { $0.isRunning && $0.isOf(task.service) }
+    guard let old = copies.first, !machines[index].containers.has(task.id) else { return }
+    machines[index].containers.kill(ExampleStack.neighbour)
+    guard operations.level >= .current, let hang = machines[index].containers.hang(of: old.task),
+      lifecycle.isUntroubled(since: hang.since)
+    else { return }
+    violate(
+      .replacementFitsMemory,
+      "\(machines[index].name) starts \(task.containerName) beside \(old.name), which kills their neighbour")
+  }
+
   // MARK: `Invariant.hungTaskEnds`
 
   private mutating func checkEnd(of task: TaskID, on index: Int, tolerance: Duration) {

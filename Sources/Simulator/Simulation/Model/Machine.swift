@@ -152,6 +152,7 @@ struct LastObservations: Sendable {
   /// The inner optional is nil for a service that did not answer.
   var containers: [ContainerObservation]??
   var serving: BalancerObservation??
+  var memoryLimitBytes: Int64?
   var cache: CacheObservation?
   var contained = SmallMap<String, CacheObservation>()
   var databases = SmallMap<String, DatabaseObservation>()

@@ -13,6 +13,10 @@ public enum SchedulerKind: String, Hashable, Sendable, CaseIterable {
 extension ExampleStack {
   static let backgroundStackName = "background"
   static let scheduler = ServiceName(stack: backgroundStackName, service: "scheduler")
+  static let large = ServiceName(stack: backgroundStackName, service: "large")
+  static let neighbour = ServiceName(stack: backgroundStackName, service: "neighbour")
+  /// Of each node's cgroup. It has room for one task of `large` and one of `neighbour`.
+  static let memoryLimitBytes: Int64 = 1 << 30
 
   /// Nil if the settings ask for none of its services.
   static func backgroundStack(for settings: [Scenario.ScenarioSetting]) -> Stack? {
@@ -20,6 +24,14 @@ extension ExampleStack {
     template.healthcheck = Healthcheck(
       test: ["CMD", "true"], interval: .seconds(1), timeout: .seconds(1), retries: 2)
     var services: [Service] = []
+    if settings.contains(.tightMemory) {
+      // Global, so that a replacement has no other node to go to.
+      for (name, mebibytes) in [(large, 600), (neighbour, 300)] {
+        var service = Service(name: name.service, template: template, mode: .global)
+        service.template.resources.limitMemoryBytes = Int64(mebibytes) << 20
+        services.append(service)
+      }
+    }
     for case .scheduler(let kind) in settings {
       var service = Service(name: scheduler.service, template: template)
       service.update.isStopFirstWritten = kind == .stopFirst

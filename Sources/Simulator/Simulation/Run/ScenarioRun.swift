@@ -29,6 +29,9 @@ public struct ScenarioRun: Sendable {
     simulation.isDrawn = scenario.allowsMisses
     simulation.hasAgents = scenario.settings.contains(.agents)
     simulation.jobs = scenario.jobs
+    for index in simulation.machines.indices where scenario.settings.contains(.tightMemory) {
+      simulation.machines[index].containers.memoryLimitBytes = ExampleStack.memoryLimitBytes
+    }
     for case .scheduler(let kind) in scenario.settings { simulation.lifecycle.scheduler = kind }
     simulation.hasPloneCheck = scenario.settings.contains(.ploneCheck)
     // The steps of files without a tolerance are timed for links that are heard at once.

@@ -190,6 +190,7 @@ public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
   /// A task of `web` hangs, and no new one becomes healthy until its container ends.
   case startLock = "hang-with-start-lock"
   case schedulerHangs = "hang-scheduler"
+  case largeHangs = "hang-large"
 }
 
 public enum ImageNature: String, Hashable, Sendable, CaseIterable {

@@ -140,6 +140,8 @@ extension Scenario {
     case tolerance(Duration)
     /// `web` has the health check and the grace period of the Plone example.
     case ploneCheck
+    /// Each node has a memory limit, and a service that fits there only once.
+    case tightMemory
     /// A single replica that must never run twice.
     case scheduler(SchedulerKind)
   }

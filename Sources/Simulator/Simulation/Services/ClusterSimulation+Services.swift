@@ -145,6 +145,7 @@ extension ClusterSimulation {
     counters[.starts] += 1
     if launch.task.service == ExampleStack.web { noteStart(ofWeb: launch.task) }
     if launch.task.service == ExampleStack.scheduler { checkSingleTask(launch.task, on: index) }
+    if launch.task.service == ExampleStack.large { takeMemory(for: launch.task, on: index) }
     operations.launched.append(launch.task)
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
@@ -338,6 +339,10 @@ extension ClusterSimulation {
   }
 
   private mutating func observeContainers(on index: Int) {
+    let limit = machines[index].containers.memoryLimitBytes
+    if limit > 0, machines[index].lastObservations.memoryLimitBytes.change(to: limit) {
+      tell(.memoryLimit(bytes: limit), on: index)
+    }
     let seen = machines[index].containers.isDown ? nil : machines[index].containers.running
     guard machines[index].lastObservations.containers.change(to: seen) else { return }
     tell(seen.map { .containers($0) } ?? .unavailable(.containers, reason: "no answer"), on: index)

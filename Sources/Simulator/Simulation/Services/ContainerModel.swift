@@ -21,6 +21,8 @@ public struct ContainerModel: Sendable {
   var isHalfDone = false
   var answersTwice = false
   var isFull = false
+  /// Of the cgroup that holds the containers; 0 without one.
+  var memoryLimitBytes: Int64 = 0
   var images = ImageStoreModel()
   /// The tasks whose exited containers were pruned.
   private(set) var pruned: [TaskID] = []
@@ -209,6 +211,13 @@ public struct ContainerModel: Sendable {
     return task
   }
 
+  /// The kernel kills a service's containers for their memory.
+  mutating func kill(_ service: ServiceName) {
+    for place in running.indices where running[place].isRunning && running[place].isOf(service) {
+      running[place].condition = .exited(code: 137, outOfMemory: true, message: "killed")
+    }
+  }
+
   /// A task that has been healthy fails its check, or passes it again.
   private mutating func setSuspect(_ isSuspect: Bool, at place: Int) {
     running[place].health = isSuspect ? .unhealthy : .healthy
@@ -304,6 +313,7 @@ extension ContainerFault {
     case .crash, .hang, .outOfMemory: nil
     case .rowLock, .startLock: ExampleStack.web
     case .schedulerHangs: ExampleStack.scheduler
+    case .largeHangs: ExampleStack.large
     }
   }
 

@@ -66,6 +66,7 @@ extension EpisodeDrawing {
       return dice.isOne(in: 3, "update") ? once(6).at(length, ask: deployment) : once(6)
     case .container(_, .schedulerHangs):
       return site.has(.scheduler) ? Episode(.fault, weight: 20, .container(.all, .schedulerHangs)) : nil
+    case .container(_, .largeHangs): return site.has(.tightMemory) ? once(20) : nil
     case .container(_, .hang) where dice.isOne(in: 3, "update"): return once(3).at(length, ask: deployment)
     case .docker(_, .prune), .container: return once(3)
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): return nil

@@ -36,7 +36,8 @@ enum StoryTopic: CaseIterable, Sendable {
     case .relaxAfter: [.replication, .fencing, .databaseData].contains(self)
     case .probe, .stacks: [.replication, .ingress].contains(self)
     case .network: [.services, .routes, .ingress].contains(self)
-    case .replicas, .agents, .jobs, .cron, .commands, .dependent, .rebalanceAfter, .ploneCheck, .scheduler:
+    case .replicas, .agents, .jobs, .cron, .commands, .dependent, .rebalanceAfter, .ploneCheck, .tightMemory,
+      .scheduler:
       self == .services
     case .routes: self == .routes
     case .volume: self == .volumes

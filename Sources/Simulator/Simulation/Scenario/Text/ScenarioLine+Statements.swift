@@ -93,6 +93,7 @@ extension ScenarioLine {
       case .program: .program(try choice("a version of the program"))
       case .tolerance: .tolerance(try tolerance())
       case .ploneCheck: try flag(.ploneCheck, "plone")
+      case .tightMemory: try flag(.tightMemory, "tight")
       case .scheduler: .scheduler(try choice("a kind of scheduler"))
       }
     try finish()
@@ -223,6 +224,7 @@ extension Scenario.ScenarioSetting {
     case routes
     case tolerance
     case ploneCheck = "healthcheck"
+    case tightMemory = "memory"
     case scheduler
   }
 
@@ -258,6 +260,7 @@ extension Scenario.ScenarioSetting {
     case .rehearsal: .rehearsal
     case .tolerance: .tolerance
     case .ploneCheck: .ploneCheck
+    case .tightMemory: .tightMemory
     case .scheduler: .scheduler
     case .program: .program
     }
@@ -290,6 +293,7 @@ extension Scenario.ScenarioSetting {
       case .mortalGuards: "mortal"
       case .rehearsal: "unconfirmed"
       case .ploneCheck: "plone"
+      case .tightMemory: "tight"
       case .scheduler(let kind): kind.rawValue
       case .program(let program): program.rawValue
       }
