@@ -86,7 +86,8 @@ extension ClusterSimulation {
   private func excused(by intent: Intent) -> [HarmRule.Subject] {
     switch intent {
     case .deploy(let stack) where stack.databases.allSatisfy(differsOnlyInParameters): [.services, .capacity]
-    case .scale, .restart, .rollBack, .remove, .release, .volume, .network, .ingress: [.services, .capacity]
+    case .scale, .restart, .rollBack, .remove, .release, .volume, .network, .ingress, .label:
+      [.services, .capacity]
     case .databaseChange(_, .pause): []
     case .deploy, .promote, .takeOver, .databaseChange, .drain, .forget, .managers: HarmRule.Subject.allCases
     default: []
@@ -131,7 +132,9 @@ extension ClusterSimulation {
 
   /// Every service that runs all the time has its tasks, all of them healthy and spread over the zones.
   private var hasCalmServices: Bool {
-    guard let state = newestState, ingressShortfall(state) == nil else { return false }
+    guard let state = newestState, ingressShortfall(state) == nil,
+      ExampleStack.excludedNodes(in: state).isEmpty
+    else { return false }
     return state.services.allSatisfy { name, service in
       guard runsAllTheTime(name, in: state) else { return true }
       var zones = dataZones.map { (name: $0, tasks: 0) }

@@ -43,6 +43,10 @@ extension ClusterSimulation {
     case .activate(let node):
       return machines(node).map { submit(.activate(node: machines[$0].name), to: index) }
     case .forget(let node): return machines(node).map { submit(.forget(node: machines[$0].name), to: index) }
+    case .label(let node, let isExcluded):
+      return machines(node).map {
+        submit(ExampleStack.labelling(machines[$0].name, isExcluded: isExcluded), to: index)
+      }
     case .evacuate(let node):
       return machines(node).map {
         submit(.volume(.beginBatch(.evacuate(node: machines[$0].name))), to: index)

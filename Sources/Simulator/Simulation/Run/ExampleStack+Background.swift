@@ -17,6 +17,18 @@ extension ExampleStack {
   static let neighbour = ServiceName(stack: backgroundStackName, service: "neighbour")
   /// Of each node's cgroup. It has room for one task of `large` and one of `neighbour`.
   static let memoryLimitBytes: Int64 = 1 << 30
+  /// The scheduler runs on no node with this label.
+  private static let exclusion = Setting("scheduler", "no")
+
+  static func labelling(_ node: String, isExcluded: Bool) -> Intent {
+    .label(
+      isExcluded
+        ? LabelChange(node: node, set: [exclusion]) : LabelChange(node: node, remove: [exclusion.name]))
+  }
+
+  static func excludedNodes(in state: State) -> [String] {
+    state.nodes.values.filter { $0.labels.contains(exclusion) }.map(\.name)
+  }
 
   /// Nil if the settings ask for none of its services.
   static func backgroundStack(for settings: [Scenario.ScenarioSetting]) -> Stack? {
@@ -34,6 +46,9 @@ extension ExampleStack {
     }
     for case .scheduler(let kind) in settings {
       var service = Service(name: scheduler.service, template: template)
+      service.placement.constraints = [
+        Constraint(attribute: .label(exclusion.name), isEqual: false, value: exclusion.value)
+      ]
       service.update.isStopFirstWritten = kind == .stopFirst
       services.append(service)
     }

@@ -408,12 +408,25 @@ public struct ScenarioRun: Sendable {
     // A machine that has only just joined has its databases to copy.
     if simulation.now > before { simulation.run(within: .seconds(6)) { $0.meets(.onePrimary) } }
     if simulation.hasDrained { activateAll() }
+    clearLabels()
     simulation.followAdvice()
     let lastDecision = simulation.finishOperations()
     // A drain that moves volumes takes effect at its end.
     guard simulation.checksDrains else { return lastDecision }
     activateAll()
     return simulation.now
+  }
+
+  /// Lets the scheduler run on every node again.
+  private mutating func clearLabels() {
+    for attempt in 0..<10 {
+      guard let node = simulation.newestState.flatMap({ ExampleStack.excludedNodes(in: $0).first }) else {
+        return
+      }
+      let token = simulation.submit(
+        ExampleStack.labelling(node, isExcluded: false), to: attempt % simulation.machines.count)
+      simulation.run(within: .seconds(6)) { $0.answer(to: token) != nil }
+    }
   }
 
   /// Ends all drains, retrying as an operator would.

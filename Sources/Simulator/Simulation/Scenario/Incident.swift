@@ -384,6 +384,8 @@ public enum Operation: Hashable, Sendable {
   case evacuate(Target)
   case activate(Target)
   case forget(Target)
+  /// `label a excluded`, `label a cleared`: sets or removes the label that the scheduler's constraint excludes.
+  case label(Target, isExcluded: Bool)
   /// `release`: the store gives up its data on the node that it is pinned to.
   case release
   /// `volume move app on m2`; without a name, of the store.

@@ -44,6 +44,9 @@ extension EpisodeDrawing {
     case .forget(let node):
       return hasTwoZones
         ? ask(6).at(-5_000 - site.extraMilliseconds, .isolate(node)).at(length, .heal(node)) : nil
+    case .label(let node, _):
+      guard hasTwoZones, site.has(.scheduler) else { return nil }
+      return ask(12).at(length, ask: .label(node, isExcluded: false))
     case .remove(let node): return removal(of: node)
     case .takeOver(let node): return takeover(by: node)
     case .release: return site.hasStore && hasTwoZones ? ask(6) : nil

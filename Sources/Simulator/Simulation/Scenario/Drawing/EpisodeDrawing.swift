@@ -88,6 +88,7 @@ struct EpisodeDrawing: Sendable {
     case .drain:
       return requests([.drain(dice.isOne(in: 8, "any") ? anyMachine : machine), .evacuate(machine)])
     case .activate: return requests([.activate(machine)])
+    case .label: return requests([.label(machine, isExcluded: true)])
     case .forget: return requests([.forget(machine)])
     case .replace: return requests([.replace(anyMachine)])
     case .add: return requests([.add(anyMachine)])

@@ -75,7 +75,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .promote, .takeOver: [.replication]
     case .database(let request, _): [topic(of: request)]
     case .tolerance: [.fencing]
-    case .deploy, .scale, .rollBack, .restart, .network: [.services]
+    case .deploy, .scale, .rollBack, .restart, .network, .label: [.services]
     case .route: [.routes]
     case .volume, .stack, .release, .evacuate: [.volumes]
     case .cluster, .cancel: [.databaseData, .volumes]

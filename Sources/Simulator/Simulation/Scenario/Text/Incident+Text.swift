@@ -92,6 +92,7 @@ extension Operation {
     case .takeOver(let target): "take-over \(target.text)"
     case .purge(let path, let pages): "purge \(path)" + (pages.map { " pages \($0)" } ?? "")
     case .drain(let target): "drain \(target.text)"
+    case .label(let target, let isExcluded): "label \(target.text) \(isExcluded ? "excluded" : "cleared")"
     case .activate(let target): "activate \(target.text)"
     case .forget(let target): "forget \(target.text)"
     case .evacuate(let target): "drain \(target.text) move-volumes"

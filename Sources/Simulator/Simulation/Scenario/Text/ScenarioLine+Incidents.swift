@@ -7,7 +7,7 @@ enum Verb: String, CaseIterable {
   case kill, stop, start, pause, resume, freeze, thaw, reboot, poweroff, wipe, snapshot, revert, recover,
     install
   case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients, file, repository
-  case spike, restore
+  case spike, restore, label
   case rollback
   case takeOver = "take-over"
   case restartService = "restart-service"
@@ -97,7 +97,7 @@ extension ScenarioLine {
     case .file: return .file(try target(), try choice("a state of the bound file"))
     case .repository: return .repository(try choice("a state of the repository"))
     case .restore: return .restore(try target())
-    case .rollback, .restartService, .takeOver, .tolerance, .route, .exports: return try request(verb)
+    case .label, .rollback, .restartService, .takeOver, .tolerance, .route, .exports: return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
       .network, .database, .volume, .stack, .cluster, .operation:
       return try request(verb)
@@ -246,6 +246,11 @@ extension ScenarioLine {
       return skip("move-volumes") ? .evacuate(node) : .drain(node)
     case .activate: return .activate(try target())
     case .forget: return .forget(try target())
+    case .label:
+      let node = try target()
+      if skip("cleared") { return .label(node, isExcluded: false) }
+      try keyword("excluded")
+      return .label(node, isExcluded: true)
     case .replace: return .replace(try target())
     case .add: return .add(try target())
     case .remove: return .remove(try target())
