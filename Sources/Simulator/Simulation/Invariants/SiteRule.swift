@@ -197,13 +197,13 @@ extension ClusterSimulation {
 }
 
 extension Machine {
-  /// Whether its uplink, its firewall, its engine, its load balancer or one of its servers has a fault.
+  /// Whether its uplink, its firewall, its engine, its load balancer or one of its servers has a fault, or it shuts down.
   var hasServiceFault: Bool {
     let faults = [
       !uplink.isUp, network.fault != .healthy, containers.isDown, containers.isFailing, containers.isHalfDone,
       containers.isFull, containers.images.registry != .working, containers.extraTime > .zero,
       balancer.isDown, balancer.isFailing,
-      balancer.isHalfDone, balancer.isSlow,
+      balancer.isHalfDone, balancer.isSlow, process?.isShuttingDown == true,
     ]
     return faults.contains(true) || databases.values.contains(where: \.hasFault)
   }

@@ -74,6 +74,12 @@ extension ClusterSimulation {
         simulation.disturbedAt = simulation.now
         simulation.powerOff(index)
       }
+    case .shutDown(let target):
+      return each(eligible(target) { $0.process != nil }) { simulation, index in
+        simulation.machines[index].process?.isShuttingDown = true
+        simulation.shutDownNodes.insert(simulation.machines[index].name)
+        simulation.tell(.shutdown, on: index)
+      }
     case .wipe(let target):
       return each(eligible(target) { $0.process == nil }) { simulation, index in
         simulation.invariants.wiped(simulation.machines[index].id)
@@ -151,6 +157,7 @@ extension ClusterSimulation {
     machines[index].containers.loosenHangs()
     machines[index].disk.isFull = false
     if machines[index].hasHalted { kill(index, keeping: 0) }
+    if machines[index].process?.isShuttingDown == true { kill(index) }
     setDrift(0, of: index)
     for fault in [EngineFault.up, .healthy] { injectEngineFault(index, fault) }
     for fault in [ServerFault.thaw, .healthy] { injectServerFault(index, fault) }

@@ -117,6 +117,8 @@ public struct ClusterSimulation: Sendable {
   public internal(set) var edits: [Edit] = []
   /// The nodes that a client has asked to forget.
   var forgottenNodes: Set<String> = []
+  /// The nodes that have drained themselves for a shutdown.
+  var shutDownNodes: Set<String> = []
   /// Nil unless an operator has recovered the cluster from one manager.
   var recovery: RecoveryLedger?
   /// The end of `Excuse.unheardNode`.

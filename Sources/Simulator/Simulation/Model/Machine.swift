@@ -122,6 +122,8 @@ struct Process: Sendable {
   @Indirect var drivers = DriverSettings()
   /// HAProxy ends it soon after the process has ended.
   @Indirect var hold = HoldModel()
+  /// It has heard that its machine shuts down.
+  var isShuttingDown = false
 
   /// A part of the manager. Inlining this would copy the manager, and a method of `Machine` the machine.
   @inline(never)

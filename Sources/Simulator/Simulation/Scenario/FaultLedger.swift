@@ -94,7 +94,8 @@ public struct FaultLedger: Sendable {
     case .restore(let target):
       endLinks(of: target)
       end(nil, of: target)
-    case .clog, .flap, .reboot, .snapshot, .install, .clockJump, .wallClock, .container, .spike, .operate:
+    case .clog, .flap, .shutDown, .reboot, .snapshot, .install, .clockJump, .wallClock, .container, .spike,
+      .operate:
       break
     }
   }

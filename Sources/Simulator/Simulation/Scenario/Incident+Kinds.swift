@@ -33,7 +33,8 @@ extension Incident {
       [from, to]
     case .isolate(let target), .heal(let target), .kill(let target), .stop(let target), .start(let target),
       .pause(let target), .resume(let target), .freeze(let target), .thaw(let target), .powerOff(let target),
-      .wipe(let target), .snapshot(let target), .recover(let target), .restore(let target),
+      .shutDown(let target), .wipe(let target), .snapshot(let target), .recover(let target),
+      .restore(let target),
       .internet(let target, _), .reboot(let target, _), .revert(let target, _), .install(let target, _),
       .disk(let target, _), .diskLatency(let target, _), .clockJump(let target, _),
       .clockDrift(let target, _), .wallClock(let target, _), .docker(let target, _),

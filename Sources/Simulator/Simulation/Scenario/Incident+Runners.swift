@@ -24,7 +24,7 @@ extension Incident {
     case .clog: .simulated
     case .kill, .stop, .start, .pause, .resume, .reboot, .powerOff, .wipe, .restore: .both
     case .freeze, .thaw, .snapshot, .revert: .both
-    case .diskLatency, .spike: .simulated
+    case .diskLatency, .spike, .shutDown: .simulated
     case .disk(_, let fault): fault.runners
     case .recover, .install: .simulated
     case .clockJump, .clockDrift, .wallClock: .simulated

@@ -24,7 +24,7 @@ extension Incident {
     // The ingress follows the primary. A jump of the clock looks like a silence of all other nodes.
     case .postgres(_, .crash), .postgres(_, .fill), .postgres(_, .damage), .clockJump:
       return .destructive([.databases, .services])
-    case .reboot, .powerOff, .revert, .wipe, .recover, .disk(_, .corrupt), .haproxy(_, .down):
+    case .shutDown, .reboot, .powerOff, .revert, .wipe, .recover, .disk(_, .corrupt), .haproxy(_, .down):
       return .destructive(HarmRule.Subject.allCases)
     default: return isFault ? .passing : .harmless
     }

@@ -38,6 +38,8 @@ public enum Incident: Hashable, Sendable {
   case reboot(Target, down: Duration)
   /// `poweroff m1`, ended by `start m1`.
   case powerOff(Target)
+  /// `shutdown m1`: the manager hears that its machine shuts down, and asks for a drain. Its next process ends that.
+  case shutDown(Target)
   /// `wipe m1`: the manager's data directory is lost. The manager must be stopped.
   case wipe(Target)
   /// `snapshot m1`: records the machine's disks as a power cut would leave them, in place of its last snapshot.

@@ -34,6 +34,9 @@ extension EpisodeDrawing {
     case .pause: return lasting(12, until: .resume(.all))
     case .freeze: return lasting(26, until: .thaw(.all))
     case .reboot: return once(16).adding(dice.isOne(in: 6, "rolling") ? rollingReboot : [])
+    case .shutDown(let host):
+      guard hasLinks, site.supports(.drainsAtShutdown) else { return nil }
+      return lasting(6, until: .reboot(host, down: .seconds(1)))
     case .powerOff: return lasting(12, until: .start(.all)).passing(failover, within: detection)
     case .wipe(let machine), .disk(let machine, .corrupt): return diskLoss(incident, on: machine)
     case .revert(let machine, let scope): return revert(of: machine, scope)

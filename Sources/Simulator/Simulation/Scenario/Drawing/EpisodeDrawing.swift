@@ -50,6 +50,7 @@ struct EpisodeDrawing: Sendable {
       return [.spike(dice.pick([.all, machine], "loaded"), .seconds(dice.pick([3, 6, 10, 20, 55], "work")))]
     case .reboot: return [.reboot(victims, down: .milliseconds(length))]
     case .poweroff: return [.powerOff(dice.isOne(in: 3, "failover") ? primary : victims)]
+    case .shutdown: return [.shutDown(machine)]
     case .wipe: return [.wipe(anyMachine)]
     case .snapshot: return [.snapshot(machine)]
     case .revert: return RevertScope.allCases.map { .revert($0 == .machine ? anyMachine : copies.own, $0) }

@@ -60,7 +60,7 @@ enum StoryTopic: CaseIterable, Sendable {
       self == .managers
     case .revert(_, let scope): self == (scope == .machine ? .managers : .replication)
     case .postgres(_, let fault): self == .replication || self == .databaseData && fault == .crash
-    case .docker, .container, .image, .spike, .firewall: self == .services
+    case .shutDown, .docker, .container, .image, .spike, .firewall: self == .services
     case .haproxy: self == .routes || self == .ingress
     case .internet: self == .replication || self == .ingress
     case .varnish: self == .caches

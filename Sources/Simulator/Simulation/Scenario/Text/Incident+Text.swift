@@ -24,6 +24,7 @@ extension Incident {
     case .freeze(let target): "freeze \(target.text)"
     case .thaw(let target): "thaw \(target.text)"
     case .reboot(let target, let down): "reboot \(target.text) down \(Quantity.text(down))"
+    case .shutDown(let target): "shutdown \(target.text)"
     case .powerOff(let target): "poweroff \(target.text)"
     case .wipe(let target): "wipe \(target.text)"
     case .snapshot(let target): "snapshot \(target.text)"

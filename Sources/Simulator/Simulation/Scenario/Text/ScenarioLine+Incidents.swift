@@ -7,7 +7,7 @@ enum Verb: String, CaseIterable {
   case kill, stop, start, pause, resume, freeze, thaw, reboot, poweroff, wipe, snapshot, revert, recover,
     install
   case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients, file, repository
-  case spike, restore, label
+  case spike, restore, label, shutdown
   case rollback
   case takeOver = "take-over"
   case restartService = "restart-service"
@@ -78,6 +78,7 @@ extension ScenarioLine {
     case .thaw: return .thaw(try target())
     case .spike: return .spike(try target(), try duration())
     case .reboot: return try reboot()
+    case .shutdown: return .shutDown(try target())
     case .poweroff: return .powerOff(try target())
     case .wipe: return .wipe(try target())
     case .snapshot: return .snapshot(try target())
