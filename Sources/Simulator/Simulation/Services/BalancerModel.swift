@@ -16,6 +16,12 @@ public struct BalancerModel: Sendable {
   /// The servers of `balancing` that lead to a task, sorted.
   private(set) var servers: [Server] = []
 
+  /// The number of the current worker.
+  private var worker = 0
+  /// The tasks with requests that do not end by themselves, and the worker that has those. A reload does not move them:
+  /// the replaced worker lives on with its old servers.
+  private var stuckRequests: [(task: TaskID, worker: Int)] = []
+
   struct Server: Sendable {
     let id: TaskServer
     /// When it was added.
@@ -49,6 +55,7 @@ public struct BalancerModel: Sendable {
   mutating func losePower() {
     balancing = Balancing()
     servers = []
+    stuckRequests = []
   }
 
   /// It starts with its machine, unless something keeps it from starting.
@@ -57,6 +64,7 @@ public struct BalancerModel: Sendable {
   }
 
   private mutating func change(to desired: Balancing, at now: Instant) {
+    if balancing.needsReload(for: desired) { worker += 1 }
     balancing = desired
     servers = desired.taskServers.sorted().map { id in
       servers.first { $0.id == id } ?? Server(id: id, since: now)
@@ -64,6 +72,17 @@ public struct BalancerModel: Sendable {
   }
 
   func has(_ task: TaskID) -> Bool { servers.contains { $0.task == task } }
+
+  /// The current worker sends requests to a hung task, if it lists that.
+  mutating func sendRequests(toHung task: TaskID) {
+    guard has(task), !stuckRequests.contains(where: { $0 == (task, worker) }) else { return }
+    stuckRequests.append((task, worker))
+  }
+
+  mutating func endRequests(to task: TaskID) { stuckRequests.removeAll { $0.task == task } }
+
+  /// Whether the current worker or an old one has such requests.
+  func hasRequests(toHung task: TaskID) -> Bool { stuckRequests.contains { $0.task == task } }
 
   /// The silence of another node after which HAProxy closes the sessions to it; nil without the cluster network.
   var closesSessionsAfter: Duration? {
@@ -81,5 +100,15 @@ public struct BalancerModel: Sendable {
   /// Whether a frontend has had the task since before an instant.
   func had(_ task: TaskID, before instant: Instant) -> Bool {
     servers.contains { $0.task == task && !$0.isRouted && $0.since < instant }
+  }
+}
+
+extension Balancing {
+  /// Tasks, certificates and the roles of databases change in the running worker.
+  fileprivate func needsReload(for next: Balancing) -> Bool {
+    !frontends.elementsEqual(next.frontends) {
+      $0.name == $1.name && $0.routes == $1.routes && $0.elsewhere == $1.elsewhere
+    }
+      || routing?.peers != next.routing?.peers || routing?.services.count != next.routing?.services.count
   }
 }

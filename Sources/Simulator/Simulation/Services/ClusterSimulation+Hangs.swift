@@ -14,9 +14,15 @@ extension ClusterSimulation {
     else {
       return false
     }
-    guard fault.lock == .row else { return true }
-    for host in machines.indices { machines[host].containers.block(ExampleStack.web, at: now) }
+    for host in machines.indices {
+      if fault.lock == .row { machines[host].containers.block(ExampleStack.web, at: now) }
+      sendRequestsToHungTasks(on: host)
+    }
     return true
+  }
+
+  private mutating func sendRequestsToHungTasks(on index: Int) {
+    for task in machines[index].containers.hung { machines[index].balancer.sendRequests(toHung: task) }
   }
 
   /// The lock that a task of `web` holds.
@@ -36,6 +42,7 @@ extension ClusterSimulation {
   mutating func checkHangs(on index: Int) {
     guard !machines[index].containers.hung.isEmpty else { return }
     let now = now
+    sendRequestsToHungTasks(on: index)
     let isRowLocked = heldLock == .row
     if machines[index].containers.checkHangs(isRowLocked: isRowLocked, at: now) {
       disturbedAt = max(disturbedAt, now)
@@ -60,7 +67,7 @@ extension ClusterSimulation {
     switch action {
     case .drainTask(let task, _, _):
       guard let hang = machines[index].containers.hang(of: task), hang.isStuck else { return false }
-      return now < hang.drainEnd ?? now
+      return machines[index].balancer.hasRequests(toHung: task) && now < hang.drainEnd ?? now
     case .removeTask(let task, _, _):
       guard let hang = machines[index].containers.hang(of: task), hang.isStuck else { return false }
       return now < hang.killedAt ?? now

@@ -172,6 +172,7 @@ extension ClusterSimulation {
     checkLifecycle(beforeRemoving: task, on: index)
     let backlog = machines[index].containers.backlog(of: task, at: now)
     machines[index].containers.remove(task)
+    machines[index].balancer.endRequests(to: task)
     machines[index].contained[name] = nil
     dropQueue(backlog)
   }
