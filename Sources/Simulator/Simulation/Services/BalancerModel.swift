@@ -90,6 +90,12 @@ public struct BalancerModel: Sendable {
     balancing.routing.map { max($0.tolerance.duration, .milliseconds(1_100)) }
   }
 
+  /// Whether it passes requests to another node's load balancer.
+  func forwards(to node: String) -> Bool {
+    balancing.routing?.peers.contains { $0.name == node } == true
+      || balancing.frontends.contains { $0.elsewhere.contains { $0.name == node } }
+  }
+
   /// Whether the database has a route, and that does not lead to the node.
   func routes(database: String, awayFrom node: String) -> Bool {
     let stack = database == ExampleStack.database ? ExampleStack.web.stack : database

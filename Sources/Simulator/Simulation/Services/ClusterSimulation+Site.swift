@@ -68,18 +68,28 @@ extension ClusterSimulation {
     if ingress.exists, !machines[index].ingress.isHeld { return .noAddress }
     let reached = machines.indices.filter { machines[$0].isOn && network.connects(index, $0) }
     for name in databaseNames where state.databases.has(name) {
-      if !reached.contains(where: { commitsNow(name, on: $0) }) { return .noWrites(database: name) }
+      let writes = reached.contains { host in
+        commitsNow(name, on: host)
+          && !machines[index].balancer.routes(database: name, awayFrom: machines[host].name)
+      }
+      if !writes { return .noWrites(database: name) }
     }
     for service in siteServices(in: state) {
       let answers = reached.contains { host in
-        machines[host].containers.running.contains { container in
-          machines[host].containers.answers(container) && container.isOf(service)
-            && (host != index && container.isHealthy || machines[host].balancer.has(container.task))
-        }
+        lists(service, on: host)
+          && (host == index || machines[index].balancer.forwards(to: machines[host].name))
       }
       if !answers { return .noTask(service) }
     }
     return nil
+  }
+
+  /// Whether a machine's load balancer lists a task of the service that answers.
+  private func lists(_ service: ServiceName, on host: Int) -> Bool {
+    machines[host].containers.running.contains { container in
+      container.isOf(service) && machines[host].containers.answers(container)
+        && machines[host].balancer.has(container.task)
+    }
   }
 
   private func commitsNow(_ name: String, on index: Int) -> Bool {
