@@ -51,9 +51,32 @@ public struct Coverage: Sendable {
     }
     if longOutages == 0 { gaps.append("no outage lasted for a minute") }
     return gaps
-      + Invariant.allCases.filter { excused.shareInForce($0) < 0.05 }.map {
-        "\($0.rawValue) was in force for less than 5% of the time"
+      + Invariant.allCases.filter { excused.shareInForce($0) * 100 < Double(Self.floor(of: $0)) }.map {
+        "\($0.rawValue) was in force for less than \(Self.floor(of: $0))% of the time"
       }
+  }
+
+  /// The percentage of the time for which an invariant must be in force. No excuse suspends those that are not listed.
+  private static func floor(of invariant: Invariant) -> Int {
+    switch invariant {
+    case .siteIsServed: 5
+    case .statusIsTruthful: 5
+    case .shortFaultsDoNoHarm: 5
+    case .tasksStayUntilReplaced: 5
+    case .rolloutKeepsMinimum: 5
+    case .stoppedServicesReturn: 5
+    case .databaseHasWayOut: 5
+    case .plannedStopsAreHeld: 25
+    case .noLostRow, .oneWriter, .promoteOnce: 95
+    case .noStalePage: 5
+    case .dataStaysWithTask, .oneVolumeWriter: 5
+    case .oneIngressHolder, .ingressFollowsLog: 5
+    case .ingressHasHolder: 5
+    case .ingressReachesPrimary: 5
+    case .routedNodeServes: 5
+    case .providerRateLimit: 5
+    default: 100
+    }
   }
 
   fileprivate static func name(_ kind: ClusterOperation.Kind) -> String { "operation \(kind.rawValue)" }
