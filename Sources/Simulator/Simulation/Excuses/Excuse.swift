@@ -92,7 +92,8 @@ public enum Excuse: String, CaseIterable, Sendable {
       Terms(
         scope: [.plannedStopsAreHeld],
         reason: "In a random run, a planned stop does not wait for a data node that is out of touch.",
-        end: "12 s after all are in touch.", manual: "databases.md#switchovers-and-restarts")
+        end: "12 s after all are in touch; after 2 s if they have caught up and no stop is under way.",
+        manual: "databases.md#switchovers-and-restarts")
     case .slowRequests:
       Terms(
         scope: [.plannedStopsAreHeld],

@@ -123,6 +123,7 @@ public struct ClusterSimulation: Sendable {
   var recovery: RecoveryLedger?
   /// The end of `Excuse.unheardNode`.
   var dataNodesHeardFrom = Instant.origin
+  var dataNodeUnheardAt = Instant.origin
   /// When the log began each database's present switchover.
   var switchovers = SmallMap<String, Instant>()
   var lastKilled: [Int] = []

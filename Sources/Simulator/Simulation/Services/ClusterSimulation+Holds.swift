@@ -20,6 +20,9 @@ extension ClusterSimulation {
   /// Requests behind a slow load balancer outlast `PlannedStop.drainWithin`.
   private static let slowRequest = Duration.seconds(20)
 
+  /// By then a node that is back has exchanged reports with all others.
+  private static let heardWithin = Duration.seconds(2)
+
   /// A node that returns may have missed any part of a stop that is still under way.
   mutating func noteUnheardDataNodes(after incident: Incident? = nil) {
     let hosts = machines.indices.filter { machines[$0].configuration.node.runsBalancer }
@@ -30,9 +33,19 @@ extension ClusterSimulation {
     }
     switch incident {
     case .clockJump, .install: break
-    default: if areInTouch { return }
+    default: if areInTouch { return endUnheardPeriodIfIdle() }
     }
+    dataNodeUnheardAt = now
     dataNodesHeardFrom = now + PlannedStop.drainWithin + PlannedStop.closeWithin + .seconds(1)
+  }
+
+  /// No node can have missed a part of a stop if all have caught up, and no stop is under way.
+  private mutating func endUnheardPeriodIfIdle() {
+    guard now < dataNodesHeardFrom, now - dataNodeUnheardAt >= Self.heardWithin, meets(.allApplied),
+      machines.indices.allSatisfy({ machines[$0].process?.hold.plan == nil }), let state = newestState,
+      state.nodes.values.allSatisfy({ $0.health == .ready }), meets(.onePrimary)
+    else { return }
+    dataNodesHeardFrom = now
   }
 
   /// Puts a manager's plan in force, and checks that a hold does not end before its database is open.
