@@ -67,8 +67,12 @@ extension ClusterSimulation {
 
   private mutating func noteUnreachedNodes() {
     guard lifecycle.scheduler != nil else { return }
-    let leader = leader
-    let members = taken
+    let leader = leader.flatMap { hasQuorum($0) ? $0 : nil }
+    let excluded = recovery?.excluded ?? []
+    // No link accepts a manager that is quarantined or not admitted yet.
+    let members = taken.filter {
+      !excluded.contains($0) && (machines[$0].predecessor == nil || hasJoined($0))
+    }
     for index in machines.indices where machines[index].configuration.node.runsContainers {
       if !members.contains(index) || !isReached(index, leader: leader, among: members) {
         lifecycle.unreachedAt[index] = now

@@ -58,7 +58,7 @@ extension ClusterSimulation {
   /// Whether any node is drained in the newest state.
   var hasDrained: Bool { newestState?.nodes.values.contains { $0.availability == .drained } == true }
 
-  private func hasJoined(_ index: Int) -> Bool {
+  func hasJoined(_ index: Int) -> Bool {
     guard let managers = newestState?.managers else { return false }
     return managers.joined[machines[index].id] != nil && managers.change == nil
   }
