@@ -39,6 +39,7 @@ struct ScenarioGenerator {
     some([
       .rebalanceAfter(duration()), .transferAfter(duration()), .snapshotEntries(1 + below(500)),
       .entriesKept(below(500)), .relaxAfter(chance(2) ? nil : duration()), .replicas(below(9)), .ploneCheck,
+      .scheduler(pick(SchedulerKind.allCases)), .tightMemory,
       .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }
