@@ -12,6 +12,12 @@ struct Scene {
   var phases = SortedMap<TaskID, TaskReport.Phase>()
   /// The tasks that have passed their health check. Looked up only.
   var onceHealthy: Set<TaskID> = []
+  /// The unhealthy tasks that show no progress. Looked up only.
+  var hung: Set<TaskID> = []
+  /// Whether the programs accept connections once they have started.
+  var programsListen = true
+  /// See `Report.memoryLimitBytes`; for every node.
+  var memoryLimitBytes: Int64 = 0
   /// The tasks that have listened on 127.0.0.1:80 for a minute. Looked up only.
   var onLoopback: Set<TaskID> = []
   /// The peers that each node reaches through the tunnel.
@@ -154,12 +160,16 @@ struct Scene {
     report.ingresses = ingresses[node.name].map { [$0] } ?? []
     report.lacksEngine = engineless.contains(node.name)
     report.volumeSteps = volumeSteps
+    report.memoryLimitBytes = memoryLimitBytes
     report.isShuttingDown = node.isDrainedForShutdown == true
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {
       guard let phase = phases[task.id] else { continue }
       var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
       seen.wasHealthy = phase == .unhealthy && onceHealthy.contains(task.id)
+      seen.identity = task.identity
+      seen.isHung = seen.wasHealthy && hung.contains(task.id)
+      seen.listensOnPort = programsListen && [.healthy, .serving, .unhealthy].contains(phase)
       if onLoopback.contains(task.id) {
         seen.strayListeners = ["127.0.0.1:80"]
         seen.listensElsewhere = true

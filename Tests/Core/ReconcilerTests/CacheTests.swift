@@ -278,7 +278,8 @@ struct CacheTests {
     }
     #expect(subject.drivers.caches == [], "it does not run yet")
     var container = ContainerObservation(
-      task: task.id, name: task.containerName, container: "c", condition: .running, health: .unchecked)
+      task: task.id, identity: task.identity, name: task.containerName, container: "c", condition: .running,
+      health: .unchecked)
     container.address = "172.17.0.9"
     subject.step(.observed(.containers([container])))
     let endpoint = CacheEndpoint(cache: task.containerName, host: "172.17.0.9", port: 6_083)

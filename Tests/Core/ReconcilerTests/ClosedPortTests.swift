@@ -49,13 +49,14 @@ struct ClosedPortTests {
     let new = try deploy("web:2", slot: 1, on: "a")
     task = new.id
     let container = ContainerObservation(
-      task: task, name: new.containerName, container: "c", condition: .running, health: health)
+      task: task, identity: new.identity, name: new.containerName, container: "c", condition: .running,
+      health: health)
     _ = reconciler.observe(.containers([container]), at: now)
   }
 
   private mutating func see(open: [Int] = [], closed: [Int] = []) {
-    let seen = BalancerObservation(
-      serving: open.map { "\(task)_\($0)" }, closed: closed.map { "\(task)_\($0)" })
+    func server(_ port: Int) -> TaskServer { TaskServer(task: task, published: 8_000 + port, target: port) }
+    let seen = BalancerObservation(serving: open.map(server), closed: closed.map(server))
     _ = reconciler.observe(.balancer(seen), at: now)
     _ = report(after: 0)
   }
@@ -69,9 +70,10 @@ struct ClosedPortTests {
   }
 
   private mutating func listen(on sockets: [(address: String, port: Int)]) throws {
-    let name = try #require(state.tasks[task]?.containerName)
+    let desired = try #require(state.tasks[task])
     var container = ContainerObservation(
-      task: task, name: name, container: "c", condition: .running, health: .healthy)
+      task: task, identity: desired.identity, name: desired.containerName, container: "c",
+      condition: .running, health: .healthy)
     container.listeners = try sockets.map {
       ListeningSocket(address: try #require(IPAddress($0.address)), port: $0.port)
     }

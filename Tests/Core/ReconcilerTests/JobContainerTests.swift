@@ -36,7 +36,8 @@ struct JobContainerTests {
     ])
   mutating func pruned(condition: ContainerObservation.Condition, succeeded: Bool) {
     let container = ContainerObservation(
-      task: task.id, name: task.containerName, container: "0", condition: condition, health: .unchecked)
+      task: task.id, identity: task.identity, name: task.containerName, container: "0", condition: condition,
+      health: .unchecked)
     subject.step(.observed(.containers([container])))
     subject.step(.observed(.containers([])))
     subject.pass(.seconds(15))

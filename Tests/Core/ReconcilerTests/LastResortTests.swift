@@ -62,7 +62,8 @@ struct LastResortTests {
   private mutating func see(_ health: ContainerObservation.Health..., wasHealthy: Bool = true) {
     let containers = zip(state.tasks(on: "a"), health).map { task, health in
       var container = ContainerObservation(
-        task: task.id, name: task.containerName, container: "\(task.id)", condition: .running, health: health)
+        task: task.id, identity: task.identity, name: task.containerName, container: "\(task.id)",
+        condition: .running, health: health)
       container.address = state.network?.attachments[task.id]?.address.description
       container.wasHealthy = wasHealthy && health == .unhealthy
       return container
@@ -88,10 +89,7 @@ struct LastResortTests {
     }
   }
 
-  private var servers: [String] {
-    (balancing.frontends.flatMap(\.servers) + (balancing.routing?.services.flatMap(\.servers) ?? [])).map(
-      \.name)
-  }
+  private var servers: [TaskServer] { balancing.taskServers }
 
   private var resolved: [IPAddress] { network?.views.first?.records["tasks.web"] ?? [] }
 
@@ -101,7 +99,8 @@ struct LastResortTests {
     var report = Report(description: Self.node("a"), process: 1, sequence: 1, appliedIndex: 0)
     reconciler.fill(&report, state)
     let found = [
-      servers.contains("\(task)_8080"), servers.contains("\(task)_0"),
+      servers.contains(TaskServer(task: task, published: 80, target: 8080)),
+      servers.contains(TaskServer(behindServiceAddress: task)),
       resolved.contains { $0 == state.network?.attachments[task]?.address }, report.tasks[0].getsTraffic,
     ]
     #expect(found == [expected, expected, expected, expected], sourceLocation: location)

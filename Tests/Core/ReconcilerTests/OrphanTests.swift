@@ -11,8 +11,6 @@ struct OrphanTests {
 
   private var subject = Subject(managers: 3)
   private var isBalanced = false
-  /// Every task that there was.
-  private var seen: Set<TaskID> = []
 
   /// Node `a` or `b`, that runs containers.
   private func node(_ name: String) -> NodeDescription {
@@ -63,10 +61,9 @@ struct OrphanTests {
 
   /// These run on node a, and nothing else does.
   private mutating func see(_ tasks: [DesiredTask], starting: [DesiredTask] = []) {
-    seen.formUnion((tasks + starting).map(\.id))
     let containers = (tasks + starting).map { task in
       var container = ContainerObservation(
-        task: task.id, name: task.containerName, container: "0", condition: .running,
+        task: task.id, identity: task.identity, name: task.containerName, container: "0", condition: .running,
         health: starting.contains(task) ? .starting : .healthy)
       container.address = "172.17.0.2"
       // One that starts again begins anew.
@@ -79,7 +76,8 @@ struct OrphanTests {
   /// The load balancer finds that these are up.
   private mutating func seeServing(_ tasks: [DesiredTask]) {
     guard isBalanced else { return }
-    subject.step(.observed(.balancer(BalancerObservation(serving: tasks.map { "\($0.id)_8080" }))))
+    let servers = tasks.map { TaskServer(task: $0.id, published: 80, target: 8080) }
+    subject.step(.observed(.balancer(BalancerObservation(serving: servers))))
   }
 
   /// Node b says for a second how these of its tasks are.
@@ -103,9 +101,7 @@ struct OrphanTests {
   /// The tasks that the load balancer was told of last, by age.
   private var balanced: [TaskID] {
     for case .balance(let balancing) in subject.performed.reversed().map(\.action) {
-      return balancing.frontends.flatMap(\.servers).compactMap { server in
-        seen.first { server.name == "\($0)_8080" }
-      }.sorted()
+      return balancing.taskServers.filter { $0.target == 8080 }.map(\.task).sorted()
     }
     return []
   }

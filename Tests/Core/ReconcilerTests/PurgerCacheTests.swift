@@ -33,7 +33,8 @@ struct PurgerCacheTests {
       let task = try #require(subject.manager.state.tasks.values.first)
       name = task.containerName
       var container = ContainerObservation(
-        task: task.id, name: name, container: "c", condition: .running, health: .unchecked)
+        task: task.id, identity: task.identity, name: name, container: "c", condition: .running,
+        health: .unchecked)
       container.address = "172.16.4.2"
       subject.step(.observed(.containers([container])))
       see(settled: 0)

@@ -36,7 +36,8 @@ struct ReconcilerTests {
     of task: DesiredTask, _ condition: ContainerObservation.Condition = .running
   ) -> ContainerObservation {
     ContainerObservation(
-      task: task.id, name: task.containerName, container: "0", condition: condition, health: .unchecked)
+      task: task.id, identity: task.identity, name: task.containerName, container: "0", condition: condition,
+      health: .unchecked)
   }
 
   private mutating func see(_ containers: [ContainerObservation]) {
@@ -87,13 +88,14 @@ struct ReconcilerTests {
   }
 
   @Test(
-    "with stop-first, an unhealthy task's successor starts on the volume only after the old container has stopped",
+    "with stop-first, a task's successor starts on the volume only after the old container has stopped",
     arguments: [
       (UpdatePolicy.Order.stopFirst, false, 1, 1, true), (.stopFirst, false, 1, 2, true),
       (.stopFirst, false, 2, 1, true), (.stopFirst, false, 2, 2, false),
       (.stopFirst, true, 1, 1, false), (.startFirst, false, 1, 1, false),
     ])
   mutating func oneWriter(order: UpdatePolicy.Order, isReadOnly: Bool, replicas: Int, slot: Int, waits: Bool)
+    throws
   {
     var template = TaskTemplate(image: "shop:1")
     template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
@@ -105,9 +107,11 @@ struct ReconcilerTests {
     subject.commit(
       .assign(remove: [], add: [Assignment(service: Self.web, slot: slot, node: "a", revision: revision)]))
     let old = subject.manager.state.tasks(on: "a")[0]
-    var unhealthy = container(of: old)
-    unhealthy.health = .unhealthy
-    see([unhealthy])
+    // Only the volume is in the way: the container listens on a port, and has not failed its check.
+    var starting = container(of: old)
+    starting.health = .starting
+    starting.listeners = [ListeningSocket(address: try #require(IPAddress("0.0.0.0")), port: 80)]
+    see([starting])
 
     subject.commit(
       .assign(remove: [old.id], add: [Assignment(service: Self.web, slot: 1, node: "a", revision: revision)]))
@@ -238,6 +242,7 @@ struct ReconcilerTests {
     #expect(subject.takeActions().map(\.action) == [.fetchImage(ImageRequest("big:1"))])
     // One more of the known image, and one to remove.
     subject.commit(
+      .scale(Self.web, replicas: 2),
       .assign(
         remove: [old.id], add: [Assignment(service: Self.web, slot: 2, node: "a", revision: old.revision)]))
     subject.pass(.seconds(3))
@@ -356,7 +361,8 @@ struct ReconcilerTests {
       .assign(remove: [], add: [Assignment(service: Self.web, slot: 1, node: "a", revision: revision)]))
     let task = subject.manager.state.tasks(on: "a")[0]
     see([container(of: task)])
-    subject.step(.observed(.balancer(BalancerObservation(serving: ["\(task.id)_\(ports[0])"]))))
+    let server = TaskServer(task: task.id, published: ports[0], target: ports[0])
+    subject.step(.observed(.balancer(BalancerObservation(serving: [server]))))
     return task
   }
 

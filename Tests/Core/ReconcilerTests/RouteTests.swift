@@ -43,7 +43,8 @@ struct RouteTests {
     try commit(.assign(remove: [], add: [task]))
     let containers = state.tasks.values.map {
       var container = ContainerObservation(
-        task: $0.id, name: $0.containerName, container: "c", condition: .running, health: .healthy)
+        task: $0.id, identity: $0.identity, name: $0.containerName, container: "c", condition: .running,
+        health: .healthy)
       container.address = "10.1.0.2"
       return container
     }

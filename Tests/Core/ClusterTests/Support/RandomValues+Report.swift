@@ -38,6 +38,7 @@ extension RandomValues {
       return hold
     }
     report.isShuttingDown = bool()
+    report.memoryLimitBytes = int64()
     report.network = optional { $0.networkReport() }
     report.outside = optional { OutsideReport(isReachable: $0.bool(), detectionTime: $0.duration()) }
     return report
@@ -63,6 +64,11 @@ extension RandomValues {
     report.listensElsewhere = bool()
     report.wasHealthy = bool()
     report.isLastResort = bool()
+    report.isHung = bool()
+    report.listensOnPort = bool()
+    report.identity = optional {
+      TaskIdentity(service: $0.serviceName(), slot: $0.int(), revision: $0.uint())
+    }
     return report
   }
 

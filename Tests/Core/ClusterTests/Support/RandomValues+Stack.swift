@@ -60,9 +60,11 @@ extension RandomValues {
   }
 
   mutating func updatePolicy() -> UpdatePolicy {
-    UpdatePolicy(
+    var policy = UpdatePolicy(
       parallelism: int(), delay: duration(), monitor: duration(), failureAction: raw(3),
       maximumFailurePermille: int(), order: raw(2))
+    policy.isStopFirstWritten = bool()
+    return policy
   }
 
   mutating func template() -> TaskTemplate {
