@@ -310,19 +310,40 @@ struct RestartTests {
     #expect(scene.reconcile().added.map(\.node) == ["b1"])
   }
 
-  @Test("a job that ends while its node is drained is not done again elsewhere")
+  @Test("a job that has ended when its node is drained is not done again elsewhere")
   func doneWhileDrained() {
-    var scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(
-      .raise(.recordsCompletedTasks),
-      .deploy(.replicated(1)) { $0.restart = RestartPolicy(condition: .onFailure) })
-    scene.settle()
+    var scene = done()
     let job = scene.task(1)
     scene.accept(.drain(node: job.node))
-    let successor = scene.act().added
-    #expect(successor.map(\.node) == ["b1"])
-    scene.phases[job.id] = .ended(succeeded: true, message: "")
+    #expect(scene.reconcile() == [])
+    #expect(scene.act(after: .seconds(10)) == [.done([job.id])])
+    scene.act()
+    #expect(scene.tasks.map(\.id) == [job.id])
+  }
+
+  @Test("a drain stops a running job before it starts elsewhere")
+  func drainedWhileRunning() {
+    var scene = done()
+    let job = scene.task(1)
+    scene.phases[job.id] = .serving
+    scene.accept(.drain(node: job.node))
+    #expect(scene.act() == [.assign(remove: [job.id], add: [])])
+    scene.orphans = [TaskReport(task: job.id, name: job.containerName, phase: .starting)]
+    #expect(scene.reconcile() == [])
+    scene.orphans = []
+    #expect(scene.reconcile().added.map(\.node) == ["b1"])
+  }
+
+  @Test("a job that has ended while its node was lost needs no successor")
+  func doneWhileLost() {
+    var scene = done()
+    let job = scene.task(1)
+    scene.silence(job.node)
+    scene.act(after: .seconds(2))
+    #expect(scene.act().added.map(\.node) == ["b1"])
     scene.phases[scene.task(1).id] = .serving
+    scene.speak(job.node)
+    #expect(scene.act() == [.health(node: job.node, .ready)])
     #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(10)) == [.done([job.id])])
     scene.act()
