@@ -138,12 +138,6 @@ public struct ServiceState: Hashable, Sendable {
 
   /// Whether a version that may run has a host port, which only one container of a node can have.
   public var hasHostPort: Bool { liveTemplates.contains { $0.ports.contains { $0.mode == .host } } }
-
-  /// Whether a task and its replacement could write to the same files, and no `start-first` says that they may.
-  public var sharesFilesWithSuccessor: Bool {
-    replacement.order == .stopFirst
-      && liveTemplates.contains { $0.mounts.contains(where: \.isSharedWithSuccessor) }
-  }
 }
 
 /// The progress of a change of a service's revision. Each step is committed, so that a new leader can

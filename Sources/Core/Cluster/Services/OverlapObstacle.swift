@@ -1,5 +1,5 @@
-/// A reason for which a task and its replacement must not run at the same time, on whichever nodes. The scheduler adds the
-/// reasons that apply to one node: a host port, a shared volume, and memory.
+/// A reason for which a task and its replacement must not run at the same time, on whichever nodes. A host port, shared
+/// files and memory are further reasons on one node.
 public enum OverlapObstacle: Hashable, Sendable {
   /// The task runs to completion, so a second one would repeat its work.
   case startsOnce
@@ -24,8 +24,18 @@ extension ServiceState {
     if specification.update.isStopFirstWritten { return .stopFirst }
     return listens || specification.declaresPort ? nil : .noPort
   }
+
+  /// Whether a failed task may run on beside its replacement. That may go to the same node, so the two would also share
+  /// the node's ports and files. Only `start-first` says that they may write to the same files.
+  public func mayRunBesideFailedTask(listens: Bool) -> Bool {
+    guard obstacleToOverlap(listens: listens) == nil, !hasHostPort else { return false }
+    return replacement.order == .startFirst
+      || !liveTemplates.contains { $0.mounts.contains(where: \.isSharedWithSuccessor) }
+  }
 }
 
 extension Service {
-  fileprivate var declaresPort: Bool { !template.ports.isEmpty || !routes.isEmpty || !declaredProtocols.isEmpty }
+  fileprivate var declaresPort: Bool {
+    !template.ports.isEmpty || !routes.isEmpty || !declaredProtocols.isEmpty
+  }
 }

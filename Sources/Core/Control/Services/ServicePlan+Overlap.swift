@@ -6,9 +6,14 @@ import Raft
 /// Every failure and every move asks here. An update does not: its `order` is the operator's own answer.
 extension ServicePlan {
   /// Why two must not run at once on any nodes; nil if they may.
-  var obstacleToOverlap: OverlapObstacle? {
-    service.obstacleToOverlap(listens: places.contains { $0.tasks.contains(where: \.listensOnPort) })
+  var obstacleToOverlap: OverlapObstacle? { service.obstacleToOverlap(listens: listens) }
+
+  /// Whether a failed task may run on beside its replacement, if there is room.
+  var mayRunBesideFailedTask: Bool {
+    survey.pinnedNode == nil && service.mayRunBesideFailedTask(listens: listens)
   }
+
+  private var listens: Bool { places.contains { $0.tasks.contains(where: \.listensOnPort) } }
 
   /// The node on which a failed task's replacement can start while the task still runs; nil if the task has to stop first.
   func nodeForReplacement(beside task: DesiredTask, in place: Place, revision: UInt64) -> String? {
@@ -28,12 +33,6 @@ extension ServicePlan {
     return try? trial.place(name, service, slot: task.slot, revision: revision).get()
   }
 
-  /// A failed task's replacement may go to the same node, so the two would also share that node's ports and files.
-  var mayRunBesideFailedTask: Bool {
-    obstacleToOverlap == nil && survey.pinnedNode == nil && !service.hasHostPort
-      && !service.sharesFilesWithSuccessor
-  }
-
   /// The node for the replacement of a failed task that is removed in the same step; nil if any node will do. A container
   /// that still runs keeps its node, which starts the replacement after it has exited. The replacement then also gets
   /// its memory.
@@ -42,11 +41,16 @@ extension ServicePlan {
     var trial = scheduler
     trial.release(entry.task)
     guard trial.obstacle(for: name, service, revision: revision, on: host) == nil else { return nil }
-    guard obstacleToOverlap == nil else { return host.name }
     guard let next = try? trial.place(name, service, slot: place.slot, revision: revision).get(),
-      let other = input.state.nodes[next], !scheduler.hasMemory(forSecond: service, on: other)
-    else { return nil }
-    return host.name
+      next != host.name,
+      let other = input.state.nodes[next]
+    else { return host.name }
+    guard scheduler.hasMemory(forSecond: service, on: other) else { return host.name }
+    // A task that must not run twice leaves only a node on which it keeps failing. That empties its slot, and with it
+    // the count of attempts.
+    let mayLeave =
+      scheduler.avoids(host.name, for: name) && service.specification.restart.maximumAttempts == 0
+    return obstacleToOverlap == nil || mayLeave ? nil : host.name
   }
 
   /// Moves a working task to another node, if one takes it. A task that must not run twice is only removed, and

@@ -26,9 +26,13 @@ extension ServicePlan {
     }
   }
 
-  /// A hung task that has a successor goes, whatever that does. Returns whether the place had one.
+  /// A hung task that has a successor goes, whatever that does. Returns whether the place had one. A successor that has
+  /// failed at the task's locks is left to `settleTakeover`, which also gives the slot its attempts back.
   private mutating func stopHungOriginal(in place: Place) -> Bool {
-    guard let hung = place.tasks.dropLast().first(where: { $0.task.id == hungTask }) else { return false }
+    guard let hung = place.tasks.dropLast().first(where: { $0.task.id == hungTask }),
+      let newest = place.tasks.last,
+      !newest.standing.isFailed || newest.mayRecover
+    else { return false }
     drop(hung.task)
     return true
   }

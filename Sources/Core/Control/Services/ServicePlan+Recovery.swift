@@ -40,7 +40,7 @@ extension ServicePlan {
     guard start(slot: task.slot, on: node, revision: revision, attempt: attempt, &pass) else { return false }
     remove.append(task.id)
     guard node == nil, entry.phase == .unhealthy, obstacleToOverlap != nil else { return true }
-    // The task's own node takes no replacement, and another node would not wait for its container.
+    // Another node would not wait for the container, so `adjustCount` fills the slot after it has exited.
     scheduler.withdraw(add.removeLast())
     return false
   }

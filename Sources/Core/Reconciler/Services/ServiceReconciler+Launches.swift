@@ -10,7 +10,7 @@ extension ServiceReconciler {
     for own in tasks where own.imageKey != nil {
       if own.startsOnce, holdsBack(job: own.task, containers, state, at: pass.now) { continue }
       guard case .launching(let imageFailure)? = records[own.id]?.stage, !own.task.isDone,
-        !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, state, pass.facts),
+        !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, pass, state),
         var launch = state.launch(of: own.task, cluster: cluster)
       else { continue }
       launch.imageFailure = imageFailure
@@ -18,14 +18,29 @@ extension ServiceReconciler {
     }
   }
 
-  private func mayLaunch(_ task: DesiredTask, _ state: State, _ facts: LocalFacts) -> Bool {
-    guard !awaitsNetwork(task.id, state, facts), let service = state.services[task.service],
+  private mutating func mayLaunch(_ task: DesiredTask, _ pass: Pass, _ state: State) -> Bool {
+    guard !awaitsNetwork(task.id, state, pass.facts), let service = state.services[task.service],
       let template = service.template(of: task.revision),
       !state.secrets.awaitsCertificate(template), !state.storage.mountsStaleCopy(template, on: node),
       state.featureLevel < .locatesVolumes
         || state.pins.hasData(for: task.service, revision: task.revision, on: node)
     else { return false }
-    return !runningOrphans.contains { isInTheWay($0, of: task, template, in: service, state) }
+    for orphan in runningOrphans {
+      if isInTheWay(orphan, of: task, template, in: service, state) { return false }
+      // The leader starts a replacement before it removes an unhealthy task, unless the two may not run at once.
+      if isUnhealthyPredecessor(orphan, of: task), !hasWorkingSuccessor(orphan, in: service, pass, state) {
+        return false
+      }
+    }
+    return true
+  }
+
+  /// A container that the engine cannot stop does not count, or it would keep the service down.
+  private func isUnhealthyPredecessor(_ orphan: ContainerObservation, of task: DesiredTask) -> Bool {
+    guard orphan.identity.service == task.service, orphan.identity.slot == task.slot,
+      let record = records[orphan.task]
+    else { return false }
+    return record.wasUnhealthy && record.stage != .stopping(hasFailed: true)
   }
 
   private var runningOrphans: [ContainerObservation] {
@@ -46,13 +61,6 @@ extension ServiceReconciler {
     }
     if template.ports.contains(where: { $0.mode == .host }) { return true }
     let isPredecessor = orphan.identity.slot == task.slot
-    // The leader starts a replacement before it removes an unhealthy task, unless the two may not run at once. A container
-    // that the engine cannot stop must not keep the service down.
-    if isPredecessor, let record = records[orphan.task], record.wasUnhealthy,
-      record.stage != .stopping(hasFailed: true)
-    {
-      return true
-    }
     // One of several replicas waits only for its own slot. Retained orphans serve until enough successors do, and
     // `orphansNeeded` leaves a slot free for those.
     guard service.replacement.order == .stopFirst, isPredecessor || service.specification.isSingle else {

@@ -63,11 +63,11 @@ extension ServiceReconciler {
     state.nodes[node]?.availability != .active
       || state.hasStopped(container.task, of: container.identity.service)
       || service.isUpdating && service.replacement.order == .stopFirst
-      || service.obstacleToOverlap(listens: container.listensOnPort) != nil
+      || !service.mayRunBesideFailedTask(listens: container.listensOnPort)
   }
 
   /// A successor that has never been healthy may need the container's room, volume or locks.
-  private mutating func hasWorkingSuccessor(
+  mutating func hasWorkingSuccessor(
     _ container: ContainerObservation, in service: ServiceState, _ pass: Pass, _ state: State
   ) -> Bool {
     let elsewhere = service.specification.mode == .global ? [] : pass.others.flatMap(\.tasks)
