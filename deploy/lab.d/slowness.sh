@@ -1,12 +1,13 @@
 # shellcheck shell=bash disable=SC2154 # deploy/lab sets the variables
 #
-# Part of deploy/lab: zones that pause, lack CPU time, or have a slow disk.
+# Part of deploy/lab: zones that pause, lack CPU time or memory, or have a slow disk.
 #
 # Docker keeps a zone's containers below the zone's control group. The other processes move there when a fault needs it.
 
 unified_hierarchy() { findmnt --noheadings --first-only --types cgroup2 --output TARGET; }
 
-cpu_hierarchy() { findmnt --noheadings --first-only --types cgroup --options cpu --output TARGET || unified_hierarchy; }
+# hierarchy_of CONTROLLER
+hierarchy_of() { findmnt --noheadings --first-only --types cgroup --options "$1" --output TARGET || unified_hierarchy; }
 
 check_running() {
   check_zone "${1:-}"
@@ -77,7 +78,7 @@ lab_starve() {
   check_count 3 "$@"
   [[ ${2:-} =~ ^([1-9][0-9]?(\.[0-9])?|0\.[1-9])$ ]] || fail "starve needs 0.1 to 99.9 percent; try: $0 starve $1 5"
   [[ ${3:---manager} == --manager ]] || fail "'$3' is not known; try: $0 help"
-  group=$(cpu_hierarchy) || fail "starving needs the control groups' cpu controller, which is not mounted"
+  group=$(hierarchy_of cpu) || fail "starving needs the control groups' cpu controller, which is not mounted"
   group+=$(cgroup "$1")
   lift_quotas "$1"
   gather "$1" "$group"
@@ -101,7 +102,7 @@ lab_relieve() {
 # Also before a zone is killed: its processes need CPU time to end.
 lift_quotas() {
   local group
-  group=$(cpu_hierarchy) || return 0
+  group=$(hierarchy_of cpu) || return 0
   set_quota "$group$(cgroup "$1")" max
   set_quota "$group$(cgroup "$1")/manager" max
 }
@@ -113,6 +114,29 @@ set_quota() {
   elif [[ -e $1/cpu.cfs_quota_us ]]; then
     echo 1000000 >"$1/cpu.cfs_period_us"
     echo "${2/max/-1}" >"$1/cpu.cfs_quota_us"
+  fi
+}
+
+# --- Memory
+
+# Docker still reports the machine's memory, as it does on a server that is itself a container. With cgroup v2, the
+# limit also covers the processes that a pause or `starve` has gathered.
+lab_memory() {
+  local group
+  check_running "${1:-}"
+  check_count 2 "$@"
+  [[ ${2:-} =~ ^[1-9][0-9]{1,5}$ ]] || fail "memory needs 10 to 999999 megabytes; try: $0 memory $1 400"
+  group=$(hierarchy_of memory) || fail "a limit needs the control groups' memory controller, which is not mounted"
+  group+=$(cgroup "$1")
+  mkdir -p "$group"
+  # Swap would let the containers exceed the limit.
+  if [[ -e $group/cgroup.subtree_control ]]; then
+    echo +memory >"${group%/*}/cgroup.subtree_control"
+    echo "$2M" >"$group/memory.max"
+    [[ ! -e $group/memory.swap.max ]] || echo 0 >"$group/memory.swap.max"
+  else
+    echo "$2M" >"$group/memory.limit_in_bytes"
+    echo 0 >"$group/memory.swappiness"
   fi
 }
 
