@@ -3,10 +3,13 @@
 import http.client
 import json
 import os
-from contextlib import closing
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
+from functools import partial
+from itertools import product
 from pathlib import Path
 
+import engines
 import lab
 import python_image
 from busy_app import HTTP_PORT, TCP_PORT
@@ -16,6 +19,9 @@ from timing import within
 
 # The published ports.
 FRONT, BACK, SLOW, UNCHECKED = 8081, 8082, 8083, 8084
+# Traefik's port for each published port, and the address of its API.
+TRAEFIK_PORTS = {SLOW: 8093, UNCHECKED: 8094}
+TRAEFIK_API = "127.0.0.1:8090"
 START_SECONDS = 20
 # With the times of the Plone example.
 HEALTH_CHECK = {
@@ -57,6 +63,15 @@ class BusySite(Flavour):
 
 
 def service(port, start_seconds=0, **deploy):
+    labels = [f"tercet.http-ports={HTTP_PORT}", f"tercet.tcp-ports={TCP_PORT}"]
+    if port in TRAEFIK_PORTS:
+        labels += [
+            "traefik.enable=true",
+            "traefik.docker.lbswarm=false",
+            f"traefik.http.routers.at{port}.entrypoints=at{port}",
+            f"traefik.http.routers.at{port}.rule=PathPrefix(`/`)",
+            f"traefik.http.services.at{port}.loadbalancer.server.port={HTTP_PORT}",
+        ]
     return {
         "image": "example/busy:1",
         "command": ["/usr/bin/python3", "/busy_app.py"],
@@ -64,8 +79,36 @@ def service(port, start_seconds=0, **deploy):
         "volumes": ["/usr:/usr:ro"],
         "ports": [f"{port}:{HTTP_PORT}"],
         "healthcheck": HEALTH_CHECK,
-        "deploy": deploy | {"labels": [f"tercet.http-ports={HTTP_PORT}", f"tercet.tcp-ports={TCP_PORT}"]},
+        "deploy": deploy | {"labels": labels},
     }
+
+
+@contextmanager
+def traefik():
+    """Each data zone has a Traefik at `TRAEFIK_PORTS`, which sends requests straight to the tasks."""
+    options = [
+        engines.NO_TELEMETRY,
+        f"--api.insecure --entrypoints.traefik.address={TRAEFIK_API}",
+        *(f"--entrypoints.at{port}.address=:{own}" for port, own in TRAEFIK_PORTS.items()),
+        "--providers.docker.endpoint=unix:///run/tercet/swarm.sock --providers.docker.exposedbydefault=false",
+        "--providers.docker.swarmmode --providers.docker.swarmmoderefreshseconds=1",
+        "--providers.providersthrottleduration=100ms",
+    ]
+
+    def has_both_tasks(zone, port):
+        found = json.loads(engines.get(zone, f"{TRAEFIK_API}/api/http/services/at{port}@docker"))
+        post(zone, TRAEFIK_PORTS[port], "/work/0")
+        return len(found["loadBalancer"]["servers"]) == 2
+
+    with ExitStack() as running:
+        for zone in lab.DATA_ZONES:
+            log = lab.DIRECTORY / zone / "log/traefik.log"
+            start = f"setsid env --unset=DOCKER_HOST {engines.TRAEFIK} {' '.join(options)} &>{log} & echo $!"
+            process = lab.run("exec", zone, "bash", "-c", start).strip()
+            running.callback(lab.run, "exec", zone, "kill", process)
+        for zone, port in product(lab.DATA_ZONES, TRAEFIK_PORTS):
+            within(30, f"Traefik in {zone} has both tasks of {port}", partial(has_both_tasks, zone, port), interval=0.5)
+        yield
 
 
 def database():

@@ -10,7 +10,7 @@ from functools import partial
 import lab
 import pytest
 from busy_app import THREADS
-from busy_site import FRONT, SLOW, UNCHECKED, BusySite, database, post, wait_until_settled
+from busy_site import FRONT, SLOW, TRAEFIK_PORTS, UNCHECKED, BusySite, database, post, traefik, wait_until_settled
 from checks import Failure, check
 from faults import check_still_running, during, running_containers
 from shop_cluster import repeating
@@ -67,14 +67,14 @@ def test_connections_wait_for_failover():
         check(database()["primary"] == "b", "b is the primary")
 
 
+def slow_containers():
+    return {each for each in running_containers() if "busy_slow" in each}
+
+
 @contextmanager
 def keeping_slow_tasks():
     """The containers of `slow` serve their zones throughout, and in the end no others run."""
-
-    def slow():
-        return {each for each in running_containers() if "busy_slow" in each}
-
-    before = slow()
+    before = slow_containers()
     check(sorted(each[0] for each in before) == ["a", "b"], "each zone has a slow task")
     with ExitStack() as visitors:
         for zone in lab.DATA_ZONES:
@@ -82,7 +82,7 @@ def keeping_slow_tasks():
         yield
         wait_until_settled()
         check_still_running(before)
-        within(30, "only the original containers run", lambda: slow() == before, interval=1)
+        within(30, "only the original containers run", lambda: slow_containers() == before, interval=1)
 
 
 def wait_for_replacement():
@@ -117,12 +117,15 @@ def test_link_to_witness():
         lab.run("cut", "b", "c", "--for", "35")
 
 
-def spike(port):
-    """Returns the spike's errors, and the seconds until the last failed visit began."""
+def spike(port, patience):
+    """Returns the spike's errors, and the seconds until the last failed visit began.
+
+    The senders of the spike's requests leave after `patience` seconds.
+    """
     began, requests, visits = time.monotonic(), [], []
     with ThreadPoolExecutor(100) as pool:
         for _ in range(SPIKE_SECONDS * THREADS // REQUEST_SECONDS):
-            requests += [pool.submit(post, zone, port, f"/work/{REQUEST_SECONDS}", 150) for zone in lab.DATA_ZONES]
+            requests += [pool.submit(post, zone, port, f"/work/{REQUEST_SECONDS}", patience) for zone in lab.DATA_ZONES]
             # In a single burst, the timing of the zones' load reports would decide how many requests each task gets.
             time.sleep(0.25)
         # Visits go on after the spike, because one may succeed just before the tasks are stopped.
@@ -132,16 +135,17 @@ def spike(port):
     failed = [at for at, visit in visits if visit.exception()]
     if not failed:
         raise Failure(f"the spike has not overloaded the service at port {port}")
-    return [each.exception() for each in requests if each.exception()], max(failed)
+    errors = [each.exception() for each in requests if each.exception()]
+    if patience < REQUEST_SECONDS:
+        errors = [each for each in errors if not isinstance(each.__cause__, TimeoutError)]
+    return errors, max(failed)
 
 
-@pytest.mark.lab(BothTolerances(""), first=True)
-def test_spike():
-    """A service whose health checks fail in a spike does no worse than its twin without a check."""
+def check_spike(ports=(SLOW, UNCHECKED), patience=150):
     events = ["events", "--filter=event=health_status", f"--until={time.time() + SPIKE_SECONDS:.0f}"]
     with ThreadPoolExecutor() as pool:
         health = [pool.submit(lab.docker, zone, *events) for zone in lab.DATA_ZONES]
-        (errors, seconds), (twin_errors, twin_seconds) = pool.map(spike, (SLOW, UNCHECKED))
+        (errors, seconds), (twin_errors, twin_seconds) = pool.map(partial(spike, patience=patience), ports)
     check(all("unhealthy" in each.result() for each in health), "Docker has found both tasks unhealthy")
     check(not twin_errors, f"without a check no request fails, and visits fail for {twin_seconds:.0f} s")
     # Visits are a second apart.
@@ -149,3 +153,27 @@ def test_spike():
         not errors and seconds <= twin_seconds + 2,
         f"with a check it is no worse: {len(errors)} requests fail {errors[:1] or ''}, and visits for {seconds:.0f} s",
     )
+
+
+@pytest.mark.lab(BothTolerances(""), first=True)
+def test_spike():
+    """A service whose health checks fail in a spike does no worse than its twin without a check."""
+    check_spike()
+
+
+@pytest.mark.lab(BusySite(lab.DEFAULT_TOLERANCE), first=True)
+def test_spike_of_leaving_browsers():
+    """The same holds if every sender leaves before its answer, and neither task is taken for hung and stopped."""
+    before = slow_containers()
+    check_spike(patience=PATIENCE_SECONDS)
+    check_still_running(before)
+
+
+@pytest.mark.needs("traefik")
+@pytest.mark.lab(BusySite(lab.DEFAULT_TOLERANCE), first=True)
+def test_spike_past_haproxy():
+    """The same holds if Traefik sends the requests straight to the tasks, so that HAProxy sees no progress."""
+    before = slow_containers()
+    with traefik():
+        check_spike(ports=(TRAEFIK_PORTS[SLOW], TRAEFIK_PORTS[UNCHECKED]))
+    check_still_running(before)
