@@ -28,6 +28,7 @@ SETTLE_SECONDS = 5
 RAISED = "all managers understand feature level "
 WAITING = "stays at feature level"
 SHARED_KEY = "`tercet db certificate"
+ORDERED = "ordered"
 
 
 def feature_level():
@@ -57,6 +58,12 @@ def restart(zone, programs):
         lab.run("start", zone)
     running = Path(os.readlink(f"/proc/{servers.manager(zone)}/exe"))
     check(running == (programs / "tercetd").resolve(), f"zone {zone} runs {running}")
+
+
+def ordered_stack():
+    """Returns the file of a single replica whose `order: stop-first` is written, although that is the default."""
+    policy = {"update_config": {"order": "stop-first", "monitor": "1s"}}
+    return shop.write_stack(ORDERED, {"web": {"image": "example/shop:1", "stop_grace_period": "1s", "deploy": policy}})
 
 
 def released_guards():
@@ -94,6 +101,7 @@ class Upgrade:
         self.exports = Exports()
         self.rounds = 0
         self.shop_containers = set()
+        self.ordered_containers = set()
         self.remaining = list(only or self.steps(release))
 
     @staticmethod
@@ -106,6 +114,7 @@ class Upgrade:
             "create_store": release.has_level_9,
             "create_tickets": release.has_level_11,
             "create_exports": release.has_level_11,
+            "create_written_order": release.has_level_11,
             "new_client_with_old_managers": True,
             "upgrade_worker": release.has_level_7,
             "upgrade_witness": True,
@@ -118,6 +127,7 @@ class Upgrade:
             "change_tolerance": True,
             "logs_are_encrypted": True,
             "new_client_with_new_managers": True,
+            "written_order_replaces_nothing": release.has_level_11,
             "issue_certificates": not release.has_level_7,
             "exports_still_work": release.has_level_11,
             "tickets_still_work": release.has_level_11,
@@ -170,6 +180,12 @@ class Upgrade:
     def create_exports(self):
         """The release gets cluster settings, backs itself up, and seals an export with a passphrase."""
         self.exports.create()
+
+    def create_written_order(self):
+        """The release gets a service with a written `order: stop-first`, which it does not tell from the default."""
+        cluster.tercet("deploy", "--stack", ORDERED, ordered_stack())
+        self.ordered_containers = shop.containers(ORDERED)
+        check(len(self.ordered_containers) == 1, "it has one container")
 
     def new_client_with_old_managers(self):
         """The current `tercet` reads the released managers, and reaches their database."""
@@ -265,6 +281,17 @@ class Upgrade:
             pending = [name for server in database["servers"] for name in server.get("pendingRestart", [])]
             check(not pending, f"no parameter needs a restart (found: {pending or 'none'})")
             check("parameterChange" not in database, "no parameter is rejected")
+
+    def written_order_replaces_nothing(self):
+        """The next deploy of the unchanged file records its `order: stop-first`, and replaces no container."""
+        with using(CURRENT):
+            with self.undisturbed():
+                cluster.tercet("deploy", "--stack", ORDERED, ordered_stack())
+            check_same(self.ordered_containers, shop.containers(ORDERED), "the release's container still runs")
+            changes = shop.answer("plan", "--stack", ORDERED, ordered_stack())["changes"]
+            check(all(each["action"] == "keep" for each in changes), "plan then finds no change")
+            cluster.tercet("remove", ORDERED, "--yes")
+        within(30, "the stack is removed", lambda: not shop.containers(ORDERED), interval=0.5)
 
     def issue_certificates(self):
         """`tercet db certificate` gives each Postgres its own certificate."""
