@@ -32,7 +32,8 @@ extension DatabaseDecision {
     if isLost(primary) {
       note(
         .databasePrimaryLost, on: primary,
-        " was being created on \(primary), which is lost; waiting for that node, because clients may have written there")
+        " was being created on \(primary), which is lost; waiting for that node, because clients may have written there"
+      )
     } else {
       noteForeignData(on: primary)
     }
@@ -47,7 +48,7 @@ extension DatabaseDecision {
     return database.isInDoubt && seen.contents != nil && seen.epoch > database.epoch
   }
 
-  private mutating func noteForeignData(on node: String) {
+  mutating func noteForeignData(on node: String) {
     guard let seen = copies[node], seen.contents != nil, seen.epoch != database.epoch else { return }
     let doubt = database.expected?.doubt(about: seen).map { " (\($0))" } ?? ""
     let mayAdopt = input.state.nodes.hasOneDatabaseHost && ExpectedDatabase.present.doubt(about: seen) == nil
@@ -60,10 +61,12 @@ extension DatabaseDecision {
   /// Returns whether a database that is being created takes up the data that its node has, as a recovery or an operator
   /// has asked. That needs the node's report.
   mutating func decideAdoption() -> Bool {
-    guard let expected = database.expected, case .initializing(let node) = database.mode, let seen = copies[node]
+    guard let expected = database.expected, case .initializing(let node) = database.mode,
+      let seen = copies[node]
     else { return false }
     // Data of the present epoch is the new, empty database.
-    guard seen.epoch != database.epoch, let identifier = seen.systemIdentifier, expected.doubt(about: seen) == nil
+    guard seen.epoch != database.epoch, let identifier = seen.systemIdentifier,
+      expected.doubt(about: seen) == nil
     else { return false }
     let found = SoleCopies.DatabaseCopy(
       name: name, systemIdentifier: identifier, epoch: seen.epoch, reaching: seen.position)

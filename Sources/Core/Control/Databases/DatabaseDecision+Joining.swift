@@ -18,7 +18,9 @@ extension DatabaseDecision {
     // While the primary still waits for a standby, a new epoch would only delay the step that releases it.
     guard server.synchronousStandby == nil else { return .wait }
     guard let secondary = nextSecondary(beside: primary) else {
-      if input.state.expectsSecondary(database) { note(.databaseNotReplicated, " has no secondary: it runs alone") }
+      if input.state.expectsSecondary(database) {
+        note(.databaseNotReplicated, " has no secondary: it runs alone")
+      }
       return .wait
     }
     return holdBack(secondary) ?? .step(to: .syncing(primary: primary, secondary: secondary))
@@ -28,13 +30,19 @@ extension DatabaseDecision {
   /// data may first have to be compared with the primary's, or be stopped.
   private func nextSecondary(beside primary: String) -> String? {
     let zones = database.specification.zones.filter { $0 != input.state.nodes[primary]?.zone }
-    return zones.compactMap(input.state.nodes.databaseHost).first { hasFreeDirectory($0) && copies.mayJoin($0) }
+    return zones.compactMap(input.state.nodes.databaseHost).first {
+      hasFreeDirectory($0) && copies.mayJoin($0)
+    }
   }
 
   /// A node that keeps dropping out waits before it rejoins.
   private mutating func holdBack(_ node: String) -> Ruling? {
-    guard let hold = flapDamper.hold(of: node, limit: settings.databaseFlapHoldLimit, at: input.now) else { return nil }
-    note(.databaseHeldBack, on: node, ": \(node) is held back after dropping out \(hold.dropOuts) times in a row")
+    guard let hold = flapDamper.hold(of: node, limit: settings.databaseFlapHoldLimit, at: input.now) else {
+      return nil
+    }
+    note(
+      .databaseHeldBack, on: node, ": \(node) is held back after dropping out \(hold.dropOuts) times in a row"
+    )
     pass.wait(until: hold.until)
     return .wait
   }
@@ -64,7 +72,9 @@ extension DatabaseDecision {
   }
 
   private mutating func dropAbsentSecondary(_ pair: Pair) -> Ruling? {
-    guard isDrained(pair.secondary) || isMarkedLost(pair.secondary) && !sendsCopy(pair.primary) else { return nil }
+    guard isDrained(pair.secondary) || isMarkedLost(pair.secondary) && !sendsCopy(pair.primary) else {
+      return nil
+    }
     // Even a copy that was catching up may have commits that an interrupted primary has lost. A primary without a report
     // may turn out to be such a one.
     guard copies[pair.primary] == nil || copies.awaitsComparison(pair.primary) else { return goOnAlone(pair) }
@@ -89,7 +99,9 @@ extension DatabaseDecision {
   }
 
   private mutating func awaitCatchingUp(_ pair: Pair) -> Ruling {
-    if isStalled(pair) {
+    if refusesCopy(pair.secondary) {
+      noteForeignData(on: pair.secondary)
+    } else if isStalled(pair) {
       note(
         .databaseReplicationStalled, on: pair.secondary,
         ": replication has stalled: the copy on \(pair.secondary) gets no WAL from \(pair.primary)")
@@ -97,8 +109,16 @@ extension DatabaseDecision {
       note(.databaseNotReplicated, on: pair.secondary, ": the copy on \(pair.secondary) is catching up")
     }
     // Commits wait for the secondary shortly before this mode ends.
-    let blocksWrites = copies[pair.primary]?.primary?.synchronousStandby != nil || copies.awaitsComparison(pair.primary)
+    let blocksWrites =
+      copies[pair.primary]?.primary?.synchronousStandby != nil || copies.awaitsComparison(pair.primary)
     return blocksWrites && hasWaitedForSecondary(pair) ? goOnAlone(pair) : .wait
+  }
+
+  /// Whether the node reports another database's data from a later epoch, as an earlier cluster may have left it. Its driver
+  /// takes no step of this database.
+  private func refusesCopy(_ secondary: String) -> Bool {
+    guard let seen = copies[secondary], let contents = seen.contents else { return false }
+    return seen.epoch > database.epoch && contents.systemIdentifier != database.systemIdentifier
   }
 
   /// Whether a running standby that is behind has neither received nor replayed anything for a while. That needs both
