@@ -18,8 +18,6 @@ struct Hang: Sendable {
   var isStuck = true
   /// Since when a driver has seen it unhealthy.
   var watchedSince: Instant?
-  /// The limit of its last drain.
-  var drainEnd: Instant?
   /// The end of its grace period, once it has been signalled.
   var killedAt: Instant?
 }
@@ -42,6 +40,8 @@ struct ApplicationModel: Sendable {
   var isOverloaded = false
   /// Nil unless it has worked, and now makes no progress.
   var hang: Hang?
+  /// The limit of its last drain.
+  var drainEnd: Instant?
 
   init(_ launch: TaskLaunch) {
     service = launch.task.service

@@ -54,7 +54,7 @@ extension ClusterSimulation {
     let now = now
     switch action {
     case .drainTask(let task, _, let timeout):
-      machines[index].containers.updateHang(of: task) { $0.drainEnd = now + timeout }
+      machines[index].containers.drain(task, until: now + timeout)
     case .removeTask(let task, _, let gracePeriod):
       guard !machines[index].containers.isDown, !machines[index].containers.isFailing else { return }
       machines[index].containers.updateHang(of: task) { $0.killedAt = $0.killedAt ?? now + gracePeriod }
@@ -62,12 +62,16 @@ extension ClusterSimulation {
     }
   }
 
-  /// Whether a drain waits for requests that never end, or a stop for the end of the grace period.
-  func awaitsHungTask(_ action: Action, on index: Int) -> Bool {
+  /// Whether a drain still waits for requests, or a stop for the end of a hung task's grace period.
+  func awaitsTask(_ action: Action, on index: Int) -> Bool {
     switch action {
     case .drainTask(let task, _, _):
-      guard let hang = machines[index].containers.hang(of: task), hang.isStuck else { return false }
-      return machines[index].balancer.hasRequests(toHung: task) && now < hang.drainEnd ?? now
+      let engine = machines[index].containers
+      guard let end = engine.applications[task]?.drainEnd, now < end else { return false }
+      guard let hang = engine.hang(of: task), hang.isStuck else {
+        return engine.backlog(of: task, at: now) > .zero
+      }
+      return machines[index].balancer.hasRequests(toHung: task)
     case .removeTask(let task, _, _):
       guard let hang = machines[index].containers.hang(of: task), hang.isStuck else { return false }
       return now < hang.killedAt ?? now
@@ -84,7 +88,7 @@ extension ClusterSimulation {
           let application = machines[index].containers.applications[task], application.service == service
         else { return false }
         let mayBeBusy = now - (hang.watchedSince ?? now) < application.unhealthyAfter ?? .zero
-        return hang.lock != nil || hang.drainEnd != nil && mayBeBusy || now < hang.killedAt ?? now
+        return hang.lock != nil || application.drainEnd != nil && mayBeBusy || now < hang.killedAt ?? now
       }
     }
   }

@@ -12,8 +12,7 @@ extension ClusterSimulation {
       switch action {
       case .runTask(let launch) where !holds(launch.imageRequest, on: index): .milliseconds(2)
       case .runTask: .milliseconds(400) + machine.containers.extraTime
-      case .drainTask(let task, _, let timeout):
-        .milliseconds(20) + min(timeout, machine.containers.backlog(of: task, at: now))
+      case .drainTask: .milliseconds(20)
       case .removeTask: .milliseconds(300) + machine.containers.extraTime
       case .fetchImage(let image): .milliseconds(image.source == .local ? 2 : 100)
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
@@ -68,7 +67,7 @@ extension ClusterSimulation {
       isAlive || chance.below(2, .action, UInt64(index), id ^ UInt64(life) << 32) == 0
     else { return }
     if case .database = action, life <= machines[index].revertedInLife { return }
-    if awaitsHungTask(action, on: index) {
+    if awaitsTask(action, on: index) {
       if isAlive { schedule(.finished(machine: index, life: life, id, action), after: Self.lockRetry) }
       return
     }

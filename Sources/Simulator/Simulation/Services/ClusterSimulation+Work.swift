@@ -18,8 +18,8 @@ struct WorkLedger: Sendable {
 // MARK: Tasks that end by themselves
 
 extension ClusterSimulation {
-  /// Time for a slow engine and slow disks to bring a container's end into the log.
-  private static let successRecordedWithin = Duration.seconds(8)
+  /// The 10 s in which the leader tells a success from a shutdown, and time for a slow engine and slow disks.
+  private static let successRecordedWithin = Duration.seconds(18)
 
   /// Runs when the log has grown, and once a second. Work may be repeated only if its success was lost with its node.
   mutating func noteRecordedWork(in state: State) {

@@ -120,6 +120,8 @@ public struct ContainerModel: Sendable {
     if !loaded.contains(task) { loaded.append(task) }
   }
 
+  mutating func drain(_ task: TaskID, until end: Instant) { applications[task]?.drainEnd = end }
+
   mutating func emptyQueues() { for task in loaded { applications[task]?.busy = nil } }
 
   /// Returns how many tasks have become unhealthy.
