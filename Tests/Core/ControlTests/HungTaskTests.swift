@@ -56,8 +56,8 @@ struct HungTaskTests {
   mutating func whateverTheSuccessorDoes(replicas: Int, phase: TaskReport.Phase) throws {
     let task = serve(replicas: replicas)[0]
     failCheck(task)
-    _ = try replacement(phase)
-    #expect(scene.act(after: .seconds(1)).removed == [task.id])
+    let successor = try replacement(phase)
+    #expect(scene.act(after: .seconds(1)).removed == (phase.hasEnded ? [task.id, successor] : [task.id]))
   }
 
   @Test("a replacement that used up its attempts at the hung task's lock is tried again")

@@ -222,7 +222,7 @@ struct ReconcilerTests {
   }
 
   @Test("images that are being pulled hold up neither what is there already nor what has to go")
-  mutating func pulls() {
+  mutating func pulls() throws {
     let old = place(1)[0]
     see([])
     subject.finish(subject.takeActions()[0].id, .done)
@@ -241,8 +241,10 @@ struct ReconcilerTests {
     for launch in launches { subject.finish(launch.id, .lacksImage) }
     #expect(subject.takeActions().map(\.action) == [.fetchImage(ImageRequest("big:1"))])
     // One more of the known image, and one to remove.
+    var listening = container(of: old)
+    listening.listeners = [ListeningSocket(address: try #require(IPAddress("0.0.0.0")), port: 80)]
+    see([listening])
     subject.commit(
-      .scale(Self.web, replicas: 2),
       .assign(
         remove: [old.id], add: [Assignment(service: Self.web, slot: 2, node: "a", revision: old.revision)]))
     subject.pass(.seconds(3))

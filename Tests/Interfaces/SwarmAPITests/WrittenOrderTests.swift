@@ -35,7 +35,7 @@ struct WrittenOrderTests {
     var scene = Scene.writable
     if let policy { try scene.send("POST", "/services/create", Self.body(policy)) }
     let keys = isWritten ? "order: stop-first" : "parallelism: 1"
-    try scene.deploy(file: "services: {web: {image: 'web:1', deploy: {update_config: {\(keys)}}}}", as: "t")
+    try scene.deploy(file: "services: {web: {image: 'web:2', deploy: {update_config: {\(keys)}}}}", as: "t")
     try scene.update("/services/t_web")
     #expect(try Self.isWritten(scene) == isWritten)
     try scene.update("/services/t_web") { _ in Self.body(Self.defaults) }

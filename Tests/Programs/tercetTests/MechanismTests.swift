@@ -27,7 +27,7 @@ struct MechanismTests {
         "OperatorServer/OperatorRoutes+Confirmation.swift": 1,
         "OperatorServer/OperatorRoutes+Streams.swift": 1,
         "Backups/BackupJob.swift": 1, "DockerEngine/DockerEngine+Logs.swift": 1,
-        "DockerEngine/DockerEngine+Images.swift": 1, "DockerEngine/DockerEngine+Watch.swift": 2,
+        "DockerEngine/DockerEngine+Images.swift": 1, "DockerEngine/DockerEngine+Watch.swift": 3,
         // A timer, a period without a task, and a module that the simulator links without `Support`.
         "VarnishCache/Repetition.swift": 1, "PostgresServer/PrimaryGuard.swift": 1,
         "LogStore/LogFile+Opening.swift": 1,

@@ -54,19 +54,17 @@ extension ServicePlan {
   }
 
   /// Moves a working task to another node, if one takes it. A task that must not run twice is only removed, and
-  /// `adjustCount` fills its slot once its container has exited. Until then it keeps running where it is.
+  /// `adjustCount` fills its slot once its container has exited. It stays for as long as a provider routes visitors
+  /// to its node.
   mutating func move(_ entry: Place.Entry, revision: UInt64, _ pass: inout ControllerPass) {
     let task = entry.task
-    scheduler.release(task)
-    guard start(slot: task.slot, on: nil, revision: revision, &pass), mustStopFirst(entry) else { return }
-    scheduler.withdraw(add.removeLast())
+    let stopsFirst = obstacleToOverlap != nil
     // The node must know the task, or it would not report the container for which the slot has to wait.
-    if entry.phase != nil { remove.append(task.id) }
-  }
-
-  /// Visitors that a provider still routes to the task's node need both tasks for a while.
-  func mustStopFirst(_ entry: Place.Entry) -> Bool {
-    obstacleToOverlap != nil && !input.state.isNeededByVisitors(entry.task)
+    if stopsFirst, entry.phase == nil || input.state.isNeededByVisitors(task) { return }
+    scheduler.release(task)
+    guard start(slot: task.slot, on: nil, revision: revision, &pass), stopsFirst else { return }
+    scheduler.withdraw(add.removeLast())
+    remove.append(task.id)
   }
 
   /// Whether a task that must not run twice probably still runs on its lost node, because another node reaches that
@@ -95,7 +93,11 @@ extension ServicePlan {
     let isUnknown = input.state.nodes.values.contains { node in
       node.health == .ready && node.description.runsContainers && !input.reports.has(node.name)
     }
-    return isUnknown || input.hasOrphan(of: name, slot: slot, on: fixed)
+    // With `start-first`, a node retains an orphan until the new task serves, so the new task cannot wait for that one.
+    return isUnknown
+      || input.orphans(of: name, slot: slot, on: fixed).contains {
+        policy.order == .stopFirst || $0.phase != .serving
+      }
   }
 
   /// Whether another node hears the lost node's manager, or reaches its machine through the tunnel. A node that reports

@@ -43,7 +43,7 @@ extension ServicePlan {
     guard place.tasks.count > 1, policy.order == .stopFirst,
       obstacleToOverlap == .stopFirst || obstacleToOverlap == .noPort,
       let newest = place.tasks.last, newest.standing.holds,
-      let original = place.tasks.dropLast().first(where: { $0.isSeenRunning && mustStopFirst($0) })
+      let original = place.tasks.dropLast().first(where: \.isSeenRunning)
     else { return false }
     drop(original.task)
     return true

@@ -92,8 +92,13 @@ extension ControllerInput {
   /// Whether an orphaned container of a slot still runs, on `fixed` or on any node. A stop-first service
   /// waits for it to exit, but not for Docker to remove it.
   func hasOrphan(of name: ServiceName, slot: Int, on fixed: String? = nil) -> Bool {
-    index.orphans.contains { node, report in
+    !orphans(of: name, slot: slot, on: fixed).isEmpty
+  }
+
+  /// The running orphans of a slot on the nodes that are not lost.
+  func orphans(of name: ServiceName, slot: Int, on fixed: String?) -> [TaskReport] {
+    index.orphans.filter { node, report in
       (fixed == nil || fixed == node) && report.isOf(name, slot: slot) && state.nodes[node]?.health == .ready
-    }
+    }.map(\.report)
   }
 }

@@ -52,6 +52,8 @@ extension ServiceReconciler {
         handle(.containerMissing, of: own.id)
         continue
       }
+      // A launch that was reported as failed may have started the container all the same.
+      if attempts.hasFailures { attempts.forgetFailures(of: .container(own.containerName)) }
       guard container.mayRecover else {
         handle(.containerStarted, of: own.id)
         continue
