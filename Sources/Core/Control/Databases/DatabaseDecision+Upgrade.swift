@@ -32,10 +32,10 @@ extension DatabaseDecision {
   }
 
   /// Whether the primary's last report still shows the data that the upgrade or its rollback has replaced. No secondary
-  /// may join that. Without a report none joins anyway.
+  /// may join that. Without a report none joins anyway. A lost primary is not awaited, so that a takeover is offered.
   private mutating func awaitsExchange(after upgrade: DatabaseUpgrade) -> Bool {
     guard upgrade.keepsData, case .solo(let primary) = database.mode, let replaced = database.replacedIdentifier,
-      let seen = lastSeen(on: primary), seen.systemIdentifier == replaced
+      !isLost(primary), let seen = lastSeen(on: primary), seen.systemIdentifier == replaced
     else { return false }
     if upgrade.phase == .upgraded, !seen.keeps(database.systemIdentifier) {
       note(
