@@ -14,6 +14,8 @@ package struct AlertWatch: Sendable {
   private var evaluatedAt: Int64 = 0
   /// The tasks that were seen ready. A report does not tell a port that has closed from one that is not open yet.
   private var served: Set<TaskID> = []
+  /// The services that have not served since a task failed. A backup or a deploy may place tasks that do not show it.
+  private var failed: Set<String> = []
 
   package init() {}
 
@@ -44,7 +46,9 @@ package struct AlertWatch: Sendable {
     let losses = reader.state.databases.compactMap { name, database in
       database.lossOfRedundancy.map { (name, $0) }
     }
-    let starting = status.services.filter { $0.serving == 0 && isStarting($0.name, status, reader) }
+    let down = status.services.filter { $0.serving == 0 }
+    failed = Set(down.filter { failed.contains($0.name) || hasFailed($0, reader) }.map(\.name))
+    let starting = down.filter { !failed.contains($0.name) && isStarting($0.name, status, reader) }
     var findings = AlertRules(
       status: status, losses: Dictionary(uniqueKeysWithValues: losses), starting: Set(starting.map(\.name)),
       open: ledger.openKeys
@@ -57,6 +61,13 @@ package struct AlertWatch: Sendable {
       findings[index].summary = mask(FailureText(findings[index].summary).summary)
     }
     return ledger.update(findings, at: now)
+  }
+
+  /// Whether the service waits for the successors of failed tasks. Those of a rollback are first attempts.
+  private func hasFailed(_ service: ClusterStatus.Service, _ reader: ViewReader) -> Bool {
+    if let rollout = service.rollout, rollout.phase == .rollingBack, rollout.requested == nil { return true }
+    guard let name = ServiceName(service.name) else { return false }
+    return reader.state.tasks(of: name).contains { $0.attempt > 0 && !served.contains($0.id) }
   }
 
   /// Whether the service only waits for its tasks' first start, as in a first deploy or a `stop-first` update.
