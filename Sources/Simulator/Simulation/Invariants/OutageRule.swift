@@ -36,10 +36,9 @@ extension ClusterSimulation {
     }
     evaluateAlerts(readers)
     if isOutagePlanned { statusRule.outage.plannedAt = seconds }
-    // The limit is far off, so the verdict's own status can be saved.
-    guard
-      seconds - min(statusRule.outage.explainedAt, statusRule.outage.alertedAt) >= Self.toldWithinSeconds - 15
-    else { return }
+    // Most outages are short, and save the verdict's own status. In a long one the cause may change, so an alert that
+    // is not noted now may be gone at the limit.
+    guard seconds >= Self.toldWithinSeconds - 15 else { return }
     let problems = operatorStatus(from: readers.map(\.index))?.problemDetails ?? []
     let explanations = explanations(among: problems)
     let watches = readers.compactMap { statusRule.outage.watches[$0.index]?.watch }
