@@ -68,6 +68,11 @@ extension Report {
     containers(of: service).contains(where: \.getsTraffic)
   }
 
+  /// Whether the cluster network or the load balancer has failed, so that other nodes' tasks may be out of reach.
+  package var hasForwardingFault: Bool {
+    network?.error != nil || problems.contains { $0.code == .balancerFailed }
+  }
+
   /// The node's own problems that count against its fitness. Caches have a health check of their own.
   public var servingProblems: [Problem] {
     problems.filter {

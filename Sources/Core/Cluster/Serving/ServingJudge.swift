@@ -147,7 +147,7 @@ public struct ServingJudge: Sendable {
   private func fitness(of node: Node, _ report: Report) -> ServingFitness {
     let faults = paths.faults(of: node.name)
     let isCutOff = report.outside?.isReachable == false
-    let hasFault = report.network?.error != nil || report.problems.contains { $0.code == .balancerFailed }
+    let hasFault = report.hasForwardingFault
     let closed = publishers.filter { name, ports in
       // Without an ingress, visitors go to a port in host mode where its tasks are.
       let isOwnPort =

@@ -173,10 +173,12 @@ extension Controllers {
       case .withoutOutside: .milliseconds(1_100)
       case .degraded, .returning, .unable: .seconds(1)
       }
-    // A move resets connections, so a fault that a pause or a cut may explain gets time to pass.
+    // A move resets connections, so a fault that a pause or a cut may explain gets time to pass. So does a failed
+    // update, which leaves the former configuration in force. A load balancer that does not answer is `unable`.
     let mayPass =
       switch fitness.grade {
-      case .partial, .withoutPorts, .degraded: !judge.cuts.isEmpty
+      case .partial, .withoutPorts: !judge.cuts.isEmpty || report.hasForwardingFault
+      case .degraded: !judge.cuts.isEmpty
       case .withoutOutside, .returning: true
       case .fit, .leaving, .doubtful, .unable, .lost: false
       }

@@ -29,11 +29,15 @@ extension NetworkReconciler: ResourceReconciler {
 }
 
 extension Action {
+  /// After a fault within the tolerance, the retry must come before the ingress leaves the node.
+  private static let longestUnconfigured = Duration.milliseconds(1_600)
+
   /// Corrected settings are tried at once.
   static func retryKey(ofNetwork plan: NetworkPlan?) -> RetryKey {
     RetryKey(
       target: .network,
       word: plan.map { "\($0.topology.range) \($0.topology.settings.port) \($0.topology.settings.mtu)" }
-        ?? "remove")
+        ?? "remove",
+      longestRetryDelay: longestUnconfigured)
   }
 }
