@@ -8,12 +8,12 @@ import Testing
 extension RealContainers {
   @Suite("what the kernel shows of a container")
   struct Progress {
-    /// A web server whose check asks it on loopback, and fails unless `/out/ok` exists.
+    /// A web server whose check fails unless `/out/ok` exists.
     private func server(in lab: Lab, _ mount: Mount) -> TaskLaunch {
       lab.launch(1, "echo page > /tmp/index.html; httpd -f -p 8080 -h /tmp") { template in
         template.mounts = [mount]
         template.healthcheck = Healthcheck(
-          test: ["CMD", "/bin/sh", "-c", "wget -q -O /dev/null http://127.0.0.1:8080/ && test -e /out/ok"],
+          test: ["CMD", "/bin/sh", "-c", "test -e /out/ok"],
           interval: .milliseconds(200), timeout: .seconds(5), retries: 2)
       }
     }

@@ -19,7 +19,7 @@ struct StallMeterTests {
   ) -> TCPSocket {
     TCPSocket(
       cookie: 1, state: state, localAddress: Self.own, localPort: port, remoteAddress: peer, sentBytes: sent,
-      sinceReceived: secondsSinceRequest.map { .seconds($0) })
+      sinceReceived: secondsSinceRequest.map { .seconds($0) }, sinceSent: sent > 0 ? .zero : nil)
   }
 
   /// Whether the step from one sample to the next shows progress.
@@ -80,14 +80,42 @@ struct StallMeterTests {
     #expect(!progresses(ended: [socket(.closed, sent: 30, secondsSinceRequest: nil)]))
   }
 
-  @Test("answers to the container's own health check are not progress", arguments: [loopback, own])
+  @Test(
+    "an answer to the container's own health check is progress only while no request waits",
+    arguments: [loopback, own])
   func healthCheck(peer: IPAddress) {
-    let ended = [socket(.closed, peer: peer, sent: 200)]
-    #expect(!progresses(ended: ended))
-    #expect(!progresses(ended: ended, listeners: []))
+    var check = socket(.closed, peer: peer, sent: 200)
+    check.cookie = 2
+    let waiting = [socket(.established, secondsSinceRequest: 20)]
+    let pooled = [socket(.established, sent: 500, secondsSinceRequest: 20)]
+    #expect(progresses(ended: [check]))
+    #expect(progresses(from: pooled, open: pooled, ended: [check]))
+    #expect(!progresses(from: waiting, open: waiting, ended: [check]))
   }
 
-  @Test("bytes to a database count only for a program without a reachable listener")
+  @Test("a server that keeps querying its database makes progress, and one with a heartbeat does not")
+  func longRequest() {
+    func stall(sent: [UInt64]) -> Duration? {
+      var meter = StallMeter(first: SocketSample(open: [Self.listener]))
+      for bytes in sent {
+        meter.add(
+          SocketSample(open: [Self.listener, socket(.established, port: 40_000, sent: bytes)]),
+          after: .seconds(1))
+      }
+      return meter.stall
+    }
+    #expect(stall(sent: [10, 20, 30, 40]) == .zero)
+    #expect(stall(sent: [10, 10, 20, 20, 30, 30]) == .seconds(6))
+  }
+
+  @Test("a program that uses no TCP has no stall")
+  func withoutTCP() {
+    var meter = StallMeter(first: SocketSample(open: []))
+    meter.add(SocketSample(open: []), after: .seconds(1))
+    #expect(meter.stall == nil)
+  }
+
+  @Test("a single query counts only for a program without a reachable listener")
   func outgoing() {
     let query = [socket(.established, port: 40_000, sent: 10)]
     var local = Self.listener

@@ -8,7 +8,7 @@ struct ProgressWatch {
   private var meter: StallMeter
   private var sampled = ContinuousClock.now
 
-  var stall: Duration { meter.stall }
+  var stall: Duration? { meter.stall }
 
   /// Nil if the container's sockets cannot be seen.
   init?(_ process: ContainerProcess) {

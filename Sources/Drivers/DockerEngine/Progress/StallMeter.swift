@@ -8,13 +8,19 @@ struct SocketSample: Sendable {
   var ended: [TCPSocket] = []
   /// The kernel has dropped some of `ended`.
   var isIncomplete = false
+
+  var reachablePorts: Set<Int> { Set(open.filter(\.isReachableListener).map(\.localPort)) }
 }
 
 /// Measures for how long a program has shown no progress on its sockets.
 ///
-/// A program makes progress when it sends bytes on a connection that it has accepted from outside its container, or closes
-/// one whose client had sent a request and left some time before. Without a reachable listener, bytes sent on any
-/// connection to the outside count.
+/// A server makes progress when it
+/// - sends bytes on a connection that it has accepted from outside its container,
+/// - closes such a connection whose client had sent a request and left some time before,
+/// - keeps sending to other servers, as a long request does to its database, or
+/// - answers its own health check while no request waits. It is then idle, as in a database's outage at night.
+///
+/// A program without a reachable listener makes progress when it sends any bytes to the outside.
 ///
 /// Other closes prove nothing. The I/O thread of a server whose workers all hang still closes the load balancer's check
 /// connections, idle connections, and, in an event loop, a connection at the moment its client leaves.
@@ -30,7 +36,17 @@ struct StallMeter: Sendable {
   /// The kernel's times are rounded to its ticks, and it reports an ended socket a moment later.
   private static let timingSlack = Duration.milliseconds(250)
 
-  private(set) var stall = Duration.zero
+  /// A heartbeat or a batch of metrics is not sent in this many samples in a row.
+  private static let steadySamples = 3
+
+  /// Nil until the program has had a TCP socket to the outside. One that uses only UDP or Unix sockets, or only computes,
+  /// cannot show its progress here.
+  var stall: Duration? { usesTCP ? sinceProgress : nil }
+
+  private var sinceProgress = Duration.zero
+  private var usesTCP = false
+  /// The consecutive samples in which it has sent bytes to other servers.
+  private var sendingSamples = 0
   /// The open connections of the previous sample, by cookie.
   private var connections: [UInt64: Connection] = [:]
 
@@ -38,13 +54,16 @@ struct StallMeter: Sendable {
 
   /// - Parameter elapsed: the time since the previous sample.
   mutating func add(_ sample: SocketSample, after elapsed: Duration) {
-    stall = showsProgress(sample, after: elapsed) ? .zero : stall + min(elapsed, Self.longestStep)
+    sendingSamples = sendsToServers(sample) ? sendingSamples + 1 : 0
+    sinceProgress =
+      showsProgress(sample, after: elapsed) ? .zero : sinceProgress + min(elapsed, Self.longestStep)
     remember(sample)
   }
 
   private mutating func remember(_ sample: SocketSample) {
+    usesTCP = usesTCP || (sample.open + sample.ended).contains { $0.isReachableListener || $0.leadsOutside }
     connections = [:]
-    for socket in sample.open where socket.leadsOutside {
+    for socket in sample.open where socket.state != .listening {
       connections[socket.cookie] = Connection(
         sentBytes: socket.sentBytes, isAbandoned: socket.state == .closeWait)
     }
@@ -54,13 +73,22 @@ struct StallMeter: Sendable {
   private func showsProgress(_ sample: SocketSample, after elapsed: Duration) -> Bool {
     // The sockets that were dropped may have had answers.
     if sample.isIncomplete { return true }
-    let ports = Set(sample.open.filter(\.isReachableListener).map(\.localPort))
-    guard !ports.isEmpty else {
-      return (sample.open + sample.ended).contains { $0.leadsOutside && hasSent($0) }
+    let ports = sample.reachablePorts
+    guard !ports.isEmpty else { return sendingSamples > 0 }
+    if sendingSamples >= Self.steadySamples { return true }
+    func isAccepted(_ socket: TCPSocket) -> Bool { ports.contains(socket.localPort) }
+    let hasRequests = sample.open.contains { isAccepted($0) && $0.leadsOutside && $0.awaitsAnswer }
+    return (sample.open + sample.ended).contains {
+      isAccepted($0) && hasAnswered($0) && ($0.leadsOutside || !hasRequests)
     }
-    func isAccepted(_ socket: TCPSocket) -> Bool { socket.leadsOutside && ports.contains(socket.localPort) }
-    return sample.open.contains { isAccepted($0) && hasAnswered($0) }
-      || sample.ended.contains { isAccepted($0) && (hasAnswered($0) || wasAbandoned($0, after: elapsed)) }
+      || sample.ended.contains { isAccepted($0) && $0.leadsOutside && wasAbandoned($0, after: elapsed) }
+  }
+
+  private func sendsToServers(_ sample: SocketSample) -> Bool {
+    let ports = sample.reachablePorts
+    return (sample.open + sample.ended).contains {
+      $0.leadsOutside && !ports.contains($0.localPort) && hasSent($0)
+    }
   }
 
   private func hasSent(_ socket: TCPSocket) -> Bool {

@@ -24,6 +24,14 @@ struct TCPSocket: Hashable, Sendable {
   var sentBytes: UInt64 = 0
   /// The time since payload last arrived; nil if none has.
   var sinceReceived: Duration?
+  /// The time since payload was last sent; nil if none has been.
+  var sinceSent: Duration?
+
+  /// Whether the peer has sent the last payload, as in a request without an answer.
+  var awaitsAnswer: Bool {
+    guard let sinceReceived else { return false }
+    return sinceSent.map { sinceReceived < $0 } ?? true
+  }
 
   var isReachableListener: Bool { state == .listening && !localAddress.isLoopback }
 
@@ -56,6 +64,8 @@ extension TCPSocket {
     let sent: UInt64 = information.number(at: 200)
     let retransmitted: UInt64 = information.number(at: 208)
     sentBytes = sent - min(retransmitted, sent)
+    let lastSentMilliseconds: UInt32 = information.number(at: 44)
+    if sent > 0 { sinceSent = .milliseconds(Int(lastSentMilliseconds)) }
     // `tcpi_bytes_received` would count a FIN.
     let dataSegmentsIn: UInt32 = information.number(at: 152)
     let lastDataMilliseconds: UInt32 = information.number(at: 52)
