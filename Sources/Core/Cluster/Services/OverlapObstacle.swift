@@ -15,10 +15,12 @@ public enum OverlapObstacle: Hashable, Sendable {
 extension ServiceState {
   /// Why a task has to stop before its replacement starts, when it fails or moves; nil if both may run.
   ///
-  /// - Parameter listens: whether a task of the service reports `TaskReport.listensOnPort`. Without such a report only a
+  /// - Parameter listens: whether a task of the service reports `TaskReport.mayListen`. Without such a report only a
   ///   declared port counts.
   public func obstacleToOverlap(listens: Bool) -> OverlapObstacle? {
-    if startsOnce { return .startsOnce }
+    // `condition: on-failure` is also common for servers behind a proxy. Their files say so with a port or `start-first`.
+    let mayBeServer = !isJob && (specification.declaresPort || specification.update.order == .startFirst)
+    if startsOnce, !mayBeServer { return .startsOnce }
     if needsPin { return .pinned }
     guard specification.isSingle, specification.update.order == .stopFirst else { return nil }
     if specification.update.isStopFirstWritten { return .stopFirst }

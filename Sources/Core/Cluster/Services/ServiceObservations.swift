@@ -39,7 +39,8 @@ public struct ContainerObservation: Hashable, Sendable {
   public var stall: Duration?
 
   public init(
-    task: TaskID, identity: TaskIdentity, name: String, container: String, condition: Condition, health: Health
+    task: TaskID, identity: TaskIdentity, name: String, container: String, condition: Condition,
+    health: Health
   ) {
     self.task = task
     self.identity = identity
@@ -141,4 +142,7 @@ public struct TaskReport: Hashable, Sendable {
   }
 
   public var getsTraffic: Bool { phase == .serving || isLastResort }
+
+  /// A node of a release up to 95c5fab4 does not tell whether its tasks listen, so they move as they did in that release.
+  public var mayListen: Bool { listensOnPort || identity == nil }
 }

@@ -18,6 +18,10 @@ extension Scheduler {
     for (name, other) in input.state.services where other.expectedMemoryBytes > 0 {
       for host in nodes(of: name) where host == node.name && free >= 0 { free -= other.expectedMemoryBytes }
     }
+    // A removed container keeps its memory until it has exited.
+    for (host, report) in input.index.orphans where host == node.name && free >= 0 {
+      free -= report.identity.flatMap { input.state.services[$0.service]?.expectedMemoryBytes } ?? 0
+    }
     return needed <= free
   }
 }

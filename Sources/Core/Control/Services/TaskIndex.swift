@@ -32,7 +32,7 @@ final class TaskIndex: Sendable {
           guard tasks[position].node == node else { continue }
           facts[position] = Facts(
             phase: seen.phase, wasHealthy: seen.wasHealthy, isHung: seen.isHung,
-            listensOnPort: seen.listensOnPort)
+            listensOnPort: seen.mayListen)
         } else if !seen.phase.hasEnded {
           orphans.append((node, seen))
         }

@@ -60,7 +60,7 @@ extension ViewReader {
   private func stopReason(of service: ServiceState, tasks: [DesiredTask]) -> ServiceStatus.StopReason? {
     let specification = service.specification
     guard !service.isJob, !service.needsPin, specification.mode != .global else { return nil }
-    let listens = tasks.contains { report(of: $0.id)?.listensOnPort == true }
+    let listens = tasks.contains { report(of: $0.id)?.mayListen ?? false }
     switch service.obstacleToOverlap(listens: listens) {
     case .startsOnce:
       // Any other such task stays on its node until it ends.

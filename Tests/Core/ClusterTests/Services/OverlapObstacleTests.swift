@@ -42,13 +42,20 @@ struct OverlapObstacleTests {
     }
   }
 
-  @Test("start-first does not repeat work that runs to completion, nor share pinned data")
-  func despiteStartFirst() throws {
-    try expect(.startsOnce, listens: true) {
-      $0.mode = .replicated(2)
-      $0.update.order = .startFirst
-      $0.restart.condition = .onFailure
+  @Test("work that runs to completion is not repeated, unless the file shows a server by its order")
+  func startsOnce() throws {
+    let cases: [(UpdatePolicy.Order, OverlapObstacle?)] = [(.stopFirst, .startsOnce), (.startFirst, nil)]
+    for (order, obstacle) in cases {
+      try expect(obstacle, listens: true) {
+        $0.mode = .replicated(2)
+        $0.update.order = order
+        $0.restart.condition = .onFailure
+      }
     }
+  }
+
+  @Test("start-first does not share pinned data")
+  func despiteStartFirst() throws {
     try expect(.pinned, listens: true) {
       $0.update.order = .startFirst
       $0.template.mounts = [Self.volume]
