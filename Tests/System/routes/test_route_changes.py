@@ -1,6 +1,7 @@
 """Mistaken certificates and moving routes, under visitors who repeat no request."""
 
 import json
+import time
 from contextlib import contextmanager
 from functools import partial
 
@@ -187,20 +188,27 @@ def test_routes_move_between_services(vendor):
 def test_host_moves_twice(vendor):
     """A path that never left its service stays there while its host returns from another stack."""
     host, whole, part = "twice.test", "twice.test:80", "twice.test/api:80"
-    first = stack("south", web=service(whole, {"tercet.route.from": "north"}))
-    lab.tercet("deploy", *first)
-    taking = {"tercet.route.from": "south"}
+    taking, returning = {"tercet.route.from": "south"}, {"tercet.route.from": "north"}
+    lab.tercet("deploy", *stack("south", web=service(whole)))
+
+    step("The host moves, except for a path whose service never listens")
     lab.tercet("deploy", *stack("north", web=service(whole, taking), api=service(part, taking, delay=999)), "--detach")
     wait_until("north has the host", lambda: answers(host) == {"north_web"})
-    seen = set()
-    lab.tercet("deploy", *first, "--detach")
+    check(answers(host, "/api/") == {"south_web"}, "south keeps the path")
 
-    def has_returned():
-        seen.update(answers(host, "/api/"))
-        return answers(host) == {"south_web"}
+    # A ready service would end this handover too soon for a request to see who has the path meanwhile.
+    step("The host returns to a service that never listens")
+    lab.tercet("deploy", *stack("south", web=service(), broken=service(whole, returning, delay=999)), "--detach")
+    wait_until("it runs", lambda: containers("a", "south_broken") + containers("b", "south_broken"))
+    for _ in range(10):
+        seen = answers(host, "/api/")
+        check(seen == {"south_web"}, f"only south answers the path: {seen}")
+        time.sleep(0.3)
+    check(answers(host) == {"north_web"}, "north keeps the rest of the host")
 
-    wait_until("south has the host again", has_returned)
-    check(seen == {"south_web"}, f"only south has answered the path: {seen}")
+    step("The host returns to its first service")
+    lab.tercet("deploy", *stack("south", web=service(whole, returning)), "--prune")
+    check(answers(host) == answers(host, "/api/") == {"south_web"}, "it has both paths")
     for name in "north", "south":
         lab.tercet("remove", "--yes", name)
 
