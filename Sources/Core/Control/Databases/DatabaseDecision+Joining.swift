@@ -75,6 +75,8 @@ extension DatabaseDecision {
     guard isDrained(pair.secondary) || isMarkedLost(pair.secondary) && !sendsCopy(pair.primary) else {
       return nil
     }
+    // The secondary's report may arrive before its node is marked as back. A step to `solo` would forget what it shows.
+    guard copies.lack(of: pair.primary) != .behindCopy(on: pair.secondary) else { return nil }
     // Even a copy that was catching up may have commits that an interrupted primary has lost. A primary without a report
     // may turn out to be such a one.
     guard copies[pair.primary] == nil || copies.awaitsComparison(pair.primary) else { return goOnAlone(pair) }
