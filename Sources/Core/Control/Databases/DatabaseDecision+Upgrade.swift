@@ -17,7 +17,11 @@ extension DatabaseDecision {
     if upgrade.phase == .converting { recordPosition() }
     if let change { propose(.maintenance(change)) }
     // A primary that is stopped for its conversion is not replaced.
-    return change != nil || upgrade.phase == .converting || awaitsExchange(after: upgrade)
+    if change != nil || upgrade.phase == .converting { return true }
+    guard awaitsExchange(after: upgrade) else { return false }
+    // The exchange may keep failing, as on a full disk.
+    offerTakeover()
+    return true
   }
 
   private func nextChange(of upgrade: DatabaseUpgrade) -> MaintenanceChange? {
@@ -34,7 +38,8 @@ extension DatabaseDecision {
   /// Whether the primary's last report still shows the data that the upgrade or its rollback has replaced. No secondary
   /// may join that. Without a report none joins anyway. A lost primary is not awaited, so that a takeover is offered.
   private mutating func awaitsExchange(after upgrade: DatabaseUpgrade) -> Bool {
-    guard upgrade.keepsData, case .solo(let primary) = database.mode, let replaced = database.replacedIdentifier,
+    guard upgrade.keepsData, case .solo(let primary) = database.mode,
+      let replaced = database.replacedIdentifier,
       !isLost(primary), let seen = lastSeen(on: primary), seen.systemIdentifier == replaced
     else { return false }
     if upgrade.phase == .upgraded, !seen.keeps(database.systemIdentifier) {
@@ -49,7 +54,9 @@ extension DatabaseDecision {
   /// An upgrade that only the managers before a recovery knew to be committed, as a member's report shows it. Its data
   /// has the newest commits, and would count as another database's.
   private var lostUpgrade: DatabaseUpgrade? {
-    guard database.isInDoubt, level >= .adoptsUpgrades, let old = database.systemIdentifier else { return nil }
+    guard database.isInDoubt, level >= .adoptsUpgrades, let old = database.systemIdentifier else {
+      return nil
+    }
     if let upgrade = database.upgrade, upgrade.isUnderWay { return nil }
     guard !copies.holders.contains(where: runsAsPrimary) else { return nil }
     for node in database.members {
@@ -58,7 +65,9 @@ extension DatabaseDecision {
       else { continue }
       // The old data beside it shows its descent. Once that is deleted, only a conversion that the log began does.
       let version = seen.maintenance.version
-      let begun = database.upgrade.flatMap { $0.phase == .failed && $0.to == version && $0.from > 0 ? $0.from : nil }
+      let begun = database.upgrade.flatMap {
+        $0.phase == .failed && $0.to == version && $0.from > 0 ? $0.from : nil
+      }
       guard let from = seen.maintenance.kept.first(where: { $0.systemIdentifier == old })?.version ?? begun,
         from < version
       else { continue }
@@ -102,7 +111,9 @@ extension DatabaseDecision {
       if let lack = copies.lack(of: node), lack.isBehind {
         return .failed(upgrade.id, reason: "the data on \(node) is not converted: \(lack)")
       }
-      if copies.awaitsComparison(node) { return upgrade.secondary.flatMap { failure(of: upgrade, forAbsent: $0) } }
+      if copies.awaitsComparison(node) {
+        return upgrade.secondary.flatMap { failure(of: upgrade, forAbsent: $0) }
+      }
     }
     // The commit makes this node's copy the only one, so the node has to be heard.
     guard seen.convertedFor == upgrade.id, let converted = seen.converted, input.hasHeard(node),
@@ -113,7 +124,9 @@ extension DatabaseDecision {
 
   /// A manager may restart during an upgrade. When it stays away, the upgrade fails, and the usual failover follows.
   private func failure(of upgrade: DatabaseUpgrade, forAbsent node: String) -> MaintenanceChange? {
-    guard input.silence(of: node) >= max(settings.databaseManagerGrace, settings.nodeLostAfter) else { return nil }
+    guard input.silence(of: node) >= max(settings.databaseManagerGrace, settings.nodeLostAfter) else {
+      return nil
+    }
     return .failed(upgrade.id, reason: "node \(node) is lost")
   }
 
@@ -144,7 +157,9 @@ extension DatabaseObservation {
   /// Whether the old data is in use and known to lack commits. Data whose position is not known yet is compared with the
   /// acknowledged position before its server starts.
   fileprivate func isBehind(dataBefore upgrade: DatabaseUpgrade) -> Bool {
-    guard systemIdentifier == upgrade.oldIdentifier, let needed = upgrade.oldPosition, let position else { return false }
+    guard systemIdentifier == upgrade.oldIdentifier, let needed = upgrade.oldPosition, let position else {
+      return false
+    }
     return !position.reaches(needed)
   }
 }
