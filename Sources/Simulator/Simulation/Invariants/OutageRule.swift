@@ -36,14 +36,14 @@ extension ClusterSimulation {
     }
     evaluateAlerts(readers)
     if isOutagePlanned { statusRule.outage.plannedAt = seconds }
-    // Most outages are short, and save the verdict's own status. In a long one the cause may change, so an alert that
-    // is not noted now may be gone at the limit.
-    guard seconds >= Self.toldWithinSeconds - 15 else { return }
+    let watches = readers.compactMap { statusRule.outage.watches[$0.index]?.watch }
+    let alerted = watches.flatMap(\.ledger.alerts.alertedKeys)
+    // Most outages end before any alert, and save the verdict's own status. The cause may change at any time, so an
+    // alert that is not noted now may no longer fit at the limit.
+    guard !alerted.isEmpty || seconds >= Self.toldWithinSeconds - 15 else { return }
     let problems = operatorStatus(from: readers.map(\.index))?.problemDetails ?? []
     let explanations = explanations(among: problems)
-    let watches = readers.compactMap { statusRule.outage.watches[$0.index]?.watch }
     let keys = Set(explanations.map(\.alertName.key))
-    let alerted = watches.flatMap(\.ledger.alerts.alertedKeys)
     if !explanations.isEmpty { statusRule.outage.explainedAt = seconds }
     if alerted.contains(where: { keys.contains($0) || $0.hasPrefix("quorum:") }) {
       statusRule.outage.alertedAt = seconds
