@@ -103,7 +103,9 @@ extension ServiceReconciler {
   /// shows none.
   private func listedServers(of task: TaskID) -> [TaskServer] {
     let applied = balancing?.taskServers ?? balancer?.serving ?? []
-    return Set((applied + (attempts.balancing?.taskServers ?? [])).filter { $0.task == task }).sorted()
+    let own = (applied + (attempts.balancing?.taskServers ?? [])).filter { $0.task == task }
+    // An orphan with a closed port serves nobody there, and must not displace one that does.
+    return Set(own).subtracting(balancer?.closed ?? []).sorted()
   }
 }
 
