@@ -104,9 +104,11 @@ extension ServiceReconciler {
       isSettled = Self.noteStrays(sockets, of: container, expecting: targets, after: last, in: &next, at: now)
     }
     let isCurrent = task.revision == service.revision
+    // The pause of an update does not make its tasks any better.
+    let isUpdate = service.rollout.map { $0.phase == .updating || $0.isPaused && $0.to > $0.from } ?? false
     let evidence = PortEvidence(
       hasOpenPort: closed.count < ports.count, passesCheck: container?.health == .healthy,
-      hasStrays: !sockets.isEmpty, isUpdate: isCurrent && service.rollout?.phase == .updating,
+      hasStrays: !sockets.isEmpty, isUpdate: isCurrent && isUpdate,
       served: isCurrent ? replacedPorts[task.service]?.served : nil)
     for (server, closure) in closed {
       next.closures[server] = closure
