@@ -10,7 +10,8 @@ extension Controllers {
       flapDampers[name, default: FlapDamper()].observe(database, at: input.now)
       var decision = DatabaseDecision(
         input: input, settings: settings, copies: input.copies(of: database, within: settings.nodeLostAfter),
-        flapDamper: flapDampers[name] ?? FlapDamper(), outsideMoves: outsideMoves[name], timers: timers, pass: pass)
+        flapDamper: flapDampers[name] ?? FlapDamper(), outsideMoves: outsideMoves[name], timers: timers,
+        pass: pass)
       decision.decide()
       outsideMoves[name] = decision.outsideMoves
       timers = decision.timers

@@ -18,14 +18,19 @@ extension DatabaseDecision {
       let reportedWithin = settings.nodeHeardWithin + .milliseconds(750)
       return hasHeld(.secondaryMissing(database: name), for: reportedWithin) ? goOnAlone(pair) : .wait
     }
-    guard isChosenInCut(pair.secondary), input.isInTouch(with: pair.secondary, settings), canTakeOver(pair.secondary)
+    guard isChosenInCut(pair.secondary), input.isInTouch(with: pair.secondary, settings),
+      canTakeOver(pair.secondary)
     else { return .wait }
-    if input.onlyOutsideReaches(pair.secondary, not: pair.primary) { return promote(pair, because: .outsideUnreachable) }
+    if input.onlyOutsideReaches(pair.secondary, not: pair.primary) {
+      return promote(pair, because: .outsideUnreachable)
+    }
     return promote(pair, because: level >= .gathersSites ? .zonesCut : nil)
   }
 
   /// Whether the site needs its primary on this node. It does not until the managers' reports have confirmed a cut.
-  func isChosenInCut(_ node: String) -> Bool { input.site(of: database.stack)?.chosen.promotions[name] == node }
+  func isChosenInCut(_ node: String) -> Bool {
+    input.site(of: database.stack)?.chosen.promotions[name] == node
+  }
 
   /// Whether this leader should leave the decision to a *mediator*: a manager that hears both zones, and is about to
   /// become the leader. That is so if the leader is beside one copy, is out of touch with the other copy's node, and

@@ -26,7 +26,9 @@ extension DatabaseDecision {
   /// Returns whether another copy has commits that the primary lacks. Neither serves then, until an operator chooses.
   /// Only that copy's report begins a conflict, and only its report ends one.
   mutating func decideConflict() -> Bool {
-    guard let primary = database.primary, !database.isPaused || database.condition != .normal else { return false }
+    guard let primary = database.primary, !database.isPaused || database.condition != .normal else {
+      return false
+    }
     let rival = copies.holders.first {
       $0 != primary && copies.verdict(on: $0, as: .secondary(needsCopy: false)) == .wait(.conflict(with: $0))
     }

@@ -34,7 +34,9 @@ extension DatabaseDecision {
       return false
     }
     let patience = max(patience(with: pair.secondary, relaxAfter: relaxAfter), timeForOutsideProbe)
-    if hasHeld(.secondaryMissing(database: name), for: patience) || (silence ?? .zero) >= patience { return true }
+    if hasHeld(.secondaryMissing(database: name), for: patience) || (silence ?? .zero) >= patience {
+      return true
+    }
     noteComparison(pair, within: patience)
     return false
   }
@@ -62,6 +64,7 @@ extension DatabaseDecision {
     guard copies.awaitsComparison(pair.primary) else { return }
     note(
       .databaseWritesBlocked, on: pair.secondary,
-      ": \(pair.primary) waits \(patience.milliseconds / 1_000) s to compare its data with that of \(pair.secondary)")
+      ": \(pair.primary) waits \(patience.milliseconds / 1_000) s to compare its data with that of \(pair.secondary)"
+    )
   }
 }

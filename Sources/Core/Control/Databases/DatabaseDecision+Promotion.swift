@@ -44,7 +44,9 @@ extension DatabaseDecision {
 
   /// Without the old primary's report, the other server goes on.
   private func chooseAfterAbandoning(_ pair: Pair) -> Ruling? {
-    guard let seen = copies[pair.secondary], seen.epoch == database.epoch, seen.server == .stopped else { return nil }
+    guard let seen = copies[pair.secondary], seen.epoch == database.epoch, seen.server == .stopped else {
+      return nil
+    }
     guard seen.contents?.role == .standby(isUnpromoted: true), copies.canResume(on: pair.primary) else {
       return .step(to: .solo(primary: pair.secondary))
     }

@@ -17,11 +17,14 @@ extension DatabaseDecision {
       if seen.health != .diskFull { able += 1 }
       guard let verdict = seen.verdict, verdict.change == change.id else { continue }
       if let rejection = verdict.rejection {
-        return propose(.validated(ParameterVerdict(change: change.id, rejection: "\(rejection) (on \(node.name))")))
+        return propose(
+          .validated(ParameterVerdict(change: change.id, rejection: "\(rejection) (on \(node.name))")))
       }
       accepted += 1
     }
-    if accepted > 0, accepted >= able { propose(.validated(ParameterVerdict(change: change.id, rejection: nil))) }
+    if accepted > 0, accepted >= able {
+      propose(.validated(ParameterVerdict(change: change.id, rejection: nil)))
+    }
   }
 
   /// Moves an operator's request on to the next node.
@@ -53,7 +56,9 @@ extension DatabaseDecision {
   /// Starts a vacuum when it is due, and records its end once the primary's node has reported that.
   mutating func decideVacuum() {
     let now = input.wallClockMilliseconds / 1_000
-    guard let schedule = database.specification.vacuumSchedule, let primary = database.primary, now > 0 else { return }
+    guard let schedule = database.specification.vacuumSchedule, let primary = database.primary, now > 0 else {
+      return
+    }
     var next = VacuumRun(startedAt: now)
     if let last = database.vacuum, last.finishedAt == nil {
       guard lastSeen(on: primary)?.maintenance.vacuumed == last.startedAt else { return }

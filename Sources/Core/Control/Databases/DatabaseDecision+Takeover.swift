@@ -39,7 +39,8 @@ extension DatabaseDecision {
   }
 
   private func needsOperator(_ outage: Outage) -> Bool {
-    let isOnlyCopy = database.completeCopies == [outage.node] || outage.ownLack != nil || outage.partnersLack != nil
+    let isOnlyCopy =
+      database.completeCopies == [outage.node] || outage.ownLack != nil || outage.partnersLack != nil
     guard isOnlyCopy else { return false }
     return outage.isLost || !copies.serves(on: outage.node) && !isStoppedByOperator(outage)
   }
@@ -60,7 +61,8 @@ extension DatabaseDecision {
     guard level >= .recordsDatabaseFailures else { return }
     let mayFailOver = outage.partner.map(copies.mayYetSucceed) ?? false
     let isFinal = outage.ownLack != nil && !mayFailOver
-    if isFinal || hasHeld(.onlyCopyFailing(database: name, node: outage.node), for: settings.switchoverWithin) {
+    if isFinal || hasHeld(.onlyCopyFailing(database: name, node: outage.node), for: settings.switchoverWithin)
+    {
       propose(.failed(epoch: database.epoch))
     }
   }
@@ -75,12 +77,16 @@ extension DatabaseDecision {
         .databaseCopyBehind, on: node,
         ": \(node) cannot serve: \(lack.description), as after a return to a snapshot. It waits for \(awaited). "
           + "If that is lost \(remedy)")
-    } else if let partner = outage.partner, let lack = outage.partnersLack, database.completeCopies.count > 1 {
+    } else if let partner = outage.partner, let lack = outage.partnersLack, database.completeCopies.count > 1
+    {
       note(
         .databaseCopyBehind, on: node,
-        ": \(partner) is not promoted: \(lack.description). It waits for \(node), which \(fate). If that is \(remedy)")
+        ": \(partner) is not promoted: \(lack.description). It waits for \(node), which \(fate). If that is \(remedy)"
+      )
     } else {
-      note(.databasePrimaryLost, on: node, ": its only complete copy is on \(node), which \(fate). If that is \(remedy)")
+      note(
+        .databasePrimaryLost, on: node,
+        ": its only complete copy is on \(node), which \(fate). If that is \(remedy)")
     }
   }
 

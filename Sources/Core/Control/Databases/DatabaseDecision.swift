@@ -124,7 +124,8 @@ struct DatabaseDecision {
       pass.check(isFit, "no primary switches over to a drained node")
     case .promoting(let node, _):
       guard let acknowledged = step.acknowledged, let position = lastSeen(on: node)?.position else { return }
-      pass.check(position.reaches(acknowledged), "a copy is promoted only if it reaches the acknowledged position")
+      pass.check(
+        position.reaches(acknowledged), "a copy is promoted only if it reaches the acknowledged position")
     default:
       break
     }

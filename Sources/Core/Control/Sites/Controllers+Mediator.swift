@@ -26,7 +26,9 @@ extension ControllerInput {
     return needs(node, ratherThan: leader, for: siteChoices(between: leader, and: node, settings), settings)
   }
 
-  func needs(_ node: String, ratherThan near: String, for sites: [SiteChoice], _ settings: ControlSettings) -> Bool {
+  func needs(_ node: String, ratherThan near: String, for sites: [SiteChoice], _ settings: ControlSettings)
+    -> Bool
+  {
     // A node that is heard never counts as lost, so nothing would leave it although it learns of no decision.
     silence(of: node) < settings.nodeHeardWithin && isDeaf(node)
       || onlyOutsideReaches(node, not: near)
