@@ -59,22 +59,16 @@ public struct Coverage: Sendable {
   /// The percentage of the time for which an invariant must be in force. No excuse suspends those that are not listed.
   private static func floor(of invariant: Invariant) -> Int {
     switch invariant {
-    case .siteIsServed: 5
-    case .statusIsTruthful: 5
     case .shortFaultsDoNoHarm: 5
-    case .tasksStayUntilReplaced: 5
-    case .rolloutKeepsMinimum: 5
-    case .stoppedServicesReturn: 5
-    case .databaseHasWayOut: 5
-    case .plannedStopsAreHeld: 25
-    case .noLostRow, .oneWriter, .promoteOnce: 95
-    case .noStalePage: 5
-    case .dataStaysWithTask, .oneVolumeWriter: 5
-    case .oneIngressHolder, .ingressFollowsLog: 5
-    case .ingressHasHolder: 5
-    case .ingressReachesPrimary: 5
-    case .routedNodeServes: 5
-    case .providerRateLimit: 5
+    case .tasksStayUntilReplaced: 9
+    case .plannedStopsAreHeld: 45
+    case .siteIsServed: 54
+    case .stoppedServicesReturn: 61
+    case .rolloutKeepsMinimum, .databaseHasWayOut, .ingressHasHolder: 87
+    case .ingressReachesPrimary, .routedNodeServes: 95
+    case .dataStaysWithTask, .oneVolumeWriter: 96
+    case .noStalePage, .oneIngressHolder, .ingressFollowsLog: 97
+    case .noLostRow, .oneWriter, .promoteOnce, .providerRateLimit, .statusIsTruthful: 99
     default: 100
     }
   }
