@@ -11,6 +11,8 @@ struct PortWatch: Hashable, Sendable {
   fileprivate struct Closure: Hashable, Sendable {
     /// Nil if the port was closed before this process started.
     var since: Instant?
+    /// The port kept the healthy task from serving while its revision was the current one. A later deploy does not change that.
+    var isDisqualifying = false
 
     func hasLasted(_ duration: Duration, at now: Instant) -> Bool {
       since.map { now - $0 >= duration } ?? true
@@ -110,11 +112,13 @@ extension ServiceReconciler {
       hasOpenPort: closed.count < ports.count, passesCheck: container?.health == .healthy,
       hasStrays: !sockets.isEmpty, isUpdate: isCurrent && isUpdate,
       served: isCurrent ? replacedPorts[task.service]?.served : nil)
-    for (server, closure) in closed {
+    for (server, var closure) in closed {
+      let patience = Self.patience(for: server.published, evidence)
+      if isCurrent { closure.isDisqualifying = patience == nil && evidence.passesCheck }
       next.closures[server] = closure
       guard closure.hasLasted(Self.portPatience, at: now) else { continue }
       next.overdue.append(server.published)
-      if let patience = Self.patience(for: server.published, evidence) {
+      if let patience, !closure.isDisqualifying {
         if closure.hasLasted(patience, at: now) { next.tolerated.append(server) }
       } else if evidence.hasStrays, isSettled {
         next.listensElsewhere = true
