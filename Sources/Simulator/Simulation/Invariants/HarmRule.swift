@@ -86,6 +86,8 @@ extension ClusterSimulation {
   private func excused(by intent: Intent) -> [HarmRule.Subject] {
     switch intent {
     case .deploy(let stack) where stack.databases.allSatisfy(differsOnlyInParameters): [.services, .capacity]
+    // A node without data is drained in the same entry, so no evacuation is ever seen to run.
+    case .volume(.beginBatch(.evacuate)): HarmRule.Subject.allCases
     case .scale, .restart, .rollBack, .remove, .release, .volume, .network, .ingress, .label:
       [.services, .capacity]
     case .databaseChange(_, .pause): []
