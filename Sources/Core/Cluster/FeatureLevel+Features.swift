@@ -260,6 +260,8 @@ extension FeatureLevel {
   public static let keepsEveryPath = FeatureLevel(rawValue: 12)
   /// A volume also gets its home from a task whose revision a later deploy has withdrawn.
   public static let locatesWithdrawnVolumes = FeatureLevel(rawValue: 12)
+  /// A rollback is also refused if it would separate the users of a volume before its writer has run.
+  public static let checksUnwrittenVolumesOnRollback = FeatureLevel(rawValue: 12)
   /// A service records that its file writes `order: stop-first`: `UpdatePolicy.isStopFirstWritten`.
   public static let recordsWrittenOrder = FeatureLevel(rawValue: 12)
 }

@@ -26,11 +26,13 @@ extension State {
     // Two services on one port would block every update of the load balancers.
     if let holder = ports.holder(ofPortsOf: revision, of: name) { return holder }
     if let reason = passwordObstacle(toReturning: name, to: revision) { return reason }
-    return level >= .checksVolumesOnRollback ? separatedVolume(returning: name, to: revision) : nil
+    return level >= .checksVolumesOnRollback ? separatedVolume(returning: name, to: revision, at: level) : nil
   }
 
   /// A rollback joins the old mounts with the new constraints, which no stack file has asked for.
-  private func separatedVolume(returning name: ServiceName, to revision: UInt64) -> String? {
+  private func separatedVolume(returning name: ServiceName, to revision: UInt64, at level: FeatureLevel)
+    -> String?
+  {
     guard let template = services[name]?.template(of: revision),
       template.mounts != services[name]?.specification.template.mounts
     else { return nil }
@@ -44,6 +46,14 @@ extension State {
         return "\(user) would get a separate, empty \(volume), since its constraints exclude node \(home), "
           + "which has the data; deploy the earlier version with constraints that fit"
       }
+    }
+    guard level >= .checksUnwrittenVolumesOnRollback else { return nil }
+    for volume in template.volumeNames(for: name) {
+      let known = before.usersKeptApart(from: name, volume: volume)
+      let apart = after.usersKeptApart(from: name, volume: volume)
+      guard let other = apart.first(where: { !known.contains($0) }) else { continue }
+      return "\(name) and \(other) would each get a separate \(volume), since no node fits both; "
+        + "deploy the earlier version with constraints that fit"
     }
     return nil
   }

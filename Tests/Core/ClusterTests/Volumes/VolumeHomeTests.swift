@@ -187,6 +187,17 @@ struct VolumeHomeTests {
     replica.accept(.rollBack(proxy))
   }
 
+  @Test(
+    "no rollback separates the users of a volume before its writer has run", arguments: ["data", "data:ro"],
+    [FeatureLevel.checksVolumesOnRollback, .checksUnwrittenVolumesOnRollback])
+  mutating func earlySeparatingRollback(mount: String, level: FeatureLevel) throws {
+    reset(to: level)
+    try deploy("app data @a", "proxy \(mount)")
+    try deploy("app data @a", "proxy @b")
+    let isRefused = "\(replica.apply(.rollBack(proxy)))".contains("would each get a separate")
+    #expect(isRefused == (level >= .checksUnwrittenVolumesOnRollback))
+  }
+
   @Test("a name with the service's placeholder connects no services")
   mutating func placeholder() throws {
     try deploy("app {{.Service.Name}}", "proxy {{.Service.Name}}")

@@ -57,6 +57,26 @@ struct VolumeHomes: VolumePins {
     return localVolumes[name]?.homes.first { $0.role != .spread }?.node
   }
 
+  /// The services that would share the volume with this one, if any node fitted both. Unlike `missedHome`, it does not
+  /// depend on where a writer has run. Two services that have both written to it keep the data that they have.
+  func usersKeptApart(from user: ServiceName, volume name: String) -> [ServiceName] {
+    func mounts(_ service: ServiceName, writing: Bool) -> Bool {
+      services[service]?.specification.template.volumeNames(for: service, writing: writing).contains(name)
+        == true
+    }
+    func hasWritten(_ service: ServiceName) -> Bool {
+      localVolumes[name]?.slots.has(.init(service: service)) == true
+    }
+    guard mounts(user, writing: false), follows(user, volume: name) else { return [] }
+    return services.keys.filter { other in
+      guard other != user, services.updatedService(of: other) == nil, mounts(other, writing: false),
+        follows(other, volume: name), mounts(user, writing: true) || mounts(other, writing: true),
+        !hasWritten(user) || !hasWritten(other)
+      else { return false }
+      return !nodes.values.contains { services.fits(user, on: $0) && services.fits(other, on: $0) }
+    }
+  }
+
   /// Whether a service that mounts the volume has to run where its data is. Every machine has its own `/var/log`, so a host
   /// path that only other stacks write to is not taken for the service's data.
   func follows(_ user: ServiceName, volume name: String) -> Bool {
