@@ -38,7 +38,19 @@ final class Lab: Sendable {
         EngineRequest(
           .delete, "/containers/\(container.id)", query: ["force": "true", "v": "true"], what: "clean up"))
     }
+    // The engine has addresses for about thirty networks.
+    for network in try await networks() {
+      _ = try await engine.client.send(EngineRequest(.delete, "/networks/\(network)", what: "clean up"))
+    }
     try await engine.shutdown()
+  }
+
+  func networks() async throws -> [String] {
+    let answer = try await engine.client.send(
+      EngineRequest(
+        .get, "/networks", query: ["filters": filters(["label": ["tercet.cluster=\(cluster)"]])],
+        what: "list networks"))
+    return try answer.decode([NamedAnswer].self).map(\.name)
   }
 
   /// A task whose container runs a line of shell.

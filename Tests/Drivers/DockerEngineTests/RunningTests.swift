@@ -252,20 +252,12 @@ extension RealContainers {
   }
 }
 
-private struct NamedAnswer: Decodable {
+struct NamedAnswer: Decodable {
   let name: String
   enum CodingKeys: String, CodingKey { case name = "Name" }
 }
 
 extension Lab {
-  fileprivate func networks() async throws -> [String] {
-    let answer = try await engine.client.send(
-      EngineRequest(
-        .get, "/networks", query: ["filters": filters(["label": ["tercet.cluster=\(cluster)"]])],
-        what: "list networks"))
-    return try answer.decode([NamedAnswer].self).map(\.name)
-  }
-
   fileprivate func volumes() async throws -> [String] {
     struct Answer: Decodable {
       let volumes: [NamedAnswer]

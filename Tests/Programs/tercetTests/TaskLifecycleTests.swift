@@ -29,7 +29,6 @@ struct TaskLifecycleTests {
   private func reportUnhealthy(_ task: DesiredTask, isHung: Bool) {
     manager.updateReport(of: task.node) {
       $0.tasks[0].phase = .unhealthy
-      $0.tasks[0].identity = task.identity
       $0.tasks[0].wasHealthy = true
       $0.tasks[0].isHung = isHung
     }
@@ -56,6 +55,7 @@ struct TaskLifecycleTests {
   @Test("an orphan on a node of an earlier release is listed, also after its service is removed")
   func releasedNode() async {
     let tasks = await deploy(FakeManager.webStack(replicas: 1))
+    manager.updateReport(of: tasks[0].node) { $0.tasks[0].identity = nil }
     manager.decide(.assign(remove: [tasks[0].id], add: []))
     let list = await reader().serviceList(ofStack: "shop")
     #expect(list.orphans?.map(\.service) == ["shop/web"])

@@ -68,8 +68,10 @@ extension FakeManager {
     let state = await view().state
     for node in ["a", "b"] {
       updateReport(of: node) { report in
-        report.tasks = state.tasks(on: node).map {
-          TaskReport(task: $0.id, name: $0.containerName, phase: phase)
+        report.tasks = state.tasks(on: node).map { task in
+          var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
+          seen.identity = task.identity
+          return seen
         }
       }
     }
