@@ -173,6 +173,19 @@ extension ClusterSimulation {
           && wal(of: name, on: $0).lastMark(in: losses[name].acknowledged).count > kept
           && !losses[name].givenUp.contains($0)
       }
+      // The snapshot may also lack known rows that another copy has. Then only the rows beyond that copy are lost.
+      let ends = holders.map {
+        (index: $0, mark: wal(of: name, on: $0).lastMark(in: losses[name].acknowledged))
+      }
+      if let best = ends.max(by: { $0.mark.count < $1.mark.count }), best.mark.count < last.count,
+        best.mark.count >= known, copy.former.begins(with: last), copy.former.begins(with: best.mark),
+        report(of: index) != nil
+      {
+        goOn(name, with: wal(of: name, on: best.index), on: best.index, .undetectableRevert)
+        // The reverted copy still must not serve without the known rows.
+        losses[name].recorded = known
+        return
+      }
       let isComparable = holders.contains { report(of: $0)?.first?.position != nil }
       let isBlind =
         copy.former.begins(with: last) && own.count >= known && report(of: index) != nil && !isComparable
