@@ -8,13 +8,14 @@ extension ServiceReconciler {
     guard excerpt.state.nodes.runsBalancer(node), !attempts.isBusy(.balancer) else {
       return
     }
-    let candidates = TrafficCandidates(containers: containers ?? [], avoided: avoidedTasks)
+    let known = containers ?? listedContainers(excerpt.state)
+    let candidates = TrafficCandidates(containers: known ?? [], avoided: avoidedTasks)
     let planner = BalancingPlanner(
       node: node, excerpt: excerpt,
       containers: balancedContainers.stableValue(for: candidates, \.chosen),
       orphans: needed)
     var next = balancings.stableValue(for: planner, \.balancing)
-    if containers == nil, excerpt.state.nodes.runsContainers(node) {
+    if known == nil, excerpt.state.nodes.runsContainers(node) {
       // The servers stay while the engine does not answer, but failovers and renewals still take effect.
       guard let balancing, let databases = next.routing?.databases else { return }
       let certificates = next.certificates
@@ -25,6 +26,26 @@ extension ServiceReconciler {
     if next != balancing || attempts.hasFailures && attempts.retryTime(of: Action.balancerRetryKey) != nil {
       desired.append(.balance(next))
     }
+  }
+
+  /// The containers that the load balancer serves, for the first configuration of a process that has started while the
+  /// engine does not answer. Without that configuration its databases' routes would follow no failover.
+  ///
+  /// Nil if the log lacks the address of any of them, because that container would lose its traffic.
+  private func listedContainers(_ state: StateExcerpt) -> [ContainerObservation]? {
+    guard balancing == nil, isUnavailable("containers"), let balancer, let network = state.network,
+      network.isActive
+    else { return nil }
+    var listed: [ContainerObservation] = []
+    for id in Set(balancer.serving.map(\.task)).sorted() {
+      guard let task = state.tasks[id], let attachment = network.attachments[id] else { return nil }
+      var container = ContainerObservation(
+        task: id, identity: task.identity, name: task.containerName, container: "", condition: .running,
+        health: .healthy)
+      container.address = attachment.address.description
+      listed.append(container)
+    }
+    return listed
   }
 }
 
