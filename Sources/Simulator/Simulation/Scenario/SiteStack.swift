@@ -31,7 +31,8 @@ public struct SiteStack: Hashable, Sendable {
     let offset = Name.allCases.firstIndex(of: name) ?? 0
     var template = TaskTemplate(image: "site:1")
     template.ports = [Port(target: 8080, published: 8081 + offset)]
-    template.healthcheck = Healthcheck(test: ["CMD", "true"], interval: .seconds(1), retries: 2)
+    template.healthcheck = Healthcheck(
+      test: ["CMD", "true"], interval: .seconds(1), timeout: .seconds(1), retries: 2)
     template.networks = ["\(ExampleStack.web.stack)_default"]
     let chosen: [String] =
       switch zones {

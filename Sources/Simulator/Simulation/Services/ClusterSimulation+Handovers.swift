@@ -25,7 +25,8 @@ public enum RouteRequest: String, Hashable, Sendable, CaseIterable {
     let names = self == .move ? Self.stacks.reversed() : Self.stacks
     var template = TaskTemplate(image: "site:1")
     var settings = RouteTLS()
-    template.healthcheck = Healthcheck(test: ["CMD", "true"], interval: .seconds(1), retries: 2)
+    template.healthcheck = Healthcheck(
+      test: ["CMD", "true"], interval: .seconds(1), timeout: .seconds(1), retries: 2)
     settings.directory = "https://issuer.test/dir"
     let services = paths.map { name, path in
       var service = Service(name: name, template: template, mode: .replicated(1))

@@ -43,7 +43,8 @@ extension VolumeLayout.Member {
       service.restart = RestartPolicy(condition: .none)
       service.job = Job(schedule: try? Schedule("*/10 * * * * *"))
     } else {
-      service.template.healthcheck = Healthcheck(test: ["CMD", "true"], interval: .seconds(1), retries: 2)
+      service.template.healthcheck = Healthcheck(
+        test: ["CMD", "true"], interval: .seconds(1), timeout: .seconds(1), retries: 2)
     }
     return service
   }
