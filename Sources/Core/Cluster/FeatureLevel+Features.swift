@@ -264,4 +264,6 @@ extension FeatureLevel {
   public static let checksUnwrittenVolumesOnRollback = FeatureLevel(rawValue: 12)
   /// A service records that its file writes `order: stop-first`: `UpdatePolicy.isStopFirstWritten`.
   public static let recordsWrittenOrder = FeatureLevel(rawValue: 12)
+  /// A task records that it replaces a failed one: `DesiredTask.followsUncountedFailure`.
+  public static let recordsUncountedFailures = FeatureLevel(rawValue: 12)
 }

@@ -12,6 +12,7 @@ extension DesiredTask: WireRecord {
     coder.field(6, &attempt)
     coder.field(7, &isDone)
     coder.field(8, &hasFailed)
+    coder.field(9, &followsUncountedFailure)
   }
 }
 
@@ -24,6 +25,7 @@ extension Assignment: WireRecord {
     coder.field(3, &node, required: "an assignment's node")
     coder.field(4, &revision)
     coder.field(5, &attempt)
+    coder.field(6, &followsUncountedFailure)
   }
 }
 

@@ -15,6 +15,8 @@ public struct DesiredTask: Hashable, Sendable {
   public var isDone = false
   /// It ended with a failure.
   public var hasFailed = false
+  /// It replaces a failed task although its `attempt` is 0, as after a run that outlasted the restart window.
+  public var followsUncountedFailure = false
 
   public init(id: TaskID, service: ServiceName, slot: Int, node: String, revision: UInt64, attempt: Int) {
     self.id = id
@@ -36,6 +38,8 @@ public struct Assignment: Hashable, Sendable {
   public var node: String
   public var revision: UInt64
   public var attempt: Int
+  /// See `DesiredTask.followsUncountedFailure`.
+  public var followsUncountedFailure = false
 
   public init(service: ServiceName, slot: Int, node: String, revision: UInt64, attempt: Int = 0) {
     self.service = service

@@ -210,9 +210,12 @@ extension State {
     for task in remove { tasks[task] = nil }
     for (ordinal, assignment) in add.enumerated() {
       let id = log.taskID(ordinal)
-      let task = DesiredTask(
+      var task = DesiredTask(
         id: id, service: assignment.service, slot: assignment.slot, node: assignment.node,
         revision: assignment.revision, attempt: assignment.attempt)
+      if featureLevel >= .recordsUncountedFailures {
+        task.followsUncountedFailure = assignment.followsUncountedFailure
+      }
       tasks[id] = task
       attach(task, to: networks(of: task))
     }

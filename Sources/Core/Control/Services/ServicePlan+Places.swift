@@ -295,6 +295,9 @@ extension ServicePlan {
     } else {
       countFailure(of: task, message)
     }
+    if input.state.featureLevel >= .recordsUncountedFailures {
+      add[last].followsUncountedFailure = add[last].attempt == 0
+    }
   }
 
   /// Repeated failures may be the node's fault, such as a full disk, so other nodes are preferred for a

@@ -67,7 +67,9 @@ package struct AlertWatch: Sendable {
   private func hasFailed(_ service: ClusterStatus.Service, _ reader: ViewReader) -> Bool {
     if let rollout = service.rollout, rollout.phase == .rollingBack, rollout.requested == nil { return true }
     guard let name = ServiceName(service.name) else { return false }
-    return reader.state.tasks(of: name).contains { $0.attempt > 0 && !served.contains($0.id) }
+    return reader.state.tasks(of: name).contains {
+      ($0.attempt > 0 || $0.followsUncountedFailure) && !served.contains($0.id)
+    }
   }
 
   /// Whether the service only waits for its tasks' first start, as in a first deploy or a `stop-first` update.

@@ -76,7 +76,10 @@ extension RandomValues {
   }
 
   mutating func assignment() -> Assignment {
-    Assignment(service: serviceName(), slot: int(), node: name(), revision: uint(), attempt: int())
+    var assignment = Assignment(
+      service: serviceName(), slot: int(), node: name(), revision: uint(), attempt: int())
+    assignment.followsUncountedFailure = bool()
+    return assignment
   }
 
   mutating func rolloutEvent() -> RolloutEvent {

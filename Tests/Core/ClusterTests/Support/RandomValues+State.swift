@@ -8,6 +8,7 @@ extension RandomValues {
       id: taskID(), service: serviceName(), slot: int(), node: name(), revision: uint(), attempt: int())
     task.isDone = bool()
     task.hasFailed = bool()
+    task.followsUncountedFailure = bool()
     return task
   }
 
