@@ -14,9 +14,10 @@ services:
     entrypoint: [busybox, sleep, "600"]
     user: "0"
     stop_signal: SIGKILL
-    deploy: {placement: {constraints: [%s]}}
+    deploy: {placement: &placement {constraints: [%s]}, update_config: {order: start-first}}
   store:
     <<: *idle
+    deploy: {placement: *placement}
     volumes: ["data:/data"]
 volumes: {data: {}}
 """
