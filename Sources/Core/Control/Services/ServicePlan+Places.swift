@@ -64,11 +64,12 @@ extension ServicePlan {
   private mutating func moveUnnoticed(
     _ entry: Place.Entry, in place: Place, _ timers: inout Timers, _ pass: inout ControllerPass
   ) -> Bool {
-    guard entry.phase == nil, entry.standing.isGood else { return false }
+    guard entry.phase == nil, mayStay(entry) else { return false }
     let task = entry.task
     guard let report = input.reports[task.node], report.appliedIndex < task.id.placedAt,
       place.node == nil, survey.pinnedNode == nil, !isNeverRestarted,
-      !place.tasks.dropLast().contains(where: \.standing.holds),
+      // An older task keeps the place meanwhile, unless its node has not noticed that one either.
+      !place.tasks.dropLast().contains(where: { $0.standing.holds && $0.phase != nil }),
       timers.hasHeld(.starting(task.id), for: max(Self.noticedWithin, settings.nodeLostAfter), &pass)
     else { return false }
     avoid(task.node)

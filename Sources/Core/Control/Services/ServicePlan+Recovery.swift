@@ -163,7 +163,8 @@ extension ServicePlan {
     return !unheard.contains(original.task.node)
   }
 
-  private func mayStay(_ entry: Place.Entry) -> Bool {
+  /// Whether a task has the right node and revision. A paused rollout keeps its old revision.
+  func mayStay(_ entry: Place.Entry) -> Bool {
     entry.standing.isGood || entry.standing == .outdated && service.rollout?.isPaused == true
   }
 
