@@ -108,6 +108,8 @@ extension ClusterSimulation {
       if !intents.isEmpty { decidedAt = now }
       run(for: .seconds(2))
     }
+    // A recovery ends before its databases have their secondaries. That first copy is no sign of flapping.
+    if desk.soleCopies != nil { run(within: .seconds(10)) { $0.meets(.onePrimary) } }
     return decidedAt
   }
 
