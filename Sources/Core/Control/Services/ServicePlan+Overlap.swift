@@ -17,8 +17,7 @@ extension ServicePlan {
 
   /// The node on which a failed task's replacement can start while the task still runs; nil if the task has to stop first.
   func nodeForReplacement(beside task: DesiredTask, in place: Place, revision: UInt64) -> String? {
-    let isOutdated = task.revision != service.revision && service.rollout?.isPaused != true
-    guard mayRunBesideFailedTask, !isOutdated || policy.order == .startFirst,
+    guard mayRunBesideFailedTask, !hasNewRevision(for: task) || policy.order == .startFirst,
       let host = input.state.nodes[task.node]
     else { return nil }
     if let node = place.node {

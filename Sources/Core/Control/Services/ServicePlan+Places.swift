@@ -246,7 +246,8 @@ extension ServicePlan {
     service.specification.restart.condition == .none && !service.specification.isServer
   }
 
-  private func hasNewRevision(for task: DesiredTask) -> Bool {
+  /// Whether an update is to replace the task. A paused one leaves it alone.
+  func hasNewRevision(for task: DesiredTask) -> Bool {
     task.revision != service.revision && service.rollout?.isPaused != true
   }
 

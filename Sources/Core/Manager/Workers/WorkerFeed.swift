@@ -41,7 +41,7 @@ struct WorkerFeed: Sendable {
     guard bytes.isEmpty else { return now - sentAt >= Self.resendAfter ? chunk(term: term, at: now) : nil }
     guard now - sentAt >= Self.heartbeat || hasChanges(source, state, for: node) else { return nil }
     var update = WorkerUpdate(delta: StateDelta(cluster: state.cluster, appliedIndex: state.appliedIndex))
-    if !copiesImages, source.reports[node]?.copiesImages == true {
+    if !copiesImages, let report = source.reports[node], report.copiesImages {
       copiesImages = true
       version = nil
     }

@@ -65,7 +65,8 @@ struct VolumeHomes: VolumePins {
         == true
     }
     func hasWritten(_ service: ServiceName) -> Bool {
-      localVolumes[name]?.slots.has(.init(service: service)) == true
+      guard let volume = localVolumes[name] else { return false }
+      return volume.slots.has(.init(service: service))
     }
     guard mounts(user, writing: false), follows(user, volume: name) else { return [] }
     return services.keys.filter { other in
