@@ -15,7 +15,6 @@ import ServiceLifecycle
 import StandardStreams
 import Support
 import SwarmAPI
-import UnixSignals
 import VolumeStore
 import ZoneEndpoint
 
@@ -96,6 +95,7 @@ struct Daemon: AsyncParsableCommand {
       return MultiplexLogHandler([own, forwarding])
     }
     let logger = Logger(label: "tercetd")
+    let signals = await StopSignals()
     logger.info(
       "starting",
       metadata: [
@@ -106,7 +106,7 @@ struct Daemon: AsyncParsableCommand {
     let logStore = LogStoreCheck(configuration: configuration)
     if let warning = logStore.missingLogWarning { logger.warning("\(warning)") }
     do {
-      try await serve(configuration, registry, telemetry, store, systemd, logger: logger)
+      try await serve(configuration, registry, telemetry, store, systemd, until: signals, logger: logger)
     } catch {
       logger.critical("stopped", metadata: ["reason": "\(logStore.explain(error))"])
       if let error = error as? LogStoreError { await logStore.announce(error, store) }
@@ -120,7 +120,7 @@ struct Daemon: AsyncParsableCommand {
 
   private func serve(
     _ configuration: DaemonConfiguration, _ registry: MetricsRegistry, _ telemetry: Telemetry,
-    _ store: CredentialStore, _ systemd: Systemd, logger: Logger
+    _ store: CredentialStore, _ systemd: Systemd, until signals: StopSignals, logger: Logger
   ) async throws {
     let group = MultiThreadedEventLoopGroup.singleton
     try makeDirectory(configuration.dataDirectory, permissions: 0o700)
@@ -208,12 +208,13 @@ struct Daemon: AsyncParsableCommand {
         LinkUpkeep(configuration: configuration, runtime: runtime, logger: logger),
         SlownessWatch(
           runtime: runtime, directories: configuration.monitoredNode(store).directories, registry: registry),
-        ShutdownDrain(runtime: runtime, logger: logger), Systemd.Watchdog(systemd: systemd, runtime: runtime),
+        ShutdownDrain(signals: signals.drain, runtime: runtime, logger: logger),
+        Systemd.Watchdog(systemd: systemd, runtime: runtime),
       ] as [any Service]
     var whole = ServiceGroupConfiguration(
       services: services.map { .init(service: $0, failureTerminationBehavior: .gracefullyShutdownGroup) },
-      gracefulShutdownSignals: [.sigterm, .sigint],
       logger: logger)
+    whole.services.append(.init(service: signals, successTerminationBehavior: .gracefullyShutdownGroup))
     // A client that follows logs without reading them must not delay the shutdown, or the restart of a halted
     // manager.
     whole.maximumGracefulShutdownDuration = .seconds(10)

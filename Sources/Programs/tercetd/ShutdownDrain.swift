@@ -9,6 +9,7 @@ import UnixSignals
 
 /// On SIGUSR1, which the unit sends when the machine shuts down: has the node drained, and then stops the daemon.
 struct ShutdownDrain: ServiceLifecycle.Service {
+  let signals: UnixSignalsSequence
   let runtime: ManagerRuntime
   let logger: Logger
 
@@ -21,7 +22,6 @@ struct ShutdownDrain: ServiceLifecycle.Service {
   private static let quiet = Swift.Duration.seconds(2)
 
   func run() async throws {
-    let signals = await UnixSignalsSequence(trapping: .sigusr1)
     await cancelWhenGracefulShutdown {
       for await _ in signals {
         await drain()

@@ -71,6 +71,15 @@ struct ManagerDirectory: Sendable {
 
     """
 
+  /// A configuration without drivers, at a loopback address of its own. Its daemon can do all but elect a leader.
+  static func standalone() -> (address: String, text: String) {
+    let address = "127.\(Int.random(in: 1...254)).\(Int.random(in: 0...254)).1"
+    let text = sound.replacingOccurrences(of: "127.0.0.1:174", with: "\(address):174")
+      .split(separator: "\n").filter { !$0.hasPrefix("varnish:") && !$0.hasPrefix("docker:") }
+      .joined(separator: "\n")
+    return (address, text)
+  }
+
   static let manager = PeerIdentity.manager(cluster: "portal", id: 1, name: "a")
 
   /// Runs `body` with a directory that holds this configuration and a certificate for `identity`.

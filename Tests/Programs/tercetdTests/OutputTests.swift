@@ -12,10 +12,7 @@ struct OutputTests {
   ///   - log: where standard error goes.
   ///   - after: bash, run when the daemon listens; then it gets SIGTERM, and `ended with` its code is printed.
   private func run(before: String = "", log: String, after: String = "") async throws -> DaemonProgram {
-    let address = "127.\(Int.random(in: 1...254)).\(Int.random(in: 0...254)).1"
-    let text = ManagerDirectory.sound.replacingOccurrences(of: "127.0.0.1:174", with: "\(address):174")
-      .split(separator: "\n").filter { !$0.hasPrefix("varnish:") && !$0.hasPrefix("docker:") }
-      .joined(separator: "\n")
+    let (address, text) = ManagerDirectory.standalone()
     return try await ManagerDirectory.with(text) { directory in
       try await DaemonProgram.bash(
         """
