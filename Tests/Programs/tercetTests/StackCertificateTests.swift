@@ -13,6 +13,7 @@ struct StackCertificateTests {
 
   private struct Story {
     var state = State(cluster: "c")
+    var report: Report?
 
     mutating func apply(_ intent: Intent) {
       let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: 0, intent: intent)
@@ -24,6 +25,7 @@ struct StackCertificateTests {
       var view = ClusterView.stopped(node: "a")
       view.state = state
       view.wallClockMilliseconds = time
+      if let report { view.reports = [.init(report: report, age: .zero)] }
       return ViewReader(view)
     }
 
@@ -50,7 +52,7 @@ struct StackCertificateTests {
   }
 
   @Test("status names each reason why visitors may not get a valid certificate")
-  func problems() {
+  func problems() throws {
     var story = Story()
     var node = NodeDescription(name: "a", zone: "a", address: "10.0.0.1")
     node.runsContainers = true
@@ -88,6 +90,16 @@ struct StackCertificateTests {
       reader.export.stacks.first?.certificates?.first?.keys?.bundle == bundle(directory: "https://i.test"))
     let secrets = StackSecrets(of: stack, known: reader.secretList)
     #expect(secrets.obstacles.isEmpty && secrets.changes.isEmpty && secrets.resolved == stack)
+
+    // The container of a removed task shows the earlier certificate for as long as it gets traffic.
+    let old = try #require(story.state.tasks(of: task.service).first)
+    story.apply(.assign(remove: [old.id], add: []))
+    for (phase, outdated) in [(TaskReport.Phase.serving, ["shop/web"]), (.starting, [])] {
+      var report = Report(description: node, process: 1, sequence: 1, appliedIndex: story.state.appliedIndex)
+      report.tasks = [TaskReport(task: old.id, name: old.containerName, phase: phase)]
+      story.report = report
+      #expect(story.reader(at: 1).progress(ofStack: nil).certificates?.first?.outdatedServices == outdated)
+    }
   }
 
   @Test("plan shows a changed domain, and that an order follows")

@@ -47,6 +47,7 @@ extension ViewReader {
 
   private func isOutdated(_ service: ServiceName, _ certificate: CertificateState) -> Bool {
     state.tasks(of: service, predating: certificate).contains { state.nodes[$0.node]?.health == .ready }
+      || servingOrphans(of: service).contains { $0.task.placedAt < certificate.replacedAt }
   }
 
   var certificateProblems: [Problem] { listedCertificates.flatMap { certificateProblems(of: $0) } }

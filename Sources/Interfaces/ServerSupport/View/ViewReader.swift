@@ -42,10 +42,12 @@ package struct ViewReader {
   /// Whether a container of the service still runs although its task was removed.
   func hasLeavingTasks(_ name: ServiceName) -> Bool { leavingTasks.contains { $0.isOf(name) } }
 
-  /// Whether such a container still gets traffic.
-  func hasServingOrphan(_ name: ServiceName) -> Bool {
-    leavingTasks.contains { $0.getsTraffic && $0.isOf(name) }
+  /// The service's containers that still get traffic although their tasks were removed.
+  func servingOrphans(of name: ServiceName) -> [TaskReport] {
+    leavingTasks.filter { $0.getsTraffic && $0.isOf(name) }
   }
+
+  func hasServingOrphan(_ name: ServiceName) -> Bool { !servingOrphans(of: name).isEmpty }
 
   /// A task's message, with the container's output only if the operator may read the stack's logs.
   func message(_ text: FailureText, of service: ServiceName) -> String? {
