@@ -48,7 +48,9 @@ def test_export_and_import():
     lab.tercet("cluster", "export", str(export))
     check(secret.read_bytes() not in export.read_bytes(), "the export is encrypted")
     remove("vault")
-    check("vault" not in lab.tercet("secret", "ls") + lab.tercet("ps"), "the stack and its secret are gone")
+    services = json.loads(lab.tercet("ps", "--json"))["services"]
+    check("vault" not in lab.tercet("secret", "ls") + str(services), "the stack and its secret are gone")
+    wait_until("its container has stopped", lambda: "vault" not in lab.tercet("ps"))
     authority = str(lab.DIRECTORY / "cluster/authority")
     lab.tercet("cluster", "import", str(export), "--authority", authority, "--stack", "vault")
     wait_until("the secret is served", lambda: fetch("a", 8092, "/key")[1] == secret.read_text())
