@@ -32,9 +32,13 @@ class Write:
 class Writer(threading.Thread):
     """Writes from one zone to one server whenever that is not in recovery, whatever the managers say of it."""
 
+    pause_seconds = PAUSE_SECONDS
+    reconnect_seconds = RECONNECT_SECONDS
+
     def __init__(self, origin: str, server: str, keys: Iterator[int]) -> None:
         super().__init__(name=f"writer from {origin} to {server}", daemon=True)
         self.origin, self.server, self.keys = origin, server, keys
+        self.parameters = owner_parameters(server)
         self.writes: list[Write] = []
         self.errors: list[tuple[float, str]] = []
         self.last_seen_as_primary = -math.inf
@@ -44,21 +48,21 @@ class Writer(threading.Thread):
         lab.join_network(self.origin)
         while not self.stopping.is_set():
             try:
-                with Session(2, **owner_parameters(self.server)) as session:
+                with Session(2, **self.parameters) as session:
                     self.use(session)
             except Failure as failure:
                 self.errors.append((time.monotonic(), str(failure)))
-                self.stopping.wait(RECONNECT_SECONDS)
+                self.stopping.wait(self.reconnect_seconds)
 
     def use(self, session: Session) -> None:
         while self.ask(session, "SELECT pg_is_in_recovery()") == "True":
-            self.stopping.wait(PAUSE_SECONDS)
+            self.stopping.wait(self.pause_seconds)
         self.last_seen_as_primary = time.monotonic()
         while True:
             key, began = next(self.keys), time.monotonic()
             timeline = int(self.ask(session, INSERT, key), 16)
             self.writes.append(Write(key, self.server, timeline, began, time.monotonic()))
-            self.stopping.wait(PAUSE_SECONDS)
+            self.stopping.wait(self.pause_seconds)
 
     def ask(self, session: Session, statement: str, *arguments: object) -> str:
         """Waits as long as the load runs: a late acknowledgement is the one that matters."""

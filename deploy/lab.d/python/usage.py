@@ -58,6 +58,28 @@ def processes(zone: str) -> list[Process]:
     return sorted(found, key=lambda each: (each.started, each.pid))
 
 
+def processes_with_containers(zone: str) -> list[Process]:
+    found = {each.pid: each for each in processes(zone)}
+    everything = []
+    for directory in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):  # It has ended.
+            everything.append(read(directory))
+    # Oldest first, so that a parent comes before its children.
+    for each in sorted(everything, key=lambda each: (each.started, each.pid)):
+        if each.parent in found:
+            found[each.pid] = each
+    return list(found.values())
+
+
+def proportional_bytes(process: Process) -> int:
+    """Its resident memory, with each shared page divided among the processes that share it."""
+    with suppress(OSError):  # It has ended.
+        for line in Path(f"/proc/{process.pid}/smaps_rollup").read_text().splitlines():
+            if line.startswith("Pss:"):
+                return int(line.split()[1]) << 10
+    return 0
+
+
 def manager(among: list[Process]) -> Process:
     """The oldest tercetd: its children have that name until they start their programs."""
     found = next((each for each in among if each.name == "tercetd"), None)
