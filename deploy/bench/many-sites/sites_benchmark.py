@@ -131,7 +131,7 @@ def parse() -> argparse.Namespace:
 def measure(sites: ManagedSites | PlainSites, options: argparse.Namespace, columns: dict[str, Figures]) -> None:
     for count in sorted(set(options.sites)):
         figures = columns[f"{sites.title}, {count}"] = sites.grow(count)
-        time.sleep(options.settle)
+        time.sleep(options.settle if isinstance(sites, ManagedSites) else 5)
         figures |= at_rest(sites, options.seconds)
         say(f"{sites.title}, {count} sites: {figures['at rest, % of a core']:.1f} % of a core")
     if options.cut and isinstance(sites, ManagedSites):
