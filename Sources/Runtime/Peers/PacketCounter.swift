@@ -3,8 +3,12 @@
 /// A reading counts only when the peer has acknowledged more data since, or all of it. Until then a retransmission may
 /// be the first sign of a cut: TCP sends a tail loss probe (RFC 8985) well before it reports a timeout.
 struct PacketCounter {
-  private var counted = PacketCounts(sent: 0, lost: 0)
+  private var counted: PacketCounts
   private var previous: SendingState?
+
+  /// - Parameter opening: the packets that it took to open the connection, which do not count. The kernel counts a
+  ///   repeated SYN as a retransmission, and a connection that was begun during a cut has repeated its SYN.
+  init(after opening: PacketCounts = PacketCounts(sent: 0, lost: 0)) { counted = opening }
 
   /// Returns the packets that no earlier call has returned.
   mutating func newPackets(in state: SendingState) -> PacketCounts {

@@ -36,7 +36,7 @@ public struct PeerStatus: Sendable {
   public var rejection: Rejection?
 }
 
-/// The TCP packets with data that were sent to a peer since it became a member.
+/// The TCP packets with frames that were sent to a peer since it became a member.
 public struct PacketCounts: Hashable, Sendable {
   public var sent: UInt64
   /// Those that had to be sent again. The packets that a cut swallowed with their connection do not count.

@@ -22,6 +22,7 @@ final class StallWatch {
     self.mailbox = mailbox
     self.eventLoop = eventLoop
     self.changed = changed
+    link.readSendingState { self.counter = PacketCounter(after: $0.packets) }
   }
 
   func noteSent() { schedule(in: Self.interval) }

@@ -58,6 +58,23 @@ struct HealingTests {
     }
   }
 
+  @Test("the SYN that a cut has swallowed is not packet loss")
+  func connectionBegunDuringCut() async throws {
+    var timings = TestManager.patient
+    timings.connect = .seconds(60)
+    timings.silence = .seconds(300)
+    let two = try await TestManager.start(2)
+    two.dropPackets(percent: 100)
+    let one = try await TestManager.start(1, members: [two.member], timings: timings)
+    try await TestManager.stopping([one, two]) {
+      try await eventually("a SYN is unanswered") { try two.hasUnansweredCaller }
+      two.dropPackets(percent: 0)
+      try await one.proveLink(to: two)
+      try await eventually("the frame is counted") { try one.status(of: two).packets.sent > 0 }
+      #expect(try one.status(of: two).packets.lost == 0)
+    }
+  }
+
   @Test("a lossy link counts its losses, and delivers frames in order and at most once")
   func lossyLink() async throws {
     try await TestManager.together(1, 2) { managers in

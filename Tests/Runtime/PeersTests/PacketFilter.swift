@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 import Peers
 import Testing
@@ -20,6 +21,14 @@ extension TestManager {
           #expect(result == 0 || Self.localPort(of: socket) != peers.port)
         }
       }
+    }
+  }
+
+  /// Whether a connection to this manager's port is in the state SYN-SENT.
+  var hasUnansweredCaller: Bool {
+    get throws {
+      let remoteAndState = String(format: ":%04X 02 ", peers.port)
+      return try String(contentsOfFile: "/proc/self/net/tcp", encoding: .utf8).contains(remoteAndState)
     }
   }
 
