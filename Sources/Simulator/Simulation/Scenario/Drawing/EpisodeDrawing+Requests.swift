@@ -68,7 +68,7 @@ extension EpisodeDrawing {
     case .stack where site.layout == nil: return nil
     case .stack(.deploy): return ask(12)
     // An earlier level lets a rollback separate a service from its volume.
-    case .stack(.rollBack) where !site.supports(.checksVolumesOnRollback): return nil
+    case .stack(.rollBack) where !site.supports(.checksUnwrittenVolumesOnRollback): return nil
     case .stack(.rollBack(let service)):
       var layout = site.layout ?? VolumeLayout()
       for place in layout.members.indices where layout.members[place].name == service {
