@@ -153,13 +153,13 @@ extension EpisodeDrawing {
   }
 
   /// A service with a volume in each data zone.
-  private var apart: [VolumeLayout.Member] {
+  var apart: [VolumeLayout.Member] {
     zip(["east", "west"], site.dataZones).map { .init(name: $0, uses: [.init(volume: $0)], zone: $1) }
   }
 
-  private var joined: VolumeLayout.Member { .init(name: "east", uses: apart.flatMap(\.uses)) }
+  var joined: VolumeLayout.Member { .init(name: "east", uses: apart.flatMap(\.uses)) }
 
-  private func deployment(adding members: [VolumeLayout.Member]) -> Operation {
+  func deployment(adding members: [VolumeLayout.Member]) -> Operation {
     var layout = site.layout ?? VolumeLayout()
     layout.members += members
     return .stack(.deploy(layout))

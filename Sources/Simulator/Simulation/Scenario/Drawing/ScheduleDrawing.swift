@@ -1,3 +1,4 @@
+import Cluster
 import Raft
 
 /// Draws the episodes of a scenario, and when they happen. Times are in milliseconds.
@@ -85,7 +86,17 @@ struct ScheduleDrawing: Sendable {
       timed += episode.steps(from: start + (episode.needsCalm ? earliest : time))
       if episode.needsCalm { calm = earliest }
     }
-    return ended(timed)
+    return ended(site.supports(.locatesVolumes) ? timed : withoutSecondCopies(timed))
+  }
+
+  /// Leaves out the deployments that give a volume back to a service in the other zone, after a joined service has
+  /// written to it. An earlier level answers them with a second copy, and then neither copy is the newest.
+  private func withoutSecondCopies(_ timed: [Episode.Step]) -> [Episode.Step] {
+    let drawing = EpisodeDrawing(site: site, dice: dice)
+    let joining = Incident.operate(drawing.deployment(adding: [drawing.joined]), via: nil)
+    let parting = Incident.operate(drawing.deployment(adding: drawing.apart), via: nil)
+    guard let joinedAt = timed.filter({ $0.incidents == [joining] }).map(\.time).min() else { return timed }
+    return timed.filter { $0.time < joinedAt || $0.incidents != [parting] }
   }
 
   /// An episode of an enabled kind, or of any if none of those fits.
