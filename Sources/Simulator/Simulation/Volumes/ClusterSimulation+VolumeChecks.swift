@@ -46,6 +46,7 @@ extension ClusterSimulation {
     volumes.hosts[writer.machine].directories[volume]?.content = content
     if volumes[volume].newest == nil { volumes[volume].firstPlacedAt = writer.placedAt }
     volumes[volume].newest = [content]
+    volumes[volume].deletedOn = []
     for index in machines.indices where index != writer.machine {
       for other in users(of: volume, on: index) where volumes[volume].follows(other) {
         checkData(of: volume, for: other, "runs")

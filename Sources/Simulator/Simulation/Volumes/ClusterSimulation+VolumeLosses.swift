@@ -47,6 +47,7 @@ extension ClusterSimulation {
     history.newest = keeper.map { [volumes.hosts[$0].content(of: volume)] }
     history.decision = (now, invariants.appliedAnywhere, keeper)
     history.deletedMark = nil
+    history.deletedOn = []
     volumes[volume] = history
   }
 
@@ -113,7 +114,9 @@ extension ClusterSimulation {
     for volume in candidates {
       let holders = volumes.holders(of: volume)
       let isUnknown = holders.allSatisfy { isUnknownCopy(of: volume, on: $0) }
-      if isUnknown || holders.contains(where: { machines[$0].name == node }) { giveUp(volume) }
+      // The sender of a move may still have the content that was deleted on the receiver.
+      let homes = holders + volumes[volume].deletedOn
+      if isUnknown || homes.contains(where: { machines[$0].name == node }) { giveUp(volume) }
     }
   }
 
@@ -165,7 +168,8 @@ extension ClusterSimulation {
   }
 
   /// A deletion goes unnoticed until the log has confirmed the first mark.
-  mutating func noteDeletion(of volume: String, marked mark: UInt64?) {
+  mutating func noteDeletion(of volume: String, marked mark: UInt64?, on index: Int) {
+    volumes[volume].deletedOn.append(index)
     volumes[volume].deletedMark = mark
     volumes[volume].wasDeleted = true
     if isExcused(.dataStaysWithTask, by: [.unconfirmedMark: volumes[volume].confirmedAt == nil]) {

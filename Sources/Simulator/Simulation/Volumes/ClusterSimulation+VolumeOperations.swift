@@ -75,7 +75,7 @@ extension ClusterSimulation {
       else { continue }
       for user in users(of: volume, on: index) { endWork(user.task.id, succeeded: false, on: index) }
       volumes.hosts[index].directories[volume] = nil
-      noteDeletion(of: volume, marked: directory.mark)
+      noteDeletion(of: volume, marked: directory.mark, on: index)
     }
   }
 }

@@ -83,6 +83,8 @@ struct VolumeHistory: Sendable {
   var confirmedAt: Index?
   /// The mark of the newest data, if that was deleted.
   var deletedMark: UInt64?
+  /// The machines on which the newest data was deleted.
+  var deletedOn: [Int] = []
   var wasDeleted = false
   /// It has awaited a restore.
   var wasAwaited = false
