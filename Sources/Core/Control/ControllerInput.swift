@@ -30,6 +30,8 @@ public struct ControllerInput: Sendable {
   /// Built at the start of a pass.
   var index = TaskIndex.empty
   var cut: ZoneCut?
+  /// The nodes that have not heard the leader for `databaseManagerGrace`.
+  var longDeaf: [String] = []
 
   public init(
     state: State, reports: SortedMap<String, Report>, heard: SortedMap<String, Instant>,
@@ -61,6 +63,12 @@ public struct ControllerInput: Sendable {
   /// second.
   func silenceAsLeader(of node: String) -> Duration {
     min(silence(of: node), now - leadingSince)
+  }
+
+  /// Whether an operation stops waiting for a node. A manager that returns in time does the work again. One that is heard
+  /// but does not hear the leader learns of no further step, so it is absent too.
+  func isAbsent(_ node: String, _ settings: ControlSettings) -> Bool {
+    silence(of: node) >= max(settings.databaseManagerGrace, settings.nodeLostAfter) || longDeaf.contains(node)
   }
 
   /// The node's last report; nil if the node has been silent for `limit`.

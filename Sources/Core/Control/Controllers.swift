@@ -56,6 +56,7 @@ public struct Controllers: Hashable, Sendable {
     // The other controllers run only once the nodes' records are up to date.
     if pass.intents.isEmpty {
       input.cut = findCut(input, &pass)
+      input.longDeaf = longDeafNodes(input, &pass)
       mediator = neededMediator(input, &pass)
       decideDatabases(input, &pass)
       decideBackups(input, &pass)

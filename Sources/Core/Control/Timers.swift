@@ -6,6 +6,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case engineAway(node: String)
   case takesTasks(node: String)
   case outOfTouch(node: String)
+  /// The node reports that it does not hear the leader.
+  case deaf(node: String)
   case zonesCut(String, String)
   /// A worker reports a changed description.
   case workerChanged(node: String)

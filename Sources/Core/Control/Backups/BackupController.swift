@@ -55,10 +55,7 @@ extension Controllers {
     {
       return failure(FailureText(reason))
     }
-    // A manager that returns in time does the work again.
-    guard input.silence(of: run.node) < settings.databaseManagerGrace else {
-      return failure("node \(run.node) was lost meanwhile")
-    }
+    if input.isAbsent(run.node, settings) { return failure("node \(run.node) was lost meanwhile") }
     guard input.silence(of: run.node) < settings.nodeHeardWithin else { return nil }
     if run.phase == .stopping {
       // Its volume's run replaces both.

@@ -115,19 +115,16 @@ extension DatabaseDecision {
         return upgrade.secondary.flatMap { failure(of: upgrade, forAbsent: $0) }
       }
     }
-    // The commit makes this node's copy the only one, so the node has to be heard.
+    // The commit makes this node's copy the only one, so the node has to be heard, and to learn of the commit.
     guard seen.convertedFor == upgrade.id, let converted = seen.converted, input.hasHeard(node),
-      input.silence(of: node) < settings.nodeHeardWithin
+      input.silence(of: node) < settings.nodeHeardWithin, !input.isDeaf(node)
     else { return nil }
     return .converted(upgrade.id, systemIdentifier: converted.systemIdentifier)
   }
 
   /// A manager may restart during an upgrade. When it stays away, the upgrade fails, and the usual failover follows.
   private func failure(of upgrade: DatabaseUpgrade, forAbsent node: String) -> MaintenanceChange? {
-    guard input.silence(of: node) >= max(settings.databaseManagerGrace, settings.nodeLostAfter) else {
-      return nil
-    }
-    return .failed(upgrade.id, reason: "node \(node) is lost")
+    input.isAbsent(node, settings) ? .failed(upgrade.id, reason: "node \(node) is lost") : nil
   }
 
   /// Chooses the node whose old data becomes the database again. The former secondary's has every acknowledged commit

@@ -16,6 +16,13 @@ extension Controllers {
     }
     return nil
   }
+
+  /// See `ControllerInput.longDeaf`.
+  mutating func longDeafNodes(_ input: ControllerInput, _ pass: inout ControllerPass) -> [String] {
+    input.reports.keys.filter {
+      input.isDeaf($0) && timers.hasHeld(.deaf(node: $0), for: settings.databaseManagerGrace, &pass)
+    }
+  }
 }
 
 extension ControllerInput {

@@ -39,10 +39,8 @@ extension Controllers {
     input.report(of: node, within: settings.nodeHeardWithin)?.volumeSteps.first { $0.id == step }?.outcome
   }
 
-  /// A manager that returns in time does the work again.
   private func loss(of node: String, _ input: ControllerInput) -> BackupOutcome? {
-    input.silence(of: node) < settings.databaseManagerGrace
-      ? nil : BackupOutcome(.failed, "node \(node) was lost meanwhile")
+    input.isAbsent(node, settings) ? BackupOutcome(.failed, "node \(node) was lost meanwhile") : nil
   }
 
   // MARK: Backups, drills and restores
