@@ -45,9 +45,10 @@ extension DatabaseCopies {
       && seen.follower?.isStreaming == true && seen.follower?.name == standby && seen.promotionObstacle == nil
   }
 
-  /// Whether a node's server takes commits, however slowly.
+  /// Whether a node's server takes this database's commits, however slowly.
   public func serves(on node: String) -> Bool {
     guard let seen = self[node] else { return false }
+    if case .foreignData = verdict(on: node, as: .primary).obstacle { return false }
     guard let server = seen.primary else { return seen.isBusy && seen.health == .overloaded }
     if server.synchronousStandby != nil, case .solo = database.mode { return false }
     return seen.health == .healthy || seen.health == .overloaded

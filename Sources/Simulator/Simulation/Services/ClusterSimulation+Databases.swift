@@ -167,6 +167,9 @@ extension ClusterSimulation {
       {
         break
       }
+      if let expected = action.systemIdentifier, source.identifier != expected {
+        return .failed("the copy does not hold this database's data")
+      }
       if source.hasCorruptPage { return .failed("a page fails its checksum") }
       // The health probe fails on the finished copy, or on the primary before a rewind.
       if source.isDamaged, model.identifier != nil { return .failed("the primary's data is damaged") }
