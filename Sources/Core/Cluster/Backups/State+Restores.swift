@@ -6,6 +6,12 @@ extension State {
     databases.values.contains { $0.stack == stack && mayPredate(task, $0.backups.stoppedAt) }
   }
 
+  /// Whether a restore in place or a copy is under way, which stops all tasks of the stack before it replaces data.
+  public func isRestoringInPlace(stack: String) -> Bool {
+    databases.values.contains { $0.stack == stack && $0.backups.run?.request.isInPlace ?? false }
+      || volumes.values.contains { $0.stack == stack && $0.backups.run?.request.isInPlace ?? false }
+  }
+
   mutating func change(backupsOf name: String, _ change: BackupChange, _ proposal: Proposal) -> Outcome {
     if isRehearsal, case .begin(let request) = change, request.kind == .backup {
       return backups.startOverWithoutBackup(name)

@@ -51,6 +51,8 @@ extension JobPlan {
     if run.trigger == .deploy, name == UpdateCommands.Stage.after.job(of: owner), !isRolledOut(owner) {
       return .awaitsRollout
     }
+    // The restore would stop the command, or undo its work.
+    if input.state.isRestoringInPlace(stack: owner.stack) { return "it waits for a restore in its stack" }
     // Both commands of a service may change the same data.
     for other in UpdateCommands.Stage.allCases.map({ $0.job(of: owner) })
     where other != name && input.state.services.updatedService(of: other) != nil {

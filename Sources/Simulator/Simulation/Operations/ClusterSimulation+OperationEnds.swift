@@ -167,6 +167,12 @@ extension ClusterSimulation {
         intents.append(.job(job, .run))
       }
     }
+    // A service has no version that could run until a stopped migration is repeated.
+    if state.workloads.latestRun(.before, of: ExampleStack.web)?.phase == .stopped,
+      state.services.values.contains(where: { $0.gate == .beforeFirstVersion })
+    {
+      intents.append(.job(UpdateCommands.Stage.before.job(of: ExampleStack.web), .run))
+    }
     // Every move of the ingress waits for this job, which waits for the store.
     if state.reroutes(ExampleStack.repair), isStoreRefused(in: state),
       let node = state.pins.pinnedNode(of: ExampleStack.store)
