@@ -4,6 +4,7 @@ public import Cluster
 public struct ServerState: Hashable, Sendable {
   public var frontend: String
   public var name: String
+  public var address: String
   /// HAProxy's status: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT`, …
   public var status: String
   /// Whether its last check passed; false before the first.
@@ -30,7 +31,8 @@ public struct ServerState: Hashable, Sendable {
     let states = rows.filter { !$0.isRemoved }.compactMap { row in
       row.taskRoute.map {
         ServerState(
-          frontend: $0, name: row.name, status: row.status, passedCheck: row.passedCheck,
+          frontend: $0, name: row.name, address: row.address, status: row.status,
+          passedCheck: row.passedCheck,
           currentSessions: row.currentSessions, queuedSessions: row.queuedSessions,
           totalSessions: row.totalSessions, secondsSinceChange: row.secondsSinceChange)
       }
@@ -53,5 +55,8 @@ extension BalancerObservation {
     self.init(
       serving: servers.filter(\.isServing).compactMap(\.taskServer),
       closed: servers.filter(\.isDown).compactMap(\.taskServer))
+    for server in servers where !server.address.isEmpty {
+      if let task = server.taskServer?.task { addresses[task] = server.address }
+    }
   }
 }

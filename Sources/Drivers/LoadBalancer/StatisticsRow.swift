@@ -13,6 +13,12 @@ struct StatisticsRow {
   /// The server's name in commands.
   var place: String { "\(proxy)/\(name)" }
 
+  /// The `endpoint` without its port and brackets.
+  var address: String {
+    String(
+      endpoint.hasPrefix("[") ? endpoint.dropFirst().prefix { $0 != "]" } : endpoint.prefix { $0 != ":" })
+  }
+
   /// Whether it is in maintenance: it gets no new requests and is no longer configured.
   var isRemoved: Bool { status.hasPrefix("MAINT") }
 

@@ -252,11 +252,13 @@ struct PublishedPortTests {
       let port = nodes[0].port
       try await nodes[0].publish([task]) { $0.name = "shop_web_\(port)" }
       let server = TaskServer(task: TaskID(1), published: port, target: 80)
-      #expect(try await nodes[0].balancer.observe() == BalancerObservation(serving: [server]))
+      var expected = BalancerObservation(serving: [server])
+      expected.addresses[server.task] = "127.0.0.1"
+      #expect(try await nodes[0].balancer.observe() == expected)
       try await task.stop()
-      try await eventually("it is closed") {
-        try await nodes[0].balancer.observe() == BalancerObservation(serving: [], closed: [server])
-      }
+      expected.serving = []
+      expected.closed = [server]
+      try await eventually("it is closed") { [expected] in try await nodes[0].balancer.observe() == expected }
     }
   }
 

@@ -55,6 +55,15 @@ struct TaskServerTests {
     #expect(rows.map(\.task) == [TaskID(1), TaskID(2)])
   }
 
+  @Test(
+    "a task's address is read without its port",
+    arguments: [("10.0.0.2:80", "10.0.0.2"), ("10.0.0.2", "10.0.0.2"), ("[fd00::2]:80", "fd00::2")])
+  func address(endpoint: String, address: String) {
+    var server = row("shop_web_80", "1_80", status: "DOWN")
+    server.endpoint = endpoint
+    #expect(observation([server]).addresses[TaskID(1)] == address)
+  }
+
   @Test("peers, HAProxy's own servers and those of a foreign configuration are not tasks")
   func others() {
     let rows = [

@@ -68,6 +68,8 @@ public struct BalancerObservation: Hashable, Sendable {
   public var serving: [TaskServer]
   /// The tasks' servers whose check gets no connection, sorted.
   public var closed: [TaskServer]
+  /// The address of each task that has a server, whatever its checks say.
+  public var addresses = SortedMap<TaskID, String>()
   /// Those that HAProxy cannot load. An earlier pair of the same name stays in use.
   public var refusedCertificates: [RefusedCertificate] = []
 

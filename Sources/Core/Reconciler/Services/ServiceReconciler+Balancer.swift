@@ -8,12 +8,16 @@ extension ServiceReconciler {
     guard excerpt.state.nodes.runsBalancer(node), !attempts.isBusy(.balancer) else {
       return
     }
-    let known = containers ?? listedContainers(excerpt.state)
+    let listed = containers == nil ? listedContainers(excerpt.state) : nil
+    let known = containers ?? listed
+    let listedOrphans = (listed ?? []).filter { !excerpt.state.tasks.has($0.task) }.map {
+      RetainedOrphan(container: $0, servers: listedServers(of: $0.task))
+    }
     let candidates = TrafficCandidates(containers: known ?? [], avoided: avoidedTasks)
     let planner = BalancingPlanner(
       node: node, excerpt: excerpt,
       containers: balancedContainers.stableValue(for: candidates, \.chosen),
-      orphans: needed)
+      orphans: needed + listedOrphans)
     var next = balancings.stableValue(for: planner, \.balancing)
     if known == nil, excerpt.state.nodes.runsContainers(node) {
       // The servers stay while the engine does not answer, but failovers and renewals still take effect.
@@ -28,24 +32,31 @@ extension ServiceReconciler {
     }
   }
 
-  /// The containers that the load balancer serves, for the first configuration of a process that has started while the
-  /// engine does not answer. Without that configuration its databases' routes would follow no failover.
-  ///
-  /// Nil if the log lacks the address of any of them, because that container would lose its traffic.
+  /// The containers that the load balancer lists, for the first configuration of a process that has started while the
+  /// engine does not answer. Without that configuration the node would hold no requests and follow no failover.
   private func listedContainers(_ state: StateExcerpt) -> [ContainerObservation]? {
-    guard balancing == nil, isUnavailable("containers"), let balancer, let network = state.network,
-      network.isActive
+    guard balancing == nil, isUnavailable("containers"), let balancer,
+      balancer.serving.allSatisfy({ balancer.addresses.has($0.task) })
     else { return nil }
-    var listed: [ContainerObservation] = []
-    for id in Set(balancer.serving.map(\.task)).sorted() {
-      guard let task = state.tasks[id], let attachment = network.attachments[id] else { return nil }
+    return balancer.addresses.compactMap { task, address in
+      guard let identity = state.tasks[task]?.identity ?? identity(ofListedOrphan: task, state) else {
+        return nil
+      }
       var container = ContainerObservation(
-        task: id, identity: task.identity, name: task.containerName, container: "", condition: .running,
-        health: .healthy)
-      container.address = attachment.address.description
-      listed.append(container)
+        task: task, identity: identity, name: "", container: "", condition: .running, health: .healthy)
+      container.address = address
+      return container
     }
-    return listed
+  }
+
+  /// Only the container's labels have its slot and revision. Nil if no service can claim it.
+  private func identity(ofListedOrphan task: TaskID, _ state: StateExcerpt) -> TaskIdentity? {
+    let ports = listedServers(of: task).map(\.published)
+    let publisher = state.services.first { _, service in
+      service.specification.template.ports.contains { $0.isProxied && ports.contains($0.published) }
+    }
+    let service = state.network?.attachments[task]?.service ?? publisher?.0
+    return service.map { TaskIdentity(service: $0, slot: 0, revision: 0) }
   }
 }
 

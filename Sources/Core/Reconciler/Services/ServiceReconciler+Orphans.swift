@@ -101,7 +101,7 @@ extension ServiceReconciler {
   /// The servers with which the load balancer has a container, or is being configured with it. The applied configuration
   /// takes precedence over the observed one, because after each change the balancer checks all servers again and briefly
   /// shows none.
-  private func listedServers(of task: TaskID) -> [TaskServer] {
+  func listedServers(of task: TaskID) -> [TaskServer] {
     let applied = balancing?.taskServers ?? balancer?.serving ?? []
     let own = (applied + (attempts.balancing?.taskServers ?? [])).filter { $0.task == task }
     // An orphan with a closed port serves nobody there, and must not displace one that does.

@@ -15,6 +15,8 @@ public struct BalancerModel: Sendable {
   public private(set) var balancing = Balancing()
   /// The servers of `balancing` that lead to a task, sorted.
   private(set) var servers: [Server] = []
+  /// See `BalancerObservation.addresses`.
+  private(set) var addresses = SortedMap<TaskID, String>()
 
   /// The number of the current worker.
   private var worker = 0
@@ -55,6 +57,7 @@ public struct BalancerModel: Sendable {
   mutating func losePower() {
     balancing = Balancing()
     servers = []
+    addresses = SortedMap()
     stuckRequests = []
   }
 
@@ -68,6 +71,11 @@ public struct BalancerModel: Sendable {
     balancing = desired
     servers = desired.taskServers.sorted().map { id in
       servers.first { $0.id == id } ?? Server(id: id, since: now)
+    }
+    addresses = SortedMap()
+    for server in desired.frontends.flatMap(\.servers) + (desired.routing?.services ?? []).flatMap(\.servers)
+    {
+      if let task = server.task { addresses[task] = server.address }
     }
   }
 

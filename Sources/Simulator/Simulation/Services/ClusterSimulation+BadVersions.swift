@@ -14,10 +14,11 @@ extension ClusterSimulation {
   func checkedServers(at index: Int) -> BalancerObservation {
     let running = serving(at: index, withRoutes: true)
     let refusing = machines[index].containers.running.filter { $0.isOnLoopback && $0.isRunning }.map(\.task)
-    guard !refusing.isEmpty else { return BalancerObservation(serving: running) }
     let closed = machines[index].balancer.servers.filter { !$0.isRouted && refusing.contains($0.task) }.map(
       \.id)
-    return BalancerObservation(serving: running.filter { !closed.contains($0) }, closed: closed)
+    var seen = BalancerObservation(serving: running.filter { !closed.contains($0) }, closed: closed)
+    seen.addresses = machines[index].balancer.addresses
+    return seen
   }
 
   /// Why a bad image may keep a service of the site down; nil if it must be served all the same.
