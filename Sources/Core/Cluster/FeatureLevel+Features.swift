@@ -258,6 +258,8 @@ extension FeatureLevel {
 
   /// Every path stays where it is served until its declared service is ready, however many deploys overlap.
   public static let keepsEveryPath = FeatureLevel(rawValue: 12)
+  /// A load balancer reports all its routes and databases to a peer at once: `ServiceRouting.hasEarlierPeers`.
+  public static let exchangesPeerReports = FeatureLevel(rawValue: 12)
   /// A volume also gets its home from a task whose revision a later deploy has withdrawn.
   public static let locatesWithdrawnVolumes = FeatureLevel(rawValue: 12)
   /// A rollback is also refused if it would separate the users of a volume before its writer has run.

@@ -5,7 +5,7 @@ import Cluster
 /// The roles of its servers are kept in variables, so a failover needs no reload. Each node publishes the roles that
 /// its tercetd has committed, reads those of its peers, and uses the ones with the highest epoch. A node whose tercetd
 /// is dead therefore follows a failover. A silent peer's last answer stays in effect.
-struct DatabaseProxy {
+struct DatabaseProxy: Hashable {
   enum Address: CaseIterable { case primary, replica }
 
   /// Epoch, primary and secondary in one number that HAProxy can compare: 7_002_001 is epoch 7, with the second
@@ -30,8 +30,12 @@ struct DatabaseProxy {
   let peers: [ServiceRouting.Peer]
 
   /// Equal on nodes that have the same servers at the same positions.
-  var id: String {
-    "db\(fingerprint(([route.name, route.address] + route.servers.map(\.name)).joined(separator: " ")))"
+  let id: String
+
+  init(route: ServiceRouting.DatabaseRoute, peers: [ServiceRouting.Peer]) {
+    self.route = route
+    self.peers = peers
+    id = "db\(fingerprint(([route.name, route.address] + route.servers.map(\.name)).joined(separator: " ")))"
   }
 
   var servers: [(position: Int, server: Balancing.Server)] {
@@ -41,6 +45,8 @@ struct DatabaseProxy {
   var committedVariable: String { "proc.\(id).committed" }
   var effectiveVariable: String { "proc.\(id).effective" }
   func variable(of peer: ServiceRouting.Peer) -> String { "proc.\(id).peer\(fingerprint(peer.name))" }
+  /// The status that the last check of a server in `roleBackend` has got.
+  func answerVariable(_ address: Address, _ position: Int) -> String { "proc.\(id).\(address)\(position)" }
 
   func backend(_ address: Address) -> String { Self.backend(address, of: route.name) }
   static func backend(_ address: Address, of route: String) -> String {
@@ -50,7 +56,7 @@ struct DatabaseProxy {
   /// Has a server for each position, which is up while that position's role fits the address.
   func roleBackend(_ address: Address) -> String { "roles:\(route.name):\(address)" }
 
-  /// Has the peer as its server, which is up while the peer answers.
+  /// Asks a peer of version 0.5.0 for the roles.
   func roleBackend(of peer: ServiceRouting.Peer) -> String { "roles:\(route.name):peer:\(peer.name)" }
 
   var committed: Roles {
@@ -60,7 +66,7 @@ struct DatabaseProxy {
         + position(route.secondary))
   }
 
-  /// The same choice that HAProxy makes in `Rendering.statusRules`.
+  /// The same choice that HAProxy makes in `Rendering.roleRules`.
   func effective(given variables: [String: Int]) -> Roles {
     let newest = Roles(rawValue: peers.compactMap { variables[variable(of: $0)] }.max() ?? 0)
     return newest.epoch > committed.epoch ? newest : committed
@@ -72,16 +78,6 @@ extension HoldPlan.DatabaseAddress {
 }
 
 extension Balancing {
-  var withoutRoles: Balancing {
-    var result = self
-    for index in (routing?.databases ?? []).indices {
-      result.routing?.databases[index].epoch = 0
-      result.routing?.databases[index].primary = nil
-      result.routing?.databases[index].secondary = nil
-    }
-    return result
-  }
-
   var databases: [DatabaseProxy] {
     guard let routing else { return [] }
     return routing.databases.map { DatabaseProxy(route: $0, peers: routing.peers) }

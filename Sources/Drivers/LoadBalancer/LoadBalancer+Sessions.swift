@@ -66,9 +66,10 @@ extension LoadBalancer {
     async throws(LoadBalancerError) -> Bool
   {
     var isDrained = true
+    let reports = try await worker.peerReports(among: current)
     for (worker, rows) in [(worker, current)] + (try await master.oldWorkers()) {
       for row in rows where row.isBusy && row.task == task {
-        if !row.isLastServer(among: current) {
+        if !row.isLastServer(among: current, reports: reports) {
           isDrained = false
           aloneSince = .now()
         } else if .now() < aloneSince + Self.successorPatience {
@@ -122,8 +123,10 @@ extension LoadBalancer {
 
 extension StatisticsRow {
   /// Whether it is a task of a route that has no other one, here or on a peer.
-  fileprivate func isLastServer(among rows: [StatisticsRow]) -> Bool {
-    guard let route = Route.parse(backend: proxy)?.name else { return false }
+  fileprivate func isLastServer(among rows: [StatisticsRow], reports: [PeerReport]) -> Bool {
+    guard let (kind, route, _) = Route.parse(backend: proxy),
+      !reports.contains(where: { $0.mayServe("\(kind):\(route)") })
+    else { return false }
     return !rows.contains { row in
       guard !row.isInternal, let other = Route.parse(backend: row.proxy), other.name == route else {
         return false
@@ -141,6 +144,6 @@ extension StatisticsRow {
   fileprivate func leads(to peers: [String]) -> Bool {
     peers.contains(name)
       && ([.zone, .remote].contains(Route.parse(backend: proxy)?.tier)
-        || proxy.hasPrefix(Rendering.awaitBackendPrefix))
+        || [Rendering.forwardBackendPrefix, Rendering.awaitBackendPrefix].contains(where: proxy.hasPrefix))
   }
 }

@@ -21,6 +21,9 @@ public actor LoadBalancer {
   private let newToken = Int.random(in: 1 << 60 ... .max)
   /// The configuration that this process last applied.
   private var applied: Balancing?
+  /// The `Rendering.layout` of the last file that this process applied.
+  private var appliedLayout: Int?
+  nonisolated let parts = RenderedParts()
   private var certificates: CertificateStore
   /// The certificates that are not served because another program has the port.
   private var blocked: [BalancerObservation.RefusedCertificate] = []
@@ -62,6 +65,7 @@ public actor LoadBalancer {
   public func carryOut(_ balancing: Balancing) async throws(LoadBalancerError) {
     try balancing.check()
     guard balancing != applied else { return }
+    parts.beginConfiguration()
     // A new worker that cannot bind a port retries for two seconds, while the old one has closed all of them.
     let taken = await takenPorts(balancing)
     var rest = balancing
@@ -158,31 +162,33 @@ public actor LoadBalancer {
 
 extension LoadBalancer {
   private func bring(_ balancing: Balancing) async throws(LoadBalancerError) {
-    // Roles are only numbers in the file, and held requests would wait for a check at each step of a
-    // switchover.
-    let changesOnlyRoles = applied?.withoutRoles == balancing.withoutRoles
+    let unchanged = Set(applied?.databases ?? [])
+    let changedDatabases = balancing.databases.filter { !unchanged.contains($0) }
     let keepsCertificates = applied?.certificates == balancing.certificates
     applied = nil
+    // A failover waits neither for the rendering nor for the disk. The second call reports errors.
+    try? await setRoles(of: changedDatabases)
     let rendering = await rendering(balancing)
-    // A failover does not wait for the disk. The second call reports errors.
-    try? await setDatabaseRoles(rendering)
     try await storeCertificates(of: balancing, areUnchanged: keepsCertificates)
     if rendering.isBehindProxy, !balancing.routed.isEmpty {
       try await configuration.provideFallbackCertificate()
     }
     let file = ConfigurationFile(path: configuration.file)
     let previous = await file.read()
-    let text = rendering.text
-    if text != previous { try await replaceFile(with: text, isChecked: !changesOnlyRoles) }
+    let layout = rendering.layout
+    let text = rendering.text(layout: layout)
+    // A check reads the configuration of all stacks. Roles are only numbers in the file, and the worker checks new tasks.
+    if text != previous { try await replaceFile(with: text, isChecked: layout != appliedLayout) }
     do throws(LoadBalancerError) {
-      try await apply(rendering, keepsCertificates: keepsCertificates)
+      try await apply(rendering, layout: layout, keepsCertificates: keepsCertificates)
     } catch {
       // HAProxy may restart at any time, so restore the file that it runs with.
       if let previous { _ = try? await file.write(previous, checkedBy: configuration.program) }
       throw error
     }
-    try await setDatabaseRoles(rendering)
+    try await setRoles(of: changedDatabases)
     applied = balancing
+    appliedLayout = layout
   }
 
   /// Includes the values that HAProxy has learned from its peers, if it runs, so that a reload keeps them.
@@ -192,13 +198,14 @@ extension LoadBalancer {
       balancing: balancing, configuration: configuration.withSettings(of: balancing), token: token ?? newToken
     )
     let learned = balancing.databases.flatMap { $0.peers.map($0.variable) } + rendering.peerTokenVariables
-    for name in learned where token != nil { rendering.variables[name] = try? await worker.variable(name) }
+    if token != nil { rendering.variables = (try? await worker.variables(learned)) ?? [:] }
     for database in balancing.databases {
       rendering.variables[database.committedVariable] = database.committed.rawValue
       rendering.variables[database.effectiveVariable] =
         database.effective(given: rendering.variables).rawValue
     }
     rendering.hold = holder.settings
+    rendering.parts = parts
     return rendering
   }
 
@@ -211,9 +218,11 @@ extension LoadBalancer {
     certificates = store
   }
 
-  private func apply(_ rendering: Rendering, keepsCertificates: Bool) async throws(LoadBalancerError) {
+  private func apply(_ rendering: Rendering, layout: Int, keepsCertificates: Bool)
+    async throws(LoadBalancerError)
+  {
     do throws(LoadBalancerError) {
-      if try await worker.variable(Rendering.layoutVariable) == rendering.layout {
+      if try await worker.variable(Rendering.layoutVariable) == layout {
         try await worker.setTasks(of: rendering.balancing.taskRoutes)
         if keepsCertificates || rendering.balancing.routed.isEmpty { return }
         return try await worker.setCertificates(certificates)
@@ -226,14 +235,13 @@ extension LoadBalancer {
     latest.hold = holder.beginReload()
     defer { holder.endReload() }
     if latest.variables != rendering.variables || latest.hold != rendering.hold {
-      try await replaceFile(with: latest.text, isChecked: false)
+      try await replaceFile(with: latest.text(layout: layout), isChecked: false)
     }
     try await master.reload()
     if latest.hold != HoldSettings() { await holder.renewLease() }
   }
 
-  private func setDatabaseRoles(_ rendering: Rendering) async throws(LoadBalancerError) {
-    let databases = rendering.balancing.databases
+  private func setRoles(of databases: [DatabaseProxy]) async throws(LoadBalancerError) {
     guard !databases.isEmpty else { return }
     for database in databases { try await worker.setRoles(of: database) }
     try await closeStaleSessions()

@@ -1,24 +1,25 @@
 import Cluster
 
 /// A published or routed port, service address or purger. Its backends are named `KIND:NAME:TIER:MODE`.
-struct Route {
+struct Route: Hashable {
   enum Kind: String { case port, service, purger }
 
-  /// Groups of servers, in order of preference.
-  enum Tier: String, CaseIterable {
+  /// Groups of servers.
+  enum Tier: String {
     case local
-    /// The gateways of peers in this node's zone.
-    case zone
-    /// The gateways of peers in other zones.
-    case remote
     /// The same published port on other nodes, for those that are not on a cluster network.
     case published
+    /// The peers, in a replaced worker of version 0.5.0. Now all routes share `Rendering.forwardBackends`.
+    case zone, remote
   }
 
-  struct Server {
+  struct Server: Hashable {
     var name: String
     var endpoint: String
-    var options: String
+    var httpOptions: String
+    var tcpOptions: String
+
+    func options(_ mode: Mode) -> String { mode == .http ? httpOptions : tcpOptions }
   }
 
   /// `KIND:NAME`, the same on all nodes.
@@ -40,12 +41,18 @@ struct Route {
   /// servers are checked after `downinter`, so a rollout waits that long for each.
   private static let check = "check inter 500ms downinter 100ms rise 1 fall 2"
 
+  static let purgerCheckBackend = "tercet:purger"
+  static let purgerCheckRules = [
+    "option httpchk", "http-check send meth GET uri /healthz", "http-check expect status 200",
+  ]
+
   init(_ frontend: Balancing.Frontend) {
     id = "\(Kind.port):\(frontend.name)"
-    let proxy = frontend.sendsProxyProtocol ? " send-proxy check-send-proxy" : ""
+    let options =
+      "\(Self.check) \(Self.pool)" + (frontend.sendsProxyProtocol ? " send-proxy check-send-proxy" : "")
     servers = frontend.servers.map {
       Server(
-        name: $0.name, endpoint: endpoint($0.address, $0.port), options: "\(Self.check) \(Self.pool)\(proxy)")
+        name: $0.name, endpoint: endpoint($0.address, $0.port), httpOptions: options, tcpOptions: options)
     }
     elsewhere = frontend.elsewhere
     isProxy = frontend.isProxy
@@ -56,18 +63,23 @@ struct Route {
   /// A server without a port gets the port that the client asked for.
   init(_ service: ServiceRouting.ServiceRoute) {
     id = "\(Kind.service):\(service.name)"
-    servers = service.servers.map { Server(name: $0.name, endpoint: $0.address, options: Self.pool) }
+    servers = service.servers.map {
+      Server(name: $0.name, endpoint: $0.address, httpOptions: Self.pool, tcpOptions: Self.pool)
+    }
     isProxy = service.isProxy
   }
 
   init(_ purger: ServiceRouting.PurgerRoute, socket: String) {
     id = "\(Kind.purger):\(purger.name)"
-    // A Unix socket refuses at once, so all retries would be over before the next check.
-    let options =
-      "check inter 250ms rise 1 fall 1 observe layer4 error-limit 1 on-error mark-down pool-max-conn 0"
-    servers = [Server(name: "tercetd", endpoint: "unix@\(socket)", options: options)]
-    let check = ["option httpchk", "http-check send meth GET uri /healthz", "http-check expect status 200"]
-    rules = [.tcp: check, .http: check + ["http-request set-header x-tercet-purger \(purger.stack)"]]
+    // A Unix socket refuses at once, so all retries would be over before the next check. The router goes by the TCP server.
+    let httpOptions =
+      "check inter 1m downinter 250ms rise 1 fall 1 observe layer4 error-limit 1 on-error mark-down pool-max-conn 0"
+    servers = [
+      Server(
+        name: "tercetd", endpoint: "unix@\(socket)", httpOptions: httpOptions,
+        tcpOptions: "track \(Self.purgerCheckBackend)/tercet:daemon")
+    ]
+    rules = [.http: Self.purgerCheckRules + ["http-request set-header x-tercet-purger \(purger.stack)"]]
     spills = false
   }
 

@@ -15,24 +15,25 @@ extension Worker {
         // The router counts the TCP servers, so they are added last and removed first.
         for mode in [Mode.http, .tcp] {
           let place = "\(route.backend(.local, mode))/\(server.name)"
-          try await enable(server, at: place, present: surplus.removeValue(forKey: place))
+          try await enable(server, mode, at: place, present: surplus.removeValue(forKey: place))
         }
       }
     }
     // The router waits for the next checks too, but not with an upload that fills its buffer.
-    if routes.contains(where: { $0.losesLastKnownTask(rows) }) { await pause(for: .milliseconds(300)) }
+    if try await losesLastKnownTask(of: routes, rows) { await pause(for: .milliseconds(300)) }
     for row in surplus.values.sorted(by: { $0.place > $1.place }) { try await remove(row) }
   }
 
   private func enable(
-    _ server: Route.Server, at place: String, present: StatisticsRow?
+    _ server: Route.Server, _ mode: Mode, at place: String, present: StatisticsRow?
   ) async throws(LoadBalancerError) {
+    let options = server.options(mode)
     if let present, [server.endpoint, "\(server.endpoint):0"].contains(present.endpoint) {
       guard present.isRemoved else { return }
     } else {
-      try await command("add server \(place) \(server.endpoint) \(server.options)", expecting: "New server")
+      try await command("add server \(place) \(server.endpoint) \(options)", expecting: "New server")
     }
-    if server.options.hasPrefix("check") { try await command("enable health \(place)") }
+    if options.hasPrefix("check") { try await command("enable health \(place)") }
     try await command("enable server \(place)")
   }
 
@@ -50,9 +51,7 @@ extension Worker {
   func setRoles(of database: DatabaseProxy) async throws(LoadBalancerError) {
     guard let former = try await variable(database.committedVariable) else { return }
     // Read now: with an older answer of a peer, this would close the sessions to the primary that it names.
-    var variables: [String: Int] = [:]
-    for name in database.peers.map(database.variable) { variables[name] = try await variable(name) }
-    let roles = database.effective(given: variables)
+    let roles = database.effective(given: try await variables(database.peers.map(database.variable)))
     try await setVariable(database.committedVariable, to: database.committed.rawValue)
     try await setVariable(database.effectiveVariable, to: roles.rawValue)
     // The checks may know that a server with an unchanged role is silent.
@@ -61,18 +60,24 @@ extension Worker {
       for (position, _) in database.servers {
         let health = roles.allows(position, through: address) ? "up" : "down"
         try await command("set server \(database.roleBackend(address))/\(position) health \(health)")
+        // The next sweep has it checked, in case a peer has named newer roles meanwhile.
+        try await setVariable(database.answerVariable(address, position), to: 0)
       }
     }
   }
-}
 
-extension Route {
-  /// Whether the last local task is about to be removed before a check has found its successor on a peer.
-  fileprivate func losesLastKnownTask(_ rows: [StatisticsRow]) -> Bool {
-    let local = backend(.local, .tcp)
-    guard servers.isEmpty, rows.contains(where: { $0.proxy == local && !$0.isRemoved }) else { return false }
-    let others = [Tier.zone, .remote, .published].map { backend($0, .tcp) }
-    let peers = rows.filter { others.contains($0.proxy) }
-    return !peers.isEmpty && !peers.contains { $0.status.hasPrefix("UP") }
+  /// Whether a route's last local task is about to be removed before a check has found its successor on another node.
+  private func losesLastKnownTask(of routes: [Route], _ rows: [StatisticsRow]) async throws(LoadBalancerError)
+    -> Bool
+  {
+    let present = Set(rows.filter { !$0.isRemoved }.map(\.proxy))
+    let emptied = routes.filter { $0.servers.isEmpty && present.contains($0.backend(.local, .tcp)) }
+    guard !emptied.isEmpty else { return false }
+    let reports = try await peerReports(among: rows)
+    return emptied.contains { route in
+      let published = rows.filter { $0.proxy == route.backend(.published, .tcp) }
+      guard present.contains(Rendering.reachableBackend) || !published.isEmpty else { return false }
+      return !reports.contains { $0.mayServe(route.id) } && !published.contains { $0.status.hasPrefix("UP") }
+    }
   }
 }

@@ -22,9 +22,25 @@ struct Worker: Sendable {
     Set(try StatisticsRow.read(try await ask("show stat -1 1 -1"), from: socket.path).map(\.proxy))
   }
 
-  /// A process-wide integer; nil if it is not set. The answer reads `proc.x: type=sint value=<1>`.
-  func variable(_ name: String) async throws(LoadBalancerError) -> Int? {
-    Int(try await ask("get var \(name)").drop { $0 != "<" }.dropFirst().prefix { $0 != ">" })
+  /// A process-wide integer; nil if it is not set.
+  func variable(_ name: String) async throws(LoadBalancerError) -> Int? { try await variables([name])[name] }
+
+  /// Those of the process-wide integers that are set.
+  func variables(_ names: [String]) async throws(LoadBalancerError) -> [String: Int] {
+    try await values(of: names).compactMapValues { Int($0) }
+  }
+
+  /// Those of the process-wide variables that are set. The answer for one reads `proc.x: type=sint value=<1>`.
+  func values(of names: [String]) async throws(LoadBalancerError) -> [String: String] {
+    var values: [String: String] = [:]
+    let target = process.map { "@!\($0) " } ?? ""
+    for start in stride(from: 0, to: names.count, by: 100) {
+      let question = names[start...].prefix(100).map { "\(target)get var \($0)" }.joined(separator: "; ")
+      for line in try await socket.ask(question).split(separator: "\n") where line.hasSuffix(">") {
+        values[String(line.prefix { $0 != ":" })] = String(line.drop { $0 != "<" }.dropFirst().dropLast())
+      }
+    }
+    return values
   }
 
   func setVariable(_ name: String, to value: Int) async throws(LoadBalancerError) {

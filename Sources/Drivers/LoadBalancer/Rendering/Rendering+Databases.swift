@@ -5,45 +5,21 @@ import Raft
 
 extension Rendering {
   private typealias Roles = DatabaseProxy.Roles
-  private static let rolesHeader = "x-tercet-roles"
 
-  func backends(of database: DatabaseProxy) -> [String] {
-    DatabaseProxy.Address.allCases.flatMap { [sessions(database, $0), roleChecks(database, $0)] }
-      + database.peers.map { rolesCheck(database, at: $0) }
-  }
-
-  /// Answers peers at `/ID`, and this HAProxy's own checks at `/ID/ADDRESS/POSITION`.
-  @Lines func statusRules(of database: DatabaseProxy) -> [String] {
-    let id = database.id
-    let committed = database.committedVariable
-    let unit = Roles.epochUnit
-    "http-request return status 200 hdr \(Self.rolesHeader) %[var(\(committed))] if { path /\(id) }"
-    "acl \(id) path_beg /\(id)/"
-    "http-request set-var(txn.roles) int(0) if \(id)"
-    for peer in database.peers {
-      "http-request set-var(txn.roles,iflt) var(\(database.variable(of: peer))) if \(id)"
-    }
-    "http-request set-var(txn.roles) var(\(committed)) "
-      + "if \(id) { var(txn.roles),div(\(unit)),mul(\(unit)),sub(\(committed)) le 0 }"
-    "http-request set-var(\(database.effectiveVariable)) var(txn.roles) if \(id)"
-    for (position, server) in database.servers {
-      let roles = [
-        "\(id) { path_end /\(position) } \(isPrimary(position, of: database))",
-        "{ path /\(id)/replica/\(position) } \(isSecondary(position, of: database))",
-      ]
-      for hasRole in roles {
-        if let isSuspect = isSilent(server, sinceMilliseconds: Self.suspectMilliseconds) {
-          "http-request return status 404 if \(hasRole) \(isSuspect)"
-        }
-        "http-request return status 200 if \(hasRole)"
+  func backends(of database: DatabaseProxy) -> String {
+    let hasEarlierPeers = balancing.routing?.hasEarlierPeers ?? false
+    return parts.text(of: .database(database, tolerance, hasEarlierPeers: hasEarlierPeers)) {
+      var sections = DatabaseProxy.Address.allCases.flatMap {
+        [sessions(database, $0), roleChecks(database, $0)]
       }
+      if hasEarlierPeers { sections += database.peers.map { rolesCheck(database, at: $0) } }
+      return sections.joined(separator: "\n\n")
     }
-    "http-request return status 503 if \(id)"
   }
 
   /// A condition that the server's node is silent, and may still be replaced for that; nil if nothing waits for the node.
   /// It ends, because Postgres may serve on beside a dead HAProxy.
-  private func isSilent(_ server: Balancing.Server, sinceMilliseconds start: Int) -> String? {
+  func isSilent(_ server: Balancing.Server, sinceMilliseconds start: Int) -> String? {
     awaitedPeers.first { $0.name == server.name }.map {
       isSilent($0, forMilliseconds: start...tolerance.fencedWithin.milliseconds)
     }
@@ -89,39 +65,11 @@ extension Rendering {
     }
   }
 
-  /// HAProxy can close a server's sessions only when a check fails, so it asks itself for the roles. After a 404 the
-  /// server keeps its sessions and gets no retries.
-  private func roleChecks(_ database: DatabaseProxy, _ address: DatabaseProxy.Address) -> String {
-    section("backend \(database.roleBackend(address))") {
-      "option httpchk"
-      "http-check disable-on-404"
-      "http-check send meth GET uri-lf /\(database.id)/\(address)/%[srv_name]"
-      // An overloaded machine must not lose its sessions.
-      "timeout check 1m"
-      for (position, _) in database.servers {
-        "server \(position) \(localSocket("status")) \(Self.peerCheck)"
-      }
-    }
-  }
-
-  /// A peer that lacks the database answers 404 without the header: it is reachable, and the variable stays.
-  private func rolesCheck(_ database: DatabaseProxy, at peer: ServiceRouting.Peer) -> String {
-    section("backend \(database.roleBackend(of: peer))") {
-      "option httpchk"
-      Self.peerRequest("/\(database.id)")
-      "http-check expect status 200,404"
-      // `res.hdr_val` keeps only 32 bits.
-      "http-check set-var(\(database.variable(of: peer))) res.hdr(\(Self.rolesHeader)),add(0)"
-      noteAnswer(of: peer)
-      "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(Self.peerCheck)"
-    }
-  }
-
-  private func isPrimary(_ position: Int, of database: DatabaseProxy) -> String {
+  func isPrimary(_ position: Int, of database: DatabaseProxy) -> String {
     "{ var(\(database.effectiveVariable)),div(\(Roles.positions)),mod(\(Roles.positions)) eq \(position) }"
   }
 
-  private func isSecondary(_ position: Int, of database: DatabaseProxy) -> String {
+  func isSecondary(_ position: Int, of database: DatabaseProxy) -> String {
     "{ var(\(database.effectiveVariable)),mod(\(Roles.positions)) eq \(position) }"
   }
 }

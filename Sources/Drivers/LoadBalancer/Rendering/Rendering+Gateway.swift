@@ -77,12 +77,9 @@ extension Rendering {
     section("frontend tercet:status") {
       "mode http"
       bind(routing, GatewayPort.status)
-      "bind \(localSocket("status"))"
       "option idle-close-on-response"
-      "http-request set-var(sess.route) path,field(3,/)"
-      storeLoadReport
-      "http-request return status 200 if { path_beg /routes/ } { \(hasServers(.local)) }"
-      for database in balancing.databases { statusRules(of: database) }
+      answerWithReport
+      answerEarlierPeers
       "http-request return status 404"
     }
   }

@@ -109,9 +109,16 @@ extension Rendering {
     for (index, group) in ruleGroups(\.unavailablePage).enumerated() {
       acl("page_\(index) var(txn.rules) -m int", group.numbers)
       "http-response return status 503 content-type 'text/html; charset=utf-8' "
-        + "string \(escaped(Array(group.value.utf8))) hdr cache-control no-store \(Self.unavailableHeaders) "
+        + "string \(word(forPage: group.value)) hdr cache-control no-store \(Self.unavailableHeaders) "
         + "if { status 503 } page_\(index) { res.fhdr(proxy-status) -m str \(Self.unavailableStatus) }"
     }
+  }
+
+  /// A page may be far longer than the rest of the file.
+  private func word(forPage page: String) -> String {
+    isForLayout
+      ? parts.text(of: .pageFingerprint(page)) { "\(fingerprint(page))" }
+      : parts.text(of: .page(page)) { escaped(Array(page.utf8)) }
   }
 }
 

@@ -92,15 +92,17 @@ extension Rendering {
     section("frontend tercet:router") {
       "bind \(localSocket("router")) accept-proxy"
       receiveRoute
-      for tier in Route.Tier.allCases { "acl \(tier) \(hasServers(tier))" }
+      peerConditions
+      "acl published \(hasServers(.published))"
       "acl exhausted var(txn.hops) -m int ge \(Self.hopLimit)"
       "acl database var(sess.route) -m beg \(DatabaseProxy.backendPrefix)"
       "tcp-request content accept if database"
+      choosePeer(.tcp)
       waitForChecks
       switchMode
       logErrorResponses
       denyAmbiguousHeaders
-      chooseTierByLoad
+      choosePeer(.http)
       Self.unansweredError
       // `retry-on` sees only the status, and an application's own 502 must not be repeated. 425 asks for a retry.
       "http-after-response set-status 425 if { res.hdr(\(Self.unansweredHeader)) -m found }"
@@ -108,10 +110,8 @@ extension Rendering {
       "use_backend tercet:relay:%[var(sess.mode)] if { stopping } !exhausted"
       useHold
       "use_backend %[var(sess.route)] if database"
-      useSpillTier
+      usePeer
       use(.local, if: "local { var(txn.hops) -m int le \(Self.hopLimit) }")
-      use(.zone, if: "zone !exhausted")
-      use(.remote, if: "remote !exhausted")
       // Plain TCP carries no hop count to a published port.
       use(.published, if: "published is_http !exhausted || published { var(txn.hops) -m int 0 }")
       useAwaitedPeers
@@ -129,7 +129,7 @@ extension Rendering {
     let hasPeers = balancing.frontends.contains { !$0.elsewhere.isEmpty }
     let mayHaveMoved = balancing.routing != nil ? hasReachablePeer : hasPeers ? "TRUE" : "FALSE"
     "tcp-request inspect-delay 600ms"
-    "\(wait) !local !zone !remote !published \(mayHaveMoved) WAIT_END"
+    "\(wait) !local !peer !published \(mayHaveMoved) WAIT_END"
     "\(wait) { var(txn.hops) -m int 2 } !local WAIT_END"
     "\(wait) { var(txn.hops) -m int 3 } WAIT_END"
   }

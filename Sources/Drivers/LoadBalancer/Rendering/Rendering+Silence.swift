@@ -14,6 +14,8 @@ extension Rendering {
   static let graceVariable = "proc.grace"
   /// Two checks have gone unanswered.
   static let suspectMilliseconds = 600
+  /// Three checks have gone unanswered.
+  static let silentMilliseconds = 1_100
   /// Shorter than TCP's own repetition of a SYN, so that a healed link is used at once.
   private static let awaitAttemptMilliseconds = 500
 
@@ -34,31 +36,16 @@ extension Rendering {
 
   // MARK: Checks
 
-  /// Counts the peers that answer at all. Where a database's roles are read from them, that check serves both.
-  func reachablePeers(_ routing: ServiceRouting) -> [String] {
-    let database = balancing.databases.first
-    func server(_ peer: ServiceRouting.Peer) -> String {
-      "server \(peer.name) \(peer.gateway):\(GatewayPort.status)"
-    }
-    func checker(_ peer: ServiceRouting.Peer) -> String {
-      database?.roleBackend(of: peer) ?? "tercet:peer:\(peer.name)"
-    }
-    let checks = (database == nil ? routing.peers : []).map { peer in
-      section("backend \(checker(peer))") {
-        "option httpchk"
-        Self.peerRequest("/")
-        "http-check expect status 404"
-        noteAnswer(of: peer)
-        "\(server(peer)) \(Self.peerCheck)"
+  /// Counts the peers that answer at all.
+  func reachablePeers(_ routing: ServiceRouting) -> String {
+    section("backend \(Self.reachableBackend)") {
+      for peer in routing.peers {
+        "server \(peer.name) \(peer.gateway):\(GatewayPort.status) track \(Self.checkedServer(peer))"
       }
     }
-    let all = section("backend \(Self.reachableBackend)") {
-      for peer in routing.peers { "\(server(peer)) track \(checker(peer))/\(peer.name)" }
-    }
-    return checks + [all]
   }
 
-  /// The end of a check that `reachablePeers` tracks.
+  /// The end of a peer's check.
   func noteAnswer(of peer: ServiceRouting.Peer) -> [String] {
     [Self.answerTime, answerTime(of: peer)].map { "http-check set-var(\($0)) date(0,ms)" }
   }
@@ -70,7 +57,7 @@ extension Rendering {
 
   /// A peer that falls silent in the middle of an HTTP check stays up for 1.6 s, so the last answer's age counts too.
   var hasReachablePeer: String {
-    "{ nbsrv(\(Self.reachableBackend)) gt 0 } !{ date(0,ms),sub(\(Self.answerTime)) gt 1100 }"
+    "{ nbsrv(\(Self.reachableBackend)) gt 0 } !{ date(0,ms),sub(\(Self.answerTime)) gt \(Self.silentMilliseconds) }"
   }
 
   /// A condition on the age of a peer's last answer. It is false for a peer that this worker has never heard.
@@ -80,7 +67,7 @@ extension Rendering {
 
   // MARK: Waiting
 
-  /// For the router, once no tier has a server.
+  /// For the router, once neither a task nor a peer is left.
   @Lines var useAwaitedPeers: [String] {
     for peer in awaitedPeers {
       let isSuspect = isSilent(peer, forMilliseconds: Self.suspectMilliseconds...tolerance.lease.milliseconds)
@@ -89,7 +76,7 @@ extension Rendering {
   }
 
   /// Keeps trying to connect to the chosen server until the tolerance is over.
-  @Lines var awaitServer: [String] {
+  @Lines private var awaitServer: [String] {
     "no option redispatch"
     "timeout connect \(Self.awaitAttemptMilliseconds)ms"
     "retries \(tolerance.duration.milliseconds / Self.awaitAttemptMilliseconds)"

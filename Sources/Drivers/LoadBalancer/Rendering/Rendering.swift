@@ -29,11 +29,16 @@ struct Rendering {
   var variables: [String: Int] = [:]
   var hold = HoldSettings()
   var hasIPv6 = kernelHasIPv6
+  var parts = RenderedParts()
+  /// The text is only hashed.
+  private(set) var isForLayout = false
 
   static let layoutVariable = "proc.layout"
   static let tokenVariable = "proc.token"
 
-  var text: String {
+  var text: String { text(layout: layout) }
+
+  func text(layout: Int) -> String {
     let own = [Self.layoutVariable: layout, Self.tokenVariable: token]
     return text(variables: variables.merging(own) { $1 })
   }
@@ -43,6 +48,7 @@ struct Rendering {
     var bare = self
     bare.balancing = balancing.withoutTasks
     bare.hold = HoldSettings()
+    bare.isForLayout = true
     return fingerprint(bare.text(variables: [:]))
   }
 
@@ -51,13 +57,14 @@ struct Rendering {
     sections += balancing.published.map(frontend) + httpsSections
     if let routing = balancing.routing {
       sections += [serviceFrontend(routing), peerFrontend(routing), statusFrontend(routing)]
-      sections += reachablePeers(routing) + awaitedPeers.flatMap(awaitBackends)
-      sections += balancing.databases.flatMap(backends)
+      sections += routing.peers.flatMap { [reportCheck(of: $0)] + forwardBackends(of: $0) }
+      sections += [reachablePeers(routing)] + awaitedPeers.flatMap(awaitBackends) + purgerCheck
+      sections += roleSections + balancing.databases.map(backends)
       if let probe = routing.probe { sections += backends(of: probe) }
     }
     if !balancing.isEmpty {
       sections += relays + [router, unavailable, loadTable] + Mode.allCases.map(holdBackend)
-      sections += routes.flatMap(backends)
+      sections += routes.map(backends)
     }
     return sections.joined(separator: "\n\n") + "\n"
   }

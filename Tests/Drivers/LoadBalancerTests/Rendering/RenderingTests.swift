@@ -22,6 +22,31 @@ struct RenderingTests {
     #expect(Array(changes) == [], "run this test with TERCET_REWRITE=yes, and review the file's diff")
   }
 
+  @Test("a change renders only the parts that it affects, and gives the same text as a fresh start")
+  func reuse() {
+    var rendering = Rendering.example
+    _ = rendering.text
+    func newParts(after change: (inout Balancing) -> Void) -> Int {
+      change(&rendering.balancing)
+      let before = rendering.parts.renderCount
+      rendering.parts.beginConfiguration()
+      var fresh = rendering
+      fresh.parts = RenderedParts()
+      #expect(rendering.text == fresh.text)
+      return rendering.parts.renderCount - before
+    }
+    #expect(newParts { $0.frontends[2].servers[0].address = "10.200.1.20" } == 1)
+    #expect(newParts { $0.routing?.databases[0].epoch += 1 } == 1)
+    #expect(
+      newParts { $0.routing?.services.append(.init(name: "new", address: "10.200.0.20", servers: [])) } == 1)
+    #expect(newParts { $0.routing?.tolerance = .shortest } == 1)
+    #expect(newParts { $0.routing?.peers.removeLast() } == 1)
+    #expect(newParts { $0.routing?.hasEarlierPeers = true } == 1)
+    let layout = rendering.layout
+    #expect(newParts { $0.frontends[0].ruledRoutes[0].rules.unavailablePage = "Later" } == 2)
+    #expect(rendering.layout != layout)
+  }
+
   @Test("the README lists each variable once, with the sections that write and read it")
   func variables() throws {
     let readme = try String(contentsOf: Self.sources.appending(path: "Rendering/README.md"), encoding: .utf8)
