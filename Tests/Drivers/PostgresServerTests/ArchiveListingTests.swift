@@ -1,3 +1,4 @@
+import Cluster
 import PostgresServer
 import Testing
 
@@ -36,6 +37,32 @@ struct ArchiveListingTests {
       reaches == [
         "1": broken, "2": broken, "6": .init(until: nil, missing: Self.name(6)), "7": .init(until: 85),
       ])
+  }
+
+  @Test(
+    "an idle record extends the range only if the WAL reaches its position on its timeline",
+    arguments: [
+      ("1 0/3000000 900000", 900), ("1 0/4000000 900000", 25), ("2 0/3000000 900000", 25),
+      ("1 0/2000000 9000", 25),
+      ("1 0/3000000", 25),
+    ] as [(String, Int64)])
+  func idle(record: String, until: Int64) throws {
+    var listing = ArchiveListing(files: files([1, 2]).merging(["tercet.idle": 999]) { first, _ in first })
+    listing.idleRecord = IdleRecord(text: record)
+    #expect(listing.reaches(of: try backups((1, 1))) == ["1": .init(until: until)])
+  }
+
+  @Test(
+    "a recovery reaches an idle record only on the record's timeline",
+    arguments: [
+      ("2 0/5000000 1", true), ("1 0/3000000 1", true), ("2 0/6000000 1", false), ("1 0/4000000 1", false),
+      ("3 0/5000000 1", false),
+    ])
+  func idleRecovery(text: String, isReached: Bool) throws {
+    let record = try #require(IdleRecord(text: text))
+    let history = "1\t0/3000500\tno target\n2\t0/5000000\tno target\n"
+    #expect(record.isReached(byReplayTo: LSN(0x500_0000), history: history) == isReached)
+    #expect(!record.isReached(byReplayTo: LSN(0x200_0000), history: history))
   }
 
   @Test("a segment that was stored late does not extend the range")

@@ -100,22 +100,37 @@ extension RealServers {
       }
     }
 
-    @Test("a restore that ends inside DROP DATABASE fails, and an earlier one succeeds")
-    func drop() async throws {
+    @Test(
+      "a restore to any time before the commit of DROP DATABASE has every earlier commit",
+      arguments: [false, true])
+    func drop(hasCommitAfterBackup: Bool) async throws {
+      try await BackedUpNode.run { site in
+        try site.note("one")
+        if !hasCommitAfterBackup { try await site.succeed(BackupRequest(.backup)) }
+        let idle = try site.now(after: 1.1)
+        let inside = try await dropDatabase(of: site, committingMeanwhile: false)
+        try await site.fail(.restore(), saying: "is dropped in the restored data")
+        try await site.succeed(.restore(to: idle, into: "old"))
+        try await site.succeed(.restore(to: inside))
+        #expect(try site.notes == ["one"])
+      }
+    }
+
+    @Test("a restore to a commit inside DROP DATABASE fails, and an earlier one succeeds")
+    func commitInsideDrop() async throws {
       try await BackedUpNode.run { site in
         try site.note("one")
         let earlier = try site.now(after: 1.1)
         try site.note("two")
-        let inside = try await dropDatabase(of: site)
+        let inside = try await dropDatabase(of: site, committingMeanwhile: true)
         try await site.fail(.restore(to: inside), saying: "ends inside a DROP DATABASE")
-        try await site.fail(.restore(), saying: "is dropped in the restored data")
         try await site.succeed(.restore(to: earlier))
         #expect(try site.notes == ["one"])
       }
     }
 
-    /// Returns a time at which the database was invalid. With an earlier one, recovery may stop at a health probe.
-    private func dropDatabase(of site: BackedUpNode) async throws -> Int64 {
+    /// Returns a time at which the database was invalid, and not yet dropped.
+    private func dropDatabase(of site: BackedUpNode, committingMeanwhile: Bool) async throws -> Int64 {
       let process = try site.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
       let checkpointer = try #require(pid_t(process[0]))
       // The drop waits for a checkpoint before it commits.
@@ -127,15 +142,16 @@ extension RealServers {
             with: Result { try site.query("DROP DATABASE shop WITH (FORCE)", in: "postgres") })
         }
       }
-      var times: [String] = []
       try await eventually("the drop has begun") {
-        times = try site.query(
-          """
-          SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint, pg_sleep(0.01)
-          FROM pg_database WHERE datname = 'shop' AND datconnlimit = -2
-          """, in: "postgres")
-        return !times.isEmpty
+        try !site.query(
+          "SELECT 1 FROM pg_database WHERE datname = 'shop' AND datconnlimit = -2", in: "postgres"
+        ).isEmpty
       }
+      if committingMeanwhile { try site.query("SELECT pg_current_xact_id()", in: "postgres") }
+      let times = try site.query(
+        "SELECT pg_sleep(0.01)",
+        "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint, pg_sleep(0.01)",
+        in: "postgres")
       kill(checkpointer, SIGCONT)
       _ = try await drop
       return try #require(Int64(times[0]))

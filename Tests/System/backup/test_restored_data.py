@@ -46,7 +46,7 @@ def administer(*statements, zone="a", database="postgres"):
 
 
 def drop_database():
-    """Returns a time at which the database was invalid. With an earlier one, recovery may stop at a health probe."""
+    """Returns a time after another commit, at which the database was invalid."""
     host = str(servers.directory("a") / "run")
     invalid = "SELECT datconnlimit = -2 FROM pg_database WHERE datname = %s"
     with ThreadPoolExecutor() as pool, Session(20, host=host, port=PORT, user="postgres", dbname="postgres") as session:
@@ -54,6 +54,7 @@ def drop_database():
         with frozen(servers.process("a", "--full", "^postgres: .*checkpointer")):
             drop = pool.submit(administer, f"DROP DATABASE {NAME} WITH (FORCE)")
             within(10, "the drop has begun", lambda: session.value(invalid, NAME))
+            session.query("SELECT pg_current_xact_id()")
             inside = session.value("SELECT clock_timestamp()::text")
         drop.result()
     return inside

@@ -7,7 +7,8 @@ internal import Synchronization
 /// Confirms on the primary that the repository holds a backup and every finished WAL segment since, whatever Postgres'
 /// archiver reports. A missing segment that the server still has is queued again.
 ///
-/// It reads the repository only after the archive queue has changed, and once an hour from the backup on.
+/// It reads the repository only after the archive queue has changed, and once an hour from the backup on. While the
+/// repository has every commit, its `IdleRecorder` says so there.
 actor ArchiveAudit {
   struct Finding: Hashable, Sendable {
     var hasNoBackup = false
@@ -41,6 +42,7 @@ actor ArchiveAudit {
 
   nonisolated let settings: BackupSettings
   private nonisolated let published = Mutex(Finding())
+  private nonisolated let publishedIdleFailure = Mutex<FailureText?>(nil)
   private let stanza: String
   private let database: String
   private let configuration: PostgresServer.Configuration
@@ -57,9 +59,12 @@ actor ArchiveAudit {
   private var last: (trigger: Trigger, repeatAt: ContinuousClock.Instant)?
   private var oldestWaiting: (name: String?, since: ContinuousClock.Instant) = (nil, .now)
   private var errors = 0
+  private var idleness: IdleRecorder
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
   nonisolated var finding: Finding { published.withLock { $0 } }
+  /// See `IdleRecorder.failure`.
+  nonisolated var idleFailure: FailureText? { publishedIdleFailure.withLock { $0 } }
 
   private static let fullCheckInterval = Duration.seconds(3_600)
   private static let retryInterval = Duration.seconds(15)
@@ -79,6 +84,7 @@ actor ArchiveAudit {
     files = BackupFiles(dataDirectory: configuration.dataDirectory, database: archive.database)
     session = BackupSession(data: data)
     queue = ArchiveQueue(data: data)
+    idleness = IdleRecorder(database: archive.database, configuration: configuration, session: session)
     executor = QueueExecutor(label: "postgres.audit.\(archive.database)")
   }
 
@@ -86,7 +92,18 @@ actor ArchiveAudit {
   func run() async {
     repeat {
       if last.map({ $0.trigger != trigger || $0.repeatAt <= .now }) ?? true { await check() }
+      await recordIdleness()
     } while await nextTick(of: .seconds(5))
+  }
+
+  private func recordIdleness() async {
+    guard let ledger, ledger.unconfirmed.isEmpty else { return }
+    var recorder = idleness
+    await recorder.renew(atSegment: ledger.next, of: ledger.history, with: pgBackRest)
+    idleness = recorder
+    guard recorder.failure != idleFailure else { return }
+    publishedIdleFailure.withLock { [failure = recorder.failure] in $0 = failure }
+    changed()
   }
 
   /// Forgets the findings, which a new backup has outdated, and checks from that backup on.
@@ -187,7 +204,7 @@ actor ArchiveAudit {
     changed()
   }
 
-  private func pgBackRest() throws -> PgBackRest {
+  @Sendable private nonisolated func pgBackRest() throws -> PgBackRest {
     try Task.checkCancellation()
     return try PgBackRest(settings, files, writing: "audit.conf", configuration)
   }

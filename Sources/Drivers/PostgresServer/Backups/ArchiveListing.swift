@@ -19,6 +19,7 @@ package struct ArchiveListing: Hashable, Sendable {
   private var stored: [String: Int64] = [:]
   /// The content of the `neededHistories`, by timeline.
   package var histories: [UInt64: String] = [:]
+  package var idleRecord: IdleRecord?
 
   /// - Parameter files: paths and times. A segment is `FIRST-16-DIGITS/NAME-CHECKSUM.zst`.
   package init(files: [String: Int64]) {
@@ -77,8 +78,17 @@ package struct ArchiveListing: Hashable, Sendable {
         [stored[path.name(ofSegment: max(end, 1) - 1)] ?? 0] + later
         + backups.filter { $0.start.rawValue / bytes >= end }.map(\.started)
       result[backup.label] = Reach(
-        until: max(backup.ended + 1, bounds.min() ?? 0), missing: later.isEmpty ? nil : missing)
+        until: max(backup.ended + 1, bounds.min() ?? 0, endOfIdleness(on: path, upTo: LSN(end * bytes)) ?? 0),
+        missing: later.isEmpty ? nil : missing)
     }
     return result
+  }
+
+  /// The time of the idle record, if the WAL reaches its position.
+  private func endOfIdleness(on path: RecoveryPath, upTo end: LSN) -> Int64? {
+    guard let record = idleRecord, record.position <= end,
+      path.includes(timeline: record.timeline, upTo: record.position)
+    else { return nil }
+    return record.milliseconds / 1_000
   }
 }

@@ -59,17 +59,17 @@ extension BackupJob {
   ///
   /// - Returns: the time of the last commit that was replayed, and a warning if later ones may exist.
   func checkEnd(
-    _ connection: Connection, _ stanza: BackupCatalog.Stanza?, from backup: BackupCatalog.Backup,
-    isToEnd: Bool, proof: Proof?
+    of replay: Replay, in scratch: ScratchServer, _ stanza: BackupCatalog.Stanza?,
+    from backup: BackupCatalog.Backup, proof: Proof?
   ) throws -> (lastCommit: String?, warning: FailureText?) {
-    let row = try connection.query(
-      "SELECT pg_last_xact_replay_timestamp(), pg_walfile_name(pg_last_wal_replay_lsn() + 1)",
-      within: .seconds(30)
-    ).first
-    let lastCommit = row?[0]
-    guard isToEnd else { return (lastCommit, nil) }
+    let lastCommit = replay.lastCommit
+    guard replay.isToEnd else { return (lastCommit, nil) }
+    let connection = try scratch.session.connect(to: replay.server)
+    let reached = try connection.query(
+      "SELECT pg_walfile_name(pg_last_wal_replay_lsn() + 1)", within: .seconds(30)
+    ).first?[0]
     let remedy = "what comes before restores with `--to \(lastCommit.map { "'\($0)'" } ?? "backup")`"
-    if let reached = row?[1], let last = stanza?.lastSegment, reached.dropFirst(8) < last.dropFirst(8) {
+    if let reached, let last = stanza?.lastSegment, reached.dropFirst(8) < last.dropFirst(8) {
       throw BackupError(
         "the WAL after backup \(backup.label) has a gap or is damaged at segment \(reached.dropFirst(8)); \(remedy)",
         .damaged)
@@ -87,6 +87,21 @@ extension BackupJob {
     }
   }
 
+  /// Whether a `DROP DATABASE` has destroyed the site's database, and has not committed.
+  func isInsideDrop(_ connection: Connection) throws -> Bool {
+    try !connection.query(
+      "SELECT FROM pg_database WHERE datname = $1 AND datconnlimit = -2", [work.specification.name],
+      within: .seconds(30)
+    ).isEmpty
+  }
+
+  func insideDrop(after lastCommit: String?) -> BackupError {
+    let time = lastCommit.map { "'\($0)'" } ?? "the drop"
+    return BackupError(
+      "the restored data ends inside a DROP DATABASE of \(work.specification.name); "
+        + "restore with `--to` and a time before \(time)")
+  }
+
   /// Opens the site's database and reads from each of its tables. Returns notes for the operator.
   func checkDatabase(of scratch: ScratchServer, _ server: ServerProcess, lastCommit: String?) throws
     -> [FailureText]
@@ -95,19 +110,14 @@ extension BackupJob {
     let name = work.specification.name
     let connection = try scratch.session.connect(to: server)
     let row = try connection.query(
-      "SELECT datconnlimit = -2, datallowconn FROM pg_database WHERE datname = $1", [name],
-      within: .seconds(30)
+      "SELECT datallowconn FROM pg_database WHERE datname = $1", [name], within: .seconds(30)
     ).first
-    // `DROP DATABASE` destroys the database before it commits, and recovery stops only at a commit.
-    let earlier = "restore with `--to` and a time before " + (lastCommit.map { "'\($0)'" } ?? "the drop")
     guard let row else {
       throw BackupError("database \(name) is dropped in the restored data; restore to an earlier time")
     }
-    guard row[0] != "t" else {
-      throw BackupError("the restored data ends inside a DROP DATABASE of \(name); \(earlier)")
-    }
+    guard try !isInsideDrop(connection) else { throw insideDrop(after: lastCommit) }
     var notes: [FailureText] = []
-    if row[1] == "f" {
+    if row[0] == "f" {
       _ = try connection.query(
         "ALTER DATABASE \(try connection.quoted(identifier: name)) ALLOW_CONNECTIONS true",
         within: .seconds(30))

@@ -184,7 +184,7 @@ final class BackupRunner: Sendable {
     if let finding = audit?.finding {
       let lacksBackup = finding.hasNoBackup && archive?.expectsBackup == true
       seen.gapReason = lacksBackup ? "the repository has no backup of the present data" : finding.gap
-      seen.archiveFailure = seen.archiveFailure ?? finding.failure
+      seen.archiveFailure = seen.archiveFailure ?? finding.failure ?? audit?.idleFailure
       seen.confirmedSegment = finding.confirmedSegment
       seen.backupWithBadPages = finding.backupWithBadPages
     }

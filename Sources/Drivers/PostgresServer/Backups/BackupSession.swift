@@ -3,15 +3,16 @@ struct BackupSession: Sendable {
   /// The server's data directory.
   let data: String
 
+  var majorVersion: Int? { DurableFile.text(data + "/PG_VERSION").flatMap { Int($0.prefix { $0.isNumber }) } }
+
   private var options: String {
-    let version = DurableFile.text(data + "/PG_VERSION").flatMap { Int($0.prefix { $0.isNumber }) } ?? 0
     var settings =
       SessionOptions.writing + [
         "datestyle=ISO", "timezone=UTC", "ignore_checksum_failure=off", "zero_damaged_pages=off",
         // Event triggers may refuse DDL.
         "session_replication_role=replica",
       ]
-    if version >= 17 { settings += ["transaction_timeout=0", "event_triggers=off"] }
+    if majorVersion ?? 0 >= 17 { settings += ["transaction_timeout=0", "event_triggers=off"] }
     return SessionOptions.text(settings)
   }
 

@@ -107,14 +107,13 @@ struct ScratchServer: Sendable {
   ///
   /// - Parameters:
   ///   - timeline: that of the restored backup.
-  ///   - position: replaces the run's target.
   ///   - fetch: Postgres' `restore_command`.
   func start(
-    for work: BackupWork, on timeline: UInt64? = nil, limits: [Setting], stoppingBefore position: LSN? = nil,
+    for work: BackupWork, on timeline: UInt64? = nil, limits: [Setting], to target: RecoveryTarget,
     fetchingWith fetch: String, _ tools: Tools
   ) async throws {
     var settings = [
-      ("restore_command", fetch), ("recovery_target_action", "promote"), ("hot_standby", "off"),
+      ("restore_command", fetch), ("hot_standby", "off"),
       ("listen_addresses", ""), ("unix_socket_directories", socketDirectory), ("archive_mode", "off"),
       ("wal_level", "replica"), ("wal_log_hints", "on"), ("max_worker_processes", "0"),
       ("max_logical_replication_workers", "0"), ("autovacuum", "off"), ("lc_messages", "C"),
@@ -128,22 +127,7 @@ struct ScratchServer: Sendable {
     for name in ["shared_preload_libraries", "track_commit_timestamp"] {
       if let value = work.specification.parameters[name] { settings.append((name, value)) }
     }
-    if let position {
-      settings += [("recovery_target_lsn", position.description), ("recovery_target_inclusive", "off")]
-    } else if let record = work.request.point?.record {
-      // A failover may have left the point behind, so the latest timeline will not do. Postgres accepts a number only
-      // with its history file, which a stanza lacks for the timeline that it began on.
-      let target = record.timeline == timeline ? "current" : String(record.timeline)
-      settings += [("recovery_target_name", record.name), ("recovery_target_timeline", target)]
-    } else if let time = work.request.targetMilliseconds {
-      settings.append(("recovery_target_time", utcText(milliseconds: time)))
-    } else if work.request.stopsAtBackup {
-      settings += [("recovery_target", "immediate"), ("recovery_target_timeline", "current")]
-    }
-    if work.request.hasTarget {
-      // Postgres 15 reads WAL ahead to prefetch pages, and would fail on a damaged segment beyond the target.
-      settings.append(("maintenance_io_concurrency", "0"))
-    }
+    settings += target.settings(on: timeline)
     let text = settings.map { "\($0) = '\($1.replacing("\\", with: "\\\\").replacing("'", with: "''"))'\n" }
       .joined()
     // `ALTER SYSTEM` settings would override these.
@@ -180,6 +164,19 @@ struct ScratchServer: Sendable {
 
   /// Whether the WAL ended before the target. Postgres has no exit code for that.
   var hasMissedTarget: Bool { lastLogged(after: "recovery ended before configured recovery target") != nil }
+
+  /// The ID of the transaction before whose commit or abort the replay has stopped.
+  var nextTransaction: String? {
+    lastLogged(after: "recovery stopping before ")?.firstMatch(of: #/of transaction (\d+)/#).map {
+      String($0.1)
+    }
+  }
+
+  /// Whether the target lies before the end of the backup.
+  var hasStoppedTooEarly: Bool { lastLogged(after: "stop point is before consistent recovery point") != nil }
+
+  /// The time of the last commit that the replay has applied since the server started.
+  var lastCommit: String? { lastLogged(after: "last completed transaction was at log time ") }
 
   func allowTablespaceChanges() throws { try Directory.make(tablespaceLinks, mode: 0o700, owner: owner) }
 
@@ -220,9 +217,4 @@ struct ScratchServer: Sendable {
     let tail = String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
     return tail.ranges(of: text).last.map { String(tail[$0.upperBound...]) }
   }
-}
-
-extension BackupRequest {
-  /// Whether the replay is to stop before the end of the WAL.
-  var hasTarget: Bool { targetMilliseconds != nil || stopsAtBackup || point != nil }
 }

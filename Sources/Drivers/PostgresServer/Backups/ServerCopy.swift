@@ -84,7 +84,7 @@ actor ServerCopy {
     let limits = ["max_prepared_transactions", "max_locks_per_transaction"].compactMap { name in
       recorded[name].map { Setting(name, String($0)) }
     }
-    try await scratch.start(for: work, limits: limits, fetchingWith: "false", tools)
+    try await scratch.start(for: work, limits: limits, to: .endOfWAL, fetchingWith: "false", tools)
     try await waitUntil(every: .milliseconds(20)) {
       ServerProcess.running(in: scratch.data).map { $0.status == "ready" } ?? true
     }

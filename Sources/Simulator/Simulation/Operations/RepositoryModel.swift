@@ -16,6 +16,8 @@ struct Stanza: Sendable {
   private(set) var history: BackupHistory
   /// The states that a restore can reach, oldest first.
   private var archive: [(milliseconds: Int64, data: DatabaseModel)]
+  /// The archive has every commit up to this time: the primary has stored a segment or an idle record.
+  private var completeUntilMilliseconds: Int64 = 0
   /// By the names of restore points.
   private var points: [String: DatabaseModel] = [:]
 
@@ -39,15 +41,20 @@ struct Stanza: Sendable {
   }
 
   mutating func archive(_ server: DatabaseModel, at milliseconds: Int64, point: String? = nil) {
+    completeUntilMilliseconds = milliseconds
     if let point { points[point] = server }
     if (server.timeline, server.flushed) != (latest.timeline, latest.flushed) {
       archive.append((milliseconds, server))
     }
   }
 
-  /// Nil if the WAL does not reach the request's point.
+  /// Nil if the WAL does not reach the request's point or time.
   func data(for request: BackupRequest) -> DatabaseModel? {
     if let record = request.point?.record { return points[record.name] }
+    // A volume's time may lie beyond the end of the WAL.
+    guard request.point != nil || request.targetMilliseconds ?? 0 <= completeUntilMilliseconds else {
+      return nil
+    }
     return archive.last { $0.milliseconds <= request.targetMilliseconds ?? .max }?.data
   }
 }
@@ -58,6 +65,8 @@ struct BackupModel: Sendable {
   var stanzas = SmallMap<String, Stanza>()
   /// The volumes' repository is down with it.
   var isDown = false
+  /// The backups and drills of the example's database make no progress.
+  var hangs = false
   /// By machine.
   var drivers = SmallMap<Int, BackupDriver>()
   /// Restored data by machine and token, with the point at which it ends.

@@ -1,0 +1,236 @@
+internal import Cluster
+internal import Support
+
+// The replay of a backup's WAL up to the run's target.
+
+extension BackupJob {
+  /// A replay that has succeeded.
+  struct Replay {
+    /// It is promoted.
+    var server: ServerProcess
+    /// Whether it had no target before the end of the WAL.
+    var isToEnd = false
+    var lastCommit: String?
+  }
+
+  /// Restores the backup's files, and replays its WAL.
+  func recover(
+    _ backup: BackupCatalog.Backup, of catalog: BackupCatalog, in scratch: ScratchServer, _ tools: Tools
+  ) async throws -> Replay {
+    // `hasSourceServer` is as old as the run, and the files may take hours.
+    let source = try await recordOfSource(after: backup)
+    try await restoreFiles(of: backup, into: scratch)
+    let replay = try await replayWAL(after: backup, of: catalog, in: scratch, source: source, tools)
+    guard scratch.nextTransaction != nil, try isInsideDrop(scratch.session.connect(to: replay.server)) else {
+      return replay
+    }
+    // A replay to a time goes on until the next commit, and `DROP DATABASE` destroys the database before it commits.
+    try scratch.remove()
+    try await restoreFiles(of: backup, into: scratch)
+    return try await replayWAL(after: backup, toCommitAt: replay.lastCommit, in: scratch, tools)
+  }
+
+  /// - Parameter source: see `recordOfSource`.
+  private func replayWAL(
+    after backup: BackupCatalog.Backup, of catalog: BackupCatalog, in scratch: ScratchServer,
+    source: IdleRecord?, _ tools: Tools
+  ) async throws -> Replay {
+    let target = RecoveryTarget(work.request)
+    // It is read before the WAL, so that the WAL that it refers to is there.
+    let idle = try await idleRecord(after: backup, preferring: source)
+    let fetcher = try fetcher(after: backup, for: scratch)
+    defer { fetcher.stop() }
+    func run(to target: RecoveryTarget, fetchingWith fetch: String) async throws -> Replay? {
+      try await replay(backup, in: scratch, to: target, fetchingWith: fetch, tools)
+    }
+    var result = try await run(to: target, fetchingWith: fetcher.command)
+    if result == nil, let position = await positionOfLaterTablespace(scratch, tools) {
+      result = try await run(to: .before(position), fetchingWith: fetcher.command)
+    }
+    if let result { return result }
+    let failure = recoveryFailure(of: scratch, catalog[backup.stanza], from: backup)
+    guard scratch.hasMissedTarget else { throw failure }
+    let lastCommit = scratch.lastCommit
+    let mayEndEarly = work.mayEndEarly(
+      in: backup.stanza, afterBackupEnded: backup.ended, among: catalog.histories)
+    guard idle != nil || mayEndEarly else { throw failure }
+    // Postgres has kept the segments that it has replayed. Any further ones could hold later commits.
+    guard var whole = try await run(to: .endOfWAL, fetchingWith: "exit 1") else {
+      throw recoveryFailure(of: scratch, catalog[backup.stanza], from: backup)
+    }
+    whole.lastCommit = whole.lastCommit ?? lastCommit
+    if let idle, try hasReached(idle, whole.server, in: scratch) {
+      whole.isToEnd = false
+      return whole
+    }
+    guard mayEndEarly else { throw failure }
+    try scratch.warn("its archive ends before the volume's backup began, so it may be older than the files")
+    return whole
+  }
+
+  /// Replays nothing after the commit of this time, or after the backup if that is later.
+  ///
+  /// - Parameter time: nil if no commit follows the backup's start.
+  private func replayWAL(
+    after backup: BackupCatalog.Backup, toCommitAt time: String?, in scratch: ScratchServer, _ tools: Tools
+  ) async throws -> Replay {
+    let fetcher = try fetcher(after: backup, for: scratch)
+    defer { fetcher.stop() }
+    var target = RecoveryTarget.endOfBackup
+    if let time {
+      // Postgres stops after a commit only if that is named by its transaction.
+      _ = try await replay(
+        backup, in: scratch, to: .beforeCommit(time: time), fetchingWith: fetcher.command, tools)
+      guard let id = scratch.nextTransaction else { throw recoveryFailure(of: scratch, nil, from: backup) }
+      if !scratch.hasStoppedTooEarly { target = .afterTransaction(id: id) }
+    }
+    guard let result = try await replay(backup, in: scratch, to: target, fetchingWith: fetcher.command, tools)
+    else { throw recoveryFailure(of: scratch, nil, from: backup) }
+    // Concurrent commits may be in the WAL in another order than their times.
+    guard result.lastCommit == time else { throw insideDrop(after: time) }
+    return result
+  }
+
+  /// Starts the scratch server, and waits for its promotion. Nil if the server has ended.
+  private func replay(
+    _ backup: BackupCatalog.Backup, in scratch: ScratchServer, to target: RecoveryTarget,
+    fetchingWith fetch: String, _ tools: Tools
+  ) async throws -> Replay? {
+    let limits = await recoveryLimits(of: scratch, tools)
+    try await scratch.start(
+      for: work, on: backup.timeline, limits: limits, to: target, fetchingWith: fetch, tools)
+    guard let server = try await awaitRecovery(of: scratch) else { return nil }
+    let lastCommit = try scratch.session.connect(to: server).query(
+      "SELECT pg_last_xact_replay_timestamp()", within: .seconds(30)
+    ).first?[0]
+    return Replay(server: server, isToEnd: target == .endOfWAL, lastCommit: lastCommit)
+  }
+
+  // MARK: The WAL's sources
+
+  /// The source of a copy is not asked to archive, so its newest commits are only in its server's own WAL.
+  private func readsSourceServer(after backup: BackupCatalog.Backup) -> Bool {
+    work.hasSourceServer && backup.stanza == pgBackRest.settings.stanza
+  }
+
+  private func fetcher(after backup: BackupCatalog.Backup, for scratch: ScratchServer) throws -> WALFetcher {
+    let tail = readsSourceServer(after: backup) ? directory.data + "/pg_wal" : nil
+    return try WALFetcher(pgBackRest, after: backup, for: scratch, tail: tail)
+  }
+
+  // MARK: Times after the last commit
+
+  /// A record that covers the target time, from this node's server of a copy's source; nil if that gives none.
+  private func recordOfSource(after backup: BackupCatalog.Backup) async throws -> IdleRecord? {
+    guard let time = work.request.targetMilliseconds, readsSourceServer(after: backup),
+      let server = live.readyServer, let connection = try? live.connect(to: server)
+    else { return nil }
+    var record: IdleRecord?
+    // The time may be just now. A standby hears from its primary once a second.
+    let covers = try await waitUntil(
+      every: .milliseconds(250), within: .milliseconds(IdleRecord.marginMilliseconds) + .seconds(2)
+    ) {
+      record = try? live.endOfPrimaryWAL(connection)
+      return record?.milliseconds ?? .min >= time
+    }
+    return covers ? record : nil
+  }
+
+  /// A record that covers the target time; nil if there is none.
+  private func idleRecord(after backup: BackupCatalog.Backup, preferring source: IdleRecord?) async throws
+    -> IdleRecord?
+  {
+    guard source == nil, let time = work.request.targetMilliseconds else { return source }
+    let stored = try await pgBackRest.idleRecord(of: backup.stanza, archive: backup.archive)
+    return stored.flatMap { $0.milliseconds >= time ? $0 : nil }
+  }
+
+  private func hasReached(_ record: IdleRecord, _ server: ServerProcess, in scratch: ScratchServer) throws
+    -> Bool
+  {
+    let row = try scratch.session.connect(to: server).query(
+      "SELECT pg_last_wal_replay_lsn(), substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8)",
+      within: .seconds(30)
+    ).first
+    guard let end = row?[0].flatMap({ LSN($0) }), let timeline = row?[1].flatMap({ UInt64($0, radix: 16) })
+    else {
+      return false
+    }
+    return record.isReached(byReplayTo: end, history: WALFiles(in: scratch.data).history(of: timeline))
+  }
+
+  // MARK: One start of the scratch server
+
+  /// Replaying prepared transactions needs the limits that were in force, wherever they were set. The control files
+  /// of the backup and of the live server record them. A drill must do without the second, as a new machine would.
+  private func recoveryLimits(of scratch: ScratchServer, _ tools: Tools) async -> [Setting] {
+    var recorded: [ControlData] = []
+    let version = DurableFile.text(scratch.data + "/PG_VERSION")
+    let sources = work.request.kind == .drill ? [scratch.data] : [scratch.data, directory.data]
+    for data in sources where DurableFile.text(data + "/PG_VERSION") == version {
+      // The live data may be damaged.
+      if let control = try? await tools.controlData(of: data) { recorded.append(control) }
+    }
+    return ["max_prepared_transactions", "max_locks_per_transaction"].compactMap { name in
+      let desired = work.specification.parameters[name].flatMap { Int($0) }
+      let values = (recorded.map { $0.limits[name] } + [desired]).compactMap(\.self)
+      return values.max().map { Setting(name, String($0)) }
+    }
+  }
+
+  /// Nil if the server has ended.
+  private func awaitRecovery(of scratch: ScratchServer) async throws -> ServerProcess? {
+    var reportedAt: ContinuousClock.Instant?
+    var server: ServerProcess?
+    try await waitUntil(every: .milliseconds(20)) {
+      server = ServerProcess.running(in: scratch.data)
+      if server == nil || server?.status == "ready" { return true }
+      if reportedAt.map({ .now - $0 > .seconds(1) }) ?? true {
+        reportedAt = .now
+        try scratch.watchRoom()
+        progress(
+          "replaying WAL"
+            + (scratch.lastLogged(after: "restored log file ").map {
+              ": \($0.filter { $0 != "\"" }.prefix(24))"
+            } ?? ""))
+      }
+      return false
+    }
+    return server
+  }
+
+  private func recoveryFailure(
+    of scratch: ScratchServer, _ stanza: BackupCatalog.Stanza?, from backup: BackupCatalog.Backup
+  ) -> BackupError {
+    guard scratch.refusedTablespace == nil else {
+      return BackupError(
+        "the WAL after backup \(backup.label) creates a tablespace, which cannot be replayed beside the live server; "
+          + "restore to an earlier time, or from a later backup", .damaged)
+    }
+    guard !scratch.hasMissedTarget else {
+      let later = stanza?.backups.first { $0.ended > backup.ended }
+      let resumes: FailureText? = later.map {
+        "; it can be restored again from \(utcText(milliseconds: ($0.ended + 1) * 1_000))"
+      }
+      return BackupError(
+        "the archived WAL ends before that time"
+          + (scratch.lastCommit.map { "; its last commit is at \($0)" } ?? "")
+          + (resumes ?? ""))
+    }
+    let ended = BackupError("the scratch server was ended while it replayed WAL")
+    let lead = "the WAL after backup \(backup.label) cannot be replayed"
+    if let lines = scratch.logged(afterLast: "ERROR: [") {
+      let failure = pgBackRest.failure(in: "ERROR: [" + lines)
+      guard failure.cause != .signal else { return ended }
+      return BackupError("\(lead): \(failure)", failure.cause.isDamage ? .damaged : .failed)
+    }
+    guard let line = scratch.lastLogged(after: "FATAL:  ") ?? scratch.lastLogged(after: "PANIC:  "),
+      !line.contains("signal")
+    else { return ended }
+    // A limit was raised after the backup. The next one records it.
+    let isDamaged =
+      line.contains("maximum number of prepared transactions") || line.contains("checksum")
+      || ServerLog.showsDamage(line)
+    return BackupError("\(lead): \(quoting: line)", isDamaged ? .damaged : .failed)
+  }
+}

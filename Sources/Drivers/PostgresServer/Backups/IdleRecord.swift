@@ -1,0 +1,69 @@
+package import Cluster
+
+/// States that a primary's WAL had no commit after a position, as of a time.
+///
+/// Postgres reaches a target time only when it reads a later commit, so it cannot tell an idle database from missing WAL.
+/// Data that was replayed up to the position is the data of every time that the record covers.
+package struct IdleRecord: Hashable, Sendable {
+  /// In the stanza's WAL directory. pgBackRest stores a file that is not a segment under its own name, and overwrites it.
+  static let fileName = "tercet.idle"
+  /// A record ends this long before its server was asked. A replaced primary is fenced up to 2.5 s after the failover, and
+  /// an asynchronous commit is flushed within 0.6 s.
+  static let marginMilliseconds: Int64 = 3_000
+
+  package var timeline: UInt64
+  package var position: LSN
+  /// Since 1970, by the primary's clock, as the times of commits are.
+  package var milliseconds: Int64
+
+  /// - Parameter text: `TIMELINE LSN MILLISECONDS`.
+  package init?(text: String) {
+    let words = text.split(whereSeparator: \.isWhitespace)
+    guard words.count == 3, let timeline = UInt64(words[0]), let position = LSN(String(words[1])),
+      let milliseconds = Int64(words[2]), (0...Schedule.endOfTime * 1_000).contains(milliseconds)
+    else { return nil }
+    self.timeline = timeline
+    self.position = position
+    self.milliseconds = milliseconds
+  }
+
+  var text: String { "\(timeline) \(position) \(milliseconds)\n" }
+
+  /// Whether a recovery has replayed all WAL up to the position.
+  ///
+  /// - Parameter history: the history file of the timeline that the recovery has begun.
+  package func isReached(byReplayTo end: LSN, history: String) -> Bool {
+    guard let fork = forkPosition(of: timeline, history: history) else { return false }
+    return position <= min(end, fork)
+  }
+}
+
+extension BackupSession {
+  /// The end of the primary's WAL, as this server last knew it; nil if it is fenced, or a standby that does not stream.
+  func endOfPrimaryWAL(_ connection: Connection) throws -> IdleRecord? {
+    func milliseconds(_ time: String) -> String {
+      "(extract(epoch FROM \(time)) * 1000)::bigint - \(IdleRecord.marginMilliseconds)"
+    }
+    let text = try connection.query(
+      """
+      SELECT CASE WHEN pg_is_in_recovery() THEN (
+          SELECT concat_ws(' ', received_tli, latest_end_lsn, \(milliseconds("last_msg_send_time")))
+          FROM pg_stat_wal_receiver WHERE status = 'streaming')
+        ELSE concat_ws(' ', ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int,
+          pg_current_wal_flush_lsn(), \(milliseconds("now()"))) END
+      """, within: .seconds(10)
+    ).first?[0]
+    return FenceFile.isClosed(in: data) ? nil : text.flatMap(IdleRecord.init)
+  }
+}
+
+extension PgBackRest {
+  /// Nil if there is none that can be read, as in the archives of earlier releases.
+  ///
+  /// - Parameter archive: the directory of the stanza's WAL, such as `15-1`.
+  func idleRecord(of stanza: String, archive: String) async throws -> IdleRecord? {
+    let text = try? await output(["repo-get", "archive/\(stanza)/\(archive)/\(IdleRecord.fileName)"])
+    try Task.checkCancellation()
+    return text.flatMap(IdleRecord.init)
+  }
+}
