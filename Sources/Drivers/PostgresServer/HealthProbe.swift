@@ -2,7 +2,7 @@ internal import Cluster
 internal import Support
 internal import Synchronization
 
-/// Tests whether a server can commit on a new connection. Open connections prove nothing: they outlive a frozen
+/// Tests whether a server can write on a new connection. Open connections prove nothing: they outlive a frozen
 /// postmaster, and reads outlive a stalled disk.
 ///
 /// It connects to the site's database. A lock can block that for long, as while the database is a template, so a
@@ -23,9 +23,6 @@ actor HealthProbe {
   private static let serverFaults = ["53", "58", "XX"]
   /// `program_limit_exceeded`: for the probe's commit, the only limit is that of transaction IDs.
   private static let outOfTransactionIDs = "54000"
-  /// An empty logical message makes a commit flush WAL, and needs no table.
-  static let commit =
-    "SELECT pg_logical_emit_message(true, 'tercet', ''::text) WHERE NOT pg_is_in_recovery()"
   /// For the superuser's session in the site's database. The replica role keeps login triggers from firing.
   static let siteOptions = SessionOptions.writing + ["session_replication_role=replica"]
   /// Returns a row if the database's owner would get no connection. The probe itself is a superuser, for whom
@@ -175,14 +172,14 @@ actor HealthProbe {
       // A timeout or a lost connection is no evidence of damage.
     }
     do {
-      _ = try Connection(to: server, within: .seconds(60)).query(Self.commit, within: .seconds(3_600))
+      try writes.run(on: Connection(to: server, within: .seconds(60)))
       return false
     } catch PostgresError.connectionRefused(code: "53300", _) {
       // Sessions also pile up behind a stalled disk.
-      return writesToDisk() ? true : nil
+      return writes.syncsFile() ? true : nil
     } catch PostgresError.queryFailed(let code, _) where !Self.serverFaults.contains(where: code.hasPrefix) {
       // The server answers, and neither a restart nor its secondary would answer differently.
-      return writesToDisk() ? false : nil
+      return writes.syncsFile() ? false : nil
     } catch PostgresError.connectionRefused(code: "57P03", _) {
       // It is recovering or shutting down, which the observer reports.
       return false
@@ -191,8 +188,7 @@ actor HealthProbe {
     }
   }
 
-  /// Stands in for a commit that the server refuses before it reaches the disk.
-  private func writesToDisk() -> Bool { (try? DurableFile.write("", to: directory.path + "/probe")) != nil }
+  private var writes: WriteProbe { WriteProbe(directory: directory) }
 
   private func probeSite(of server: ServerProcess) throws {
     let options = Self.siteOptions + ["lock_timeout=500ms"]
@@ -207,12 +203,12 @@ actor HealthProbe {
     results.withLock { $0.lacksLocale = false }
     var isPrimary = true
     do {
-      isPrimary = try !connection.query(Self.commit, within: .seconds(3_600)).isEmpty
+      isPrimary = try writes.run(on: connection)
       results.withLock {
         $0.fault = nil
         $0.pendingTicks = nil
       }
-    } catch PostgresError.queryFailed(Self.outOfTransactionIDs, _) where writesToDisk() {
+    } catch PostgresError.queryFailed(Self.outOfTransactionIDs, _) where writes.syncsFile() {
       results.withLock {
         $0.fault = (Wraparound.refusal, Self.failuresUntilReported)
         $0.pendingTicks = nil

@@ -69,7 +69,7 @@ extension Steps {
     do {
       let connection = try Connection(opening: server, database: database, options: HealthProbe.siteOptions)
       try connection.finishConnecting(within: .seconds(60))
-      _ = try connection.query(HealthProbe.commit, within: .seconds(60))
+      _ = try connection.query(WriteProbe.statement(forcingCommit: false), within: .seconds(60))
       return true
     } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
       let code, let message)

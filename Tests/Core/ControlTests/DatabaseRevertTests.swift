@@ -100,7 +100,7 @@ struct DatabaseRevertTests {
   }
 
   @Test(
-    "a position is recorded after a second, later if it has hardly moved, and at once when the primary stops")
+    "a position is recorded after a second, however little it has moved, and at once when the primary stops")
   mutating func recording() {
     func heard(_ lsn: UInt64) -> [AcknowledgedPosition] {
       [AcknowledgedPosition(database: "db", epoch: scene.database.epoch, position: Self.at(lsn))]
@@ -110,7 +110,7 @@ struct DatabaseRevertTests {
     run(seconds: 2)
     #expect(lineage.acknowledged == Self.at(1_000))
     scene.acknowledged = heard(1_100)
-    run(seconds: 9)
+    scene.act()
     #expect(lineage.acknowledged == Self.at(1_000))
     run(seconds: 2)
     #expect(lineage.acknowledged == Self.at(1_100))

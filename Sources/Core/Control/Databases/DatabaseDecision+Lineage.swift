@@ -5,9 +5,6 @@ import Raft
 // that return from a snapshot.
 
 extension DatabaseDecision {
-  /// Less WAL than this may be the health probe's alone, for which the log should not grow every second.
-  private static let idleBytes: UInt64 = 512
-
   /// Commits the highest position that any report has shown: at intervals, and at once when the primary no longer reports.
   mutating func recordPosition() {
     guard level >= .recordsCommitPositions, let primary = database.primary, let heard = copies.acknowledged,
@@ -16,8 +13,7 @@ extension DatabaseDecision {
     let moved = Condition.positionMoved(database: name)
     let isPrimaryHeard = runsAsPrimary(primary) && input.silence(of: primary) < settings.nodeHeardWithin
     if let logged = database.lineage.acknowledged, logged.timeline == heard.timeline, isPrimaryHeard {
-      let isIdle = heard.lsn.rawValue - logged.lsn.rawValue < Self.idleBytes
-      guard hasHeld(moved, for: .seconds(isIdle ? 10 : 1)) else { return }
+      guard hasHeld(moved, for: .seconds(1)) else { return }
     }
     timers.forget(moved)
     propose(.acknowledged(epoch: database.epoch, heard))

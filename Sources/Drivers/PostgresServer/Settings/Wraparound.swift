@@ -4,7 +4,7 @@ internal import Cluster
 /// See "Preventing Transaction ID Wraparound Failures" in Postgres' manual.
 struct Wraparound {
   /// Postgres refuses new IDs 3 million before the wraparound (`SetTransactionIdLimit`, `SetMultiXactIdLimit`).
-  private static let lastAge = Int(Int32.max) - 3_000_000
+  static let lastAge = Int(Int32.max) - 3_000_000
   /// Postgres' default age for a forced vacuum. A blocker that is this old leaves three weeks at 1,000 transactions a
   /// second.
   private static let forcedVacuumAge = 200_000_000

@@ -57,8 +57,6 @@ extension ClusterSimulation {
   /// Time for a manager to pass a position on to the leader, and for the leader to commit it.
   private static let positionTravelsWithin = Duration.seconds(1)
   private static let positionRecordedWithin = Duration.seconds(3)
-  /// So little WAL may be the health probe's, and is recorded later.
-  private static let idleRecords = 5
 
   private func wal(of name: String, on index: Int) -> WriteAheadLog {
     machines[index].databases[name]?.wal ?? WriteAheadLog()
@@ -119,7 +117,7 @@ extension ClusterSimulation {
     }
     if let due = losses[name].due, due.term == term {
       guard now - due.since >= Self.positionRecordedWithin else { return }
-      losses[name].recorded = max(losses[name].recorded, due.row - Self.idleRecords)
+      losses[name].recorded = max(losses[name].recorded, due.row)
     }
     losses[name].due = (losses[name].known[leader]?.last?.row ?? 0, term, now)
   }
