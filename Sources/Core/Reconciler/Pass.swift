@@ -41,6 +41,9 @@ struct LocalFacts {
   var isBalancerDown = false
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
+  var volumeSteps: [VolumeStepReport] = []
+  /// The tokens of the backups and drills that wait for their turn.
+  var waitingRuns: [String] = []
   var holds = HoldReport()
   var outside: OutsideReport?
 }

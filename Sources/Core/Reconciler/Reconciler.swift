@@ -12,6 +12,7 @@ package struct Reconciler: Sendable {
   private var services: ServiceReconciler
   private var volumes: VolumeReconciler
   private var databases: DatabaseReconciler
+  private var backupTurns: BackupTurns
   /// It starts no actions: the load balancer gets its plan with the driver settings.
   private var holds: RequestHolds
   private var hasHoldNews = false
@@ -37,6 +38,7 @@ package struct Reconciler: Sendable {
     services = ServiceReconciler(node: node, cluster: cluster)
     volumes = VolumeReconciler(node: node)
     databases = DatabaseReconciler(node: node)
+    backupTurns = BackupTurns(node: node)
     holds = RequestHolds(node: node)
     caches = CacheReconciler(node: node)
   }
@@ -45,6 +47,7 @@ package struct Reconciler: Sendable {
     var facts = LocalFacts()
     network.share(&facts)
     services.share(&facts)
+    volumes.share(&facts)
     databases.share(&facts)
     return facts
   }
@@ -74,6 +77,7 @@ package struct Reconciler: Sendable {
     batch.nextPass = min(batch.nextPass, ingress.nextPass)
     network.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
+    pass.facts.waitingRuns = backupTurns.decide(state, pass.facts, at: now)
     volumes.run(pass, state, into: &batch)
     runDatabases(&pass, state, into: &batch)
     caches.run(pass, state, into: &batch)
@@ -196,6 +200,7 @@ package struct Reconciler: Sendable {
     databases.contribute(to: &report, &problems, state, facts)
     services.contribute(to: &report, &problems, state, facts)
     volumes.contribute(to: &report, &problems, state, facts)
+    backupTurns.fill(&report)
     network.contribute(to: &report, &problems, state, facts)
     ingress.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .skipsUnknownFields { report.outside = outside }

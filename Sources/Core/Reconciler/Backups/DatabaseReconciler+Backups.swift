@@ -2,20 +2,22 @@ import Cluster
 
 extension DatabaseReconciler {
   /// Tells the driver of this node's backup work whenever that changes.
-  func reconcileBackups(_ state: State, others: [Report], _ desired: inout [Action]) {
+  func planBackups(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     guard state.nodes.runsDatabases(node) else { return }
     var plan = BackupPlan()
     for (name, database) in state.databases where database.hasBackupWork {
       if database.specification.backup != nil || database.backups.run != nil { plan.databases.append(name) }
       if let spool = database.spoolWork(on: node) { plan.spools.append(spool) }
-      if let proof = database.repositoryWork(on: node, others: others) { plan.repositories.append(proof) }
+      if let proof = database.repositoryWork(on: node, others: pass.others) {
+        plan.repositories.append(proof)
+      }
       if database.primary == node, let archive = database.archiveWork(in: state) {
         plan.archives.append(archive)
       }
       if let seed = database.backups.seed, seed.node == node { plan.seeds.append(seed.token) }
       guard let run = database.backups.run, run.node == node else { continue }
       if run.phase == .stopping { plan.seeds.append(run.token) }
-      guard run.phase == .working else { continue }
+      guard run.phase == .working, !pass.facts.waitingRuns.contains(run.token) else { continue }
       // The leader ends a copy whose source was removed.
       let work =
         run.request.source == nil

@@ -12,6 +12,8 @@ struct VolumeReconciler: ResourceReconciler {
 
   init(node: String) { self.node = node }
 
+  func share(_ facts: inout LocalFacts) { facts.volumeSteps = steps }
+
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {
     if case .volumeMarks(let seen) = observation {
       defer { sightings = seen }
@@ -29,7 +31,9 @@ struct VolumeReconciler: ResourceReconciler {
       return
     }
     var plan = state.volumePlan(on: node)
-    plan.steps.removeAll { !hasEnded($0.awaitedServices, state, pass.facts) }
+    plan.steps.removeAll {
+      pass.facts.waitingRuns.contains($0.token) || !hasEnded($0.awaitedServices, state, pass.facts)
+    }
     plan.steps += state.storage.repositorySteps(on: node)
     if plan != applied { desired.append(.volumes(plan)) }
   }

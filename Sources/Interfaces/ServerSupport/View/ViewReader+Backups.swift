@@ -10,8 +10,9 @@ extension ViewReader {
     let name = database.specification.name
     let backups = database.backups
     var status = backupStatus(backups, of: database.stack, in: settings) { progress(of: $0, database) }
-    // A generation's first backup creates the stanza, and reports archiving's failures itself.
-    let isFirstBackup = backups.run?.request.kind == .backup && backups.lastBackup == nil
+    // A generation's first backup creates the stanza in its turn, and reports archiving's failures itself.
+    let isFirstBackup =
+      backups.run?.request.kind == .backup && (backups.lastBackup == nil || backups.lacksBackup)
     if let primary = database.primary, let seen = observation(of: name, on: primary)?.backup,
       status.stanza != nil,
       !isFirstBackup

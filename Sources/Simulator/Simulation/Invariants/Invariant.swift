@@ -87,6 +87,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case stoppedServicesReturn = "stopped-services-return"
   /// A job with `tercet.backup-first` starts only after a backup that was made since its run was due.
   case backupBeforeJob = "backup-before-job"
+  /// A node begins a backup or a drill beside another only if that one has long made no progress.
+  case backupsTakeTurns = "backups-take-turns"
   /// Unless the log awaits an export, the repository's newest equals an export of the present state.
   case exportIsCurrent = "export-is-current"
   /// An export displaces neither another cluster's nor that of a later state, unless an admin has asked for that.

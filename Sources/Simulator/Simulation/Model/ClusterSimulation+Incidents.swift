@@ -133,7 +133,7 @@ extension ClusterSimulation {
     case .file(let target, let fault):
       return volumes.isActive && each(target) { $0.volumes.hosts[$1].lacksFile = fault == .missing }
     case .repository(let fault):
-      backups.isDown = fault == .down
+      setRepository(fault)
       return true
     case .clients(let target, let fault):
       return each(target) { simulation, index in
@@ -142,7 +142,7 @@ extension ClusterSimulation {
       }
     case .restore(let target):
       if target == .all { for image in images.keys.sorted() { setNature(.healthy, of: image) } }
-      if target == .all { backups.isDown = false }
+      if target == .all { setRepository(.up) }
       return each(target) { $0.restore($1) }
     case .operate(let operation, let target): return !operate(operation, via: target).isEmpty
     }

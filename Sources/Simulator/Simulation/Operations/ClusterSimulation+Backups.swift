@@ -6,6 +6,8 @@ import Raft
 struct BackupDriver: Sendable {
   struct Run: Sendable {
     let work: BackupWork
+    /// By its machine's clock.
+    let beganAt: Instant
     let endsAt: Instant
     /// A backup fails if its server restarts.
     let serverLife: UInt64?
@@ -45,16 +47,28 @@ extension ClusterSimulation {
       if let run = driver.runs.first(where: { $0.work.token == work.token }) { return run }
       schedule(.notice(machine: index), after: Self.backupTime)
       return .init(
-        work: work, endsAt: now + Self.backupTime, serverLife: machines[index].databases[work.database]?.life)
+        work: work, beganAt: machines[index].clock.local(at: now), endsAt: now + Self.backupTime,
+        serverLife: machines[index].databases[work.database]?.life)
     }
     backups.drivers[index] = driver.runs.isEmpty && driver.archives.isEmpty ? nil : driver
     return .done
+  }
+
+  mutating func setRepository(_ fault: RepositoryFault) {
+    if backups.hangs {
+      for index in machines.indices { schedule(.notice(machine: index), after: .zero) }
+    }
+    backups.isDown = fault == .down
+    backups.hangs = fault == .hang
   }
 
   /// Ends the runs whose time has come, and makes the restore points that are asked for.
   mutating func advanceBackups(on index: Int) {
     guard !machines[index].isPaused, var driver = backupDriver(on: index) else { return }
     for (place, run) in driver.runs.enumerated() where run.outcome == nil && run.endsAt <= now {
+      if backups.hangs, run.work.database == ExampleStack.database, run.work.request.kind != .restore {
+        continue
+      }
       driver.runs[place].outcome =
         run.work.request.kind == .backup ? backUp(run, on: index) : restore(run.work, on: index)
     }
@@ -167,6 +181,23 @@ extension ClusterSimulation {
       return $0.specification.backup != nil && history.backup == nil && !history.allows(VolumeHistory.empty)
     }
     return lacking.map { "volume \($0.name) has no backup" }
+  }
+
+  /// The model's runs report no progress, so each turn lasts until its run ends or yields.
+  mutating func checkBackupTurns() {
+    for index in machines.indices where !machines[index].isPaused {
+      let ofDatabases = (backupDriver(on: index)?.runs ?? []).filter {
+        $0.outcome == nil && $0.work.request.kind != .restore
+      }
+      let runs = (ofDatabases.map { (token: $0.work.token, beganAt: $0.beganAt) } + volumeTurns(on: index))
+        .sorted { $0.beganAt < $1.beganAt }
+      for (first, second) in zip(runs, runs.dropFirst()) where second.beganAt - first.beganAt < .seconds(29) {
+        // Each driver gets its own plan, so one may begin a run just before the other ends a cancelled one.
+        guard machines[index].clock.local(at: now) - second.beganAt > .milliseconds(100) else { continue }
+        violate(
+          .backupsTakeTurns, "\(machines[index].name) works on the runs \(first.token) and \(second.token)")
+      }
+    }
   }
 
   mutating func checkFreshBackup(before task: DesiredTask) {

@@ -124,6 +124,7 @@ extension ClusterSimulation {
     operations.nextSample = now + .seconds(1)
     for index in machines.indices where !lacksEngine(index) { operations.engineSeenAt[index] = now }
     archiveAll()
+    checkBackupTurns()
     continueCommands()
     if !operations.stopped.isEmpty { checkStoppedServices() }
     if !work.successes.isEmpty, let state = newestState { noteRecordedWork(in: state) }

@@ -87,7 +87,7 @@ public struct FaultLedger: Sendable {
     case .firewall(let target, _): begin(.firewall, target, at: place)
     case .file(let target, .missing): begin(.file, target, at: place)
     case .file(let target, .present): end([.file], of: target)
-    case .repository(.down): begin(.repository, .all, at: place)
+    case .repository(.down), .repository(.hang): begin(.repository, .all, at: place)
     case .repository(.up): open.removeAll { $0.fault == .repository }
     case .clients(let target, .healthy): end([.clientsCutOff], of: target)
     case .clients(let target, _): begin(.clientsCutOff, target, at: place)

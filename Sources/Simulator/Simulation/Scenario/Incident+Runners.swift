@@ -36,6 +36,7 @@ extension Incident {
     case .varnish(_, let fault): [.slow, .halfDone, .answersTwice].contains(fault) ? .simulated : .both
     case .haproxy(_, let fault): [.down, .up, .healthy].contains(fault) ? .both : .simulated
     case .clients, .firewall: .simulated
+    case .repository(.hang): .simulated
     case .file, .repository: .both
     case .operate(.cluster(let request, _), _): request.namesStack ? .both : .simulated
     case .operate(.cancel, _): .simulated

@@ -294,7 +294,7 @@ public enum FileFault: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum RepositoryFault: String, Hashable, Sendable, CaseIterable {
-  case down, up
+  case down, up, hang
 }
 
 public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {

@@ -66,6 +66,19 @@ extension ClusterSimulation {
     volumes.hosts[index].driver.flatMap { isAlive(index, $0.life) ? $0 : nil }
   }
 
+  /// The drills and the backups' first passes that the machine works on.
+  func volumeTurns(on index: Int) -> [(token: String, beganAt: Instant)] {
+    guard volumes.isActive else { return [] }
+    let active = (volumeDriver(on: index)?.work ?? []).filter { work in
+      switch work.step.work {
+      case .backUp(_, .first), .backUp(_, .whole): work.outcome == nil
+      case .restore(let job): work.outcome == nil && job.run.request.kind == .drill
+      default: false
+      }
+    }
+    return active.map { ($0.step.token, $0.beganAt) }
+  }
+
   private mutating func begin(_ step: VolumeStep, on index: Int) -> VolumeHost.Work {
     let time: Duration =
       switch step.work {
@@ -74,7 +87,7 @@ extension ClusterSimulation {
       }
     schedule(.notice(machine: index), after: time)
     checkStopped(for: step, on: index)
-    var work = VolumeHost.Work(step: step, endsAt: now + time)
+    var work = VolumeHost.Work(step: step, beganAt: machines[index].clock.local(at: now), endsAt: now + time)
     if volumes.hosts[index].lacksFile, step.boundPaths.contains(VolumeLayout.boundFile) {
       work.outcome = BackupOutcome(.failed, "\(VolumeLayout.boundFile) does not exist")
     } else if step.work != .install, !step.proofs.isEmpty {

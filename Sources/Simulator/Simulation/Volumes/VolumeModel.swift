@@ -14,6 +14,8 @@ struct VolumeHost: Sendable {
 
   struct Work: Sendable {
     let step: VolumeStep
+    /// By its machine's clock.
+    let beganAt: Instant
     var endsAt: Instant
     var attempts = 0
     var outcome: BackupOutcome?

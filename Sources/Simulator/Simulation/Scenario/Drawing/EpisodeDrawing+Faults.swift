@@ -91,6 +91,11 @@ extension EpisodeDrawing {
       guard let member = site.layout?.members.first(where: \.bindsFile) else { return nil }
       return once(30).at(500, ask: .volume(.move, of: member.name)).at(4_000 + length, .file(host, .present))
     case .repository(.down): return lasting(6, until: .repository(.up))
+    case .repository(.hang):
+      let episode = once(3).at(0, ask: .database(.protect)).at(1_000, ask: .database(.backup))
+      let other =
+        site.hasStore ? episode.at(0, ask: .volume(.protect)).at(2_000, ask: .volume(.backup)) : episode
+      return other.at(3_000 + length, .repository(.up))
     }
   }
 
