@@ -4,7 +4,12 @@ import NIOSSL
 import Raft
 
 /// Accepts peer connections, and limits the number of unauthenticated ones. Confined to the event loop.
+///
+/// After a stall of this process, the kernel's queue is full of connections that their callers have given up, and the
+/// live ones are last. So it empties the whole queue at once, and spends no TLS on a caller who has left.
 final class Acceptor: LinkOwner {
+  private static let backlog = 256
+
   private let board: Switchboard
   private let limit: Int
   /// Unauthenticated connections, oldest first.
@@ -24,7 +29,8 @@ final class Acceptor: LinkOwner {
   func listen(host: String, port: Int) -> EventLoopFuture<any Channel> {
     let own = NIOLoopBound(self, eventLoop: board.eventLoop)
     var bootstrap = ServerBootstrap(group: board.eventLoop)
-      .serverChannelOption(.backlog, value: 256)
+      .serverChannelOption(.backlog, value: Int32(Self.backlog))
+      .serverChannelOption(.maxMessagesPerRead, value: UInt(Self.backlog))
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .serverChannelInitializer { channel in
         // Without free descriptors NIO would try again at once, for ever.
@@ -33,7 +39,7 @@ final class Acceptor: LinkOwner {
         }
       }
       .childChannelInitializer { channel in
-        channel.eventLoop.makeCompletedFuture { try own.value.accept(channel) }
+        channel.sendingState().flatMapThrowing { try own.value.accept(channel, in: $0) }
       }
     for (option, value) in SocketOptions.connection(silence: board.timings.silence) {
       bootstrap = bootstrap.childChannelOption(option, value: value)
@@ -54,8 +60,9 @@ final class Acceptor: LinkOwner {
     for link in unknown + known.values { link.close(because: .stopping) }
   }
 
-  private func accept(_ channel: any Channel) throws {
+  private func accept(_ channel: any Channel, in state: SendingState) throws {
     guard !isStopped else { throw LinkFailure.stopping }
+    guard state.isEstablished else { throw LinkFailure.closed(LinkFailure.byPeer) }
     let link = Link(.acceptor, settings: board.settings(board.timings.acceptance), owner: self)
     try channel.pipeline.syncOperations.addHandlers(NIOSSLServerHandler(context: board.tls.server), link)
     unknown.append(link)

@@ -71,10 +71,11 @@ extension Peers {
   public struct Timings: Hashable, Sendable {
     /// For TCP to connect.
     public var connect = Duration.milliseconds(500)
-    /// For TLS and the hellos, on the side that dials.
+    /// For TLS and the hellos, on the side that dials. It doubles after each attempt that took too long, up to
+    /// `acceptance`: a peer that is too busy for one greeting would only get busier with more of them.
     public var greeting = Duration.seconds(2)
-    /// For TLS and the hello, on the side that accepts.
-    public var acceptance = Duration.seconds(5)
+    /// For TLS and the hello, on the side that accepts. `silence` ends a greeting on a cut link sooner.
+    public var acceptance = Duration.seconds(30)
     /// From the start of an attempt that failed to the start of the next: doubled each time, with jitter.
     public var shortestRedial = Duration.milliseconds(50)
     /// Half a second bounds how late the end of a long outage is noticed, for two packets a second and peer.
@@ -83,6 +84,10 @@ extension Peers {
     public var silence = Duration.seconds(2)
 
     public init() {}
+
+    func greeting(afterTimeouts timeouts: Int) -> Duration {
+      RetryPolicy(first: greeting, limit: max(greeting, acceptance)).delay(afterFailures: timeouts + 1)
+    }
 
     /// Drawn from the upper half of the backoff, so that managers that lost each other at once do not dial in step.
     package func redialDelay(afterFailures failures: Int, using generator: inout some RandomNumberGenerator)

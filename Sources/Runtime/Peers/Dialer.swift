@@ -32,6 +32,8 @@ final class Dialer: LinkOwner {
   /// Set from a link's stall or loss until a link works again.
   private var probe: HealProbe? { didSet { oldValue?.stop() } }
   private var failures = 0
+  /// The greetings that took too long since a link last opened.
+  private var timeouts = 0
   private var attemptStarted = NIODeadline.now()
   private var attempt = 0
   private var lastLogged: String?
@@ -96,6 +98,7 @@ final class Dialer: LinkOwner {
     guard case .greeting(let current) = state, current === link else { return }
     let watch = StallWatch(link, mailbox: mailbox, eventLoop: board.eventLoop) { self.stallChanged() }
     state = .open(link, watch, since: .now())
+    timeouts = 0
     lastLogged = nil
     certificateFault = nil
     probe = nil
@@ -111,6 +114,7 @@ final class Dialer: LinkOwner {
   func becameWritable(_ link: Link) { drain() }
 
   func closed(_ link: Link, because failure: LinkFailure) {
+    if failure == .tooSlow { timeouts += 1 }
     switch state {
     case .greeting(let current) where current === link:
       failed(failure)
@@ -183,8 +187,8 @@ final class Dialer: LinkOwner {
 
   /// Starts TLS and the hellos on a new connection.
   private func greet(on channel: any Channel) throws(LinkFailure) -> Link {
-    let link = Link(
-      .dialer(expecting: member.node), settings: board.settings(board.timings.greeting), owner: self)
+    let settings = board.settings(board.timings.greeting(afterTimeouts: timeouts))
+    let link = Link(.dialer(expecting: member.node), settings: settings, owner: self)
     do {
       try channel.pipeline.syncOperations.addHandler(link)
       try channel.pipeline.syncOperations.addHandler(tlsHandler(), position: .first)

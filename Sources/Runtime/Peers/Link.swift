@@ -68,10 +68,8 @@ final class Link: ChannelInboundHandler {
 
   /// Calls `body` at once, unless the connection is over.
   func readSendingState(_ body: @escaping (SendingState) -> Void) {
-    guard failure == nil, let socket = context?.channel as? any SocketOptionProvider else { return }
-    let info: EventLoopFuture<SendingState.TCPInfo> = socket.unsafeGetSocketOption(
-      level: .tcp, name: .tcp_info)
-    info.assumeIsolated().whenSuccess { body(SendingState($0)) }
+    guard failure == nil else { return }
+    context?.channel.sendingState().assumeIsolated().whenSuccess(body)
   }
 
   /// Sends payloads in one write.

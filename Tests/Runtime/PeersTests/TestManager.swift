@@ -88,7 +88,7 @@ struct TestManager: Sendable {
   static func start(
     _ id: UInt64, port: Int = 0, credentials: Credentials? = nil, incarnation: Incarnation = .random(),
     members: [Peers.Member] = [], limits: Peers.Limits = Peers.Limits(),
-    timings: Peers.Timings = patient
+    timings: Peers.Timings = patient, group: MultiThreadedEventLoopGroup = .singleton
   ) async throws -> TestManager {
     let recorder = Recorder()
     var configuration = Peers.Configuration(
@@ -99,7 +99,7 @@ struct TestManager: Sendable {
     var logger = Logger(label: "peers") { _ in RecordingLogHandler(recorder: recorder) }
     logger.logLevel = .info
     let peers = try await Peers.start(
-      configuration, group: MultiThreadedEventLoopGroup.singleton, logger: logger,
+      configuration, group: group, logger: logger,
       handler: { recorder.record($0) })
     return TestManager(peers: peers, recorder: recorder, incarnation: incarnation)
   }

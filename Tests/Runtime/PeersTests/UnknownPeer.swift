@@ -83,7 +83,7 @@ struct Impostor: Sendable {
   var port: Int { channel.localAddress?.port ?? 0 }
 
   /// - Parameter hello: what is answered to whatever comes first; nil answers nothing.
-  static func listen(as credentials: Credentials, answering hello: Hello?) async throws -> Impostor {
+  static func listen(as credentials: Credentials, answering hello: Hello?, after delay: TimeAmount = .zero) async throws -> Impostor {
     let configuration = TLSConfiguration.makeServerConfiguration(
       certificateChain: try credentials.chain, privateKey: try credentials.key)
     let tls = try NIOSSLContext(configuration: configuration)
@@ -93,7 +93,7 @@ struct Impostor: Sendable {
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.addHandlers(
-            NIOSSLServerHandler(context: tls), Answerer(hello))
+            NIOSSLServerHandler(context: tls), Answerer(hello, after: delay))
         }
       }
       .bind(host: "127.0.0.1", port: 0).get()
@@ -131,16 +131,21 @@ private final class Collector: ChannelInboundHandler {
 
 private final class Answerer: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
-  typealias OutboundOut = ByteBuffer
   /// Nil once it is sent: a second one would end the connection.
   private var hello: Hello?
+  private let delay: TimeAmount
 
-  init(_ hello: Hello?) { self.hello = hello }
+  init(_ hello: Hello?, after delay: TimeAmount) {
+    self.hello = hello
+    self.delay = delay
+  }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard let hello = hello.take() else { return }
     let frame = Frame(kind: .hello, payload: hello.encoded())
-    context.writeAndFlush(wrapOutboundOut(frame.encoded()), promise: nil)
+    context.eventLoop.scheduleTask(in: delay) { [channel = context.channel] in
+      channel.writeAndFlush(frame.encoded(), promise: nil)
+    }
     // From here on the socket's buffers fill up.
     context.channel.setOption(.autoRead, value: false).whenFailure { _ in }
   }
