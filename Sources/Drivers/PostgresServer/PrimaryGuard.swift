@@ -18,6 +18,8 @@ public struct PrimaryGuard {
   /// About 10 s. By the clock, a stall of this process would end it.
   private static let idleStepLimit = 100
   private static let interval = Swift.Duration.milliseconds(100)
+  /// How often a settled fence asks whether its standby is back.
+  private static let settledInterval = PrimaryFence.renewalInterval * 2
 
   /// Connections that may pass a closed fence, one a step, before the server is killed. It reloads before it accepts one.
   private static let toleratedLeaks = 2
@@ -30,6 +32,9 @@ public struct PrimaryGuard {
   private var connection: Connection?
   /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
   private var proof: (server: ServerProcess.Identity?, leaks: Int) = (nil, 0)
+  /// Set once the fence is proven and the last session has ended. No session can begin while these files are unchanged,
+  /// so the guard need not search the machine's processes.
+  private var settled: (files: FileStates, nextStep: Instant)?
 
   static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
 
@@ -60,11 +65,13 @@ public struct PrimaryGuard {
     let time = Instant(nanoseconds: renewal.time)
     fence.renew(at: time, tolerance: Tolerance(leasedMilliseconds: renewal.toleranceMilliseconds))
     quietUntil = time + PrimaryFence.renewalInterval * 2
+    settled = nil
     return true
   }
 
-  /// How long no step is needed, because the lease is fresh and the fence open.
+  /// How long no step is needed, because the lease is fresh and the fence open, or because the fence has settled.
   private mutating func quietTime() -> Swift.Duration? {
+    if let settled, Self.now < settled.nextStep, settled.files.areCurrent { return Self.interval }
     guard !FenceFile.isClosed(in: data), case let left = quietUntil - Self.now, left > .zero else {
       return nil
     }
@@ -75,6 +82,8 @@ public struct PrimaryGuard {
 
   /// Returns whether there is anything to guard.
   private mutating func step(isRenewed: Bool) -> Bool {
+    let files = FileStates(["postmaster.pid", AccessRules.hostFile, FenceFile.name].map { data + "/" + $0 })
+    let wasSettled = settled.take()?.files.areCurrent ?? false
     // An older release writes rules without the fence, and renews no lease.
     guard let server = ServerProcess.running(in: data), server.status != "converting",
       !DatabaseDirectory.isMarkedAsStandby(data),
@@ -91,10 +100,27 @@ public struct PrimaryGuard {
     if rejects != FenceFile.isClosed(in: data) || rejects && directory.isEdited(AccessRules.hostFile) {
       set(rejects, server)
     }
-    // Repeated at each step, because a session may have been authenticating during the reload.
-    if rejects { for pid in ServerProcess.all(in: data) where Self.isClient(pid) { kill(pid, SIGTERM) } }
-    if rejects { verify(server) } else { proof = (nil, 0) }
+    guard rejects else {
+      proof = (nil, 0)
+      return true
+    }
+    // Only a search after the proof is final, because a session may have been authenticating during the reload.
+    let isProven = proof.server == server.identity
+    let haveSessionsEnded = isProven && wasSettled || endSessions(of: server)
+    if isProven, haveSessionsEnded { settled = (files, Self.now + Self.settledInterval) }
+    verify(server)
     return true
+  }
+
+  /// Returns whether the server had no session, and no process that may become one.
+  private func endSessions(of server: ServerProcess) -> Bool {
+    var isEmpty = true
+    for pid in ServerProcess.all(in: data) where pid != server.pid {
+      let role = ProcessRole(title: ServerProcess.title(of: pid))
+      if role == .client { kill(pid, SIGTERM) }
+      if role != .other { isEmpty = false }
+    }
+    return isEmpty
   }
 
   /// Postgres keeps its old rules if it cannot load the new ones, and tells only its log.
@@ -109,15 +135,9 @@ public struct PrimaryGuard {
 
   private mutating func isExposed(_ server: ServerProcess) -> Bool {
     do {
-      let present = try connection ?? Connection(to: server, within: .milliseconds(300))
+      let present = try connection ?? Self.connect(to: server)
       connection = present
-      let rows = try present.query(
-        """
-        SELECT names <> '' AND NOT EXISTS (
-          SELECT FROM pg_stat_replication WHERE '"' || application_name || '"' = names AND state <> 'startup')
-        FROM current_setting('synchronous_standby_names') AS names
-        """, within: .milliseconds(300))
-      return rows.first?.first == "t"
+      return try present.query(prepared: "is_exposed", within: .milliseconds(300)).first?.first == "t"
     } catch {
       // The server is overloaded or hung. Fall back on its configuration file and process titles.
       connection = nil
@@ -127,6 +147,19 @@ public struct PrimaryGuard {
           $0.hasPrefix(ServerProcess.senderTitle) && $0.contains(" streaming ")
         }
     }
+  }
+
+  /// Planning the question costs the server more than answering it, so each connection does that once.
+  private static func connect(to server: ServerProcess) throws -> Connection {
+    let deadline = ContinuousClock.now + .milliseconds(300)
+    let connection = try Connection(to: server, within: deadline - .now)
+    _ = try connection.query(
+      """
+      PREPARE is_exposed AS SELECT names <> '' AND NOT EXISTS (
+        SELECT FROM pg_stat_replication WHERE '"' || application_name || '"' = names AND state <> 'startup')
+      FROM current_setting('synchronous_standby_names') AS names
+      """, within: deadline - .now)
+    return connection
   }
 
   /// A server that cannot be fenced through its file, as on a stalled disk, is killed.
@@ -162,12 +195,5 @@ public struct PrimaryGuard {
     } catch {
       return false
     }
-  }
-
-  /// Titles of TCP sessions read `postgres: USER DATABASE HOST(PORT) ACTIVITY`.
-  private static func isClient(_ pid: pid_t) -> Bool {
-    let title = ServerProcess.title(of: pid)
-    return title.hasPrefix("postgres: ") && !title.hasPrefix(ServerProcess.senderTitle)
-      && title.split(separator: " ").dropFirst(3).contains { $0.hasSuffix(")") && $0.contains("(") }
   }
 }

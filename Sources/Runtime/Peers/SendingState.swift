@@ -47,7 +47,8 @@ extension Channel {
     guard let socket = self as? any SocketOptionProvider else {
       return eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
     }
-    let info: EventLoopFuture<SendingState.TCPInfo> = socket.unsafeGetSocketOption(level: .tcp, name: .tcp_info)
+    let info: EventLoopFuture<SendingState.TCPInfo> = socket.unsafeGetSocketOption(
+      level: .tcp, name: .tcp_info)
     return info.map(SendingState.init)
   }
 }

@@ -12,7 +12,8 @@ struct OverloadTests {
   @Test("a peer that needs longer than the first limit for every greeting is reached")
   func slowGreeting() async throws {
     let hello = Hello(node: NodeID(2), incarnation: .random(), cluster: "portal", software: "1")
-    let slow = try await Impostor.listen(as: TestManager.credentials(2), answering: hello, after: .milliseconds(300))
+    let slow = try await Impostor.listen(
+      as: TestManager.credentials(2), answering: hello, after: .milliseconds(300))
     var timings = TestManager.patient
     timings.greeting = .milliseconds(50)
     let member = Peers.Member(node: NodeID(2), name: "zone-2", host: "127.0.0.1", port: slow.port)
@@ -49,7 +50,9 @@ struct OverloadTests {
   }
 
   /// Blocks the group's only thread while `body` runs.
-  private func stalling<Value>(_ group: MultiThreadedEventLoopGroup, _ body: () async throws -> Value) async throws -> Value {
+  private func stalling<Value>(_ group: MultiThreadedEventLoopGroup, _ body: () async throws -> Value)
+    async throws -> Value
+  {
     let end = DispatchSemaphore(value: 0)
     defer { end.signal() }
     await withCheckedContinuation { stalled in

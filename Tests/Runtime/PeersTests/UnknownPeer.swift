@@ -83,7 +83,9 @@ struct Impostor: Sendable {
   var port: Int { channel.localAddress?.port ?? 0 }
 
   /// - Parameter hello: what is answered to whatever comes first; nil answers nothing.
-  static func listen(as credentials: Credentials, answering hello: Hello?, after delay: TimeAmount = .zero) async throws -> Impostor {
+  static func listen(as credentials: Credentials, answering hello: Hello?, after delay: TimeAmount = .zero)
+    async throws -> Impostor
+  {
     let configuration = TLSConfiguration.makeServerConfiguration(
       certificateChain: try credentials.chain, privateKey: try credentials.key)
     let tls = try NIOSSLContext(configuration: configuration)
