@@ -1,11 +1,17 @@
 // The ways to wait for something that sends no notification. Each tries at once, and again after each interval.
 //
+// - A short interval grows with the wait, because on an overloaded machine the attempts delay what they wait for.
 // - The limit is checked between attempts and interrupts none; `withDeadline` does that.
 // - Cancellation ends the pause between two attempts with `CancellationError`.
 // - An attempt runs on the caller's actor, so it may block if the caller may.
 // - The forms without a limit are for attempts that throw when they have waited long enough.
 
 import Glibc
+
+/// The pause between two attempts. It prolongs a wait by a tenth at most, and by no more than a quarter of a second.
+package func pollingPause(atLeast interval: Duration, afterWaiting waited: Duration) -> Duration {
+  max(interval, min(waited / 10, .milliseconds(250)))
+}
 
 /// Returns the first value of `attempt`, or nil once `limit` has passed.
 ///
@@ -25,9 +31,10 @@ package nonisolated(nonsending) func waitFor<Value>(
 package nonisolated(nonsending) func waitFor<Value>(
   every interval: @autoclosure () -> Duration, _ attempt: nonisolated(nonsending) () async throws -> Value?
 ) async throws -> Value {
+  let began = ContinuousClock.now
   while true {
     if let value = try await attempt() { return value }
-    try await Task.sleep(for: interval())
+    try await Task.sleep(for: pollingPause(atLeast: interval(), afterWaiting: .now - began))
     // Swift 6.3 leaves out the return to the caller's actor unless synchronous code follows. `PollingTests` checks it.
     try Task.checkCancellation()
   }
@@ -69,10 +76,11 @@ package nonisolated(nonsending) func retry<Value>(
 
 /// Like `waitUntil`, but blocks the thread and ignores cancellation.
 package func blockUntil(every interval: Duration, within limit: Duration, _ condition: () -> Bool) -> Bool {
-  let deadline = ContinuousClock.now + limit
+  let began = ContinuousClock.now
   while !condition() {
-    guard ContinuousClock.now < deadline else { return false }
-    usleep(UInt32(interval / .microseconds(1)))
+    let waited = ContinuousClock.now - began
+    guard waited < limit else { return false }
+    usleep(UInt32(pollingPause(atLeast: interval, afterWaiting: waited) / .microseconds(1)))
   }
   return true
 }

@@ -19,6 +19,15 @@ struct PollingTests {
   }
 
   @Test(
+    "a short interval grows with the wait, up to a quarter of a second",
+    arguments: [(5, 0, 5), (5, 40, 5), (5, 1_000, 100), (5, 60_000, 250), (2_000, 60_000, 2_000)])
+  func pauses(interval: Int, waited: Int, pause: Int) {
+    #expect(
+      pollingPause(atLeast: .milliseconds(interval), afterWaiting: .milliseconds(waited))
+        == .milliseconds(pause))
+  }
+
+  @Test(
     "a tick is never late, at most half a period early, and soon shared",
     arguments: [50, 250, 500, 1_500, 10_000])
   func ticks(periodMilliseconds: Int) {
