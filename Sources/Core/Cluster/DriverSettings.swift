@@ -2,8 +2,8 @@
 public struct DriverSettings: Hashable, Sendable {
   /// The databases in the log, sorted.
   public var databases: [String] = []
-  /// A database is changing roles, so its observations are awaited.
-  public var pollsDatabasesFast = false
+  /// The databases that are changing roles, so that their observations are awaited.
+  public var movingDatabases: [String] = []
   /// Nil while no request is held.
   public var hold: HoldPlan?
   /// The caches that run in this node's containers. Nil while the containers cannot be seen: the driver keeps the

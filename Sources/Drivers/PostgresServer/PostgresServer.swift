@@ -22,7 +22,8 @@ public final class PostgresServer: Sendable {
     var report: (@Sendable (Observation) -> Void)?
     /// Signalled when a database is added.
     var additions: AsyncStream<Void>.Continuation?
-    var isHurried = false
+    /// As last passed to `hurry`.
+    var hurried: Set<String> = []
     var hasShutDown = false
     /// The last reported reason why each database cannot be observed.
     var trouble: [String: String] = [:]
@@ -71,12 +72,11 @@ public final class PostgresServer: Sendable {
     for database in databases { _ = watched(database) }
   }
 
-  /// While hurried, each database is observed every 20 ms. For phases in which other nodes wait for its
-  /// reports.
-  public func hurry(_ isHurried: Bool) {
+  /// Observes these databases at the `HurriedPace`. For phases in which other nodes wait for their reports.
+  public func hurry(_ databases: [String]) {
     let observers = shared.withLock { shared -> [Observer] in
-      defer { shared.isHurried = isHurried }
-      return isHurried && !shared.isHurried ? shared.databases.values.map(\.observer) : []
+      defer { shared.hurried = Set(databases) }
+      return databases.filter { !shared.hurried.contains($0) }.compactMap { shared.databases[$0]?.observer }
     }
     for observer in observers { observer.wake() }
   }
@@ -311,9 +311,9 @@ public final class PostgresServer: Sendable {
       await observeOnce(database, by: observer, isRoutine: isRoutine)
       let primary = shared.withLock { $0.databases[database]?.seen?.primary }
       if primary != nil, !observer.hasGuard { watched(database).steps.guardLink.keepRunning() }
-      if isHurried(database) {
+      if let pace = hurriedPace(of: database) {
         isRoutine = false
-        await pause(for: .milliseconds(20))
+        await pause(for: pace.observationInterval)
       } else {
         // This interval limits how precisely a standby's silence is measured.
         isRoutine = await observer.rest(
@@ -349,12 +349,17 @@ public final class PostgresServer: Sendable {
     }
   }
 
-  private func isHurried(_ database: String) -> Bool {
+  /// Nil for a database at rest.
+  private func hurriedPace(of database: String) -> HurriedPace? {
     shared.withLock { shared in
-      guard let watched = shared.databases[database] else { return shared.isHurried }
-      let now = ContinuousClock.now
-      let moments = [watched.actedAt, watched.filter.changedAt].compactMap { $0 }
-      return shared.isHurried || watched.running > 0 || moments.contains { now - $0 < .seconds(3) }
+      let recently = ContinuousClock.now - .seconds(3)
+      func isHurried(_ name: String) -> Bool {
+        guard !shared.hurried.contains(name) else { return true }
+        guard let watched = shared.databases[name] else { return false }
+        return watched.running > 0
+          || [watched.actedAt, watched.filter.changedAt].contains { $0 ?? recently > recently }
+      }
+      return isHurried(database) ? HurriedPace(databases: shared.databases.keys.count(where: isHurried)) : nil
     }
   }
 
@@ -375,8 +380,9 @@ public final class PostgresServer: Sendable {
 
   /// - Parameter latest: nil repeats the last observation with the probes' current findings.
   private func publish(_ latest: (seen: DatabaseObservation, number: UInt64)?, of database: String) {
-    let isUrgent = isHurried(database) || latest?.seen.primary?.standbySilence != nil
-    let interval: Duration = isUrgent ? .milliseconds(50) : .milliseconds(500)
+    let hasSilentStandby = latest?.seen.primary?.standbySilence != nil
+    let pace = hasSilentStandby ? HurriedPace(databases: 1) : hurriedPace(of: database)
+    let interval = pace?.progressInterval ?? .milliseconds(500)
     // Report under the lock, so that this cannot overtake an `unavailable` report, which makes the core
     // forget all databases.
     shared.withLock { shared in

@@ -105,7 +105,7 @@ public struct Drivers: Sendable {
   /// Passes the manager's settings on. It does not block.
   func configure(_ settings: DriverSettings) {
     databases?.watch(settings.databases)
-    databases?.hurry(settings.pollsDatabasesFast)
+    databases?.hurry(settings.movingDatabases)
     balancer?.holder.hold(settings.hold)
     if let endpoints = settings.caches { caches?.set(endpoints) }
     network?.dataPath.configure(settings.dataPath)

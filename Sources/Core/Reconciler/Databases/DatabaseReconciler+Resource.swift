@@ -25,9 +25,9 @@ extension DatabaseReconciler: ResourceReconciler {
 
   func configure(_ settings: inout DriverSettings, _ state: State) {
     settings.databases = state.databases.keys
-    settings.pollsDatabasesFast = state.databases.values.contains { database in
+    settings.movingDatabases = state.databases.compactMap { name, database in
       // A switchover may wait seconds for requests. The driver polls fast by itself once it stops the server.
-      database.isMoving && !(database.isSwitching && state.holdsRequests)
+      database.isMoving && !(database.isSwitching && state.holdsRequests) ? name : nil
     }
   }
 
