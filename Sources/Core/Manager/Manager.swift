@@ -67,7 +67,11 @@ public struct Manager: Sendable {
     finish(at: now, into: &effects)
   }
 
-  public mutating func step(_ input: Input, at now: Instant, into effects: inout [Effect]) {
+  /// - Parameter isLast: false if another input waits, which the caller passes next. The passes and the report then
+  ///   wait for the last one, so that a manager that has fallen behind needs less time for each input, not more.
+  public mutating func step(
+    _ input: Input, isLast: Bool = true, at now: Instant, into effects: inout [Effect]
+  ) {
     guard haltReason == nil else {
       refuse(input, because: haltReason ?? "", into: &effects)
       return
@@ -113,7 +117,7 @@ public struct Manager: Sendable {
     case .observed(let observation):
       if reconciler.observe(observation, at: now) { changes.needsPass = true }
     }
-    finish(at: now, into: &effects)
+    if isLast { finish(at: now, into: &effects) }
     if !clients.relayed.isEmpty { relayAnswers(from: firstEffect, into: &effects) }
   }
 
@@ -183,7 +187,7 @@ public struct Manager: Sendable {
     contact.lastStep = max(contact.lastStep, now)
   }
 
-  /// Runs after every input: timeouts, the leader's decisions, the node's own actions, the report.
+  /// Runs after the inputs that waited together: timeouts, the leader's decisions, the node's own actions, the report.
   private mutating func finish(at now: Instant, into effects: inout [Effect]) {
     guard takesPart else { return }
     beAdmittedIfJoined(at: now, into: &effects)

@@ -46,11 +46,11 @@ final class ManagerLoop<Core: NodeCore> {
   }
 
   func begin() {
-    manager.step(.wallClock(milliseconds: Clock.wallMilliseconds), at: Clock.now, into: &effects)
+    manager.step(
+      .wallClock(milliseconds: Clock.wallMilliseconds), isLast: false, at: Clock.now, into: &effects)
     manager.start(at: Clock.now, into: &effects)
     carryOut()
     setTimer()
-    // Run after the remaining reads of this event loop tick, so that inputs that arrive together are batched.
     let loop = NIOLoopBound(self, eventLoop: eventLoop)
     mailbox.open { [eventLoop] in eventLoop.execute { loop.value.turn() } }
   }
@@ -94,11 +94,14 @@ final class ManagerLoop<Core: NodeCore> {
   private func step(_ content: Mailbox.Content) {
     for waiter in content.waiters { waiters[waiter.token] = waiter.answer }
     let now = Clock.now
-    manager.step(.wallClock(milliseconds: Clock.wallMilliseconds), at: now, into: &effects)
-    for input in content.inputs { manager.step(input, at: now, into: &effects) }
-    if !content.submissions.isEmpty { manager.step(.submit(content.submissions), at: now, into: &effects) }
-    if !content.purges.isEmpty { manager.step(.purge(content.purges), at: now, into: &effects) }
-    if now >= Self.nextDeadline(of: &manager) { manager.step(.timer, at: now, into: &effects) }
+    manager.step(.wallClock(milliseconds: Clock.wallMilliseconds), isLast: false, at: now, into: &effects)
+    var inputs = content.inputs
+    if !content.submissions.isEmpty { inputs.append(.submit(content.submissions)) }
+    if !content.purges.isEmpty { inputs.append(.purge(content.purges)) }
+    for (place, input) in inputs.enumerated() {
+      manager.step(input, isLast: place == inputs.count - 1, at: now, into: &effects)
+    }
+    if now >= Self.nextDeadline(of: &manager) { manager.step(.timer, isLast: true, at: now, into: &effects) }
   }
 
   /// Read as a property of this object, the whole manager would be copied first, because it might change meanwhile.

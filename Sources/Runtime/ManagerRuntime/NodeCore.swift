@@ -7,7 +7,8 @@ protocol NodeCore: Sendable {
   var state: State { get }
   var nextDeadline: Instant { get }
   mutating func start(at now: Instant, into effects: inout [Manager.Effect])
-  mutating func step(_ input: Manager.Input, at now: Instant, into effects: inout [Manager.Effect])
+  mutating func step(
+    _ input: Manager.Input, isLast: Bool, at now: Instant, into effects: inout [Manager.Effect])
   func view(at now: Instant) -> ClusterView
 }
 

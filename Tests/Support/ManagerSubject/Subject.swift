@@ -84,9 +84,9 @@ package struct Subject {
 
   // MARK: Events
 
-  package mutating func step(_ input: Manager.Input) {
+  package mutating func step(_ input: Manager.Input, isLast: Bool = true) {
     var effects: [Manager.Effect] = []
-    manager.step(input, at: now, into: &effects)
+    manager.step(input, isLast: isLast, at: now, into: &effects)
     carryOut(effects)
   }
 

@@ -50,7 +50,10 @@ public struct Worker: Sendable {
     finish(at: now, into: &effects)
   }
 
-  public mutating func step(_ input: Manager.Input, at now: Instant, into effects: inout [Effect]) {
+  /// - Parameter isLast: see `Manager.step`.
+  public mutating func step(
+    _ input: Manager.Input, isLast: Bool = true, at now: Instant, into effects: inout [Effect]
+  ) {
     if case .wallClock(let milliseconds) = input {
       wallClockMilliseconds = milliseconds
       return
@@ -87,7 +90,7 @@ public struct Worker: Sendable {
     case .timer, .wallClock, .stored, .writeFailed:
       break
     }
-    if haltReason == nil { finish(at: now, into: &effects) }
+    if isLast, haltReason == nil { finish(at: now, into: &effects) }
   }
 
   public var nextDeadline: Instant {

@@ -83,7 +83,7 @@ extension ClusterSimulation {
     1_780_000_000_000 + (now.nanoseconds + machines[index].clock.wallOffset.nanoseconds) / 1_000_000
   }
 
-  mutating func step(_ index: Int, _ input: Manager.Input) {
+  mutating func step(_ index: Int, _ input: Manager.Input, isLast: Bool = true) {
     guard isSound, machines[index].process != nil else { return }
     if machines[index].isPaused {
       machines[index].mailbox.append(input)
@@ -95,7 +95,7 @@ extension ClusterSimulation {
     var effects: [Manager.Effect] = []
     guard
       let status = machines[index].process?.manager.live(
-        input, at: local, &effects, on: index, &invariants, now)
+        input, isLast: isLast, at: local, &effects, on: index, &invariants, now)
     else { return }
     machines[index].status = status
     if status.isLeader, !before.isLeader { noteElection(of: index) }
@@ -307,7 +307,7 @@ extension ClusterSimulation {
     let mailbox = machines[index].mailbox
     machines[index].mailbox = []
     machines[index].wake = .never
-    for input in mailbox { step(index, input) }
+    for (place, input) in mailbox.enumerated() { step(index, input, isLast: place == mailbox.count - 1) }
     step(index, .timer)
   }
 
@@ -338,11 +338,11 @@ extension ClusterSimulation {
 extension Manager {
   /// Steps the manager and checks the invariants in place: copying the manager would cost more than the step.
   fileprivate mutating func live(
-    _ input: Input, at local: Instant, _ effects: inout [Effect], on machine: Int,
+    _ input: Input, isLast: Bool, at local: Instant, _ effects: inout [Effect], on machine: Int,
     _ invariants: inout Invariants, _ now: Instant
   ) -> ManagerStatus {
     let bringsReport = input.bringsReport
-    step(input, at: local, into: &effects)
+    step(input, isLast: isLast, at: local, into: &effects)
     invariants.stepped(machine, self, effects, bringsReport: bringsReport, at: now)
     return status
   }
