@@ -13,36 +13,13 @@ from pathlib import Path
 
 import cluster
 import lab
+import lab_programs
 import usage
 import zone_cut
 from checks import Failure, check, say
 from idle_sites import ManagedSites, PlainSites
 
-# By process name. Each includes its children that have ended, such as the archiver's pgBackRest.
-PROGRAMS = {
-    "postgres": "Postgres",
-    "tercetd": "tercetd",
-    "tercet-guard": "guards",
-    "haproxy": "HAProxy",
-    "wireguard-go": "wireguard-go",
-    "dockerd": "Docker",
-    "containerd": "Docker",
-    "containerd-shim": "Docker",
-}
-OTHERS = "others"
-
 Figures = dict[str, float]
-
-
-def all_processes() -> list[usage.Process]:
-    return [process for zone in "abc" for process in usage.processes_with_containers(zone)]
-
-
-def processor_seconds() -> dict[str, float]:
-    seconds = dict.fromkeys([*PROGRAMS.values(), OTHERS], 0.0)
-    for process in all_processes():
-        seconds[PROGRAMS.get(process.name, OTHERS)] += process.processor_seconds
-    return seconds
 
 
 def bytes_between_zones() -> int:
@@ -67,15 +44,14 @@ def at_rest(sites: ManagedSites | PlainSites, seconds: float) -> Figures:
     """The questions to the servers and managers lie outside the time in which the processor time is counted."""
     wal_began, wal_before = time.monotonic(), wal_bytes(sites)
     elections = sites.elections() if isinstance(sites, ManagedSites) else 0
-    began, before, traffic_before = time.monotonic(), processor_seconds(), bytes_between_zones()
-    time.sleep(seconds)
-    elapsed, after, traffic = time.monotonic() - began, processor_seconds(), bytes_between_zones() - traffic_before
+    began, traffic_before = time.monotonic(), bytes_between_zones()
+    shares = lab_programs.percent_of_a_core(seconds)
+    elapsed, traffic = time.monotonic() - began, bytes_between_zones() - traffic_before
     wal_elapsed, wal = time.monotonic() - wal_began, wal_bytes(sites) - wal_before
-    shares = {f"  {program}": 100 * (after[program] - before[program]) / elapsed for program in after}
     figures = {
         "at rest, % of a core": sum(shares.values()),
-        **shares,
-        "memory, MB": sum(map(usage.proportional_bytes, all_processes())) / 1e6,
+        **{f"  {program}": share for program, share in shares.items()},
+        "memory, MB": sum(map(usage.proportional_bytes, lab_programs.all_processes())) / 1e6,
         "WAL, MB a minute": wal / 1e6 * 60 / wal_elapsed,
         "between zones, MB a minute": traffic / 1e6 * 60 / elapsed,
     }

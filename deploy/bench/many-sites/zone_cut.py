@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import lab
-import usage
+import lab_programs
 from checks import Failure, check, say
 from idle_sites import ManagedSites, Site, status
 from inserts import Inserts, Writer
@@ -30,8 +30,8 @@ class SiteWriter(Writer):
 def limit_cores(count: int) -> None:
     """As taskset would have. The second pass finds the threads that began during the first."""
     cores = sorted(os.sched_getaffinity(0))[:count]
-    for _, zone in itertools.product(range(2), "abc"):
-        for process in usage.processes_with_containers(zone):
+    for _ in range(2):
+        for process in lab_programs.all_processes():
             for thread in Path(f"/proc/{process.pid}/task").glob("*"):
                 with suppress(ProcessLookupError):
                     os.sched_setaffinity(int(thread.name), cores)
@@ -96,7 +96,7 @@ def measure(sites: ManagedSites, *, cores: int | None, heal_after: float, limit:
         )
         first_writes = sorted(records[site].writes("b", since=cut)[0].ended - cut for site in moving)
         say(f"the first writes, in seconds: {' '.join(f'{each:.1f}' for each in first_writes)}")
-        time.sleep(heal_after)
+        shares = lab_programs.percent_of_a_core(heal_after)
     finally:
         for writer in itertools.chain.from_iterable(each.writers for each in records.values()):
             writer.stopping.set()
@@ -109,6 +109,8 @@ def measure(sites: ManagedSites, *, cores: int | None, heal_after: float, limit:
         "cut: the first site writes, s": first_writes[0],
         "  half of them": statistics.median(first_writes),
         "  all": first_writes[-1],
+        "then, % of a core": sum(shares.values()),
+        "  of which guards": shares["guards"],
         "healed: all in sync, s": seconds_until_in_sync(limit),
         "acknowledged commits": sum(len(each.writes()) for each in records.values()),
         "  lost": sum(count_lost(site, each) for site, each in records.items()),
