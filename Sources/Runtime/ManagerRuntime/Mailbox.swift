@@ -16,6 +16,8 @@ final class Mailbox: Sendable {
     var waiters: [(token: UInt64, answer: @Sendable (Manager.Answer) -> Void)] = []
     var viewers: [@Sendable (ClusterView) -> Void] = []
     var isClosing = false
+    /// The memory that each peer's frames take.
+    var receivedBytes: [NodeID: Int] = [:]
 
     var isEmpty: Bool {
       inputs.isEmpty && submissions.isEmpty && purges.isEmpty && viewers.isEmpty && !isClosing
@@ -29,6 +31,11 @@ final class Mailbox: Sendable {
     /// Wakes the loop; nil before it starts and after it ends.
     var wakeUp: (@Sendable () -> Void)?
   }
+
+  /// Twice a sender's queue, so only a loop that hangs or a peer that floods reaches it.
+  static let receivedBytesLimit = 32 << 20
+  /// An array's header, and its place in the list of frames.
+  private static let bytesPerFrame = 64
 
   /// Guards the queue; held for a few instructions only.
   private let guarded = Mutex(Guarded())
@@ -44,6 +51,16 @@ final class Mailbox: Sendable {
 
   func put(_ input: Manager.Input) {
     add { content, _ in content.inputs.append(input) }
+  }
+
+  /// Drops the frames if too many of this peer's wait already. Like the link, it does not guarantee delivery.
+  func receive(_ frames: [[UInt8]], from peer: NodeID, disk: Incarnation) {
+    let bytes = frames.reduce(0) { $0 + $1.count + Self.bytesPerFrame }
+    add { content, _ in
+      guard content.receivedBytes[peer, default: 0] < Self.receivedBytesLimit else { return }
+      content.receivedBytes[peer, default: 0] += bytes
+      content.inputs.append(.received(from: peer, disk: disk, frames: frames))
+    }
   }
 
   /// Returns false when the loop has ended: nobody will answer.

@@ -4,7 +4,6 @@ internal import LogStore
 public import Logging
 public import Manager
 internal import NIOCore
-internal import NIOPosix
 public import Peers
 public import Raft
 internal import Synchronization
@@ -13,9 +12,8 @@ internal import Synchronization
 /// waits, steps, and hands each effect to its handler — the log store, the peers, the drivers, the waiting
 /// clients — none of which blocks it. All decisions are the manager's.
 ///
-/// The loop has its own event loop, which also serves the peer sockets, so peer messages are handled and
-/// answered without a thread switch. Client sockets are on other event loops, so client load cannot delay
-/// traffic between managers.
+/// The loop and the peer sockets each have a thread of their own (`Threads`). Client sockets are on other event
+/// loops, so client load cannot delay traffic between managers.
 public final class ManagerRuntime: Sendable {
   private let mailbox: Mailbox
   public let node: String
@@ -26,7 +24,7 @@ public final class ManagerRuntime: Sendable {
   private let peers: Peers
   private let watchers = Watchers()
   private let commits = CommitTimer.Observer()
-  private let group: MultiThreadedEventLoopGroup
+  private let threads: Threads
   /// Once set, the event loop accepts no more work.
   private let isShutDown = Atomic<Bool>(false)
   private let halt: AsyncStream<String>.Continuation
@@ -46,7 +44,7 @@ public final class ManagerRuntime: Sendable {
     drivers: Drivers, logger: Logger
   ) async throws -> ManagerRuntime {
     let mailbox = Mailbox()
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let threads = Threads()
     do {
       let (store, restored) = try LogStore.open(
         directory: dataDirectory,
@@ -60,11 +58,11 @@ public final class ManagerRuntime: Sendable {
         })
       do {
         let link = try peersConfiguration(store.incarnation)
-        let peers = try await connect(link, on: group, mailbox, logger)
+        let peers = try await connect(link, on: threads.peers, mailbox, logger)
         return ManagerRuntime(
           node: configuration.node.name, store: store, peers: peers, configured: link.members,
           unappliedAuthorityKey: restored.unappliedAuthorityKey,
-          drivers: drivers, mailbox: mailbox, group: group, logger: logger
+          drivers: drivers, mailbox: mailbox, threads: threads, logger: logger
         ) {
           Manager(
             configuration: configuration, restored: restored, disk: store.incarnation, nonce: $0,
@@ -75,7 +73,7 @@ public final class ManagerRuntime: Sendable {
         throw error
       }
     } catch {
-      try? await group.shutdownGracefully()
+      await threads.shutdown()
       throw error
     }
   }
@@ -87,14 +85,15 @@ public final class ManagerRuntime: Sendable {
     _ configuration: Manager.Configuration, peers link: Peers.Configuration, drivers: Drivers, logger: Logger
   ) async throws -> ManagerRuntime {
     let mailbox = Mailbox()
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let threads = Threads()
     do {
       return ManagerRuntime(
-        node: configuration.node.name, store: nil, peers: try await connect(link, on: group, mailbox, logger),
-        configured: link.members, drivers: drivers, mailbox: mailbox, group: group, logger: logger
+        node: configuration.node.name, store: nil,
+        peers: try await connect(link, on: threads.peers, mailbox, logger),
+        configured: link.members, drivers: drivers, mailbox: mailbox, threads: threads, logger: logger
       ) { Worker(configuration: configuration, nonce: $0, at: Clock.now) }
     } catch {
-      try? await group.shutdownGracefully()
+      await threads.shutdown()
       throw error
     }
   }
@@ -109,8 +108,7 @@ public final class ManagerRuntime: Sendable {
         case .connected: break
         case .disconnected(let peer): mailbox.put(.disconnected(peer))
         case .dismissed(let peer): mailbox.put(.dismissed(by: peer))
-        case .received(let peer, let disk, let frames):
-          mailbox.put(.received(from: peer, disk: disk, frames: frames))
+        case .received(let peer, let disk, let frames): mailbox.receive(frames, from: peer, disk: disk)
         }
       })
   }
@@ -118,7 +116,7 @@ public final class ManagerRuntime: Sendable {
   private init<Core: NodeCore>(
     node: String, store: LogStore?, peers: Peers, configured: [Peers.Member],
     unappliedAuthorityKey: SecretContent? = nil, drivers: Drivers, mailbox: Mailbox,
-    group: MultiThreadedEventLoopGroup, logger: Logger, core: @escaping @Sendable (_ nonce: UInt64) -> Core
+    threads: Threads, logger: Logger, core: @escaping @Sendable (_ nonce: UInt64) -> Core
   ) {
     self.node = node
     self.drivers = drivers
@@ -126,7 +124,7 @@ public final class ManagerRuntime: Sendable {
     self.store = store
     self.peers = peers
     self.mailbox = mailbox
-    self.group = group
+    self.threads = threads
     (halted, halt) = AsyncStream.makeStream()
     var generator = SystemRandomNumberGenerator()
     let nonce: UInt64 = generator.next()
@@ -134,7 +132,7 @@ public final class ManagerRuntime: Sendable {
       store: store, peers: peers, configured: configured, drivers: drivers, watchers: watchers,
       commits: commits, halt: halt,
       logger: logger)
-    let eventLoop = group.next()
+    let eventLoop = threads.loop
     eventLoop.execute {
       ManagerLoop(core(nonce), mailbox: mailbox, handlers: handlers, eventLoop: eventLoop).begin()
     }
@@ -193,8 +191,7 @@ public final class ManagerRuntime: Sendable {
     await drivers.close()
     await peers.shutdown()
     await store?.close()
-    // It can only fail when it is shut down already.
-    try? await group.shutdownGracefully()
+    await threads.shutdown()
     halt.finish()
   }
 }
