@@ -39,7 +39,8 @@ package final class Connection {
     try finishConnecting(within: limit)
   }
 
-  private init(opening parameters: [(keyword: String, value: String)]) throws {
+  /// Only sends the request; `finishConnecting` has to follow.
+  init(opening parameters: [(keyword: String, value: String)]) throws {
     let keywords = parameters.map { strdup($0.keyword) }
     let values = parameters.map { strdup($0.value) }
     defer { for text in keywords + values { free(text) } }
@@ -79,6 +80,9 @@ package final class Connection {
     guard PQsendQueryPrepared(handle, name, 0, nil, nil, nil, 0) == 1 else { throw failure() }
     return try result(before: deadline)
   }
+
+  /// Waits for the result of a query that has timed out, and discards it. Returns at once if there is no such query.
+  func discardLateResult(within limit: Duration) throws { _ = try result(before: .now + limit) }
 
   private func result(before deadline: ContinuousClock.Instant) throws -> [Row] {
     var rows: [Row] = []

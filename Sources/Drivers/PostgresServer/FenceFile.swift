@@ -25,23 +25,6 @@ enum FenceFile {
     let text = isClosed ? closed : open
     return pwrite(file, text, text.utf8.count, 0) == text.utf8.count
   }
-
-  /// Asks the server, as a client would, whether its loaded rules reject a role. Nil if it does not tell.
-  static func holds(on server: ServerProcess) -> Bool? {
-    do {
-      _ = try Connection(
-        [
-          ("host", "127.0.0.1"), ("port", server.port), ("user", "tercet_fence_check"), ("password", "none"),
-          ("dbname", "postgres"), ("sslmode", "disable"), ("gssencmode", "disable"),
-        ], within: .milliseconds(200))
-      return false
-    } catch PostgresError.connectionRefused(let code, let message) where code.hasPrefix("28") {
-      // Otherwise no line has matched, or one behind the fence.
-      return message.contains("pg_hba.conf rejects connection")
-    } catch {
-      return nil
-    }
-  }
 }
 
 // The guard may close a fence and open it again while no manager looks, so it leaves a mark.

@@ -33,6 +33,7 @@ actor Observer {
   private var replay = ReplayWatch()
   /// The server that has shown its fence to hold, since that was closed.
   private var provenFence: ServerProcess.Identity?
+  private var fenceCheck = FenceCheck()
   private var fenceCount: UInt64 = 0
   private var cancelledCommits = CancelledCommits()
   private let settingsRecord: SettingsRecord
@@ -220,9 +221,10 @@ actor Observer {
   private func isFenced(_ server: ServerProcess) -> Bool {
     guard FenceFile.isClosed(in: directory.data) else {
       provenFence = nil
+      fenceCheck = FenceCheck()
       return false
     }
-    if provenFence != server.identity, FenceFile.holds(on: server) == true { provenFence = server.identity }
+    if provenFence != server.identity, fenceCheck.holds(on: server) == true { provenFence = server.identity }
     return provenFence == server.identity
   }
 

@@ -29,7 +29,8 @@ public struct PrimaryGuard {
   private var fence: PrimaryFence
   /// Until then the lease is fresh, so the fence neither closes nor asks the server.
   private var quietUntil = Instant.origin
-  private var connection: Connection?
+  private var exposure = ExposureCheck()
+  private var fenceCheck = FenceCheck()
   /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
   private var proof: (server: ServerProcess.Identity?, leaks: Int) = (nil, 0)
   /// Set once the fence is proven and the last session has ended. No session can begin while these files are unchanged,
@@ -75,8 +76,8 @@ public struct PrimaryGuard {
     guard !FenceFile.isClosed(in: data), case let left = quietUntil - Self.now, left > .zero else {
       return nil
     }
-    connection = nil
-    proof = (nil, 0)
+    exposure = ExposureCheck()
+    forgetProof()
     return .nanoseconds(left.nanoseconds)
   }
 
@@ -90,18 +91,21 @@ public struct PrimaryGuard {
       DurableFile.text(data + "/" + AccessRules.hostFile)?.contains("@" + FenceFile.name) == true
         || directory.isEdited(AccessRules.hostFile)
     else {
-      connection = nil
+      exposure = ExposureCheck()
       return isRenewed
     }
-    if isRenewed { connection = nil }
+    if isRenewed { exposure = ExposureCheck() }
     var fence = fence
-    let rejects = fence.rejectsClients(at: Self.now) { isExposed(server) }
+    // Only the server's own word opens a settled fence.
+    let rejects = fence.rejectsClients(at: Self.now) {
+      exposure.isExposed(server) ?? (wasSettled || seemsExposed())
+    }
     self.fence = fence
     if rejects != FenceFile.isClosed(in: data) || rejects && directory.isEdited(AccessRules.hostFile) {
       set(rejects, server)
     }
     guard rejects else {
-      proof = (nil, 0)
+      forgetProof()
       return true
     }
     // Only a search after the proof is final, because a session may have been authenticating during the reload.
@@ -125,46 +129,32 @@ public struct PrimaryGuard {
 
   /// Postgres keeps its old rules if it cannot load the new ones, and tells only its log.
   private mutating func verify(_ server: ServerProcess) {
-    guard proof.server != server.identity, let holds = FenceFile.holds(on: server) else { return }
+    guard proof.server != server.identity, let holds = fenceCheck.holds(on: server) else { return }
     proof = holds ? (server.identity, 0) : (nil, proof.leaks + 1)
     guard !holds else { return }
     if proof.leaks > Self.toleratedLeaks { killServer() } else { server.signal(SIGHUP) }
   }
 
-  private func killServer() { for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) } }
-
-  private mutating func isExposed(_ server: ServerProcess) -> Bool {
-    do {
-      let present = try connection ?? Self.connect(to: server)
-      connection = present
-      return try present.query(prepared: "is_exposed", within: .milliseconds(300)).first?.first == "t"
-    } catch {
-      // The server is overloaded or hung. Fall back on its configuration file and process titles.
-      connection = nil
-      let waits = DurableFile.text(data + "/tercet.conf")?.contains("synchronous_standby_names = '\"") ?? true
-      return waits
-        && !ServerProcess.all(in: data).map(ServerProcess.title).contains {
-          $0.hasPrefix(ServerProcess.senderTitle) && $0.contains(" streaming ")
-        }
-    }
+  private mutating func forgetProof() {
+    proof = (nil, 0)
+    fenceCheck = FenceCheck()
   }
 
-  /// Planning the question costs the server more than answering it, so each connection does that once.
-  private static func connect(to server: ServerProcess) throws -> Connection {
-    let deadline = ContinuousClock.now + .milliseconds(300)
-    let connection = try Connection(to: server, within: deadline - .now)
-    _ = try connection.query(
-      """
-      PREPARE is_exposed AS SELECT names <> '' AND NOT EXISTS (
-        SELECT FROM pg_stat_replication WHERE '"' || application_name || '"' = names AND state <> 'startup')
-      FROM current_setting('synchronous_standby_names') AS names
-      """, within: deadline - .now)
-    return connection
+  private func killServer() { for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) } }
+
+  /// For a server that is overloaded or hung: judges by its configuration file and process titles.
+  private func seemsExposed() -> Bool {
+    let waits = DurableFile.text(data + "/tercet.conf")?.contains("synchronous_standby_names = '\"") ?? true
+    return waits
+      && !ServerProcess.all(in: data).map(ServerProcess.title).contains {
+        $0.hasPrefix(ServerProcess.senderTitle) && $0.contains(" streaming ")
+      }
   }
 
   /// A server that cannot be fenced through its file, as on a stalled disk, is killed.
   private mutating func set(_ isClosed: Bool, _ server: ServerProcess) {
     proof.server = nil
+    fenceCheck = FenceCheck()
     let written = DispatchSemaphore(value: 0)
     QueueExecutor.detach(label: "postgres.fence") { [directory] in
       // Last, so that it never delays the fence.
