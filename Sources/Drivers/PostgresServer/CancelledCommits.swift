@@ -10,6 +10,9 @@ struct CancelledCommits {
   private var count = 0
   private var lastSeen: ContinuousClock.Instant?
 
+  /// The file that was last read.
+  var logFile: String? { place?.path }
+
   var warning: String? {
     guard let lastSeen, .now - lastSeen < Self.shownFor else { return nil }
     return

@@ -5,6 +5,8 @@ internal import Synchronization
 /// Tests whether a server can write on a new connection. Open connections prove nothing: they outlive a frozen
 /// postmaster, and reads outlive a stalled disk.
 ///
+/// While a server is idle, most probes open no session. They check that the postmaster waits for connections, and sync a file.
+///
 /// It connects to the site's database. A lock can block that for long, as while the database is a template, so a
 /// failure there is followed by an attempt on `postgres`, which alone decides whether the server is hung.
 actor HealthProbe {
@@ -19,6 +21,8 @@ actor HealthProbe {
   /// A single failure may be a database that is being dropped or moved.
   private static let failuresUntilReported = 2
   private static let probesPerAudit = 5
+  /// For the faults of an idle server that no client has met yet, and the findings that come with time.
+  private static let idleSessionInterval = Duration.seconds(30)
   /// The SQLSTATE classes of a server's own trouble: resources, I/O and internal errors.
   private static let serverFaults = ["53", "58", "XX"]
   /// `program_limit_exceeded`: for the probe's commit, the only limit is that of transaction IDs.
@@ -61,6 +65,8 @@ actor HealthProbe {
   /// A connection to the site's database that waits for a lock. A new one for each probe would use up the server's.
   private var opening: Connection?
   private var probes = 0
+  /// When a session has last passed a probe; nil if the last one has failed, or has found a fault.
+  private var passedAt: ContinuousClock.Instant?
   /// It is read with each audit, and with each probe while it is true.
   private var isOwnerOutOfConnections = false
   private let settingsRecord: SettingsRecord
@@ -110,15 +116,33 @@ actor HealthProbe {
     }
   }
 
+  /// Changes with `responsiveness`, `findings` and `awaitsResult`, except at the server's exit, which the observer reports.
+  struct Summary: Equatable {
+    var responsiveness: DatabaseObservation.Responsiveness
+    var findings: [ServerFinding]
+    var probedServer: ServerProcess?
+    var faults: Int
+  }
+
+  nonisolated var summary: Summary {
+    let results = results.withLock { $0 }
+    return Summary(
+      responsiveness: responsiveness, findings: findings,
+      probedServer: results.isProbed ? results.server : nil,
+      faults: min(results.fault?.count ?? 0, Self.failuresUntilReported))
+  }
+
   nonisolated func tick() { results.withLock { $0.pendingTicks? += 1 } }
 
-  /// Probes until cancelled. Each probe costs the server a process.
-  func run() async {
+  /// Probes until cancelled.
+  ///
+  /// - Parameter isIdle: see `IdleWatch`.
+  func run(isIdle: @Sendable () -> Bool) async {
     while !Task.isCancelled {
       results.withLock { $0.pendingTicks = $0.pendingTicks ?? 0 }
       let free = Directory.freeBytes(of: directory.data) ?? Directory.freeBytes(of: directory.path)
       results.withLock { $0.isDiskFull = free.map { $0 < Self.minimumFreeBytes } ?? false }
-      if let isOutOfConnections = probe() {
+      if let isOutOfConnections = probe(isIdle: isIdle()) {
         results.withLock {
           $0.pendingTicks = nil
           $0.isOutOfConnections = isOutOfConnections
@@ -134,7 +158,10 @@ actor HealthProbe {
   }
 
   /// Whether the server is out of connections; nil if it has failed the probe.
-  private func probe() -> Bool? {
+  private func probe(isIdle: Bool) -> Bool? {
+    let hasPaused = passedAt.map { .now - $0 >= Self.idleSessionInterval } ?? false
+    if isIdle, passedAt != nil, !hasPaused, passesWithoutSession() { return false }
+    passedAt = nil
     guard let server = ServerProcess.running(in: directory.data), server.status == "ready" else {
       return false
     }
@@ -150,8 +177,9 @@ actor HealthProbe {
       }
     }
     do {
-      try probeSite(of: server)
+      try probeSite(of: server, forcingAudit: hasPaused)
       results.withLock { $0.isProbed = true }
+      if !isOwnerOutOfConnections, results.withLock({ $0.fault == nil }) { passedAt = .now }
       return isOwnerOutOfConnections
     } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
       let code, let message)
@@ -190,7 +218,13 @@ actor HealthProbe {
 
   private var writes: WriteProbe { WriteProbe(directory: directory) }
 
-  private func probeSite(of server: ServerProcess) throws {
+  /// A session costs the server a process, which has to read the catalogs.
+  private func passesWithoutSession() -> Bool {
+    guard let server = results.withLock({ $0.server }) else { return false }
+    return server.awaitsConnections && writes.syncsFile()
+  }
+
+  private func probeSite(of server: ServerProcess, forcingAudit: Bool) throws {
     let options = Self.siteOptions + ["lock_timeout=500ms"]
     let connection = try opening ?? Connection(opening: server, database: database, options: options)
     opening = nil
@@ -215,7 +249,7 @@ actor HealthProbe {
       }
     }
     defer { probes += 1 }
-    let isAuditDue = probes % Self.probesPerAudit == 0
+    let isAuditDue = forcingAudit || probes % Self.probesPerAudit == 0
     if isAuditDue || isOwnerOutOfConnections {
       isOwnerOutOfConnections = (try? connection.query(Self.ownerIsOutOfConnections))?.isEmpty == false
     }

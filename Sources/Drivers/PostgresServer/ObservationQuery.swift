@@ -9,6 +9,9 @@ struct ServerState: Hashable, Sendable {
   /// The name in `synchronous_standby_names`, and the time in that standby's last reply, by its own clock.
   var configuredStandby: String?
   var standbyReplyTime: String?
+  /// The end of a primary's WAL, including records that are not written yet.
+  var inserted: LSN?
+  var segmentBytes: UInt64
   /// Where a standby streams from.
   var upstream: DatabaseAction.Upstream?
 
@@ -37,7 +40,9 @@ struct ServerState: Hashable, Sendable {
       name, streams, is_synchronous, flush_lsn, reply_time, pg_conf_load_time(),
       (SELECT bool_or(slot_name <> 'tercet_former' AND wal_status IS NOT DISTINCT FROM 'lost')
         FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary AND slot_name ~ '\(ownSlotPattern)'),
-      CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, replay_lsn
+      CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, replay_lsn,
+      CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn() END,
+      pg_size_bytes(current_setting('wal_segment_size'))
     FROM (SELECT) AS one LEFT JOIN (
       SELECT DISTINCT application_name, state = 'streaming' AND flush_lsn <= sent_lsn, sync_state IN ('sync', 'quorum'),
         flush_lsn, reply_time, replay_lsn
@@ -51,11 +56,13 @@ struct ServerState: Hashable, Sendable {
 
   /// - Parameter hasPassedBarrier: whether every commit is known to wait for the standby of that name.
   init(_ rows: [Connection.Row], hasPassedBarrier: (String) -> Bool) throws {
-    guard let row = rows.first, row.count == 17, let identifier = row[1].flatMap({ UInt64($0) }),
-      let timeline = row[2].flatMap({ UInt64($0) })
+    guard let row = rows.first, row.count == 19, let identifier = row[1].flatMap({ UInt64($0) }),
+      let timeline = row[2].flatMap({ UInt64($0) }), let segmentBytes = row[18].flatMap({ UInt64($0) })
     else { throw PostgresError.connectionFailed("an answer in an unexpected format") }
     systemIdentifier = identifier
     self.timeline = timeline
+    self.segmentBytes = segmentBytes
+    inserted = row[17].flatMap { LSN($0) }
     configurationLoadTime = row[13]
     let position = row[3].flatMap { LSN($0) } ?? LSN(0)
     guard row[0] != "t" else {

@@ -31,6 +31,8 @@ actor Observer {
   private var ready: (file: FileState, server: ServerProcess, end: ProcessEnd?)?
   private var silence = StandbySilence()
   private var replay = ReplayWatch()
+  private var idleWatch = IdleWatch()
+  private nonisolated let wasIdle = Atomic(false)
   /// The server that has shown its fence to hold, since that was closed.
   private var provenFence: ServerProcess.Identity?
   private var fenceCheck = FenceCheck()
@@ -77,6 +79,22 @@ actor Observer {
     }
     if executor.isAwaited { await Task.yield() }
     return false
+  }
+
+  /// Whether the last observation has found the server idle, and nothing has happened since.
+  nonisolated var isIdle: Bool { wasIdle.load(ordering: .relaxed) }
+
+  /// Like `rest`, for an idle server. It also ends when one of the files that `IdleWatch` names has changed.
+  func restWhileIdle(checkingEvery interval: Swift.Duration) async -> Bool {
+    let end = ContinuousClock.now + IdleWatch.queryInterval
+    if executor.isAwaited { await Task.yield() }
+    var isDue = false
+    while isIdle, !isDue, !bell.wait(atMost: interval), idleWatch.areFilesUnchanged {
+      silence.noteIdle(until: .now)
+      isDue = .now >= end
+    }
+    if executor.isAwaited { await Task.yield() }
+    return isDue
   }
 
   var hasGuard: Bool { GuardProcess.running(in: directory.path) != nil }
@@ -135,6 +153,8 @@ actor Observer {
 
   /// Asks the server before it first suspends.
   private func currentState(installed: [Int], mayLowerLimits: Bool) async throws -> DatabaseObservation {
+    var isIdle = false
+    defer { wasIdle.store(isIdle, ordering: .relaxed) }
     let sign = sign()
     signAtObservation = sign
     try tidy()
@@ -193,6 +213,9 @@ actor Observer {
       }
       let silence = silence.measure(state, at: .now)
       seen.primary?.standbySilence = silence.map { .milliseconds(Int($0 / .milliseconds(1))) }
+      isIdle = idleWatch.note(seen, of: state, in: directory, logFile: cancelledCommits.logFile)
+      // Only then is the server's exit signalled.
+      if ready?.end == nil { isIdle = false }
       return seen
     }
     // A smart shutdown (`pg_ctl stop -m smart`) would wait for this connection too.
@@ -200,6 +223,7 @@ actor Observer {
     endClients(of: server)
     silence = StandbySilence()
     replay = ReplayWatch()
+    idleWatch = IdleWatch()
     let writer: StoredData.Writer =
       server.status == "stopping" ? .stopping : server.status == "starting" ? .starting : .running
     let data = DatabaseObservation.Data.present(try await stored.contents(writtenBy: writer).0)

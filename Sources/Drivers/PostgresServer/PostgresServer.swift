@@ -13,6 +13,7 @@ public final class PostgresServer: Sendable {
   let configuration: Configuration
   private let logger: Logger
   private let backups: BackupRunner
+  private let upstreams = UpstreamRoster()
   private let shared = Mutex(Shared())
 
   private struct Shared {
@@ -266,7 +267,7 @@ public final class PostgresServer: Sendable {
           database: database, configuration: configuration, settingsRecord: steps.settingsRecord),
         health: HealthProbe(
           database: database, configuration: configuration, settingsRecord: steps.settingsRecord),
-        upstream: UpstreamProbe(database: database, configuration: configuration))
+        upstream: UpstreamProbe(database: database, configuration: configuration, roster: upstreams))
       shared.databases[database] = watched
       shared.additions?.yield()
       return watched
@@ -304,7 +305,8 @@ public final class PostgresServer: Sendable {
     }
   }
 
-  /// Observes once a second when idle, and at once when a server starts or stops. While idle it stays on the observer's thread.
+  /// Observes at least once a second unless the server is idle, and at once when it starts or stops. At rest it stays on the
+  /// observer's thread.
   private func observe(_ database: String, by observer: isolated Observer) async {
     var isRoutine = false
     while !Task.isCancelled, !forgetIfGone(database) {
@@ -314,6 +316,8 @@ public final class PostgresServer: Sendable {
       if let pace = hurriedPace(of: database) {
         isRoutine = false
         await pause(for: pace.observationInterval)
+      } else if observer.isIdle {
+        isRoutine = await observer.restWhileIdle(checkingEvery: .milliseconds(primary == nil ? 1_000 : 500))
       } else {
         // This interval limits how precisely a standby's silence is measured.
         isRoutine = await observer.rest(
@@ -329,7 +333,7 @@ public final class PostgresServer: Sendable {
     let upstream = watched.upstream
     let observer = watched.observer
     await withDiscardingTaskGroup { group in
-      group.addTask { await health.run() }
+      group.addTask { await health.run { observer.isIdle } }
       group.addTask {
         await upstream.run {
           observer.upstream.withLock { $0 }
@@ -339,10 +343,10 @@ public final class PostgresServer: Sendable {
           observer.wake()
         }
       }
-      var last = (health.responsiveness, health.findings, health.awaitsResult)
+      var last = health.summary
       while await nextTick(of: HealthProbe.tickInterval) {
         health.tick()
-        let latest = (health.responsiveness, health.findings, health.awaitsResult)
+        let latest = health.summary
         if latest != last { publish(nil, of: database) }
         last = latest
       }
@@ -369,6 +373,12 @@ public final class PostgresServer: Sendable {
 
   private func observeOnce(_ database: String, by observer: isolated Observer, isRoutine: Bool) async {
     do {
+      let upstream = observer.upstream.withLock { $0 }
+      defer {
+        if observer.upstream.withLock({ $0 }) != upstream {
+          shared.withLock { $0.databases[database]?.upstream }?.wake()
+        }
+      }
       let observation = try await observer.observe(isRoutine: isRoutine)
       publish(observation, of: database)
     } catch is CancellationError {

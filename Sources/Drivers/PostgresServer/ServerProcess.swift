@@ -79,6 +79,14 @@ package struct ServerProcess: Hashable, Sendable {
     DurableFile.text("/proc/\(pid)/stat").map { $0.contains("(postgres) ") && !$0.contains(") Z ") } ?? false
   }
 
+  /// Whether the postmaster sleeps in its wait for connections. A stopped, frozen or blocked one sleeps elsewhere. False if the
+  /// kernel does not tell.
+  var awaitsConnections: Bool {
+    // Such as `do_select`, `ep_poll` or `poll_schedule_timeout`.
+    guard let function = DurableFile.text("/proc/\(pid)/wchan") else { return false }
+    return function.split(separator: "_").contains { ["select", "poll", "epoll"].contains($0) }
+  }
+
   func signal(_ number: Int32) { Glibc.kill(pid, number) }
 
   /// Compares inodes, because the path may be a link. Do not call it for other programs' processes: their

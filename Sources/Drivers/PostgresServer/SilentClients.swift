@@ -56,7 +56,8 @@ struct SilentClients {
     var server: ServerProcess?
     let bell = Bell()
     while true {
-      bell.wait(atMost: .seconds(1))
+      // Each listing has the kernel go through all its connections. A silence counts from the last acknowledgement.
+      bell.wait(atMost: .seconds(own.clients.isEmpty ? 4 : 1))
       if server?.status != "ready" || server.map({ kill($0.pid, 0) }) != 0 {
         server = ServerProcess.running(in: data)
       }

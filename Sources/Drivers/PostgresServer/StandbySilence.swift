@@ -9,6 +9,9 @@ struct StandbySilence {
   private var lastReply: String?
   private var servedAt = ContinuousClock.now
 
+  /// For a pause in which the primary has written no WAL that its standby could lack.
+  mutating func noteIdle(until time: ContinuousClock.Instant) { servedAt = time }
+
   /// Nil while the standby replies, has everything, or commits wait for nobody.
   mutating func measure(_ state: ServerState, at now: ContinuousClock.Instant) -> Duration? {
     guard case .primary(let primary) = state.server, let name = state.configuredStandby
