@@ -24,9 +24,12 @@ sub vcl_backend_response {
   if (beresp.http.xkey) {
     std.collect(beresp.http.xkey, " ");
   }
-  # A page of which the backend says that it is unchanged has its tags already.
-  if (beresp.http.X-Ids-Involved && !(beresp.was_304 && beresp.http.xkey)) {
+  # The IDs follow the word `tercet:ids`. After a 304 the stored page's IDs are there, and the response may have others.
+  if (beresp.was_304 && beresp.http.xkey) {
+    set beresp.http.xkey = regsub(beresp.http.xkey, "(^| )tercet:ids .*", "");
+  }
+  if (beresp.http.X-Ids-Involved) {
     std.collect(beresp.http.X-Ids-Involved, "");
-    set beresp.http.xkey = beresp.http.xkey + " " + regsuball(beresp.http.X-Ids-Involved, "#+", " ");
+    set beresp.http.xkey = beresp.http.xkey + " tercet:ids " + regsuball(beresp.http.X-Ids-Involved, "#+", " ");
   }
 }

@@ -13,6 +13,15 @@
 #
 # A PURGE counts at that address alone. A list of private networks would not do: a router in front forwards
 # every method from its own private address, and with that anybody on the internet could purge.
+#
+# The header X-Tercet-As says how a purge meets the site's vcl_recv. None of them reaches a backend.
+#
+#     (missing)   The purge skips it: the address is purged as it is written.
+#     visitor     The purge passes it as a GET, and removes the page that this visitor would get.
+#     unchanged   Likewise, but the answer is 412 unless the site's rules look the address up as it is written.
+#     purge       The purge passes it as a PURGE, with the headers that the operator has listed.
+#
+# A request with X-Tercet-Probe works on pages of its own, with which the manager proves that purging works.
 
 # By other names: many a site has an acl that is called `purge`, and imports `std`.
 import purge as tercet_purge;
@@ -33,7 +42,17 @@ sub vcl_recv {
     if (req.http.host) {
       set req.http.host = req.http.host.lower();
     }
+  } else if (req.http.X-Tercet-In-Site) {
+    # The site's rules have restarted the request, and go on with it.
+  } else if (req.http.X-Tercet-Probe && req.http.X-Tercet-Visit) {
+    set req.http.X-Tercet-In-Site = "yes";
   } else {
+    call tercet_recv_purge;
+  }
+}
+
+sub tercet_recv_purge {
+  if (req.restarts == 0) {
     if (req.method != "PURGE") {
       return (synth(403, "This address is for purging"));
     }
@@ -44,25 +63,48 @@ sub vcl_recv {
     # The built-in rules do this for every other request before it is hashed.
     set req.http.host = req.http.host.lower();
     # Several addresses in one request: the first as ever, the others one after the other, each after a restart.
-    if (req.http.X-Tercet-More && req.restarts == 0) {
+    if (req.http.X-Tercet-More) {
       set req.http.X-Tercet-Several = "yes";
-    } else if (req.http.X-Tercet-More) {
-      set req.url = regsub(req.http.X-Tercet-More, " .*", "");
-      if (req.http.X-Tercet-More ~ " ") {
-        set req.http.X-Tercet-More = regsub(req.http.X-Tercet-More, "^[^ ]* ", "");
-      } else {
-        unset req.http.X-Tercet-More;
-      }
     }
-    if ((req.http.X-Tercet-At-Once || req.http.X-Tercet-Settle) && !req.http.X-Tercet-Now) {
-      # Looks the page up as a visitor would, in any variant: while it is being fetched, the lookup waits.
-      set req.hash_ignore_vary = true;
-      # A plain purge before a restart has set it.
-      set req.hash_always_miss = false;
-      return (hash);
+  } else if (req.http.X-Tercet-More) {
+    set req.url = regsub(req.http.X-Tercet-More, " .*", "");
+    if (req.http.X-Tercet-More ~ " ") {
+      set req.http.X-Tercet-More = regsub(req.http.X-Tercet-More, "^[^ ]* ", "");
+    } else {
+      unset req.http.X-Tercet-More;
     }
+  }
+  # These look the page up in any variant: while it is being fetched, the lookup waits. The others wait for nothing.
+  set req.hash_ignore_vary = true;
+  set req.hash_always_miss = !(req.http.X-Tercet-At-Once || req.http.X-Tercet-Settle) || req.http.X-Tercet-Now;
+  # An address passes the site's rules once: they may rewrite it again each time.
+  if (req.http.X-Tercet-As && (req.restarts == 0 || req.http.X-Tercet-Several)) {
+    set req.http.X-Tercet-In-Site = "yes";
+    set req.http.X-Tercet-Written = req.http.host + " " + req.url;
+    if (req.http.X-Tercet-As != "purge") {
+      set req.method = "GET";
+    }
+  } else if (req.hash_always_miss) {
     # Removes the object with all its variants, grace and keep included.
     return (purge);
+  } else {
+    return (hash);
+  }
+}
+
+# The site's rules have led to a lookup.
+sub tercet_looked_up {
+  if (req.http.X-Tercet-In-Site) {
+    unset req.http.X-Tercet-In-Site;
+    if (req.http.X-Tercet-As == "unchanged" && req.http.X-Tercet-Written != req.http.host + " " + req.url) {
+      return (synth(412, "Rewritten"));
+    }
+  }
+}
+
+sub vcl_hash {
+  if (req.http.X-Tercet-Probe && local.socket == "tercet") {
+    hash_data(req.http.X-Tercet-Probe);
   }
 }
 
@@ -108,6 +150,7 @@ sub tercet_found {
 
 sub vcl_purge {
   if (local.socket == "tercet") {
+    call tercet_looked_up;
     if (req.http.X-Tercet-Now) {
       unset req.http.X-Tercet-Now;
       return (restart);
@@ -118,6 +161,10 @@ sub vcl_purge {
 
 sub vcl_hit {
   if (local.socket == "tercet") {
+    call tercet_looked_up;
+    if (req.http.X-Tercet-Visit) {
+      return (synth(231, "Cached"));
+    }
     tercet_purge.hard();
     call tercet_found;
   }
@@ -125,6 +172,13 @@ sub vcl_hit {
 
 sub vcl_miss {
   if (local.socket == "tercet") {
+    call tercet_looked_up;
+    if (req.http.X-Tercet-Visit == "fetch") {
+      return (fetch);
+    }
+    if (req.http.X-Tercet-Visit) {
+      return (synth(230, "Not cached"));
+    }
     # A page may be kept beyond its grace, to be asked for whether it has changed.
     tercet_purge.hard();
     # Said to be uncacheable, it is fetched by several at the same time, and the lookup waits for none of them.
@@ -137,6 +191,10 @@ sub vcl_miss {
 
 sub vcl_pass {
   if (local.socket == "tercet") {
+    if (!req.is_hitpass) {
+      return (synth(200, "Never cached"));
+    }
+    call tercet_looked_up;
     # The lookup ended at a note that the page is to be passed, and saw nothing else. Only a plain purge removes that.
     if (!req.http.X-Tercet-At-Once && !req.http.X-Tercet-Several && req.restarts < 2) {
       set req.http.X-Tercet-Now = "yes";
@@ -146,11 +204,29 @@ sub vcl_pass {
   }
 }
 
+sub vcl_pipe {
+  if (local.socket == "tercet") {
+    return (synth(200, "Never cached"));
+  }
+}
+
 sub vcl_synth {
   if (resp.status == 405) {
     set resp.http.Allow = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS";
   }
   if (local.socket == "tercet") {
+    # The site's rules have answered, passed or piped the request, so this visitor gets no cached page.
+    if (req.http.X-Tercet-In-Site) {
+      if (req.http.X-Tercet-Visit) {
+        set resp.status = 230;
+      } else if (req.http.X-Tercet-As == "unchanged") {
+        set resp.status = 412;
+      } else if (req.http.X-Tercet-As == "visitor" && req.http.X-Tercet-At-Once) {
+        set resp.status = 210;
+      } else if (req.http.X-Tercet-As == "visitor") {
+        set resp.status = 200;
+      }
+    }
     # Nobody reads a page here.
     set resp.body = "";
     return (deliver);
@@ -160,6 +236,9 @@ sub vcl_synth {
 # When the fetch began: bans are repeated for what was on its way when they came, and spare what was asked for later. And
 # the address by which the page is cached: a site's rules may ask the backend for another one.
 sub vcl_backend_fetch {
+  if (local.socket == "tercet") {
+    return (error(230, "Not cached"));
+  }
   set bereq.http.x-tercet-began = tercet_std.integer(time = now);
   if (bereq.retries == 0) {
     set bereq.http.x-tercet-url = bereq.url;
@@ -189,7 +268,21 @@ sub vcl_backend_response {
   }
 }
 
+# The page of a probe.
+sub vcl_backend_error {
+  if (local.socket == "tercet") {
+    set beresp.ttl = 30s;
+    set beresp.grace = 0s;
+    set beresp.keep = 0s;
+    set beresp.http.x-tercet-timed = "yes";
+    return (deliver);
+  }
+}
+
 sub vcl_deliver {
+  if (local.socket == "tercet") {
+    return (deliver);
+  }
   unset resp.http.x-url;
   unset resp.http.x-host;
   unset resp.http.x-tercet-began;

@@ -260,6 +260,10 @@ extension FeatureLevel {
   public static let keepsEveryPath = FeatureLevel(rawValue: 12)
   /// A load balancer reports all its routes and databases to a peer at once: `ServiceRouting.hasEarlierPeers`.
   public static let exchangesPeerReports = FeatureLevel(rawValue: 12)
+  /// A purge carries the headers that the operator lists: `Purge.request`, `Purger.headers`.
+  public static let forwardsPurgeHeaders = FeatureLevel(rawValue: 12)
+  /// A flush can name its stack, and a restore spares the caches of other sites: `Purge.flush`.
+  public static let flushesStacks = FeatureLevel(rawValue: 12)
   /// A volume also gets its home from a task whose revision a later deploy has withdrawn.
   public static let locatesWithdrawnVolumes = FeatureLevel(rawValue: 12)
   /// A rollback is also refused if it would separate the users of a volume before its writer has run.

@@ -64,6 +64,7 @@ extension Stack {
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
       (.runsUpdateCommands, hasUpdateCommands),
       (.bindsPorts, hasPortAddresses),
+      (.forwardsPurgeHeaders, purger?.headers != nil),
       (.recordsWrittenOrder, services.contains(where: \.hasWrittenOrder)),
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first

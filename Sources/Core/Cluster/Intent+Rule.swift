@@ -145,7 +145,7 @@ extension Intent {
         $0.change(backupsOf: database, change, $1)
       }
     case .purge(let purges):
-      IntentRule("purge \(Self.summary(of: purges))", needs: .first) {
+      IntentRule("purge \(Self.summary(of: purges))", needs: purges.requiredLevel) {
         $0.purge(purges, proposedAt: $1.wallClockMilliseconds)
       }
     case .cachePositions(let positions):

@@ -12,18 +12,23 @@ extension Intent {
     var addresses = 0
     var bans = 0
     var keys = 0
+    var requests = 0
+    var stacks: [String] = []
     for purge in purges {
       switch purge {
       case .address: addresses += 1
       case .ban: bans += 1
       case .key: keys += 1
+      case .request: requests += 1
+      case .flush(let stack): stacks.append("the caches of \(stack)")
       }
     }
     if addresses == purges.count { return counted(addresses, "address", "addresses") }
     let parts = [
       (addresses, "address", "addresses"), (bans, "ban", "bans"), (keys, "key", "keys"),
+      (requests, "request with headers", "requests with headers"),
     ].filter { $0.0 > 0 }.map { counted($0, $1, $2) }
-    return parts.joined(separator: " and ")
+    return (parts + stacks).joined(separator: " and ")
   }
 
   static func summary(removing removed: [TaskID], adding added: [Assignment]) -> String {

@@ -12,6 +12,8 @@ public indirect enum Observation: Hashable, Sendable {
   /// One for each of `VolumePlan.watched` that the node could look at.
   case volumeMarks([VolumeSighting])
   case cache(CacheObservation)
+  /// An event, which is repeated now and then while such purges arrive.
+  case droppedHeader(DroppedHeader)
   case balancer(BalancerObservation)
   case hold(HoldObservation)
   case network(NetworkObservation)

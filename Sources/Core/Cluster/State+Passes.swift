@@ -48,7 +48,9 @@ extension State {
     let time = proposal.wallClockMilliseconds
     let isRecovery = if case .recovery = proposal.intent { true } else { false }
     // Runs end by their own database or volume first, and then because their partner has ended.
-    for source in backups.recordRuns(after: proposal) { flushCaches(sparing: source) }
+    for (stack, source) in backups.recordRuns(after: proposal) {
+      flushCaches(afterRestoring: stack, from: source)
+    }
     storage.recordRuns(isRecovery: isRecovery, secrets: secrets, time: time)
     endBrokenJointRestores(time: time)
     // Those passes may have closed a history, which then awaits a backup.

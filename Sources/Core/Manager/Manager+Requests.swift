@@ -28,10 +28,18 @@ extension Manager {
     return switch intent {
     case .managers(let change): refusal(of: change, at: now)
     case .access(.redeem(let redemption)): refusal(of: redemption, at: now)
-    case .purge(let purges): State.diagnostic(of: purges)
+    case .purge(let purges): refusal(ofSubmitted: purges)
     case .takeOver(let database, let node): refusal(ofTakingOver: database, on: node)
     default: nil
     }
+  }
+
+  /// Only the zone endpoint and the purger know which headers are listed.
+  private func refusal(ofSubmitted purges: [Purge]) -> String? {
+    for case .request in purges {
+      return "send a purge with headers to the zone endpoint or to a stack's purger"
+    }
+    return State.diagnostic(of: purges)
   }
 
   /// A manager that joins with a token has to pass the checks of any other.
@@ -79,7 +87,8 @@ extension Manager {
   private static let broughtBytes = 1 << 20
 
   mutating func purge(_ requested: [PurgeRequest], at now: Instant, into effects: inout [Effect]) {
-    for request in requested {
+    for var request in requested {
+      request.purges = request.purges.understood(at: state.featureLevel)
       // Validate early: an invalid purge would get the whole shared entry refused.
       if let diagnostic = State.diagnostic(of: request.purges) {
         refuse(request.token, diagnostic, into: &effects)

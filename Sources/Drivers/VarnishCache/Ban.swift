@@ -76,7 +76,7 @@ struct Ban: Hashable, Sendable {
 
   /// The bytes of text in one ban. Escaping can quadruple them, which the command line still accepts. A
   /// longer text gets its own ban.
-  private static let groupBytes = 1_500
+  static let groupBytes = 1_500
 
   private static func groups(of texts: [String]) -> [[String]] {
     var groups: [[String]] = []

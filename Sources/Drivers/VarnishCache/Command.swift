@@ -8,6 +8,7 @@ enum Command: LineRequest {
   case banner
   case processes
   case bans
+  case rules
   case showParameter(String)
   case setParameter(String, String)
   /// The SHA-256 over challenge and secret, in hexadecimal.
@@ -25,6 +26,7 @@ enum Command: LineRequest {
     case .banner: "banner"
     case .processes: "pid"
     case .bans: "ban.list"
+    case .rules: "vcl.list"
     case .showParameter(let name): "param.show \(name)"
     case .setParameter(let name, let value): "param.set \(name) \(value)"
     case .authenticate(let digest): "auth " + digest

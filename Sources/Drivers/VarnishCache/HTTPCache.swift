@@ -19,12 +19,25 @@ package actor HTTPCache {
   /// Beyond this, new purges wait in the log, which folds and bounds them.
   private static let maximumWaitingBytes = 32 << 20
 
+  private static let maximumOwed = 10_000
+  /// The optional rule in `deploy/varnish/purger-flush.vcl` answers a flush with this; any other VCL takes it for a page.
+  private static let flushed = 220
+
   private let name: String
   private let sites: [String]
+  /// The sites, or else the cache's address.
+  private let hosts: [String]
+  private let listed: [String]
   private let client: HTTPPurgeClient
   private let delays: [Swift.Duration]
   private let logger: Logger
-  private var isProbed = false
+  /// By host; empty until the first step.
+  private var probed: [String: HTTPSite] = [:]
+  private var nextProbe = ContinuousClock.now
+  /// The purges of sites that refuse all, while other sites go on. They are sent once their site accepts purges.
+  private var owed: Set<PurgeRequest> = []
+  private var hasLostOwed = false
+  private var findings = Findings()
   private var isClosed = false
   private var carriedThrough: Index = 0
   private var repeats: [Repeat] = []
@@ -39,7 +52,9 @@ package actor HTTPCache {
     let address = Endpoint(host: endpoint.host, port: endpoint.port)
     name = endpoint.cache
     sites = endpoint.sites ?? []
-    client = HTTPPurgeClient(endpoint: address, site: sites.first ?? "\(address)", group: group)
+    hosts = sites.isEmpty ? ["\(address)"] : sites
+    listed = endpoint.headers
+    client = HTTPPurgeClient(endpoint: address, group: group)
     self.delays = delays
     self.logger = logger
   }
@@ -49,16 +64,15 @@ package actor HTTPCache {
   @discardableResult
   package func carryOut(_ step: CacheAction.Step) async throws(VarnishError) -> String? {
     guard waitingBytes < Self.maximumWaitingBytes else { throw .tooManyRepeats }
-    if !isProbed { try await client.probe() }
-    isProbed = true
-    let plan = HTTPPurgePlan(step, hosts: sites.isEmpty ? [client.site] : sites)
-    let refused = try await client.purge(plan.requests)
-    // The log holds the purges of all stacks, and a VCL may reject hosts that it does not serve.
-    let refusal = refused.first { sites.isEmpty || sites.contains($0.host.lowercased()) }
-      .map { "Varnish refused PURGE \($0.path.prefix(80))" }
+    if !probed.values.contains(where: { $0.refusal(at: client.endpoint) == nil }) { try await probe(hosts) }
+    let plan = HTTPPurgePlan(step, hosts: hosts)
+    noteBareAddresses(in: plan)
+    let (done, refused) = try await send(plan.requests + plan.forwarded)
+    let refusal = refused.first.map { "Varnish refused PURGE \($0.path.prefix(80))" }
     let gap = refusal ?? plan.inexpressible.map { "HTTP PURGE cannot express \($0)" }
-    let isFlushed = gap == nil ? false : try await client.flush()
-    scheduleRepeats(of: isFlushed ? [client.flushRequest] : Array(Set(plan.requests).subtracting(refused)))
+    let flush = gap == nil ? nil : try await flush()
+    let isFlushed = flush != nil
+    scheduleRepeats(of: flush.map { [$0] } ?? done)
     switch step {
     case .purge(_, let through), .flush(let through): carriedThrough = max(carriedThrough, through)
     }
@@ -69,15 +83,121 @@ package actor HTTPCache {
   /// HTTP does not show a restart of Varnish. `instance` changes with the settings instead, as a new driver is made then.
   package func observe() async -> CacheObservation {
     guard await client.isReachable() else { return CacheObservation(cache: name, isReachable: false) }
-    return CacheObservation(
-      cache: name, isReachable: true, instance: "\(client.endpoint) \(sites)",
+    var seen = CacheObservation(
+      cache: name, isReachable: true, instance: "\(client.endpoint) \(sites) \(listed)",
       settledThrough: repeats.reduce(carriedThrough) { min($0, $1.after) })
+    // If no site accepts purges, the step fails and says so.
+    if refusing.count < hosts.count {
+      seen.findings = refusing.prefix(5).compactMap { $0.refusal(at: client.endpoint) }.map { "\($0)" }
+    }
+    if hasLostOwed {
+      seen.findings.append("a site has refused too many purges to keep them; replace the task")
+    }
+    seen.findings += findings.texts
+    return seen
+  }
+
+  /// Asks the sites that refuse purges again, because HTTP does not show a change of the VCL.
+  package func verify() async {
+    guard !refusing.isEmpty || !owed.isEmpty, refusing.count < hosts.count, nextProbe < .now else { return }
+    do throws(VarnishError) {
+      try await probe(refusing.map(\.host))
+      let due = owed.filter { !isRefusing($0.host) }
+      let done = try await send(Array(due)).done
+      owed.subtract(due.filter { !isRefusing($0.host) })
+      scheduleRepeats(of: done)
+    } catch {
+      logger.debug("the sites were not probed", metadata: ["cache": "\(name)", "reason": "\(error)"])
+    }
   }
 
   package func close() async {
     isClosed = true
     repeating?.cancel()
     await repeating?.value
+  }
+
+  // MARK: Sites
+
+  private var refusing: [HTTPSite] { hosts.filter(isRefusing).compactMap { probed[$0] } }
+
+  private func isRefusing(_ host: String) -> Bool {
+    probed[host.lowercased()]?.refusal(at: client.endpoint) != nil
+  }
+
+  /// - Throws: if no site accepts purges. They then stay pending in the log.
+  private func probe(_ asked: [String]) async throws(VarnishError) {
+    nextProbe = .now + .seconds(5)
+    for host in asked { probed[host] = try await HTTPSite(probing: host, listed: listed, with: client) }
+    if refusing.count == hosts.count, let refusal = refusing[0].refusal(at: client.endpoint) { throw refusal }
+  }
+
+  /// The purge of an address that accompanies a request with headers is not expected to do anything on such a site.
+  private func noteBareAddresses(in plan: HTTPPurgePlan) {
+    for host in hosts where probed[host]?.acceptance == .withHeaders {
+      guard plan.requests.contains(where: { $0.host == host }),
+        !plan.forwarded.contains(where: { $0.host == host })
+      else { continue }
+      findings.note(
+        "the VCL answers 400 to a PURGE of a URL on \(host), so that page stays; add a rule for it")
+    }
+  }
+
+  // MARK: Requests
+
+  /// Returns the requests that Varnish has accepted, and the addresses of its sites that it refuses while it accepts
+  /// others.
+  ///
+  /// - Throws: when Varnish is unreachable or refuses every `PURGE`.
+  private func send(_ all: [PurgeRequest]) async throws(VarnishError) -> (
+    done: [PurgeRequest], refused: [PurgeRequest]
+  ) {
+    let answers = try await client.answers(to: all.filter { !isRefusing($0.host) })
+    // Only the probe tells an odd URL from a site that has stopped purging. The log holds the purges of all stacks, and a
+    // VCL may reject hosts that it does not serve.
+    let odd = answers.filter { !SiteAnswer.isPurged($0.status) && isOwn($0.request.host) }
+    let doubted = Set(odd.map { $0.request.host.lowercased() })
+    if !odd.isEmpty { try await probe(hosts.filter { sites.isEmpty || doubted.contains($0) }) }
+    owe(all.filter { isRefusing($0.host) })
+
+    var done = answers.filter { SiteAnswer.leavesNoPage($0.status) }.map(\.request)
+    var refused: [PurgeRequest] = []
+    for (request, first) in odd where !SiteAnswer.leavesNoPage(first) && !isRefusing(request.host) {
+      // A refusal has lasting effects, so a passing fault must not count as one.
+      let status = try await client.status(of: request)
+      if SiteAnswer.leavesNoPage(status) {
+        done.append(request)
+      } else if request.headers.isEmpty {
+        refused.append(request)
+      } else {
+        findings.noteRefusal(of: request, status: status)
+      }
+    }
+    if !refused.isEmpty { try await probe(hosts.filter { sites.isEmpty || doubted.contains($0) }) }
+    _ = try await client.answers(to: done.flatMap(otherSchemes))
+    return (done, refused)
+  }
+
+  private func isOwn(_ host: String) -> Bool { sites.isEmpty || sites.contains(host.lowercased()) }
+
+  private func otherSchemes(of request: PurgeRequest) -> [PurgeRequest] {
+    let site = probed[sites.isEmpty ? hosts[0] : request.host.lowercased()]
+    return (site?.schemes ?? []).map(request.by).filter { $0 != request }
+  }
+
+  private func owe(_ requests: [PurgeRequest]) {
+    for request in requests where !owed.contains(request) {
+      if owed.count < Self.maximumOwed { owed.insert(request) } else { hasLostOwed = true }
+    }
+  }
+
+  /// Empties the cache. Returns the request that did; nil if the VCL has no rule for that.
+  private func flush() async throws(VarnishError) -> PurgeRequest? {
+    let host = hosts.first { !isRefusing($0) } ?? hosts[0]
+    let request = PurgeRequest(host: host, path: "/.tercet/flush")
+    if try await client.status(of: request) == Self.flushed { return request }
+    try await probe([host])
+    return try await client.status(of: request) == Self.flushed ? request : nil
   }
 
   // MARK: Repeats
@@ -107,7 +227,7 @@ package actor HTTPCache {
     let requests = due.flatMap(\.requests)
     var left = Array(Set(requests))
     do throws(VarnishError) {
-      left = try await client.purge(left)
+      left = try await send(left).refused
     } catch {
       logger.debug("purges were not repeated", metadata: ["cache": "\(name)", "reason": "\(error)"])
     }
@@ -117,6 +237,6 @@ package actor HTTPCache {
   }
 
   private static func bytes(of requests: [PurgeRequest]) -> Int {
-    requests.reduce(0) { $0 + MemoryLayout<PurgeRequest>.stride + $1.host.utf8.count + $1.path.utf8.count }
+    requests.reduce(0) { $0 + MemoryLayout<PurgeRequest>.stride + $1.byteCount }
   }
 }

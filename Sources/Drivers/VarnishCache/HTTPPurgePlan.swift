@@ -3,6 +3,8 @@ import Cluster
 /// One step of the log as HTTP `PURGE` requests.
 struct HTTPPurgePlan {
   private(set) var requests: [PurgeRequest] = []
+  /// The requests with listed headers.
+  private(set) var forwarded: [PurgeRequest] = []
   /// The part of the step that no `PURGE` of an address expresses, such as "a ban"; nil if there is none.
   private(set) var inexpressible: String?
 
@@ -23,6 +25,8 @@ struct HTTPPurgePlan {
       switch purge {
       case .ban: inexpressible = purge == .everything ? "a flush" : "a ban"
       case .key(let key, _) where !forwardedKeys.contains(key): inexpressible = "a purge by key"
+      case .flush: inexpressible = "a flush"
+      case .request(let request): forwarded += request.requests(sites: hosts)
       case .key, .address: break
       }
     }

@@ -28,9 +28,15 @@ struct PurgeBundle: Hashable, Sendable {
     /// The index and size of each host's open bundle. It is never iterated, so its order does not matter.
     var open: [String: (place: Int, bytes: Int)] = [:]
     for target in targets {
+      // The next address would meet the site's rules as they have left the request, unless they have not changed it.
+      guard target.role == .literal || target.role == .unchanged else {
+        bundles.append(PurgeBundle(targets: [target]))
+        continue
+      }
       let size = target.path.utf8.count + 1
       if let (place, bytes) = open[target.host], bundles[place].targets.count < most,
-        bytes + size <= mostBytes, bundles[place].targets[0].host.hasBytes(of: target.host)
+        bytes + size <= mostBytes, bundles[place].targets[0].host.hasBytes(of: target.host),
+        bundles[place].targets[0].role == target.role
       {
         bundles[place].targets.append(target)
         open[target.host] = (place, bytes + size)

@@ -2,15 +2,65 @@ import Cluster
 
 /// One address to purge. The host must be the one under which it is cached.
 struct PurgeRequest: Hashable, Sendable {
+  /// How the purge meets the site's `vcl_recv`; the values of `X-Tercet-As` in `tercet.vcl`.
+  enum Role: String {
+    /// It skips the site's rules. Without `tercet.vcl` it is an ordinary `PURGE`.
+    case literal
+    /// It removes the page that a visitor with these headers would get.
+    case visitor
+    /// Like a visitor by HTTPS, but the answer is `rewritten` unless the address is looked up as it is written.
+    case unchanged
+    /// The site's own `PURGE` rule gets it.
+    case purge
+  }
+
   var host: String
   var path: String
+  var role = Role.literal
+  var headers: [Setting] = []
 
   /// Compares bytes, as `Purge` does.
   static func == (one: PurgeRequest, other: PurgeRequest) -> Bool {
-    one.path.hasBytes(of: other.path) && one.host.hasBytes(of: other.host)
+    one.path.hasBytes(of: other.path) && one.host.hasBytes(of: other.host) && one.role == other.role
+      && one.headers.hasBytes(of: other.headers)
   }
 
-  var head: PurgeText { PurgeText(path: path, headers: [("Host", host)]) }
+  var head: PurgeText {
+    var text = PurgeText(path: path, headers: [("Host", host)])
+    if role != .literal { text.headers.append(("X-Tercet-As", role.rawValue)) }
+    if role == .unchanged { text.headers.append((Self.schemeHeader, "https")) }
+    for header in headers { text.headers.append((header.name, header.value)) }
+    return text
+  }
+
+  var byteCount: Int { host.utf8.count + path.utf8.count + headers.byteCount }
+
+  func `as`(_ role: Role) -> PurgeRequest {
+    PurgeRequest(host: host, path: path, role: role, headers: headers)
+  }
+
+  // MARK: Schemes
+
+  /// What a proxy in front tells Varnish of a visitor's scheme; nil if there is no proxy. A purge does not name the
+  /// scheme, and many sites cache a page for each.
+  static let schemes: [String?] = [nil, "https", "http"]
+  private static let schemeHeader = "x-forwarded-proto"
+
+  /// A scheme that the client has named stays.
+  func by(_ scheme: String?) -> PurgeRequest {
+    guard let scheme, headers[Self.schemeHeader] == nil else { return self }
+    return PurgeRequest(
+      host: host, path: path, role: role, headers: headers + [Setting(Self.schemeHeader, scheme)])
+  }
+
+  /// The purges that remove the page for visitors by any scheme.
+  var visitors: [PurgeRequest] { Self.schemes.map(self.as(.visitor).by).withoutRepeats }
+
+  /// The purges that remove the page whatever the site's rules make of its address and scheme.
+  var thorough: [PurgeRequest] { [self.as(.literal)] + visitors }
+
+  /// The answer to an `unchanged` purge that needs the `thorough` ones.
+  static let rewritten = 412
 
   /// Succeeds like any other purge if `tercet.vcl` is included before the site's own rules.
   static let probe = PurgeRequest(host: "tercet", path: "/")
@@ -41,4 +91,33 @@ struct PurgeRequest: Hashable, Sendable {
 
   /// The bytes in one header: half of Varnish's limit (`http_req_hdr_len`).
   private static let longestKeys = 4_000
+}
+
+extension ForwardedPurge {
+  /// One for each of its hosts; none if no request can carry it.
+  func requests(sites: [String]) -> [PurgeRequest] {
+    guard isAddress(path), headerDiagnostic == nil else { return [] }
+    return (host.map { [$0] } ?? sites).filter(isPrintable).map {
+      PurgeRequest(host: $0, path: path, headers: headers)
+    }
+  }
+}
+
+extension [PurgeRequest] {
+  /// In the order of their first occurrence.
+  var withoutRepeats: [PurgeRequest] {
+    var known = Set<PurgeRequest>()
+    return filter { known.insert($0).inserted }
+  }
+}
+
+/// The meaning of the status with which a site's own VCL answers a `PURGE`.
+enum SiteAnswer {
+  /// Older VCL answers 404 for a page that is not cached.
+  static func isPurged(_ status: Int) -> Bool { (200..<300).contains(status) || status == 404 }
+
+  /// Varnish caches nothing under an address that it redirects, declares gone or cannot parse.
+  static func leavesNoPage(_ status: Int) -> Bool {
+    isPurged(status) || (300...400).contains(status) || status == 410 || status == 414
+  }
 }

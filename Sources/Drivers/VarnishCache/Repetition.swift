@@ -18,7 +18,7 @@ actor Repetition {
   private var underWay: Due?
   private var isRunning = false
 
-  /// The maximum number of waiting bans and tags.
+  /// The maximum of `Work.weight` that may wait.
   private let capacity: Int
   /// The pause after a failure, and how long retries go on.
   private static let retry = Swift.Duration.seconds(1)
@@ -27,6 +27,8 @@ actor Repetition {
   private struct Due {
     var at: ContinuousClock.Instant
     var work: Work
+    /// Of `work`; kept because every step needs the sum.
+    var weight: Int
     /// Whether it flushes the cache. No single bans are merged into a flush.
     var isFlush: Bool
     var mark: Int?
@@ -47,27 +49,34 @@ actor Repetition {
   /// The log index up to which all repeats are done; nil if none is pending.
   var settledThrough: Index? { [due.map(\.previous).min(), underWay?.previous].compactMap(\.self).min() }
 
+  /// Whether more waits than editors cause, as during an import.
+  var isCrowded: Bool { waiting > 200 }
+
+  private var waiting: Int { due.reduce(0) { $0 + $1.weight } }
+
   /// Queues work that was just done in the step after `previous`, and returns at once. Pages requested from
   /// now on have at least `mark`, which is nil if unknown.
   ///
   /// - Returns: false if the queue was full, in which case a flush has replaced its entries.
   func add(_ work: Work, sparing mark: Int?, behind previous: Index) -> Bool {
-    guard work.repeatedCount > 0 else { return true }
+    let weight = work.weight
+    guard weight > 0 else { return true }
     let at = ContinuousClock.now + delay
     if let last = due.indices.last, at - due[last].at < .milliseconds(100),
       work.isFlush || !due[last].isFlush
     {
       due[last].work.merge(work)
+      due[last].weight = due[last].work.weight
       due[last].isFlush = work.isFlush
       due[last].mark = due[last].mark.flatMap { known in mark.map { max(known, $0) } }
       due[last].previous = min(due[last].previous, previous)
     } else {
       due.append(
         Due(
-          at: at, work: work, isFlush: work.isFlush, mark: mark, previous: previous,
+          at: at, work: work, weight: weight, isFlush: work.isFlush, mark: mark, previous: previous,
           deadline: at + Self.patience))
     }
-    let hasRoom = due.reduce(0) { $0 + $1.work.repeatedCount } <= capacity
+    let hasRoom = waiting <= capacity
     if !hasRoom { flushInstead() }
     guard !isRunning else { return hasRoom }
     isRunning = true
@@ -81,6 +90,7 @@ actor Repetition {
     let replaced = due.drop { $0.isFlush }
     guard var flush = replaced.last else { return }
     flush.work = .flush
+    flush.weight = flush.work.weight
     flush.isFlush = true
     // Entries without a mark are older than those with one.
     flush.mark = replaced.compactMap(\.mark).max()
@@ -115,6 +125,10 @@ actor Repetition {
 }
 
 extension Work {
-  /// The number of items that a `Repetition` repeats.
-  fileprivate var repeatedCount: Int { bans.count + keys.count + softKeys.count }
+  /// The memory of what a `Repetition` repeats, in units of one full ban.
+  fileprivate var weight: Int {
+    let tagBytes = (keys + softKeys).reduce(0) { $0 + MemoryLayout<String>.stride + $1.utf8.count }
+    let bytes = forwarded.reduce(tagBytes) { $0 + MemoryLayout<PurgeRequest>.stride + $1.byteCount }
+    return bans.count + (bytes + Ban.groupBytes - 1) / Ban.groupBytes
+  }
 }

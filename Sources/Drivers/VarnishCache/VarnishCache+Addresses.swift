@@ -51,7 +51,12 @@ extension VarnishCache {
   private func purgePlainly(
     _ targets: [PurgeRequest], at endpoint: Endpoint
   ) async throws(VarnishError) -> String? {
-    let answered = try await answers(to: targets)
+    var answered = try await answers(to: targets)
+    let rewritten = answered.filter { $0.target.role == .unchanged && $0.status == PurgeRequest.rewritten }
+    if !rewritten.isEmpty {
+      answered.removeAll { $0.target.role == .unchanged && $0.status == PurgeRequest.rewritten }
+      answered += try await answers(to: rewritten.flatMap(\.target.thorough))
+    }
     let refused = answered.filter { $0.status != 200 }
     var reason: String?
     if let (target, status) = refused.first {
@@ -98,7 +103,7 @@ extension VarnishCache {
         ])
     }
     var work = Work([])
-    work.exact = refused.map(\.target)
+    work.exact = refused.map { PurgeRequest(host: $0.target.host, path: $0.target.path) }.withoutRepeats
     work.banAddresses()
     let reason = try await carryOut(work.bans)
     await doAgain(work, behind: carriedThrough)

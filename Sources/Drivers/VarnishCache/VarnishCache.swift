@@ -19,6 +19,8 @@ public actor VarnishCache {
     /// The address at which Varnish accepts purges (`varnishd -a tercet=…`, see `deploy/varnish/tercet.vcl`).
     /// Nil if there is none that only this manager can reach; all purges are then bans on the command line.
     public var purges: Endpoint?
+    /// The hosts for which purging is proved in advance. Any other host is proved at its first purge.
+    public var sites: [String] = []
     /// Enables `varnishstat`, with the instance's directory (`varnishd -n`) if it is not the default.
     public var statistics: Statistics?
     /// The longest a connection may take to open, in milliseconds.
@@ -34,8 +36,8 @@ public actor VarnishCache {
     /// The delay in milliseconds before bans and purges by tag are repeated; nearly all fetches have ended by
     /// then. They are repeated once more after the fetch timeout.
     public var repetitionMilliseconds = 5_000
-    /// The maximum number of bans and tags that wait to be repeated. Beyond it, everything cached before them
-    /// is flushed instead.
+    /// The maximum number of bans that wait to be repeated; 1,500 bytes of tags or headers count as one. Beyond it,
+    /// everything cached before them is flushed instead.
     public var repetitionsWaiting = 20_000
 
     public init(name: String, commandLine: Endpoint, secretFile: String, purges: Endpoint?) {
@@ -60,6 +62,7 @@ public actor VarnishCache {
   /// For purges that are answered only once their page is not being fetched.
   var purgesAtOnce: PurgeLine?
   let secondPass: SecondPass
+  var rules = KnownRules()
   /// The last step that was carried out.
   private(set) var carriedThrough: Index = 0
   private let statistics: StatisticsReader?
@@ -103,24 +106,32 @@ public actor VarnishCache {
       carriedThrough = max(carriedThrough, through)
       return nil
     case .purge(let purges, let through):
-      var work = Work(purges)
+      var work = Work(purges, sites: sites)
       for refusal in work.refusals {
         logger.error(
           "flushing the cache in place of a ban that cannot be sent to Varnish",
           metadata: ["cache": "\(configuration.name)", "reason": "\(refusal)"])
       }
-      if configuration.purges == nil { work.banAddresses() }
+      try await refreshRules()
+      let lackOfRequests = configuration.purges == nil ? work.doWithoutRequests() : nil
       // Without `tercet.vcl` objects cannot be matched by address, so ban all of those rather than none.
       var rulesError: VarnishError?
       if work.needsNames, !work.isFlush {
         rulesError = await checkRules()
         if rulesError != nil || configuration.purges == nil { work.bans.append(Ban(expression: .nameless)) }
       }
+      if configuration.purges != nil, rulesError == nil {
+        // A ban finds a path only as the site's rules have rewritten it.
+        work.exact += configuration.sites.flatMap { site in
+          work.paths.map { PurgeRequest(host: site, path: $0) }
+        }
+      }
       let reasons = [
-        rulesError.map { "\($0)" }, work.refusals.first.map { "\($0)" }, try await forget(work),
-        try await purgeExactly(work.exact),
+        rulesError.map { "\($0)" }, work.refusals.first.map { "\($0)" }, lackOfRequests,
+        try await forget(work),
+        try await purgeExactly(try await throughSiteRules(work.exact + work.forwarded)),
+        await doAgain(work, behind: carriedThrough),
       ]
-      await doAgain(work, behind: carriedThrough)
       carriedThrough = max(carriedThrough, through)
       return reasons.lazy.compactMap(\.self).first
     }
@@ -133,6 +144,7 @@ public actor VarnishCache {
       try await carryOut(work.bans), try await purge(keys: work.keys, soft: false),
       try await purge(keys: work.softKeys, soft: true),
     ]
+    try await forward(work.forwarded)
     return reasons.lazy.compactMap(\.self).first
   }
 
@@ -151,17 +163,21 @@ public actor VarnishCache {
     }
   }
 
-  func doAgain(_ work: Work, behind previous: Index) async {
+  /// - Parameter previous: the step before the work's; nil if the log does not ask for the work.
+  /// - Returns: why the whole cache will be flushed in place of the repeats; nil if it will not.
+  @discardableResult
+  func doAgain(_ work: Work, behind previous: Index?) async -> String? {
+    let previous = previous ?? .max
     let mark = fetchClock.markOfNext()
     var hasRoom = await repetition.add(work, sparing: mark, behind: previous)
     // Flushing the whole cache again a minute later would cost more than the slowest page is worth.
     if !work.isFlush || mark != nil {
       hasRoom = await lastRepetition.add(work, sparing: mark, behind: previous) && hasRoom
     }
-    if hasRoom { return }
-    logger.warning(
-      "too many bans wait to be repeated: everything cached before them will be flushed instead",
-      metadata: ["cache": "\(configuration.name)"])
+    if hasRoom { return nil }
+    let reason = "too many bans wait to be repeated: everything cached before them will be flushed instead"
+    logger.warning("\(reason)", metadata: ["cache": "\(configuration.name)"])
+    return reason
   }
 
   private func repeatWork(_ work: Work, sparing mark: Int?, isLast: Bool) async -> Bool {
@@ -180,11 +196,13 @@ public actor VarnishCache {
   }
 
   /// Only bans can spare newer pages. The first repeat still purges tags through `xkey` if possible, which
-  /// adds no bans and covers every header that it knows.
+  /// adds no bans and covers every header that it knows. So does the last while very many wait: their bans could
+  /// exceed `ban_cutoff`, which empties the cache.
   private func repeatSparingly(_ work: Work, from mark: Int, isLast: Bool) async throws(VarnishError) {
     let purgesKeys = configuration.purges != nil
     var bans = work.bans
-    if !purgesKeys || isLast { bans += Ban.keys(work.keys) }
+    let bansKeys = await lastRepetition.isCrowded ? false : isLast
+    if !purgesKeys || bansKeys { bans += Ban.keys(work.keys) }
     if !purgesKeys { bans += Ban.keys(work.softKeys) }
     do throws(VarnishError) {
       try await send(bans: bans.flatMap { $0.expression.sparing(from: mark) })
@@ -193,7 +211,8 @@ public actor VarnishCache {
       _ = try await carryOut(bans)
     }
     guard purgesKeys else { return }
-    if !isLast { _ = try await purge(keys: work.keys, soft: false) }
+    try await forward(work.forwarded)
+    if !bansKeys { _ = try await purge(keys: work.keys, soft: false) }
     _ = try await purge(keys: work.softKeys, soft: true)
   }
 
@@ -237,16 +256,19 @@ public actor VarnishCache {
   public func observe() async -> CacheObservation {
     fetchClock.sample()
     do {
-      let replies = try await send([.status, .processes, .bans])
+      let replies = try await send([.status, .processes, .bans, .rules])
       let worker = replies[1].number(after: "Worker:")
       guard replies[0].text.contains("Child in state running"), let worker else {
         return CacheObservation(cache: configuration.name, isReachable: false)
       }
       let manager = replies[1].number(after: "Master:") ?? 0
-      return CacheObservation(
+      noteRules(processes: replies[1], list: replies[3])
+      var seen = CacheObservation(
         cache: configuration.name, isReachable: true, instance: "\(manager).\(worker)",
         bans: replies[2].pendingBans, counts: await statistics?.counts(),
         settledThrough: await settledThrough())
+      seen.findings = rules.allFindings
+      return seen
     } catch {
       logger.debug("cannot observe", metadata: ["cache": "\(configuration.name)", "error": "\(error)"])
       return CacheObservation(cache: configuration.name, isReachable: false)
@@ -303,6 +325,7 @@ extension VarnishCache {
   /// Varnish's status for each request. After a malformed request Varnish closes the connection and drops
   /// those behind it; they are then sent one by one.
   func statuses(of requests: [PurgeText]) async throws(VarnishError) -> [Int] {
+    guard !requests.isEmpty else { return [] }
     do {
       return try await send(requests)
     } catch .connectionLost {

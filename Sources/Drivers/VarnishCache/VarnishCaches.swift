@@ -171,6 +171,7 @@ public final class VarnishCaches: Sendable {
       let seen = await cache.observe()
       guard report(seen == last ? nil : seen) else { return }
       last = seen
+      if seen.isReachable { await cache.verify() }
       // An unreachable cache is asked more often: pages are stale until it has caught up.
       await nextTick(of: .milliseconds(seen.isReachable ? 1_000 : 200))
     }

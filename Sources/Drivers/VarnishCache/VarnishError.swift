@@ -13,18 +13,24 @@ public enum VarnishError: QuotingError, Hashable {
   case expressionRefused(String, reason: String)
   case unknownCache(String, hasSecret: Bool)
   /// A site's own VCL handles no `PURGE`. The status is 0 when Varnish itself did not answer.
-  case rulesRefusePurges(Endpoint, status: Int)
+  case rulesRefusePurges(Endpoint, site: String, status: Int)
   /// The step was carried out except for a part that this cache can never do.
   case mayBeStale(String)
   case tooManyRepeats
 
   public var text: FailureText {
     switch self {
-    case .rulesRefusePurges(let endpoint, PurgeReplyDecoder.notFromVarnish):
-      "PURGE at \(endpoint) is not answered by Varnish itself; check the purger's port, handle PURGE in vcl_recv with "
+    case .rulesRefusePurges(let endpoint, let site, PurgeReplyDecoder.notFromVarnish):
+      "PURGE for \(site) at \(endpoint) is not answered by Varnish itself; check the purger's port, handle PURGE in vcl_recv with "
         + "return (purge) or a ban and synth(200), and keep X-Varnish in that response"
-    case .rulesRefusePurges(let endpoint, let status):
-      "Varnish at \(endpoint) answers \(status) to PURGE; let vcl_recv accept PURGE, add the cluster network's range "
+    case .rulesRefusePurges(let endpoint, let site, let status) where (300..<400).contains(status):
+      "Varnish at \(endpoint) redirects PURGE for \(site) with \(status), so its pages stay; handle PURGE in vcl_recv "
+        + "before the redirect, or remove the site from x-purger if it has no pages"
+    case .rulesRefusePurges(let endpoint, let site, 400):
+      "Varnish at \(endpoint) answers 400 to PURGE for \(site); if its VCL expects a header, add it to `headers` in "
+        + "x-purger"
+    case .rulesRefusePurges(let endpoint, let site, let status):
+      "Varnish at \(endpoint) answers \(status) to PURGE for \(site); let vcl_recv accept PURGE, add the cluster network's range "
         + "to its purge ACL, and deploy again"
     case .mayBeStale(let reason): FailureText(reason)
     case .tooManyRepeats: "32 MiB of purges are waiting to be repeated; newer ones follow within a minute"

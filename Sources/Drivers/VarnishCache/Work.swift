@@ -3,6 +3,10 @@ import Cluster
 /// One step's purges, grouped by mechanism.
 struct Work {
   var exact: [PurgeRequest] = []
+  /// The paths that name no host. `bans` covers them too.
+  private(set) var paths: [String] = []
+  /// The requests with listed headers.
+  var forwarded: [PurgeRequest] = []
   var bans: [Ban] = []
   var keys: [String] = []
   var softKeys: [String] = []
@@ -22,8 +26,9 @@ struct Work {
   }()
 
   /// Drops addresses and keys that no request could carry, since they cannot be cached.
-  init(_ purges: [Purge]) {
-    var paths: [String] = []
+  ///
+  /// - Parameter sites: the hosts of a request that names none.
+  init(_ purges: [Purge], sites: [String] = []) {
     for purge in purges {
       switch purge {
       case .address(let host, let path):
@@ -49,6 +54,8 @@ struct Work {
       case .key(let key, let soft):
         guard isPrintable(key) else { continue }
         if soft { softKeys.append(key) } else { keys.append(key) }
+      case .request(let request): forwarded += request.requests(sites: sites)
+      case .flush: bans.append(Ban(expression: .everything))
       }
     }
     bans += Ban.addresses(paths, host: nil)
@@ -60,6 +67,7 @@ struct Work {
     bans += other.bans.filter { !bans.contains($0) }
     keys.add(other.keys)
     softKeys.add(other.softKeys)
+    forwarded = (forwarded + other.forwarded).withoutRepeats
   }
 
   /// Whether it flushes the whole cache.
@@ -67,6 +75,15 @@ struct Work {
 
   /// The longest path that fits in Varnish's request line.
   private static let longestExact = 8_000
+
+  /// Leaves only what the command line can do. Returns why that flushes the whole cache, if it does.
+  mutating func doWithoutRequests() -> String? {
+    banAddresses()
+    guard let request = forwarded.first else { return nil }
+    forwarded = []
+    bans.append(Ban(expression: .everything))
+    return "a cache with the label tercet.cache takes no PURGE with \(request.headerNames); remove the label"
+  }
 
   /// Turns exact purges into bans.
   mutating func banAddresses() {

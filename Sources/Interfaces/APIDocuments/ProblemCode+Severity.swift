@@ -99,7 +99,8 @@ extension ProblemCode {
 
     // Caches
     case .cacheUnreachable, .varnishUnavailable: (.warning, 45)
-    case .cacheBehind, .cacheStale, .purgeFailed, .cacheNameConflict: (.warning, 300)
+    case .cacheBehind, .cacheStale, .purgeFailed, .purgeIneffective, .cacheNameConflict: (.warning, 300)
+    case .purgeHeaderUnlisted: (.advice, 0)
 
     // Ingress
     case .ingressUnheld: (.critical, 30)

@@ -1,10 +1,10 @@
 internal import Foundation
 
 /// International host names in ASCII (RFC 3492).
-enum Punycode {
+package enum Punycode {
   /// The name as a browser sends it: in lower case, and without a final dot. A label with other characters than letters,
   /// marks and digits stays as it is, and so fails the check of host names.
-  static func host(_ text: String) -> String {
+  package static func host(_ text: String) -> String {
     guard text.utf8.count <= 1_024 else { return text }
     var name = text.precomposedStringWithCompatibilityMapping.lowercased()
       .precomposedStringWithCanonicalMapping

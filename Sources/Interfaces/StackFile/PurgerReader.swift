@@ -4,7 +4,7 @@ import Spelling
 /// Reads `x-purger`: the name of the service that Tercet's purger replaces, or a mapping. Settings that the mapping
 /// lacks come from that service's variables, which are those of kitconcept/cluster-purger.
 struct PurgerReader {
-  private static let keys = Keys(known: ["service", "cache", "port", "sites"])
+  private static let keys = Keys(known: ["service", "cache", "port", "sites", "headers"])
   /// Every request becomes a purge for each site.
   private static let maximumSites = 100
 
@@ -61,7 +61,7 @@ struct PurgerReader {
     }
     return Purger(
       service: replaced.map { ProvidedService(replacing: $0) } ?? ProvidedService(name: name), cache: cache,
-      port: port, sites: reader.sites())
+      port: port, sites: reader.sites(), headers: reader.headers())
   }
 
   private func cache(among services: [Service], stackName: String) -> String? {
@@ -115,6 +115,15 @@ struct PurgerReader {
     }
     var known = Set<String>()
     return texts.map { $0.lowercased() }.filter { known.insert($0).inserted }
+  }
+
+  private func headers() -> [String]? {
+    guard let key = record?["headers"] else { return nil }
+    let names = key.oneOrMoreTexts()
+    if let diagnostic = PurgeHeaders.diagnostic(ofList: names) {
+      key.error("the purger's headers are not valid", remedy: diagnostic)
+    }
+    return names.isEmpty ? nil : Set(names.map { $0.lowercased() }).sorted()
   }
 
   /// For messages: the variable that a value came from, when no key gave it.

@@ -246,10 +246,15 @@ final class EndpointHandler: ChannelDuplexHandler {
 
   private func purges(_ head: HTTPRequestHead) throws(PurgeTarget.Refusal) -> [Purge] {
     let keys = try PurgeTarget.keys { head.headers[$0] }
-    if !keys.isEmpty { return keys }
-    return try PurgeTarget.purges(
-      target: head.uri, host: head.headers.first(name: "host"), names: names,
-      sites: routes.configuration.sites)
+    let host = head.headers.first(name: "host")
+    let sites = routes.configuration.sites
+    let purges =
+      keys.isEmpty ? try PurgeTarget.purges(target: head.uri, host: host, names: names, sites: sites) : keys
+    let requests = routes.headerFilter.purges(of: head, listed: routes.configuration.purgeHeaders, stack: nil)
+    {
+      PurgeTarget.forwardedHosts(target: head.uri, host: host, names: names, sites: sites)
+    }
+    return requests.isEmpty ? purges : purges + requests
   }
 
   /// Answers on a separate task: these requests need the manager's view, which is fetched off the event loop.
@@ -285,18 +290,20 @@ final class EndpointHandler: ChannelDuplexHandler {
       if !isAllowed {
         .text(
           .forbidden, "this network may not use the zone endpoint; see zoneEndpoint.allow in tercetd.yaml")
-      } else if parserError == .headerOverflow, isRequestLine(context) {
+      } else if parserError == .headerOverflow, requestLines(context)?.isRequestLine ?? false {
         .addressTooLong(routes.configuration)
       } else if parserError == .headerOverflow {
         .text(.requestHeaderFieldsTooLarge, "the request's URL and headers are too large")
+      } else if parserError == .invalidMethod, requestLines(context)?.hasRequestLine ?? false {
+        .unknownMethod(isPurger: routes.isPurger)
       } else {
         .text(.badRequest, "this is not an HTTP request: \(parserError)")
       }
     refuse(head, response)
   }
 
-  private func isRequestLine(_ context: ChannelHandlerContext) -> Bool {
-    (try? context.pipeline.syncOperations.handler(type: RequestLineWatch.self).isRequestLine) ?? false
+  private func requestLines(_ context: ChannelHandlerContext) -> RequestLineWatch? {
+    try? context.pipeline.syncOperations.handler(type: RequestLineWatch.self)
   }
 
   // MARK: Answering
@@ -378,6 +385,17 @@ extension EndpointResponse {
       .forbidden,
       "this came through a proxy or a browser (\(header)), so anyone may have sent it; send purges directly to the zone endpoint"
     )
+  }
+
+  /// Such as `BAN` or `PURGEKEYS`, which only a site's own VCL gives a meaning.
+  fileprivate static func unknownMethod(isPurger: Bool) -> EndpointResponse {
+    let bans =
+      isPurger
+      ? "list them in x-purger" : "list them in purge.headers; for a ban, POST /v1/purge with \"bans\""
+    return .text(
+      .methodNotAllowed,
+      "send PURGE in place of this method, with tags in the header xkey-purge; if your VCL reads other headers, \(bans)",
+      headers: [("allow", "PURGE")])
   }
 
   fileprivate static func tooManyQueries(_ limit: Int) -> EndpointResponse {

@@ -24,14 +24,16 @@ extension EndpointRoutes {
       return .text(
         .badRequest, "expected one \(Self.stackHeader) header; call the purger by its service name")
     }
-    guard let sites = await gateway.view().state.purgers[stack]?.sites else {
+    guard let purger = await gateway.view().state.purgers[stack] else {
       // Not 404, which Plone counts as success. This manager may only be behind.
       return .failure(
         .unavailable(reason: "this node knows no purger of that stack; deploy it with x-purger"))
     }
     do throws(PurgeTarget.Refusal) {
       let keys = try PurgeTarget.keys { head.headers[$0] }
-      return await commit(keys + (try PurgeTarget.purges(target: head.uri, forPurgerOf: sites)), of: stack)
+      let addresses = try PurgeTarget.purges(target: head.uri, forPurgerOf: purger.sites)
+      let requests = headerFilter.purges(of: head, listed: purger.headers ?? [], stack: stack) { [nil] }
+      return await commit(keys + addresses + requests, of: stack)
     } catch {
       return error.response
     }

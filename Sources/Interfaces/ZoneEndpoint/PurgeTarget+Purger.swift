@@ -8,9 +8,7 @@ extension PurgeTarget {
   /// These are the zone endpoint's purges plus those of kitconcept/cluster-purger, which forwards the path to each site
   /// whatever it means, percent-decoded and without its query.
   package static func purges(target: String, forPurgerOf sites: [String]) throws(Refusal) -> [Purge] {
-    guard let path = target.utf8.first == UInt8(ascii: "/") ? target : absolute(target)?.path else {
-      throw .notAnAddress
-    }
+    guard let path = path(of: target) else { throw .notAnAddress }
     let sites = PurgeSites(all: sites)
     let bare = String(decoding: path.utf8.prefix { $0 != UInt8(ascii: "?") }, as: UTF8.self)
     let decoded = (bare.removingPercentEncoding ?? bare).asRequested

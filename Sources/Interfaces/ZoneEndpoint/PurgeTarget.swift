@@ -60,6 +60,20 @@ package enum PurgeTarget {
     return rest.isEmpty ? nil : String(rest)
   }
 
+  /// The path and query of a request's target; nil if it is not an address.
+  static func path(of target: String) -> String? {
+    target.utf8.first == UInt8(ascii: "/") ? target : absolute(target)?.path
+  }
+
+  /// The hosts under which the site's VCL gets a request with listed headers. If no site is known, it gets the client's
+  /// host, as a Varnish in the zone endpoint's place would.
+  static func forwardedHosts(target: String, host: String?, names: EndpointNames, sites: PurgeSites)
+    -> [String?]
+  {
+    let authority = absolute(target)?.authority ?? host
+    return (authority.flatMap(sites.named) ?? sites.hosts(for: names.site(authority))).map { $0 ?? authority }
+  }
+
   static func absolute(_ target: String) -> (authority: String, path: String)? {
     let lowered = target.prefix(8).lowercased()
     guard let scheme = ["http://", "https://"].first(where: lowered.hasPrefix) else { return nil }
@@ -109,7 +123,7 @@ package enum PurgeTarget {
 
 extension String {
   /// Whether it contains U+FFFD. Checking its first byte, which few URLs contain, is the fast path.
-  fileprivate var holdsReplacement: Bool {
+  var holdsReplacement: Bool {
     hasByte(0xEF) && unicodeScalars.contains("\u{fffd}")
   }
 }

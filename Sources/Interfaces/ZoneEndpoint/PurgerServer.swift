@@ -31,7 +31,8 @@ public struct PurgerServer: Service {
       host: "", port: 0, allowed: NetworkList([]), names: [], node: node, version: "")
     routes = EndpointRoutes(
       configuration: configuration, names: EndpointNames([], port: 0), gateway: gateway, registry: registry,
-      metrics: EndpointMetrics(registry, server: "purger", logger: logger), isPurger: true)
+      metrics: EndpointMetrics(registry, server: "purger", logger: logger),
+      headerFilter: PurgeHeaderFilter(gateway: gateway), isPurger: true)
   }
 
   public func run() async {

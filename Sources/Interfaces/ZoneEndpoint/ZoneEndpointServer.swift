@@ -45,6 +45,8 @@ public struct ZoneEndpointServer: Service {
     public var maximumBatchBytes = 1 << 20
     /// The hosts that purges are for.
     public var sites = PurgeSites()
+    /// The headers of a purge that the nodes' caches get, in lower case.
+    public var purgeHeaders: [String] = []
     /// How long a cache may lack a purge before `/cache` says that it should not serve.
     public var maximumCacheStaleness: Duration = .seconds(30)
 
@@ -64,6 +66,7 @@ public struct ZoneEndpointServer: Service {
   private let gateway: any ManagerGateway
   private let registry: MetricsRegistry
   private let metrics: EndpointMetrics
+  private let headerFilter: PurgeHeaderFilter
   private let group: any EventLoopGroup
   private let logger: Logger
   private let onListening: @Sendable (SocketAddress) -> Void
@@ -80,6 +83,7 @@ public struct ZoneEndpointServer: Service {
     self.gateway = gateway
     self.registry = registry
     self.metrics = EndpointMetrics(registry, logger: logger)
+    headerFilter = PurgeHeaderFilter(gateway: gateway)
     self.group = group
     self.logger = logger
     self.onListening = onListening
@@ -154,7 +158,7 @@ extension ZoneEndpointServer {
     let port = channel.localAddress?.port ?? configuration.port
     let routes = EndpointRoutes(
       configuration: configuration, names: EndpointNames(configuration.names, port: port), gateway: gateway,
-      registry: registry, metrics: metrics)
+      registry: registry, metrics: metrics, headerFilter: headerFilter)
     try configuration.addHTTP(to: channel.pipeline.syncOperations)
     try channel.pipeline.syncOperations.addHandler(EndpointHandler(routes: routes, batcher: batcher))
   }

@@ -76,6 +76,7 @@ extension DaemonConfiguration {
       version: Release.version)
     configuration.purgers = purgers
     configuration.sites = purge.sites
+    configuration.purgeHeaders = purge.headers
     configuration.maximumCacheStaleness = purge.maximumStaleness
     return configuration
   }
@@ -174,6 +175,7 @@ extension DaemonConfiguration {
         commandLine: Endpoint(host: varnish.commandLine.host, port: varnish.commandLine.port),
         secretFile: varnish.secret, purges: Endpoint(host: varnish.http.host, port: varnish.http.port))
       own.statistics = VarnishCache.Statistics(directory: varnish.work)
+      own.sites = Set(purge.sites.all + purge.sites.byHost.values.joined()).sorted()
       return own
     }
     return VarnishCaches(own: own, secretFile: cacheSecret ?? varnish?.secret, group: group, logger: logger)

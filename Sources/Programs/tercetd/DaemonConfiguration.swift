@@ -92,6 +92,7 @@ struct DaemonConfiguration: Sendable {
 
   struct Purge: Sendable {
     var sites = PurgeSites()
+    var headers: [String] = []
     var maximumStaleness = Duration.seconds(30)
   }
 }
@@ -361,7 +362,7 @@ extension DaemonConfiguration {
 
   private static func purge(_ root: Section) -> Purge {
     guard let section = root.section("purge") else { return Purge() }
-    section.expect(["sites", "hosts", "maximumStalenessSeconds"])
+    section.expect(["sites", "hosts", "headers", "maximumStalenessSeconds"])
     var sites = PurgeSites(all: section.texts("sites"))
     for text in section.texts("hosts") {
       let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -376,8 +377,12 @@ extension DaemonConfiguration {
       section.report(
         "sites", "purge: '\(bad)' is not a host; write it as browsers send it, like www.example.org")
     }
+    let headers = section.texts("headers")
+    if let diagnostic = PurgeHeaders.diagnostic(ofList: headers) {
+      section.report("headers", "purge.headers: \(diagnostic)")
+    }
     return Purge(
-      sites: sites,
+      sites: sites, headers: headers.map { $0.lowercased() },
       maximumStaleness: .seconds(section.integer("maximumStalenessSeconds", in: 1...86_400, default: 30)))
   }
 

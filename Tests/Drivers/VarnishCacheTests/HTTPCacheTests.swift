@@ -138,12 +138,54 @@ struct HTTPCacheTests {
   }
 
   @Test(
+    "a site that redirects its purges is named, the others go on, and it gets its purges once the VCL is corrected"
+  )
+  func redirectedSite() async throws {
+    let redirect =
+      #"sub vcl_recv { if (req.http.host == "two" && req.method == "PURGE") { return (synth(301)); } }"#
+    try await Varnish.run(site: redirect + Self.rules(), isPlain: true) { varnish, origin in
+      let cache = HTTPCache(
+        CacheEndpoint(cache: "v", host: "127.0.0.1", port: varnish.publicPort, sites: ["one", "two"]),
+        delays: [],
+        group: MultiThreadedEventLoopGroup.singleton, logger: Logger(label: "test"))
+      let site = Site(cache: cache, origin: origin, port: varnish.publicPort)
+      for host in ["one", "two"] { try await site.edition("/page", host: host) }
+      try await site.purge()
+      #expect(
+        await cache.observe().findings.map { $0.contains("redirects PURGE for two with 301") } == [true])
+      origin.edit()
+      try await site.purge(.address(host: "two", path: "/page"))
+      try await site.purge(Self.page("/other"))
+      #expect(try await site.edition("/page", host: "two") == "1")
+      try await varnish.load(site: Self.rules(), isPlain: true, origin: origin)
+      try await eventually("the site accepts purges") {
+        await cache.verify()
+        return await cache.observe().findings.isEmpty
+      }
+      #expect(try await site.edition("/page", host: "two") == "2")
+      await cache.close()
+    }
+  }
+
+  @Test("a page that is cached for each scheme is purged for each")
+  func schemes() async throws {
+    let hash = "sub vcl_hash { hash_data(req.http.X-Forwarded-Proto); }"
+    try await Self.withSite(Self.rules(Self.byPurge) + hash) { site in
+      let visitors: [HTTPHeaders] = [[:], ["X-Forwarded-Proto": "https"], ["X-Forwarded-Proto": "http"]]
+      for headers in visitors { try await site.edition("/page", headers) }
+      site.origin.edit()
+      try await site.purge(Self.page("/page"))
+      for headers in visitors { #expect(try await site.edition("/page", headers) == "2", "\(headers)") }
+    }
+  }
+
+  @Test(
     "a VCL that refuses PURGE, or hands it to a backend that answers 200, fails the first step",
     arguments: [(rules(allowing: "192.0.2.1"), 405), ("", 0), (rules("return (pass);"), 0)])
   func refusal(rules: String, status: Int) async throws {
     try await Self.withSite(rules) { site in
       let endpoint = Endpoint(host: "127.0.0.1", port: site.port)
-      await #expect(throws: VarnishError.rulesRefusePurges(endpoint, status: status)) {
+      await #expect(throws: VarnishError.rulesRefusePurges(endpoint, site: "one", status: status)) {
         try await site.purge()
       }
     }

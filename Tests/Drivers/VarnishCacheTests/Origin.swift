@@ -13,8 +13,10 @@ final class Origin: Sendable {
 
   /// The state that the test changes while requests are under way; guarded against the event loops.
   fileprivate final class Pages: Sendable {
-    private let state = Mutex((edition: 1, held: [EventLoopPromise<Void>]()))
+    private let state = Mutex((edition: 1, requests: 0, held: [EventLoopPromise<Void>]()))
 
+    var requests: Int { state.withLock { $0.requests } }
+    func count() { state.withLock { $0.requests += 1 } }
     var edition: Int { state.withLock { $0.edition } }
     var heldCount: Int { state.withLock { $0.held.count } }
     func edit() { state.withLock { $0.edition += 1 } }
@@ -54,6 +56,7 @@ final class Origin: Sendable {
 
   /// From now on all pages are others.
   func edit() { pages.edit() }
+  var requests: Int { pages.requests }
   /// Requests that are held.
   var heldCount: Int { pages.heldCount }
   /// Answers the requests that are held, or so many of them, the oldest first.
@@ -74,6 +77,7 @@ final class Origin: Sendable {
       guard request.hasSuffix("\r\n\r\n") else { return }
       let headers = request.split(separator: "\r\n").dropFirst().map(String.init)
       request = ""
+      pages.count()
       let response = ByteBuffer(string: response(to: headers))
       guard headers.contains(where: { $0.lowercased().hasPrefix("x-hold:") }) else {
         return context.writeAndFlush(wrapOutboundOut(response), promise: nil)
@@ -90,7 +94,9 @@ final class Origin: Sendable {
         guard tag.lowercased().hasPrefix("long: ") else { return tag + "\r\n" }
         return "xkey: \(tag.dropFirst("long: ".count))\(String(repeating: "x", count: 190))\r\n"
       }
-      return "HTTP/1.1 200 OK\r\nCache-Control: s-maxage=1000\r\nVary: X-Variant\r\nContent-Length: 0\r\n"
+      let status =
+        headers.contains { $0.lowercased().hasPrefix("if-none-match:") } ? "304 Not Modified" : "200 OK"
+      return "HTTP/1.1 \(status)\r\nCache-Control: s-maxage=1000\r\nVary: X-Variant\r\nContent-Length: 0\r\n"
         + "X-Edition: \(pages.edition)\r\n\(tags.joined())\r\n"
     }
   }

@@ -218,9 +218,13 @@ struct TagTests {
         let pages = [("/1", HTTPHeaders()), ("/50", HTTPHeaders())]
         try await Self.whileFetching(pages, varnish, origin) {
           origin.edit()
+          var reasons: [String?] = []
           for page in 1...50 {
-            try await cache.carryOut(.purge([.address(host: nil, path: "/\(page)")], through: UInt64(page)))
+            reasons.append(
+              try await cache.carryOut(.purge([.address(host: nil, path: "/\(page)")], through: UInt64(page)))
+            )
           }
+          #expect(reasons.contains { $0 != nil }, "the status shows it")
         }
         for (page, _) in pages + [("/other", HTTPHeaders())] {
           try await eventually("the old edition of \(page) is gone") {

@@ -32,10 +32,11 @@ final class Varnish: Sendable {
   ///   - site: the site's own rules, after Tercet's; in a file of their own if they begin with a version.
   ///   - hasKeys: with vmod xkey.
   ///   - isPlain: without any of Tercet's rules.
+  ///   - shipped: the directory of Tercet's rules.
   ///   - parameters: further ones of varnishd, such as `http_req_size=256b`.
   static func run(
     before rules: String = "", site: String = "", hasKeys: Bool = true, isPlain: Bool = false,
-    parameters: [String] = [],
+    shipped: String = "deploy/varnish", parameters: [String] = [],
     _ body: (Varnish, Origin) async throws -> Void
   ) async throws {
     let directory = FileManager.default.temporaryDirectory.appending(
@@ -45,6 +46,7 @@ final class Varnish: Sendable {
     let origin = try await Origin.start()
     do {
       let varnish = Varnish(directory: directory, parameters: parameters)
+      try varnish.copyRules(from: Repository.url(shipped))
       try varnish.writeFiles(
         originPort: origin.port, before: rules, site: site, hasKeys: hasKeys && !isPlain, isPlain: isPlain)
       let process = try await varnish.start()
@@ -125,16 +127,32 @@ final class Varnish: Sendable {
     return process
   }
 
+  /// Replaces the running VCL, and keeps the cached pages.
+  func load(site: String = "", isPlain: Bool, origin: Origin) async throws {
+    try writeFiles(originPort: origin.port, before: "", site: site, hasKeys: !isPlain, isPlain: isPlain)
+    let name = "rules_\(UUID().uuidString.prefix(8))"
+    let log = directory.appending(path: "\(name).txt")
+    for command in [["vcl.load", name, directory.appending(path: "test.vcl").path], ["vcl.use", name]] {
+      let arguments = ["-t", "60", "-T", "127.0.0.1:\(commandLinePort)", "-S", secretFile] + command
+      let process = try RunningProcess("/usr/bin/varnishadm", arguments, log: log)
+      try await eventually("varnishadm ends") { !process.isRunning }
+    }
+    try #require(try String(contentsOf: log, encoding: .utf8).contains("now active"))
+  }
+
+  private func copyRules(from shipped: URL) throws {
+    for name in try FileManager.default.contentsOfDirectory(atPath: shipped.path) where name.hasSuffix(".vcl")
+    {
+      try FileManager.default.copyItem(at: shipped.appending(path: name), to: directory.appending(path: name))
+    }
+  }
+
   private func writeFiles(originPort: Int, before: String, site: String, hasKeys: Bool, isPlain: Bool) throws
   {
     // The worker runs as a user of its own and has to get through.
     try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: directory.path)
     try "a secret that no message may show\n".write(
       toFile: secretFile, atomically: true, encoding: .utf8)
-    let shipped = Repository.url("deploy/varnish")
-    for name in ["tercet.vcl", "tercet-xkey.vcl", "purger-flush.vcl"] {
-      try FileManager.default.copyItem(at: shipped.appending(path: name), to: directory.appending(path: name))
-    }
     let isFile = site.hasPrefix("vcl ")
     if isFile {
       try site.write(to: directory.appending(path: "site.vcl"), atomically: true, encoding: .utf8)

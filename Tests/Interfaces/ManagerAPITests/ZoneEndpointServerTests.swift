@@ -23,6 +23,7 @@ struct ZoneEndpointServerTests {
       host: "127.0.0.1", port: 0, allowed: try NetworkList(parsing: allow), names: ["a", "127.0.0.1"],
       node: "a", version: "0.1")
     configuration.purgers = try purge.map { try NetworkList(parsing: $0) }
+    configuration.purgeHeaders = ["x-purge-method"]
     configuration.idleTimeout = .seconds(idleSeconds)
     configuration.maximumConnections = places
     configuration.shutdownTimeout = shutdownTimeout

@@ -27,6 +27,18 @@ struct PurgerTests {
     #expect(warnings.isEmpty)
   }
 
+  @Test("headers are listed in any case; framing headers and Tercet's own are refused")
+  func headers() throws {
+    func headers(_ list: String) throws -> [String]? {
+      try parse(Self.file("{cache: varnish, sites: a.org, headers: \(list)}", "")).0.purger?.headers
+    }
+    #expect(try headers("[X-Purge-Method, x-purge-method, X-A]") == ["x-a", "x-purge-method"])
+    #expect(try headers("[]") == nil)
+    for name in ["Content-Length", "Host", "X-Tercet-More", "xkey", "'a: b'"] {
+      #expect(throws: (any Error).self, "\(name)") { try headers(name) }
+    }
+  }
+
   @Test("keys override variables, and need no service to replace")
   func longForm() throws {
     let mixed = try parse(Self.file("{port: 82}", "PURGER_SERVICE_NAME: varnish, PURGER_SERVICE_PORT: 81"))

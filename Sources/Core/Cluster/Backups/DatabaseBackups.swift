@@ -109,9 +109,10 @@ public struct DatabaseBackups {
 
   /// Updates the backup state after an accepted intent, which may have changed the databases.
   ///
-  /// - Returns: for each restore in place whose data has begun to serve, the stack that it was copied from, if any.
-  mutating func recordRuns(after proposal: Proposal) -> [String?] {
-    var opened: [String?] = []
+  /// - Returns: for each restore in place whose data has begun to serve, its stack, and the stack that it was
+  ///   copied from, if any.
+  mutating func recordRuns(after proposal: Proposal) -> [(stack: String, source: String?)] {
+    var opened: [(stack: String, source: String?)] = []
     let time = proposal.wallClockMilliseconds
     for name in databases.keys {
       var isHistoryBroken = false
@@ -133,7 +134,9 @@ public struct DatabaseBackups {
         continue
       }
       databases.update(name) { $0.backups.seed = nil }
-      if seed.isInPlace { opened.append(database.backups.run.flatMap { source(of: $0.request)?.stack }) }
+      if seed.isInPlace {
+        opened.append((database.stack, database.backups.run.flatMap { source(of: $0.request)?.stack }))
+      }
     }
     for name in databases.keys { endOpenedRestore(of: name, time: time) }
     return opened

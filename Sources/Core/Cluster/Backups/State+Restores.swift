@@ -61,15 +61,4 @@ extension State {
     vacate { $0.service.stack == stack }
     setServiceCaches()
   }
-
-  /// Any cache may hold a restored stack's pages, except those in the stack that was copied from.
-  mutating func flushCaches(sparing spared: String? = nil) {
-    for (name, cache) in caches
-    where spared == nil || cache.task.flatMap({ tasks[$0]?.service.stack }) != spared {
-      caches.update(name) {
-        $0.position = appliedIndex
-        $0.isNew = true
-      }
-    }
-  }
 }

@@ -101,7 +101,7 @@ extension State {
       stopHeldServices()
     }
     storage.open(run, of: volume.name, kept: kept, time: time)
-    flushCaches()
+    flushCaches(afterRestoring: volume.stack)
   }
 
   /// Makes the run's node the home of the restored volume.

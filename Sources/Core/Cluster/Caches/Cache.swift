@@ -46,8 +46,11 @@ public struct CacheEndpoint: Hashable, Sendable {
   public var port: Int
   /// Set for a cache that takes only HTTP `PURGE`, at `port`: the hosts that it caches.
   public var sites: [String]?
+  /// The headers that the purger of such a cache lists.
+  public var headers: [String]
 
-  public init(cache: String, host: String, port: Int, sites: [String]? = nil) {
+  public init(cache: String, host: String, port: Int, sites: [String]? = nil, headers: [String] = []) {
+    self.headers = headers
     self.sites = sites
     self.cache = cache
     self.host = host

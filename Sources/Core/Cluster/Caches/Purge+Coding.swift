@@ -10,6 +10,8 @@ public import WireFormat
 ///     4  a ban's expression
 ///     5  a key
 ///     6  a key to be purged softly
+///     7  a request with headers
+///     8  a stack to be flushed
 struct PurgeList: WireCodable, WireValue {
   var purges: [Purge]
 
@@ -33,6 +35,8 @@ struct PurgeList: WireCodable, WireValue {
         writer.present(3, path)
       case .ban(let expression): writer.present(4, expression)
       case .key(let key, let soft): writer.present(soft ? 6 : 5, key)
+      case .request(let request): writer.field(7, request)
+      case .flush(let stack): writer.present(8, stack)
       }
     }
   }
@@ -48,6 +52,8 @@ struct PurgeList: WireCodable, WireValue {
       case 4: purges.append(.ban(expression: try reader.string()))
       case 5: purges.append(.key(name: try reader.string(), soft: false))
       case 6: purges.append(.key(name: try reader.string(), soft: true))
+      case 7: purges.append(.request(try reader.record()))
+      case 8: purges.append(.flush(stack: try reader.string()))
       default: throw .unknownField(field)
       }
     }
@@ -60,6 +66,17 @@ struct PurgeList: WireCodable, WireValue {
     case (let left?, let right?): left.hasBytes(of: right)
     default: false
     }
+  }
+}
+
+extension ForwardedPurge: WireRecord {
+  public static let blank = Self(host: nil, path: "", headers: [])
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &stack)
+    coder.field(2, &host)
+    coder.field(3, &path)
+    coder.field(4, &headers)
   }
 }
 

@@ -1,4 +1,4 @@
-/// An invalidation that every cache must apply.
+/// An invalidation. Every cache must apply an address, a ban and a key; `State.purges(_:for:)` selects the others.
 public enum Purge: Hashable, Codable, Sendable {
   /// One address with all its variants. Without a host it is purged under whatever host it was cached.
   case address(host: String?, path: String)
@@ -7,6 +7,10 @@ public enum Purge: Hashable, Codable, Sendable {
   /// Everything tagged with a key: `xkey`, or an ID in `X-Ids-Involved`. A soft purge keeps the pages for
   /// their grace period: each is served once more while it is fetched again.
   case key(name: String, soft: Bool)
+  /// Whatever the site's VCL makes of a request with headers. It accompanies the purge of the request's address.
+  case request(ForwardedPurge)
+  /// Everything in a stack's caches, and in the nodes' own caches, which may hold any stack's pages.
+  case flush(stack: String)
 
   /// Matches every object: no response has the status 0.
   public static let everything = Purge.ban(expression: "obj.status != 0")
@@ -17,6 +21,7 @@ public enum Purge: Hashable, Codable, Sendable {
   /// A URL with characters that no request can carry is valid: it is in no cache. A URL longer than a cache
   /// accepts is invalid: the cache would answer with an error, which would block all later purges.
   public var diagnostic: String? {
+    if case .request(let request) = self { return flaw ?? request.headerDiagnostic }
     guard case .ban(let expression) = self else { return flaw }
     do throws(BanExpression.Malformed) {
       _ = try BanExpression(parsing: expression)
@@ -44,6 +49,16 @@ public enum Purge: Hashable, Codable, Sendable {
         ? nil
         : "'\(expression.prefix(80))…' is too long: a ban takes at most \(BanExpression.maximumLength) bytes"
     case .key(let key, _): return isValidKey(key) ? nil : "'\(key.prefix(80))' is not a valid key: \(keyRule)"
+    case .request(let request): return request.address.flaw
+    case .flush: return nil
+    }
+  }
+
+  public var requiredLevel: FeatureLevel {
+    switch self {
+    case .address, .ban, .key: .first
+    case .request: .forwardsPurgeHeaders
+    case .flush: .flushesStacks
     }
   }
 
@@ -58,7 +73,18 @@ public enum Purge: Hashable, Codable, Sendable {
     case .address(let host, let path): (host?.utf8.count ?? 0) + path.utf8.count
     case .ban(let expression): expression.utf8.count
     case .key(let key, _): key.utf8.count
+    case .request(let request): request.address.byteCount + request.headers.byteCount
+    case .flush(let stack): stack.utf8.count
     }
+  }
+}
+
+extension [Purge] {
+  var requiredLevel: FeatureLevel { reduce(.first) { Swift.max($0, $1.requiredLevel) } }
+
+  /// A client's purges without those that the cluster's feature level lacks.
+  package func understood(at level: FeatureLevel) -> [Purge] {
+    requiredLevel <= level ? self : filter { $0.requiredLevel <= level }
   }
 }
 
@@ -73,6 +99,8 @@ extension Purge {
     case (.ban(let expression), .ban(let otherExpression)): expression.hasBytes(of: otherExpression)
     case (.key(let key, let soft), .key(let otherKey, let otherSoft)):
       soft == otherSoft && key.hasBytes(of: otherKey)
+    case (.request(let request), .request(let other)): request == other
+    case (.flush(let stack), .flush(let other)): stack == other
     default: false
     }
   }

@@ -17,8 +17,17 @@ extension State {
   mutating func purge(_ requested: [Purge], proposedAt wallClock: Int64) -> Outcome {
     let flaw = Self.diagnostic(ofCount: requested.count) ?? requested.lazy.compactMap(\.flaw).first
     if let flaw { return .refused(reason: flaw) }
+    var queued = requested
+    for case .flush(let stack) in requested {
+      guard stacks.contains(stack) else {
+        return .refused(reason: "there is no stack \(stack); `tercet status` lists the stacks")
+      }
+      // A worker's part of the state does not show which other stacks are concerned.
+      let others = stacksThatMayCache(stack).map { Purge.flush(stack: $0) }
+      queued += others.filter { !queued.contains($0) }
+    }
     let dropped = purges.append(
-      PurgeQueue.Batch(index: appliedIndex, purges: requested, wallClockMilliseconds: wallClock),
+      PurgeQueue.Batch(index: appliedIndex, purges: queued, wallClockMilliseconds: wallClock),
       boundsBytes: featureLevel >= .boundsPurgeBytes)
     for batch in dropped { noteDropped(batch) }
     // Without caches nothing needs to be kept.

@@ -86,6 +86,9 @@ extension State {
     guard stack.services.contains(where: { $0.name == purger.cache }) else {
       return "the purger's cache \(purger.cache) is not a service of stack \(stack.name)"
     }
+    if let diagnostic = PurgeHeaders.diagnostic(ofList: purger.headers ?? []) {
+      return "the purger's headers: \(diagnostic)"
+    }
     return (1...65_535).contains(purger.port) ? nil : "the purger's port is not from 1 to 65535"
   }
 }

@@ -140,6 +140,8 @@ public enum ProblemCode: OpenEnum {
   case cacheBehind
   case cacheStale
   case purgeFailed
+  case purgeIneffective
+  case purgeHeaderUnlisted
   case cacheNameConflict
 
   // Ingress
@@ -280,6 +282,8 @@ public enum ProblemCode: OpenEnum {
     .cacheBehind: "cache_behind",
     .cacheStale: "cache_stale",
     .purgeFailed: "purge_failed",
+    .purgeIneffective: "purge_ineffective",
+    .purgeHeaderUnlisted: "purge_header_unlisted",
     .cacheNameConflict: "cache_name_conflict",
     .ingressUnheld: "ingress_unheld",
     .ingressMoveDelayed: "ingress_move_delayed",

@@ -76,7 +76,10 @@ public struct Worker: Sendable {
         effects.append(.answer(submission.token, .stopped(reason: "it is a worker; ask a manager")))
       }
     case .purge(let requested):
-      for request in requested { ask(request.token, purging: request.purges, at: now, into: &effects) }
+      for request in requested {
+        ask(
+          request.token, purging: request.purges.understood(at: state.featureLevel), at: now, into: &effects)
+      }
     case .barrier(let token):
       ask(token, purging: nil, at: now, into: &effects)
     case .finished(let action, let result):

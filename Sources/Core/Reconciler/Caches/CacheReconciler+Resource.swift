@@ -6,6 +6,8 @@ extension CacheReconciler: ResourceReconciler {
     switch observation {
     case .cache(let seen):
       return observe(seen)
+    case .droppedHeader(let header):
+      return droppedHeaders.note(header, at: now)
     case .unavailable(.cache, let reason):
       loseCaches()
       outages.begin(.cache, reason: reason)
@@ -16,6 +18,7 @@ extension CacheReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    droppedHeaders.prune(state, at: pass.now)
     purge(state, at: pass.now, &desired)
   }
 

@@ -77,6 +77,7 @@ package struct CacheReconciler: Sendable {
   package private(set) var nextCachePass = Instant.never
   var attempts = Attempts()
   var outages = Outages()
+  var droppedHeaders = DroppedHeaders()
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
@@ -112,7 +113,7 @@ package struct CacheReconciler: Sendable {
       }
       let usesHTTP = state.httpPurger(of: cache) != nil
       let step = Self.nextStep(
-        of: cache, &cacheMemories[cache.name, default: CacheMemory()], usesHTTP: usesHTTP, state.purges,
+        of: cache, &cacheMemories[cache.name, default: CacheMemory()], usesHTTP: usesHTTP, state,
         at: now,
         nextPass: &nextCachePass)
       if let step { desired.append(.cache(CacheAction(cache: cache.name, step))) }
@@ -136,9 +137,10 @@ package struct CacheReconciler: Sendable {
   }
 
   private static func nextStep(
-    of cache: Cache, _ memory: inout CacheMemory, usesHTTP: Bool, _ queue: PurgeQueue, at now: Instant,
+    of cache: Cache, _ memory: inout CacheMemory, usesHTTP: Bool, _ state: State, at now: Instant,
     nextPass: inout Instant
   ) -> CacheAction.Step? {
+    let queue = state.purges
     memory.usesHTTP = usesHTTP
     // A cache that was removed from the log and added again between two passes has a committed position ahead
     // of the local one.
@@ -164,7 +166,7 @@ package struct CacheReconciler: Sendable {
       memory.position = queue.last
       return nil
     }
-    return .purge(batches.flatMap(\.purges).folded, through: last.index)
+    return .purge(state.purges(batches.flatMap(\.purges), for: cache).folded, through: last.index)
   }
 
   mutating func didStart(_ action: Action, at now: Instant) {
@@ -196,7 +198,17 @@ package struct CacheReconciler: Sendable {
     cacheMemories.update(action.cache) { $0.gap = gap }
   }
 
-  var problems: [Problem] {
+  var problems: [Problem] { gapProblems + findings + droppedHeaders.problems(on: node) }
+
+  private var findings: [Problem] {
+    cacheMemories.flatMap { name, memory in
+      (memory.observation?.findings ?? []).map {
+        Problem(.purgeIneffective, "cache \(name): \($0)", subject: name)
+      }
+    }
+  }
+
+  private var gapProblems: [Problem] {
     cacheMemories.compactMap { name, memory in
       memory.gap.map {
         Problem(
@@ -266,7 +278,8 @@ package struct CacheReconciler: Sendable {
         let container = containers.first(where: { $0.task == id }), container.condition == .running,
         let address = container.address
       else { return nil }
-      return CacheEndpoint(cache: cache.name, host: address, port: port, sites: purger?.sites)
+      return CacheEndpoint(
+        cache: cache.name, host: address, port: port, sites: purger?.sites, headers: purger?.headers ?? [])
     }
   }
 }

@@ -44,5 +44,7 @@ extension Purger: WireRecord {
     coder.field(2, &cache)
     coder.field(3, &port)
     coder.field(4, &sites)
+    let listed = coder.value(5, headers ?? [])
+    headers = listed.isEmpty ? nil : listed
   }
 }

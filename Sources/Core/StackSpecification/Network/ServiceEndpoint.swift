@@ -58,8 +58,11 @@ public struct Purger: Hashable, Codable, Sendable {
   public var port: Int
   /// The hosts under which it caches the site.
   public var sites: [String]
+  /// The headers of a purge that the stack's caches get, in lower case; nil if there are none.
+  public var headers: [String]?
 
-  public init(service: ProvidedService, cache: String, port: Int, sites: [String]) {
+  public init(service: ProvidedService, cache: String, port: Int, sites: [String], headers: [String]? = nil) {
+    self.headers = headers
     self.service = service
     self.cache = cache
     self.port = port

@@ -257,6 +257,7 @@ extension ProblemCode {
       .databaseParametersRejected, .backupArchiveFailed, .backupGap, .backupBadPages, .backupFailed,
       .backupOverdue,
       .backupWarning, .backupDrillFailed, .backupRepositoryNotShared, .volumeFailed, .cacheNameConflict,
+      .purgeIneffective,
       .ingressUnguarded, .networkNotEncrypted, .networkNotJoined, .dataPathUnknown:
       true
     default: false

@@ -176,6 +176,10 @@ extension Problem {
     case .cacheBehind: "Watch it catch up in `tercet cache ls`."
     case .cacheStale: "Replace the cache's task, and add purger-flush.vcl to its VCL."
     case .purgeFailed: "Check the cache's VCL; Tercet retries by itself."
+    case .purgeIneffective:
+      "Correct the VCL or the client as the message says, then run `tercet cache flush`."
+    case .purgeHeaderUnlisted:
+      "List the header if the site's VCL needs it. Otherwise nothing; it is shown for an hour."
     case .cacheNameConflict:
       "Change varnish.name in tercetd.yaml on one of the nodes, and restart its tercetd."
     case .ingressMoveDelayed:

@@ -36,7 +36,7 @@ struct CacheCommand: ParsableCommand {
     /// The cache problems that the nodes report.
     static func problems(_ status: ClusterStatus) -> [String] {
       (status.problemDetails ?? []).filter { problem in
-        [.cacheStale, .purgeFailed, .fallbackUsed].contains(problem.code)
+        [.cacheStale, .purgeFailed, .purgeIneffective, .fallbackUsed].contains(problem.code)
           && status.caches.contains { $0.name == problem.subject }
       }.map(\.message)
     }
@@ -58,13 +58,18 @@ struct CacheCommand: ParsableCommand {
 
   struct Flush: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Flushes all caches.",
+      abstract: "Flushes all caches, or those of one stack.",
       discussion: """
-        Every page must be fetched again, so expect load on the sites.
+        Every page must be fetched again, so expect load on the sites. With a stack, only the caches that can hold \
+        its pages are flushed. Those include the nodes' own caches.
 
-        Example:
+        Examples:
           tercet cache flush
+          tercet cache flush staging
         """)
+
+    @Argument(help: "The stack whose pages to flush; by default, all pages.")
+    var stack: String?
 
     @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
     var isConfirmed = false
@@ -73,8 +78,14 @@ struct CacheCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      if !isConfirmed { try Question.confirm("Flush all pages from all caches?") }
-      try await waiting.purge([.everything], with: client, cluster)
+      if stack != nil {
+        try await client.require(
+          .stackFlushes,
+          refusal: "nothing was flushed: the flush of one stack needs newer managers; upgrade all of them")
+      }
+      let caches = stack.map { "the caches of \($0) and the nodes' own caches" } ?? "all caches"
+      if !isConfirmed { try Question.confirm("Flush all pages from \(caches)?") }
+      try await waiting.purge([stack.map { .flush(stack: $0) } ?? .everything], with: client, cluster)
     }
   }
 }

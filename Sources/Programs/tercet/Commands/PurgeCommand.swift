@@ -19,7 +19,9 @@ struct PurgeCommand: ClusterCommand {
         tercet purge --key front-page --wait
       """)
 
-  @Argument(help: ArgumentHelp("A full URL, or a path to purge under every host.", valueName: "address"))
+  @Argument(
+    help: ArgumentHelp(
+      "An address as a browser shows it, or a path to purge under every host.", valueName: "address"))
   var addresses: [String] = []
 
   @Option(
@@ -42,33 +44,19 @@ struct PurgeCommand: ClusterCommand {
     guard !addresses.isEmpty || !ban.isEmpty || !key.isEmpty || !softKey.isEmpty else {
       throw ValidationError("name an address, a --ban or a --key")
     }
-    for address in addresses where Self.purge(address) == nil {
+    for address in addresses where BrowserAddress(address) == nil {
       throw ValidationError("'\(address)' is neither http://HOST/PATH nor a path that begins with /")
     }
     if let diagnostic = purges.lazy.compactMap(\.diagnostic).first { throw ValidationError(diagnostic) }
   }
 
   private var purges: [Purge] {
-    addresses.compactMap(Self.purge) + ban.map { .ban(expression: $0) }
+    addresses.compactMap(BrowserAddress.init).flatMap(\.purges) + ban.map { .ban(expression: $0) }
       + key.map { .key(name: $0, soft: false) } + softKey.map { .key(name: $0, soft: true) }
   }
 
   func run(with client: OperatorClient) async throws {
     try await waiting.purge(purges, with: client, cluster)
-  }
-
-  /// The purge for a URL, normalized as a browser would request it.
-  static func purge(_ address: String) -> Purge? {
-    let address = address.withoutFragment.asRequested
-    if address.hasPrefix("/") { return .address(host: nil, path: address) }
-    let lowered = address.lowercased()
-    guard let scheme = ["http://", "https://"].first(where: lowered.hasPrefix) else { return nil }
-    let rest = address.dropFirst(scheme.count)
-    let end = rest.firstIndex { $0 == "/" || $0 == "?" } ?? rest.endIndex
-    guard end > rest.startIndex else { return nil }
-    let path = rest[end...]
-    return .address(
-      host: rest[..<end].withoutUsualPort(of: scheme), path: path.hasPrefix("/") ? String(path) : "/" + path)
   }
 }
 

@@ -200,7 +200,7 @@ extension ProvidedService {
 extension Purger {
   var attributes: [Attribute] {
     service.attributes + [Attribute("cache", cache), Attribute("port", "\(port)")]
-      + Attribute.list("sites", sites)
+      + Attribute.list("sites", sites) + Attribute.list("headers", headers ?? [])
   }
 }
 

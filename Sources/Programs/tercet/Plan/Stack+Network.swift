@@ -8,6 +8,10 @@ extension Stack {
   /// - Throws: `CommandFailure` if the managers are too old for a key that cannot be left out.
   func fitted(to preflight: Preflight) async throws -> Stack {
     try await checkRouteOptions(preflight)
+    if purger?.headers != nil {
+      try await preflight.require(
+        .purgeHeaders, refusal: "`headers` in x-purger needs newer managers; upgrade all of them")
+    }
     return try await fittingInternalNetworks(preflight)
       .fittingPortsAndNameServers(preflight)
       .fittingDatabases(preflight)

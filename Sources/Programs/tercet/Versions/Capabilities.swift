@@ -29,6 +29,8 @@ enum ClusterCapability: CaseIterable {
   case dataAdoption
   case clusterBackups
   case writtenOrder
+  case purgeHeaders
+  case stackFlushes
 
   /// The lowest feature level that has the capability.
   var level: FeatureLevel {
@@ -53,6 +55,8 @@ enum ClusterCapability: CaseIterable {
     case .dataAdoption: .adoptsSoleCopies
     case .clusterBackups: .storesExports
     case .writtenOrder: .recordsWrittenOrder
+    case .purgeHeaders: .forwardsPurgeHeaders
+    case .stackFlushes: .flushesStacks
     }
   }
 }

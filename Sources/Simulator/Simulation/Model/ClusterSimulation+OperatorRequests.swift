@@ -37,6 +37,7 @@ extension ClusterSimulation {
       return machines(node).map {
         submit(.takeOver(database: ExampleStack.database, on: machines[$0].name), to: index)
       }
+    case .purgeBy(let way, let path): return [edit(path, purgingBy: way, at: index)]
     case .purge(let path, nil): return [edit(path, at: index)]
     case .purge(let path, let pages?): return [purge(Self.pages(pages, beneath: path), at: index)]
     case .drain(let node): return machines(node).map { submit(.drain(node: machines[$0].name), to: index) }
@@ -89,12 +90,26 @@ extension ClusterSimulation {
 
   /// Caches a page everywhere, edits it, and requests its purge at a machine's zone endpoint.
   @discardableResult
-  mutating func edit(_ path: String, at index: Int) -> UInt64 {
+  mutating func edit(_ path: String, purgingBy way: PurgeWay? = nil, at index: Int) -> UInt64 {
     let edition = editions[path, default: 0]
     for machine in machines.indices { machines[machine].fetch(path, version: edition) }
     editions[path] = edition + 1
-    let token = purge([.address(host: nil, path: path)], at: index)
-    edits.append(Edit(path: path, edition: edition + 1, token: token))
+    // Below its feature level a request loses its headers, and nothing is promised for the page.
+    let level = machines[index].process?.read { $0.state.featureLevel } ?? .first
+    let token = request(purgeOf: path, by: way, at: index)
+    if way == nil || way == .flush || level >= .forwardsPurgeHeaders {
+      edits.append(Edit(path: path, edition: edition + 1, token: token, way: way))
+    }
     return token
+  }
+
+  private mutating func request(purgeOf path: String, by way: PurgeWay?, at index: Int) -> UInt64 {
+    let stack = ExampleStack.web.stack
+    guard let way else { return purge([.address(host: nil, path: path)], at: index) }
+    guard way != .flush else { return submit(.purge([.flush(stack: stack)]), to: index) }
+    let request = ForwardedPurge(
+      stack: way == .stackHeader ? stack : nil, host: nil, path: "/.*",
+      headers: [Setting(CacheModel.pageHeader, path)])
+    return purge([.address(host: nil, path: request.path), .request(request)], at: index)
   }
 }

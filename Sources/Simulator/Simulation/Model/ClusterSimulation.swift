@@ -139,6 +139,8 @@ public struct ClusterSimulation: Sendable {
     public var path: String
     public var edition: UInt64
     public var token: UInt64
+    /// Nil for the purge of its address.
+    var way: PurgeWay?
   }
 
   /// Links that are cut and healed in turn.

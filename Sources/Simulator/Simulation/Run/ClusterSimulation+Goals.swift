@@ -187,13 +187,22 @@ extension ClusterSimulation {
 
   /// A page that some cache still holds though its purge was acknowledged; nil if there is none.
   var stalePage: (path: String, machine: String)? {
-    for edit in edits where answer(to: edit.token) == .purged {
+    for edit in edits where isAccepted(edit) {
       for machine in machines where machine.node.cache != nil {
-        let versions = ([machine.cache] + machine.contained.values).compactMap { $0.version(of: edit.path) }
+        let own = edit.way == .stackHeader ? [] : [machine.cache]
+        let contained = edit.way == .header ? [] : Array(machine.contained.values)
+        let versions = (own + contained).compactMap { $0.version(of: edit.path) }
         if versions.contains(where: { $0 < edit.edition }) { return (edit.path, machine.name) }
       }
     }
     return nil
+  }
+
+  private func isAccepted(_ edit: Edit) -> Bool {
+    if edit.way == .flush, case .applied(let applied) = answer(to: edit.token) {
+      return applied.outcome == .accepted
+    }
+    return answer(to: edit.token) == .purged
   }
 
   /// The problems that the leader reports.

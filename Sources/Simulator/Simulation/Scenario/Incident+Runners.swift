@@ -46,7 +46,7 @@ extension Incident {
     case .operate(.volume(.accept, _, _), _), .operate(.volume(.delete, _, _), _): .simulated
     case .operate(.stack(.deploy(let layout)), _): layout.imported.isEmpty ? .both : .simulated
     case .operate(.rollBack, _), .operate(.restart, _), .operate(.deploy(_, _, pauses: true), _): .simulated
-    case .operate(.label, _), .operate(.route, _), .operate(.exports, _): .simulated
+    case .operate(.label, _), .operate(.route, _), .operate(.exports, _), .operate(.purgeBy, _): .simulated
     case .operate: .both
     }
   }

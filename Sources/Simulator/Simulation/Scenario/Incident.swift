@@ -381,6 +381,8 @@ public enum Operation: Hashable, Sendable {
   case cancel(String?)
   /// With `pages`, a batch of that many addresses beneath the path, of a kibibyte each.
   case purge(path: String, pages: Int? = nil)
+  /// `purge /news by header`: an edit whose page only this way of purging removes.
+  case purgeBy(PurgeWay, path: String)
   case drain(Target)
   /// `drain a move-volumes`
   case evacuate(Target)

@@ -23,6 +23,9 @@ public struct CacheModel: Sendable {
   /// action that still needs its second pass.
   private var driver: (life: Int, carried: Index, unsettled: [Index]) = (0, 0, [])
 
+  /// The site's VCL purges the page that this header of a request names.
+  static let pageHeader = "x-page"
+
   mutating func fetch(_ path: String, version: UInt64) { pages[path] = max(pages[path] ?? 0, version) }
 
   /// The version a visitor is served without asking the origin; nil for a miss.
@@ -63,7 +66,16 @@ public struct CacheModel: Sendable {
       return
     }
     for purge in purged {
-      if case .address(_, let path) = purge { pages[path] = nil } else { pages = [:] }
+      if let path = Self.page(of: purge) { pages[path] = nil } else { pages = [:] }
+    }
+  }
+
+  /// Nil for a purge of all pages.
+  static func page(of purge: Purge) -> String? {
+    switch purge {
+    case .address(_, let path): path
+    case .request(let request): request.headers[pageHeader] ?? request.path
+    case .ban, .key, .flush: nil
     }
   }
 

@@ -219,8 +219,13 @@ extension ClusterSimulation {
       let cache = machines[index].cache(named: action.cache)
     else { return .failed("no answer") }
     switch action.step {
-    case .purge(_, let through):
+    case .purge(let purges, let through):
       if cache.through >= through { counters[.replays] += 1 }
+      let stack = action.cache == machines[index].node.cache ? nil : ExampleStack.agent.stack
+      for case .request(let request) in purges where request.stack != stack {
+        violate(
+          .purgesInOrder, "\(machines[index].name): \(action.cache) got headers that are not listed for it")
+      }
     case .flush: counters[.flushes] += 1
     }
     overtakeFetches(action, of: cache, on: index)
@@ -271,9 +276,7 @@ extension ClusterSimulation {
     switch step {
     case .flush(let through): return (newest, through)
     case .purge(let purges, let through):
-      let addresses = purges.compactMap { purge -> String? in
-        if case .address(_, let path) = purge { path } else { nil }
-      }
+      let addresses = purges.compactMap(CacheModel.page)
       return (addresses.count == purges.count ? addresses : addresses + newest, through)
     }
   }

@@ -60,7 +60,10 @@ extension RandomValues {
   }
 
   mutating func purger() -> Purger {
-    Purger(service: providedService(), cache: text(), port: int(), sites: texts())
+    var purger = Purger(service: providedService(), cache: text(), port: int(), sites: texts())
+    let headers = texts()
+    purger.headers = headers.isEmpty ? nil : headers
+    return purger
   }
 
   private mutating func aliases() -> [NetworkAlias] {

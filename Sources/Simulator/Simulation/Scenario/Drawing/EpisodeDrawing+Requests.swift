@@ -31,6 +31,9 @@ extension EpisodeDrawing {
       )
       .at(4_000 + length, .heal(.all))
     case .scale, .restart, .purge: return ask(2)
+    case .purgeBy:
+      // A cache that is away gets it when it returns.
+      return ask(2).at(-100, .varnish(.all, .unreachable)).at(length, .varnish(.all, .reachable))
     case .rollBack: return ask(2).at(-50 - dice.below(8_000, "rollout"), ask: deployment)
     case .promote:
       return hasTwoZones ? ask(5).passing(modes(.switching, .stopped, .promoting, .solo, .syncing)) : nil

@@ -85,7 +85,11 @@ struct EpisodeDrawing: Sendable {
     case .restartService: return requests([.restart])
     case .promote: return requests([.promote])
     case .takeOver: return requests([.takeOver(firstMachines[firstMachines.count - 1])])
-    case .purge: return requests([.purge(path: "/news", pages: dice.pick([nil, 20], "pages"))])
+    case .purge:
+      return requests([
+        .purge(path: "/news", pages: dice.pick([nil, 20], "pages")),
+        .purgeBy(dice.pick(PurgeWay.allCases, "way"), path: "/events"),
+      ])
     case .drain:
       return requests([.drain(dice.isOne(in: 8, "any") ? anyMachine : machine), .evacuate(machine)])
     case .activate: return requests([.activate(machine)])

@@ -81,7 +81,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .cluster, .cancel: [.databaseData, .volumes]
     case .drain, .activate, .forget: [.replication, .services, .volumes, .ingress]
     case .replace, .add, .remove: [.managers]
-    case .purge: [.caches]
+    case .purge, .purgeBy: [.caches]
     case .exports: [.exports]
     }
   }

@@ -91,6 +91,7 @@ extension Operation {
     case .restart: "restart-service"
     case .promote: "promote"
     case .takeOver(let target): "take-over \(target.text)"
+    case .purgeBy(let way, let path): "purge \(path) by \(way.rawValue)"
     case .purge(let path, let pages): "purge \(path)" + (pages.map { " pages \($0)" } ?? "")
     case .drain(let target): "drain \(target.text)"
     case .label(let target, let isExcluded): "label \(target.text) \(isExcluded ? "excluded" : "cleared")"

@@ -236,6 +236,7 @@ extension ScenarioLine {
       guard path.text.first == "/" else {
         throw error(at: path.column, expected: "a path that begins with `/`", found: "`\(path.text)`")
       }
+      if skip("by") { return .purgeBy(try choice("a way of purging"), path: path.text) }
       let pages = skip("pages") ? try count("a number of pages", in: 1...10_000) : nil
       return .purge(path: path.text, pages: pages)
     case .tolerance: return .tolerance(try tolerance())

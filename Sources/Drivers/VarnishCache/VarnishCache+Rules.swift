@@ -1,0 +1,128 @@
+import Cluster
+
+/// What is known of the VCL that a Varnish runs.
+struct KnownRules {
+  /// Changes with the active VCL; nil until it is read.
+  var identity: String?
+  /// Whether the pages that an earlier VCL has cached without `tercet.vcl` are banned.
+  var hasBannedNameless = false
+  /// By the host in lower case.
+  var verdicts: [String: PurgeProof.Verdict] = [:]
+  /// Why the last proof could not be made, and when to try again.
+  var failure: (reason: String, retry: ContinuousClock.Instant)?
+  var findings = Findings()
+
+  /// Clients choose the hosts. Further ones are purged thoroughly, without a proof.
+  static let maximumHosts = 200
+
+  var allFindings: [String] {
+    let staying = verdicts.values.compactMap { if case .pageStays(let page) = $0 { page } else { nil } }
+    let texts = staying.sorted().prefix(5).map {
+      "a test page at \($0) was still cached after its purge; let vcl_recv and vcl_hash depend only on URL, host and "
+        + "X-Forwarded-Proto, and use Vary for a visitor's other headers"
+    }
+    return texts + (failure.map { ["purging cannot be tested: \($0.reason)"] } ?? []) + findings.texts
+  }
+}
+
+/// The site's own rules decide what a purge means.
+extension VarnishCache {
+  /// Proves that purging works for each site, unless that is known of the active VCL.
+  public func verify() async {
+    guard configuration.purges != nil, rules.identity != nil else { return }
+    if let failure = rules.failure, failure.retry > .now { return }
+    do throws(VarnishError) {
+      try await banNamelessOnce()
+      for site in sites { _ = try await verdict(for: site) }
+      rules.failure = nil
+    } catch {
+      rules.failure = ("\(error)", .now + .seconds(5))
+    }
+  }
+
+  /// Without configured sites, any host shows whether the rules work.
+  var sites: [String] { configuration.sites.isEmpty ? ["localhost"] : configuration.sites }
+
+  /// Takes the replies to `pid` and `vcl.list`, and forgets what was known of another VCL.
+  func noteRules(processes: CommandReply, list: CommandReply) {
+    let identity = processes.text + list.loadedRules
+    if identity != rules.identity { rules = KnownRules(identity: identity) }
+  }
+
+  /// A step must not rely on the proof of a VCL that was replaced since the last observation.
+  func refreshRules() async throws(VarnishError) {
+    // Addresses can be purged without the command line, and its failure shows in the observation.
+    guard configuration.purges != nil, let replies = try? await send([.processes, .rules]) else { return }
+    noteRules(processes: replies[0], list: replies[1])
+    try await banNamelessOnce()
+  }
+
+  /// Pages outlive the VCL that cached them, and no ban or tag finds those that lack the headers of `tercet.vcl`.
+  private func banNamelessOnce() async throws(VarnishError) {
+    guard !rules.hasBannedNameless else { return }
+    let identity = rules.identity
+    var work = Work([])
+    work.bans = [Ban(expression: .nameless)]
+    _ = try await carryOut(work.bans)
+    if rules.identity == identity { rules.hasBannedNameless = true }
+    await doAgain(work, behind: nil)
+  }
+
+  private func verdict(for host: String) async throws(VarnishError) -> PurgeProof.Verdict {
+    if let known = rules.verdicts[host] ?? rules.verdicts[host.lowercased()] { return known }
+    guard rules.verdicts.count < KnownRules.maximumHosts + sites.count else { return .thorough }
+    let identity = rules.identity
+    let verdict = try await PurgeProof(host: host).verdict { requests throws(VarnishError) in
+      try await statuses(of: requests)
+    }
+    if rules.identity == identity { rules.verdicts[host.lowercased()] = verdict }
+    return verdict
+  }
+
+  /// The purges that remove the pages at these addresses under the site's rules.
+  func throughSiteRules(_ addresses: [PurgeRequest]) async throws(VarnishError) -> [PurgeRequest] {
+    var purges: [PurgeRequest] = []
+    for address in addresses {
+      switch try await verdict(for: address.host) {
+      case .literalOnly: if address.headers.isEmpty { purges.append(address) }
+      case _ where !address.headers.isEmpty: purges += address.visitors
+      case .unchanged: purges.append(address.as(.unchanged))
+      case .thorough, .pageStays: purges += address.thorough
+      }
+    }
+    return purges
+  }
+
+  /// Gives requests with listed headers to the site's own `PURGE` rule.
+  func forward(_ requests: [PurgeRequest]) async throws(VarnishError) {
+    var accepted: [PurgeRequest] = []
+    for request in requests {
+      if try await verdict(for: request.host) == .literalOnly {
+        rules.findings.note(
+          "its tercet.vcl is too old to pass on \(request.headerNames); load the one of this version")
+      } else {
+        accepted.append(request.as(.purge))
+      }
+    }
+    guard !accepted.isEmpty else { return }
+    // The rules may redirect to HTTPS before they look at the method.
+    let missed = zip(accepted, try await statuses(of: accepted.map(\.head))).filter {
+      !SiteAnswer.isPurged($1)
+    }.map(\.0)
+    for (request, status) in zip(missed, try await statuses(of: missed.map { $0.by("https").head }))
+    where !SiteAnswer.leavesNoPage(status) {
+      rules.findings.noteRefusal(of: request, status: status)
+    }
+  }
+}
+
+extension CommandReply {
+  /// The names in a reply to `vcl.list`, with the active one and the labels' targets. Each line has a VCL's status, state,
+  /// temperature and references before its name, and all but the status change by themselves.
+  fileprivate var loadedRules: String {
+    text.split(separator: "\n").map { line in
+      let words = line.split(separator: " ")
+      return (words.prefix(1) + words.dropFirst(4)).joined(separator: " ")
+    }.joined(separator: "\n")
+  }
+}
