@@ -30,9 +30,12 @@ function init(arguments)
   end
 end
 
--- A path of 256 bytes.
+-- A path of 256 bytes, with the headers that plone.cachepurging sends through Python's requests.
 function purge(prefix)
-  local headers = { Host = os.getenv("BENCH_HOST") or "bench.example" }
+  local headers = {
+    Host = os.getenv("BENCH_HOST") or "bench.example", ["User-Agent"] = "python-requests/2.32.3",
+    ["Accept-Encoding"] = "gzip, deflate", Accept = "*/*", Connection = "keep-alive", ["Content-Length"] = "0",
+  }
   return function()
     number = number + 1
     local path = string.format("/%s/%d/", prefix, number)

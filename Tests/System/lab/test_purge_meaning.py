@@ -1,0 +1,240 @@
+"""A purge removes the page under a site's own VCL, or the status says that it cannot."""
+
+import http.client
+import secrets
+import time
+from contextlib import closing
+
+import lab
+import pytest
+from shop_cluster import new_path, stack_file
+from three_zones import ThreeZones, are_current, bash, build_host_image, deploy, remove
+from timing import within
+
+pytestmark = [pytest.mark.full, pytest.mark.lab(ThreeZones())]
+
+TERCET = 'include "./tercet-xkey.vcl"; include "./tercet.vcl";'
+# The origin is the same Varnish, and gives each fetch a new edition. It adds the ID `late` to a page in a 304.
+NODE_RULES = """vcl 4.1;
+import std;
+backend origin { .host = "%(address)s"; .port = "6081"; }
+sub vcl_recv { if (req.http.X-Origin) { return (synth(700)); } }
+sub vcl_backend_fetch { set bereq.http.X-Origin = "yes"; }
+sub vcl_synth {
+  if (resp.status == 700) {
+    set resp.status = 200;
+    set resp.http.Cache-Control = "s-maxage=3600";
+    set resp.http.X-Edition = std.random(0, 1000000000);
+    set resp.http.ETag = {""1""};
+    set resp.http.X-Ids-Involved = "#early#";
+    if (req.http.If-None-Match) {
+      set resp.status = 304;
+      set resp.http.X-Ids-Involved = "#early##late#";
+    }
+    return (deliver);
+  }
+}
+%(tercet)s
+%(site)s
+"""
+WORDPRESS = """
+sub vcl_recv {
+  if (req.method == "PURGE" && req.http.X-Purge-Method == "regex") { ban("req.url ~ " + req.url); return (synth(200)); }
+}
+"""
+STACK = """
+x-purger: {cache: varnish, sites: [one.example, two.example], headers: %s}
+services:
+  varnish:
+    image: example/host:1
+    command: varnishd -F -n /tmp/varnish -f /rules/site.vcl -a :80 -T none -s malloc,32m -j none
+    volumes: ["/usr:/usr:ro", "%s:/rules:ro"]
+    deploy: {placement: {constraints: [node.hostname == a]}}
+"""
+STACK_RULES = """vcl 4.1;
+import std;
+backend default none;
+%s
+sub vcl_recv {
+  if (req.url == "/.tercet/flush") { ban("obj.status != 0"); return (synth(220)); }
+  if (req.method == "PURGE") { return (purge); }
+}
+sub vcl_backend_error {
+  set beresp.status = 200;
+  set beresp.ttl = 1h;
+  set beresp.http.x-edition = std.random(0, 1000000000);
+  return (deliver);
+}
+"""
+
+
+def varnishadm(*command):
+    folder = lab.DIRECTORY / "a/varnish"
+    lab.run("exec", "a", "varnishadm", "-t", "60", "-T", "127.0.0.1:6082", "-S", str(folder / "secret"), *command)
+
+
+@pytest.fixture
+def load():
+    """Gives the Varnish of node a other rules, until the test ends."""
+
+    def load_rules(site="", tercet=TERCET):
+        name = f"rules_{secrets.token_hex(4)}"
+        file = lab.DIRECTORY / f"a/varnish/{name}.vcl"
+        file.write_text(NODE_RULES % {"address": lab.address("a"), "tercet": tercet, "site": site})
+        varnishadm("vcl.load", name, str(file))
+        varnishadm("vcl.use", name)
+
+    yield load_rules
+    varnishadm("vcl.use", "boot")
+
+
+def ask(port, method, path, headers):
+    with closing(http.client.HTTPConnection(lab.address("a"), port, timeout=10)) as connection:
+        connection.request(method, path, headers={"Host": "one.example"} | headers)
+        response = connection.getresponse()
+        return response, response.read().decode()
+
+
+def edition(path, headers=None):
+    return ask(6081, "GET", path, headers or {})[0].headers["X-Edition"]
+
+
+def cached(path, headers=None):
+    first = edition(path, headers)
+    assert edition(path, headers) == first
+    return first
+
+
+def purge(path, headers=None):
+    assert ask(7480, "PURGE", path, headers or {})[0].status == 200
+
+
+def problems(code):
+    return " ".join(each["message"] for each in lab.status().get("problemDetails", []) if each["code"] == code)
+
+
+def test_header_at_the_zone_endpoint(load):
+    load(WORDPRESS)
+    before = cached("/post")
+    purge("/p.*", {"X-Purge-Method": "regex"})
+    within(10, "the status names the header", lambda: "X-Purge-Method" in problems("purge_header_unlisted"))
+    assert "purge.headers" in problems("purge_header_unlisted")
+    assert edition("/post") == before
+
+    file = lab.DIRECTORY / "cluster/a/tercetd.yaml"
+    file.write_text(file.read_text().replace("purge: {", "purge: {headers: [X-Purge-Method], "))
+    lab.run("stop", "a")
+    lab.run("start", "a")
+    within(30, "the purge is accepted", lambda: ask(7480, "PURGE", "/p.*", {"X-Purge-Method": "regex"})[0].status == 200)
+    within(30, "the page is gone", lambda: edition("/post") != before)
+    assert "regex" not in lab.tercet("log")
+
+
+def test_rewriting_and_hashing(load):
+    load("""
+        sub vcl_recv { set req.http.host = regsub(req.http.host, ":[0-9]+$", ""); set req.url = std.querysort(req.url); }
+        sub vcl_hash { hash_data(req.http.X-Forwarded-Proto); }
+    """)
+    visitor = {"Host": "one.example:8443", "X-Forwarded-Proto": "https"}
+    before = cached("/list?b=2&a=1", visitor)
+    lab.tercet("purge", "https://one.example:8443/list?b=2&a=1")
+    assert edition("/list?b=2&a=1", visitor) != before
+
+
+def test_page_that_survives_is_reported(load):
+    load("sub vcl_hash { hash_data(req.http.Accept-Language); }")
+    within(15, "the status says so", lambda: "still cached" in problems("purge_ineffective"))
+    load()
+    within(15, "the problem ends", lambda: not problems("purge_ineffective"))
+
+
+def test_corrected_rules(load):
+    load(tercet="")
+    before = cached("/meanwhile")
+    load()
+    lab.tercet("purge", "/meanwhile")
+    assert edition("/meanwhile") != before
+
+
+def test_id_from_a_304(load):
+    load("""
+        sub vcl_backend_response {
+          if (!beresp.was_304) { set beresp.ttl = 1ms; set beresp.grace = 0s; set beresp.keep = 1h; }
+          set beresp.http.X-Revalidated = beresp.was_304;
+        }
+    """)
+    within(10, "it is revalidated", lambda: ask(6081, "GET", "/304", {})[0].headers["X-Revalidated"] == "true")
+    before = cached("/304")
+    lab.tercet("purge", "--key", "late")
+    assert edition("/304") != before
+
+
+def test_import(load):
+    load()
+    before = cached("/unrelated")
+    for _ in range(500):
+        purge("/", {"xkey": " ".join(secrets.token_hex(16) for _ in range(50))})
+    # The last repeat comes a minute after its purge.
+    end = time.monotonic() + 65
+    within(90, "the repeats are over", lambda: edition("/unrelated") != before or time.monotonic() > end, interval=1)
+    assert edition("/unrelated") == before
+
+
+def test_ban_method():
+    response, text = ask(7480, "BAN", "/news", {})
+    assert response.status == 405
+    assert "send PURGE" in text
+
+
+def deploy_cache(stack, rules, headers="[]"):
+    directory = new_path("rules")
+    directory.mkdir()
+    (directory / "site.vcl").write_text(STACK_RULES % rules)
+    build_host_image()
+    text = STACK % (headers, directory)
+    deploy(stack, stack_file(text.replace(", headers: []", "")))
+    within(60, "its cache is current", lambda: are_current(caches_of(stack), 1))
+
+
+def caches_of(stack):
+    return [each for each in lab.status()["caches"] if each["name"].startswith(stack)]
+
+
+def curl_inside(stack, arguments):
+    return bash("a", f"docker exec $(docker ps -q -f name={stack}_varnish) curl -fsS -m 5 -o /dev/null {arguments}")
+
+
+def edition_in(stack):
+    return curl_inside(stack, "-H 'Host: one.example' -w '%header{x-edition}' http://127.0.0.1/post")
+
+
+def test_header_at_the_purger():
+    def purge_all():
+        return curl_inside("blog", "-X PURGE -H 'X-Purge-Method: regex' -w '%{http_code}' 'http://purger/.*'") == "200"
+
+    deploy_cache("blog", WORDPRESS)
+    within(30, "the purge is committed", purge_all)
+    within(10, "the status names the key", lambda: "x-purger" in problems("purge_header_unlisted"))
+    deploy_cache("blog", WORDPRESS, "[X-Purge-Method]")
+    within(10, "the advice ends", lambda: "x-purger" not in problems("purge_header_unlisted"))
+    before = edition_in("blog")
+    within(30, "the purge is committed", purge_all)
+    within(10, "the page is gone", lambda: edition_in("blog") != before)
+    remove("blog")
+
+
+def test_redirected_site():
+    deploy_cache("moved", 'sub vcl_recv { if (req.http.host == "two.example") { return (synth(301)); } }')
+    within(15, "a problem names the site", lambda: "two.example" in problems("purge_ineffective"))
+    remove("moved")
+
+
+def test_flush_of_one_stack():
+    for stack in "staging", "live":
+        deploy_cache(stack, "")
+    staging, live = edition_in("staging"), edition_in("live")
+    lab.tercet("cache", "flush", "staging", "--yes")
+    assert edition_in("staging") != staging
+    assert edition_in("live") == live
+    lab.tercet("cache", "flush", "stagign", "--yes", exit_codes=(1, 2, 3))
+    remove("staging", "live")
