@@ -20,6 +20,8 @@
 #     visitor     The purge passes it as a GET, and removes the page that this visitor would get.
 #     unchanged   Likewise, but the answer is 412 unless the site's rules look the address up as it is written.
 #     purge       The purge passes it as a PURGE, with the headers that the operator has listed.
+#     locate      Nothing is purged. The answer has the address under which a visitor's page is cached, for a ban.
+#                 This one is for a Varnish in a container, which has no address for purges.
 #
 # A request with X-Tercet-Probe works on pages of its own, with which the manager proves that purging works.
 
@@ -27,8 +29,26 @@
 import purge as tercet_purge;
 import std as tercet_std;
 
+acl tercet_neighbours {
+  "127.0.0.0"/8;
+  "10.0.0.0"/8;
+  "100.64.0.0"/10;
+  "172.16.0.0"/12;
+  "192.168.0.0"/16;
+}
+
 sub vcl_recv {
+  if (req.restarts == 0) {
+    unset req.http.X-Tercet-Locating;
+  }
   if (local.socket != "tercet") {
+    # Varnish appends the client to X-Forwarded-For, so a comma means that a proxy forwarded the request.
+    if (req.http.X-Tercet-As == "locate" && req.method == "PURGE" && client.ip ~ tercet_neighbours &&
+        req.http.X-Forwarded-For !~ ",") {
+      set req.http.X-Tercet-Locating = "yes";
+      set req.method = "GET";
+      set req.hash_always_miss = true;
+    }
     # Also those by which the rules of many a site take purges from private networks.
     if (req.method == "PURGE" || req.method == "BAN" || req.method == "REFRESH") {
       return (synth(405, "Method Not Allowed"));
@@ -102,6 +122,12 @@ sub tercet_looked_up {
   }
 }
 
+sub tercet_located {
+  if (req.http.X-Tercet-Locating) {
+    return (synth(233, "Located"));
+  }
+}
+
 sub vcl_hash {
   if (req.http.X-Tercet-Probe && local.socket == "tercet") {
     hash_data(req.http.X-Tercet-Probe);
@@ -160,6 +186,7 @@ sub vcl_purge {
 }
 
 sub vcl_hit {
+  call tercet_located;
   if (local.socket == "tercet") {
     call tercet_looked_up;
     if (req.http.X-Tercet-Visit) {
@@ -171,6 +198,7 @@ sub vcl_hit {
 }
 
 sub vcl_miss {
+  call tercet_located;
   if (local.socket == "tercet") {
     call tercet_looked_up;
     if (req.http.X-Tercet-Visit == "fetch") {
@@ -190,6 +218,7 @@ sub vcl_miss {
 }
 
 sub vcl_pass {
+  call tercet_located;
   if (local.socket == "tercet") {
     if (!req.is_hitpass) {
       return (synth(200, "Never cached"));
@@ -205,12 +234,19 @@ sub vcl_pass {
 }
 
 sub vcl_pipe {
+  call tercet_located;
   if (local.socket == "tercet") {
     return (synth(200, "Never cached"));
   }
 }
 
 sub vcl_synth {
+  if (req.http.X-Tercet-Locating) {
+    set resp.status = 233;
+    set resp.http.X-Tercet-Located = req.http.host + " " + req.url;
+    set resp.body = "";
+    return (deliver);
+  }
   if (resp.status == 405) {
     set resp.http.Allow = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS";
   }

@@ -9,6 +9,7 @@ enum Command: LineRequest {
   case processes
   case bans
   case rules
+  case listeners
   case showParameter(String)
   case setParameter(String, String)
   /// The SHA-256 over challenge and secret, in hexadecimal.
@@ -27,6 +28,7 @@ enum Command: LineRequest {
     case .processes: "pid"
     case .bans: "ban.list"
     case .rules: "vcl.list"
+    case .listeners: "debug.listen_address"
     case .showParameter(let name): "param.show \(name)"
     case .setParameter(let name, let value): "param.set \(name) \(value)"
     case .authenticate(let digest): "auth " + digest

@@ -12,6 +12,8 @@ struct PurgeRequest: Hashable, Sendable {
     case unchanged
     /// The site's own `PURGE` rule gets it.
     case purge
+    /// It purges nothing, and asks what the site's rules make of the address.
+    case locate
   }
 
   var host: String

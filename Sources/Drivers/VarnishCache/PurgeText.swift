@@ -47,6 +47,9 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
   /// In place of a status when Varnish itself did not answer.
   static let notFromVarnish = 0
   private let checksSender: Bool
+  /// The header to keep, in lower case and with its colon, and its value in the last response.
+  var keptHeader: StaticString?
+  private(set) var keptValue: String?
 
   /// - Parameter checksSender: whether a backend's response counts as `notFromVarnish`.
   package init(checksSender: Bool = false) { self.checksSender = checksSender }
@@ -68,8 +71,14 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
       rest = body
     }
     skipBody(&buffer)
+    if let keptHeader { keptValue = Self.value(of: keptHeader, in: head) }
     // Varnish's 400 for a malformed request has no headers.
     return checksSender && status != 400 && !Self.isSynthetic(head) ? Self.notFromVarnish : status
+  }
+
+  private static func value(of name: StaticString, in head: ByteBufferView) -> String? {
+    head.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }.first { starts($0, with: name) }
+      .map { String(decoding: $0.dropFirst(name.utf8CodeUnitCount), as: UTF8.self) }
   }
 
   /// A piped response has none of Varnish's headers, and a passed one has an `Age`.

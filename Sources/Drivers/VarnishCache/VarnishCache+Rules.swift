@@ -11,6 +11,9 @@ struct KnownRules {
   /// Why the last proof could not be made, and when to try again.
   var failure: (reason: String, retry: ContinuousClock.Instant)?
   var findings = Findings()
+  /// The HTTP address at which a Varnish in a container tells where a page is cached; nil if it has none.
+  var locator: Endpoint?
+  var isLocatorKnown = false
 
   /// Clients choose the hosts. Further ones are purged thoroughly, without a proof.
   static let maximumHosts = 200
@@ -52,9 +55,10 @@ extension VarnishCache {
   /// A step must not rely on the proof of a VCL that was replaced since the last observation.
   func refreshRules() async throws(VarnishError) {
     // Addresses can be purged without the command line, and its failure shows in the observation.
-    guard configuration.purges != nil, let replies = try? await send([.processes, .rules]) else { return }
+    guard let replies = try? await send([.processes, .rules]) else { return }
     noteRules(processes: replies[0], list: replies[1])
-    try await banNamelessOnce()
+    // A Varnish in a container gets that ban with every purge of an address.
+    if configuration.purges != nil { try await banNamelessOnce() }
   }
 
   /// Pages outlive the VCL that cached them, and no ban or tag finds those that lack the headers of `tercet.vcl`.

@@ -113,6 +113,7 @@ public actor VarnishCache {
           metadata: ["cache": "\(configuration.name)", "reason": "\(refusal)"])
       }
       try await refreshRules()
+      if configuration.purges == nil { work.bans += try await bansOfRewritten(work) }
       let lackOfRequests = configuration.purges == nil ? work.doWithoutRequests() : nil
       // Without `tercet.vcl` objects cannot be matched by address, so ban all of those rather than none.
       var rulesError: VarnishError?

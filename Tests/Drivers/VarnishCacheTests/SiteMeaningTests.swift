@@ -17,6 +17,10 @@ struct SiteMeaningTests {
     case plain
     case node
     case purger
+    /// In a container with the label `tercet.cache`.
+    case labelled
+
+    static let withHeaders = [plain, node, purger]
   }
 
   private struct Page {
@@ -44,7 +48,7 @@ struct SiteMeaningTests {
     of pages: [Page], site: String, after requests: [Page], listing listed: [String] = [], by way: Way
   ) async throws -> [String] {
     var after: [String] = []
-    try await Varnish.run(site: site, isPlain: way != .node) { varnish, origin in
+    try await Varnish.run(site: site, isPlain: way == .plain || way == .purger) { varnish, origin in
       _ = try await editions(of: pages, in: varnish)
       origin.edit()
       let fetched = origin.requests
@@ -62,8 +66,10 @@ struct SiteMeaningTests {
               request.path, host: request.host, method: .PURGE, headers: request.headers)
           }
         }
-      case .node:
-        let cache = varnish.client()
+      case .node, .labelled:
+        var configuration = varnish.configuration
+        if way == .labelled { configuration.purges = nil }
+        let cache = makeClient(configuration)
         #expect(try await cache.carryOut(.purge(purges, through: 1)) == nil)
         #expect(await cache.observe().findings == [])
         await cache.close()
@@ -83,7 +89,7 @@ struct SiteMeaningTests {
     return after
   }
 
-  @Test("WordPress purges by a regular expression", arguments: Way.allCases)
+  @Test("WordPress purges by a regular expression", arguments: Way.withHeaders)
   func wordPress(way: Way) async throws {
     let site = """
       sub vcl_recv {
@@ -99,7 +105,7 @@ struct SiteMeaningTests {
     #expect(editions == ["2", "2", "1"])
   }
 
-  @Test("Magento purges by tags in a header, and refuses a purge without it", arguments: Way.allCases)
+  @Test("Magento purges by tags in a header, and refuses a purge without it", arguments: Way.withHeaders)
   func magento(way: Way) async throws {
     let site = """
       sub vcl_recv {
@@ -153,6 +159,19 @@ struct SiteMeaningTests {
     let editions = try await Self.editions(
       of: pages, site: site, after: others + pages.dropLast(), listing: ["x-key"], by: .node)
     #expect(editions == ["2", "2", "1"])
+  }
+
+  @Test("a request that came through a proxy cannot ask where a page is cached")
+  func locating() async throws {
+    try await Varnish.run { varnish, _ in
+      try await Visitor.visit(port: varnish.publicPort) { visit in
+        let forwarded: HTTPHeaders = ["X-Tercet-As": "locate", "X-Forwarded-For": "192.0.2.1"]
+        let refused = try await visit.request("/", host: "one", method: .PURGE, headers: forwarded)
+        #expect(refused.status == .methodNotAllowed)
+        let page = try await visit.request("/", host: "one", headers: ["X-Tercet-Locating": "yes"])
+        #expect(page.status == .ok)
+      }
+    }
   }
 
   @Test("a page that was being fetched under its rewritten address does not stay")
