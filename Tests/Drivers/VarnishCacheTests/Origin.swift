@@ -94,10 +94,13 @@ final class Origin: Sendable {
         guard tag.lowercased().hasPrefix("long: ") else { return tag + "\r\n" }
         return "xkey: \(tag.dropFirst("long: ".count))\(String(repeating: "x", count: 190))\r\n"
       }
-      let status =
-        headers.contains { $0.lowercased().hasPrefix("if-none-match:") } ? "304 Not Modified" : "200 OK"
-      return "HTTP/1.1 \(status)\r\nCache-Control: s-maxage=1000\r\nVary: X-Variant\r\nContent-Length: 0\r\n"
-        + "X-Edition: \(pages.edition)\r\n\(tags.joined())\r\n"
+      let names = headers.map { $0.prefix { $0 != ":" }.lowercased() }
+      let isUnchanged = names.contains("if-none-match")
+      // Varnish revalidates no empty page.
+      let body = names.contains("x-tag-etag") && !isUnchanged ? "page" : ""
+      return "HTTP/1.1 \(isUnchanged ? "304 Not Modified" : "200 OK")\r\nCache-Control: s-maxage=1000\r\n"
+        + "Vary: X-Variant\r\nContent-Length: \(body.count)\r\nX-Edition: \(pages.edition)\r\n"
+        + "\(tags.joined())\r\n\(body)"
     }
   }
 }

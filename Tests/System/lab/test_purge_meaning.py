@@ -23,6 +23,7 @@ sub vcl_backend_fetch { set bereq.http.X-Origin = "yes"; }
 sub vcl_synth {
   if (resp.status == 700) {
     set resp.status = 200;
+    set resp.body = "Varnish revalidates no empty page";
     set resp.http.Cache-Control = "s-maxage=3600";
     set resp.http.X-Edition = std.random(0, 1000000000);
     set resp.http.ETag = {""1""};
@@ -49,7 +50,7 @@ services:
     image: example/host:1
     command: varnishd -F -n /tmp/varnish -f /rules/site.vcl -a :80 -T none -s malloc,32m -j none
     volumes: ["/usr:/usr:ro", "%s:/rules:ro"]
-    deploy: {placement: {constraints: [node.hostname == a]}}
+    deploy: {placement: {constraints: [node.zone == a]}}
 """
 STACK_RULES = """vcl 4.1;
 import std;
@@ -116,7 +117,8 @@ def problems(code):
 def test_header_at_the_zone_endpoint(load):
     load(WORDPRESS)
     before = cached("/post")
-    purge("/p.*", {"X-Purge-Method": "regex"})
+    regex = {"X-Purge-Method": "regex"}
+    purge("/p.*", regex)
     within(10, "the status names the header", lambda: "X-Purge-Method" in problems("purge_header_unlisted"))
     assert "purge.headers" in problems("purge_header_unlisted")
     assert edition("/post") == before
@@ -125,14 +127,15 @@ def test_header_at_the_zone_endpoint(load):
     file.write_text(file.read_text().replace("purge: {", "purge: {headers: [X-Purge-Method], "))
     lab.run("stop", "a")
     lab.run("start", "a")
-    within(30, "the purge is accepted", lambda: ask(7480, "PURGE", "/p.*", {"X-Purge-Method": "regex"})[0].status == 200)
+    within(30, "the purge is accepted", lambda: ask(7480, "PURGE", "/p.*", regex)[0].status == 200)
     within(30, "the page is gone", lambda: edition("/post") != before)
     assert "regex" not in lab.tercet("log")
 
 
 def test_rewriting_and_hashing(load):
     load("""
-        sub vcl_recv { set req.http.host = regsub(req.http.host, ":[0-9]+$", ""); set req.url = std.querysort(req.url); }
+        sub vcl_recv { set req.http.host = regsub(req.http.host, ":[0-9]+$", ""); }
+        sub vcl_recv { set req.url = std.querysort(req.url); }
         sub vcl_hash { hash_data(req.http.X-Forwarded-Proto); }
     """)
     visitor = {"Host": "one.example:8443", "X-Forwarded-Proto": "https"}
