@@ -256,6 +256,10 @@ extension FeatureLevel {
 
   // MARK: Level 12
 
+  /// A stack has a `BuildRecord` for each image from `deploy --build`.
+  public static let recordsBuilds = FeatureLevel(rawValue: 12)
+  /// A rehearsal remembers the old cluster's repositories and keys: `State.recoveredKeys(in:)`.
+  public static let remembersRecoveredKeys = FeatureLevel(rawValue: 12)
   /// Every path stays where it is served until its declared service is ready, however many deploys overlap.
   public static let keepsEveryPath = FeatureLevel(rawValue: 12)
   /// A load balancer reports all its routes and databases to a peer at once: `ServiceRouting.hasEarlierPeers`.

@@ -65,6 +65,7 @@ extension Stack {
       (.runsUpdateCommands, hasUpdateCommands),
       (.bindsPorts, hasPortAddresses),
       (.forwardsPurgeHeaders, purger?.headers != nil),
+      (.recordsBuilds, images?.builds != nil),
       (.recordsWrittenOrder, services.contains(where: \.hasWrittenOrder)),
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first

@@ -40,9 +40,13 @@ extension Intent {
 }
 
 extension Stack {
-  /// Such as `example (web ×2, agent everywhere, database shop)`.
+  /// Such as `example (web ×2 from 3f1c07a9, agent everywhere, database shop)`.
   var summary: String {
-    let parts = services.map(\.summary) + databases.map { "database \($0.name)" }
+    let serviceParts = services.map { service in
+      guard let build = builds.last(where: { $0.describes(service.template) }) else { return service.summary }
+      return service.summary + (build.source.map { " from \($0.summary)" } ?? " built")
+    }
+    let parts = serviceParts + databases.map { "database \($0.name)" }
     return "\(name) (\(parts.isEmpty ? "empty" : parts.list { $0 }))"
   }
 }

@@ -38,6 +38,8 @@ extension State: WireRecord {
     coder.field(110, &certificates, by: \.name)
     coder.field(111, &spareCertificates)
     coder.field(40, entries: &registryLogins)
+    coder.field(41, entries: &stackBuilds)
+    coder.field(42, &recoveredHashes)
     coder.field(64, &access, unless: .blank)
     coder.field(84, entries: &stackRecords)
     coder.field(135, &volumes, by: \.name)

@@ -66,6 +66,10 @@ public struct State: Hashable, Sendable {
   var stackRecords = SortedMap<String, StackRecord>()
   /// By stack.
   public internal(set) var registryLogins = SortedMap<String, StackLogins>()
+  /// By stack.
+  var stackBuilds = SortedMap<String, StackBuilds>()
+  /// In a rehearsal: see `recoveredKeys(in:)`. Sorted.
+  var recoveredHashes: [UInt64] = []
   /// Invariant: a database's epoch is above that of a removed one of its name.
   public internal(set) var databases = DatabaseMap()
   /// Invariant: a database that goes leaves an epoch above its last, which never falls.

@@ -149,11 +149,12 @@ extension DockerEngine {
     // The engine removes an image by its ID only if it has one name at most. In the containerd store one digest
     // stands for all pulls of it, under any tag.
     let names = image.retentionTags + image.tags + image.digests
+    let keepsParents = await ledger.entries[image.id]?.isBuiltHere == nil
     for reference in (names.count > 1 || image.hasManifestID ? names : []) + [image.id] {
       // A push may have moved the tag to another image.
       guard try await self.image(reference)?.id == image.id else { continue }
       let request = EngineRequest(
-        .delete, "/images/\(percentEncoded(reference))", query: ["noprune": "1"],
+        .delete, "/images/\(percentEncoded(reference))", query: ["noprune": keepsParents ? "1" : "0"],
         what: "remove the image \(reference)")
       if try await client.send(request.timeout(.seconds(120))).accept(404, 409).status == 409 { return false }
     }

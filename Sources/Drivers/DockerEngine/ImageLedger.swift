@@ -7,16 +7,26 @@ internal import Support
 /// Losing the file is safe: the images are then never pruned, and copies are made again.
 /// The actor guards the entries and the file.
 actor ImageLedger {
+  /// The command that last gave an image one of its names.
+  struct Sender: Codable, Equatable {
+    /// The stack of a `deploy --build`; nil for `image push`.
+    var stack: String?
+  }
+
   struct Entry: Codable, Equatable {
     /// The references that Tercet gave the image, as `ImageName.canonical`.
     var names: [String]
-    /// The node did not have the image before. Only such an image may be pruned.
+    /// The node did not have the image before, or Tercet has built it there. Only such an image may be pruned.
     var isFetched: Bool
     var isPushed: Bool
     /// When it arrived or was last seen in use, in seconds since 1970.
     var lastUsed: Double
     /// The `ImageRequest.identities` for which it was copied from another node.
     var copyOf: [String]?
+    /// By name.
+    var senders: [String: Sender]?
+    /// A stack's build ran in this engine, which may keep the build's steps as parent images.
+    var isBuiltHere: Bool?
 
     var isCopy: Bool { isFetched && copyOf != nil }
   }
@@ -50,6 +60,24 @@ actor ImageLedger {
     entry.names = Set(entry.names + [ImageName(name).canonical]).sorted()
     entry.isPushed = entry.isPushed || isPushed
     if let original { entry.copyOf = Set((entry.copyOf ?? []) + [original]).sorted() }
+    entry.lastUsed = Date().timeIntervalSince1970
+    entries[id] = entry
+    save()
+  }
+
+  /// An image that Tercet neither fetched nor built needs no entry for an `image push`.
+  ///
+  /// - Parameter ownNames: the names that a stack's build has given the image. Empty if Tercet may not prune it.
+  func record(_ sender: Sender, of id: String, named name: String, ownNames: [String] = []) {
+    guard sender.stack != nil || entries[id] != nil else { return }
+    var entry = entries[id] ?? Entry(names: [], isFetched: false, isPushed: false, lastUsed: 0)
+    entry.senders = (entry.senders ?? [:]).merging([name: sender]) { $1 }
+    if !ownNames.isEmpty {
+      if !entry.isFetched { entry.isBuiltHere = true }
+      entry.names = Set(entry.names + ownNames).sorted()
+      entry.isFetched = true
+      entry.isPushed = true
+    }
     entry.lastUsed = Date().timeIntervalSince1970
     entries[id] = entry
     save()

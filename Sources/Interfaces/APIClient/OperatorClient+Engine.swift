@@ -52,6 +52,16 @@ extension OperatorClient {
     }
   }
 
+  /// A node of an earlier release records no claim.
+  public func claim(_ claim: ImageClaim, of name: String, at manager: Manager) async throws {
+    do {
+      _ =
+        try await document(
+          "/v1/images/claim" + Self.query([("name", name)]), Self.json(claim), at: manager,
+          within: .seconds(90)) as ImageClaim
+    } catch let failure as NodeFailure where failure.code == .notFound {}
+  }
+
   /// Streams the output of `docker save` to a node. The archive is read no faster than the node takes it. The caller
   /// limits the time.
   ///

@@ -38,6 +38,9 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   public var pendingSinceMilliseconds: Int64?
   /// For the cluster itself: the last backup with new settings that failed, so that the former ones stayed.
   public var lastRejected: Result?
+  /// In a rehearsal: those of `repository`, `secret_key` and `passphrase` that are still the old cluster's. Missing if
+  /// that is not known.
+  public var recoveredKeys: [String]?
 
   package init(repository: String) { self.repository = repository }
 

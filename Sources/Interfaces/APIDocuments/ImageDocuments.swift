@@ -49,6 +49,8 @@ public struct NodeImage: Hashable, Codable, Sendable {
   public var platform: String?
   /// True if the node has copied it from another node.
   public var isCopy: Bool?
+  /// True if it has its name from the `deploy --build` of another stack than the query's.
+  public var isForeignBuild: Bool?
 
   public init(
     id: String, digests: [String] = [], isPushed: Bool = false, unverifiedDigest: String? = nil,
@@ -80,6 +82,19 @@ public struct LayerList: Hashable, Codable, Sendable {
   public init(_ layers: [String], image: NodeImage? = nil) {
     self.layers = layers
     self.image = image
+  }
+}
+
+/// `POST /v1/images/claim?name=NAME`: tells a node who has sent the image that has this name. The answer repeats it.
+public struct ImageClaim: Hashable, Codable, Sendable {
+  /// The image's ID on the node.
+  public var id: String
+  /// The stack that has built it; missing for `image push`.
+  public var stack: String?
+
+  public init(id: String, stack: String?) {
+    self.id = id
+    self.stack = stack
   }
 }
 

@@ -35,6 +35,8 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   /// `stack/service`.
   public var name: String
   public var image: String
+  /// Missing unless the image is from `deploy --build`.
+  public var build: BuildStatus?
   /// The index of the entry that brought the present template in force.
   public var revision: UInt64
   /// How many tasks there should be.
@@ -70,7 +72,7 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
 
   private enum CodingKeys: String, CodingKey {
     case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle, missingImages
-    case stopsFirst
+    case stopsFirst, build
     case desired = "wanted"
   }
 
@@ -130,6 +132,8 @@ public struct TaskStatus: Hashable, Codable, Sendable {
   public var zone: String?
   public var revision: UInt64
   public var image: String
+  /// Missing unless the image is from `deploy --build`.
+  public var build: BuildStatus?
   /// Whether it is of the service's present revision: another one is to be replaced.
   public var desired: Bool
   public var phase: Phase
@@ -145,6 +149,7 @@ public struct TaskStatus: Hashable, Codable, Sendable {
 
   private enum CodingKeys: String, CodingKey {
     case id, service, slot, node, zone, revision, image, phase, message, placedMilliseconds, stuck, hung
+    case build
     case desired = "wanted"
   }
 

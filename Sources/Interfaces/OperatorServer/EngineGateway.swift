@@ -17,6 +17,7 @@ public protocol EngineGateway: Sendable {
   func assemble<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
     -> NodeImage
   where Archive.Element == ByteBuffer
+  func claim(_ claim: ImageClaim, of name: String) async throws
   func offer(of image: ImageRequest) async throws -> ImageOffer
   /// Passes on the output of `docker save`. The next chunk is read when `write` has returned.
   func save(_ image: ImageRequest, write: (ByteBuffer) async -> Void) async throws

@@ -10,6 +10,7 @@ extension OperatorRoutes {
   func addPushRoutes(to router: Router<OperatorContext>) {
     route(router, .post, "/v1/images/layers", for: .deployer, findLayers)
     route(router, .post, "/v1/images/assemble", for: .deployer, assembleImage)
+    route(router, .post, "/v1/images/claim", for: .deployer, claimImage)
   }
 
   @Sendable private func findLayers(_ request: Request, _ context: OperatorContext) async throws -> Response {
@@ -17,6 +18,17 @@ extension OperatorRoutes {
     let engine = try requireEngine()
     let query = try await body(LayerList.self, of: request)
     return try await answer { try await engine.heldLayers(among: query.layers, of: name) }
+  }
+
+  @Sendable private func claimImage(_ request: Request, _ context: OperatorContext) async throws -> Response {
+    let name = try permittedName(request, context)
+    let engine = try requireEngine()
+    let claim = try await body(ImageClaim.self, of: request)
+    if let stack = claim.stack { try context.require(stack: stack) }
+    return try await answer {
+      try await engine.claim(claim, of: name)
+      return claim
+    }
   }
 
   @Sendable private func assembleImage(_ request: Request, _ context: OperatorContext) async throws

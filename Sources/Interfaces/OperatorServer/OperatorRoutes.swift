@@ -111,7 +111,8 @@ struct OperatorRoutes {
     // A plain deployer cannot change a backup, and must not make this node contact a repository.
     if !isDeployer || caller.grant?.isPrivileged == true { try await checkPassphrases(of: intent) }
     var reply = IntentReply(
-      try await gateway.submit(intent, request: request.requestID, origin: caller.origin))
+      try await gateway.submit(
+        intent.keyingBuilds(in: state), request: request.requestID, origin: caller.origin))
     if reply.outcome != .refused, !review.warnings.isEmpty { reply.warnings = review.warnings }
     return reply
   }

@@ -46,16 +46,19 @@ struct BuildReader {
   }
 
   /// Leaves `build` unread, so that a deployment from a registry needs none of its variables.
-  ///
-  /// - Returns: the services that have `build` and no `image`.
-  static func skip(_ services: [Field]) -> [String] {
-    let built = services.filter { $0.value.value("build") != nil }
-    for field in built where field.value.value("image") != nil {
+  static func skip(_ services: [Field], of stack: Stack) -> StackFile.Contents {
+    var contents = StackFile.Contents(stack: stack)
+    for field in services where field.value.value("build") != nil {
+      guard field.value.value("image") != nil else {
+        contents.unbuiltServices.append(field.key)
+        continue
+      }
+      contents.buildableServices.append(field.key)
       field.value.fields()?.first { $0.key == "build" }?.keyElement.warning(
         "the key has no effect",
         remedy: "pass --build to build the image; otherwise the last pushed one is deployed")
     }
-    return built.filter { $0.value.value("image") == nil }.map(\.key)
+    return contents
   }
 
   private let surroundings: StackFile.Surroundings
@@ -92,6 +95,7 @@ struct BuildReader {
     }
     // An argument without a value or a variable keeps the Dockerfile's default.
     build.arguments = settings("args") { element, name in element.countedVariables()(name) }
+    build.target = self["target"]?.optionalText()
     build.secrets = secrets(definitions)
     build.options = options()
     return build
@@ -102,7 +106,6 @@ struct BuildReader {
     func add(_ option: String, _ values: [String?]) {
       options += values.compactMap { value in value.map { "--\(option)=\($0)" } }
     }
-    add("target", [self["target"]?.optionalText()])
     add("network", [self["network"]?.optionalText()])
     add("shm-size", [self["shm_size"]?.byteCount().map { "\($0)" }])
     add("tag", items("tags").map { $0.optionalText() })

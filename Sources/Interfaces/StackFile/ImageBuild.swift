@@ -16,11 +16,13 @@ public struct ImageBuild: Hashable, Sendable {
   public var context = "."
   /// Nil for Docker's default.
   public var dockerfile: Dockerfile?
+  /// The stage to build; nil for the last one.
+  public var target: String?
   /// The values of `ARG`, which may be secret.
   public var arguments: [Setting] = []
   /// By their IDs in `RUN --mount=type=secret`.
   public var secrets: [String: SecretContent] = [:]
-  /// All other keys, such as `--target=production`.
+  /// All other keys, such as `--network=none`.
   public var options: [String] = []
 
   public var hasRemoteContext: Bool {

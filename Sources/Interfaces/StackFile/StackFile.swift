@@ -55,6 +55,8 @@ public enum StackFile {
     public var builds: [String: ImageBuild] = [:]
     /// Unless builds were asked for: the services that have `build` and no `image`.
     public var unbuiltServices: [String] = []
+    /// Unless builds were asked for: the services that have `build` and `image`.
+    public var buildableServices: [String] = []
   }
 
   /// Reads a stack from one or more files. Each overrides those before it, by Docker's rules: see `Merging`.

@@ -74,7 +74,7 @@ struct StackReader {
       ServiceReader.checkFailover(of: service.field, in: stack)
     }
     let fields = services.map(\.field)
-    guard readsBuilds else { return .init(stack: stack, unbuiltServices: BuildReader.skip(fields)) }
+    guard readsBuilds else { return BuildReader.skip(fields, of: stack) }
     return .init(stack: stack, builds: BuildReader.read(fields, of: stack, secrets: secrets))
   }
 

@@ -25,7 +25,7 @@ public func fingerprint(ofPublicKey pem: String) throws(AuthorityError) -> Strin
   try Certificate.PublicKey(reading: pem).fingerprint
 }
 
-private func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
+func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
   bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
 }
 

@@ -6,7 +6,7 @@ internal import Manager
 public import ServiceLifecycle
 internal import Support
 
-/// Protects the services' images from Docker's pruning, and forgets the ended tasks of removed stacks. It only
+/// Protects the services' images from Docker's pruning, notes which are builds, and forgets the ended tasks of removed stacks. It only
 /// reads the state.
 public struct EngineUpkeep: ServiceLifecycle.Service {
   private static let interval = Swift.Duration.seconds(2)
@@ -55,6 +55,7 @@ public struct EngineUpkeep: ServiceLifecycle.Service {
       nextRepair = ContinuousClock.now + Self.repairInterval
       do {
         try await engine.retainImages(images)
+        try await engine.claimBuilds(view.state.builtImages)
         lastFailure = nil
       } catch {
         guard !Task.isCancelled, lastFailure != "\(error)" else { continue }

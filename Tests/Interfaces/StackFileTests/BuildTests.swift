@@ -48,10 +48,11 @@ struct BuildTests {
     #expect(
       build.image == "shop/web:latest" && build.context == "." && build.dockerfile == .path("docker/web"))
     #expect(build.arguments == [Setting("A", "b=c"), Setting("COMMIT", "abc"), Setting("EMPTY", "")])
+    #expect(build.target == "site")
     #expect(build.secrets.mapValues(\.text) == ["token": "hush", "npm": "hush"])
     #expect(
       build.options == [
-        "--target=site", "--shm-size=1048576", "--label=team=shop", "--add-host=mirror:192.0.2.1",
+        "--shm-size=1048576", "--label=team=shop", "--add-host=mirror:192.0.2.1",
         "--ssh=default", "--pull",
       ])
   }

@@ -163,6 +163,47 @@ struct ImagePinningTests {
     #expect(pinning.warnings.map { $0.contains(test.warning ?? "") } == (test.warning == nil ? [] : [true]))
   }
 
+  /// Node a has the image `two` from another stack's build, and node b a copy of it. Both run `one`.
+  private func besideForeignBuild(deployed: Stack?, isBuildable: Bool, registry: DigestReply) -> ImagePinning
+  {
+    var foreign = Self.two
+    foreign.isPushed = true
+    foreign.isForeignBuild = true
+    var pinning = ImagePinning(
+      stack: Self.stack(), deployed: deployed, resolution: .always, buildable: isBuildable ? ["web"] : [])
+    pinning.nodes = [
+      Self.node("a", has: foreign, runs: Self.one), Self.node("b", has: Self.copy(Self.two), runs: Self.one),
+    ]
+    for image in pinning.registryImages { pinning.digests[image] = registry }
+    pinning.pin()
+    return pinning
+  }
+
+  @Test("a stack keeps its own build when another stack's build has taken the name")
+  func keepsOwnBuild() {
+    let deployed = Self.stack(Self.ids(a: "1", b: "1"))
+    let pinning = besideForeignBuild(
+      deployed: deployed, isBuildable: true, registry: DigestReply(digest: "d5"))
+    #expect(pinning.stack == deployed && pinning.refusals.isEmpty)
+    #expect(pinning.warnings.count == 1 && pinning.warnings[0].contains("another stack's build"))
+  }
+
+  @Test("another stack's build does not displace a registry's image", arguments: [true, false])
+  func followsRegistry(isBuildable: Bool) {
+    let deployed = Self.stack(ImagePin(digest: "d4"))
+    for (registry, digest) in [(DigestReply(digest: "d5"), "d5"), (Self.down, "d4")] {
+      let pinning = besideForeignBuild(deployed: deployed, isBuildable: isBuildable, registry: registry)
+      #expect(pinning.stack == Self.stack(ImagePin(digest: digest)) && pinning.refusals.isEmpty)
+    }
+  }
+
+  @Test("a new stack takes another stack's build only if it cannot build the image")
+  func withoutOwnBuild() {
+    #expect(besideForeignBuild(deployed: nil, isBuildable: true, registry: Self.missing).refusals.count == 1)
+    let consumer = besideForeignBuild(deployed: nil, isBuildable: false, registry: Self.missing)
+    #expect(consumer.stack.services[0].template.imagePin?.distinctIDs == ["2"] && consumer.refusals.isEmpty)
+  }
+
   @Test("a name with a digest is not resolved")
   func immutable() {
     #expect(

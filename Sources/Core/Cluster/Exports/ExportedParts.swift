@@ -25,6 +25,7 @@ struct ExportedParts: Equatable {
   private let purgers: SortedMap<String, Purger>
   private let ingresses: [Ingress]
   private let logins: [[RegistryLogin]]
+  private let builds: SortedMap<String, StackBuilds>
   private let secrets: [Secret]
   private let certificates: [CertificateSpecification]
   private let labels: [LabelChange]
@@ -48,6 +49,7 @@ struct ExportedParts: Equatable {
     purgers = state.purgers
     ingresses = state.ingresses.values.map(\.specification)
     logins = state.stacks.map(state.logins(ofStack:))
+    builds = state.stackBuilds
     secrets = state.secrets.values.compactMap { secret in
       secret.current.map {
         Secret(

@@ -7,7 +7,7 @@ extension State {
     check(stacks.ascends(), "stacks are sorted")
     var owners = services.keys.map(\.stack) + purgers.keys + ingresses.keys + registryLogins.keys
     owners += databases.values.map(\.stack) + certificates.values.map(\.stack)
-    owners += secrets.values.compactMap(\.stack)
+    owners += secrets.values.compactMap(\.stack) + stackBuilds.keys
     owners += volumes.values.map(\.stack)
     check(owners.allSatisfy(stacks.contains), "every part of a stack belongs to a listed stack")
   }

@@ -121,6 +121,7 @@ private struct ChangedParts {
     nodes = old.nodes != new.nodes
     stacks =
       old.stacks != new.stacks || old.purgers != new.purgers || old.registryLogins != new.registryLogins
+      || old.stackBuilds != new.stackBuilds
     services = old.services != new.services
     tasks = old.tasks != new.tasks || old.oneOffs != new.oneOffs
     jobs = old.jobs != new.jobs

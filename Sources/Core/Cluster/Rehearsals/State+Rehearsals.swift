@@ -21,6 +21,7 @@ extension State {
             "stack \(stack) does not have its data yet; let `tercet cluster recover` finish, or start the stack "
             + "as it is with `tercet cluster resume \(stack)`")
       }
+      recoveredHashes = []
       databases.updateAll { $0.backups.resume(time: time) }
       volumes.updateAll { $0.backups.resume(time: time) }
     }

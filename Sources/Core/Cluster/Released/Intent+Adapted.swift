@@ -1,6 +1,6 @@
 extension Intent {
   /// Older programs accept `app_protocol`, `endpoint_mode`, `internal` and `depends_on` and ignore them, and so does
-  /// a cluster that still has one. They also take a written `order: stop-first` for the default.
+  /// a cluster that still has one. They also take a written `order: stop-first` for the default, and record no builds.
   public func adapted(to level: FeatureLevel) -> Intent {
     guard level < .recordsWrittenOrder else { return self }
     if case .edit(var edit) = self,
@@ -11,6 +11,7 @@ extension Intent {
     }
     guard case .deploy(var stack) = self else { return self }
     stack = stack.withoutWrittenOrder
+    if stack.images?.builds != nil { stack.builds = [] }
     guard level < .holdsDependents else { return .deploy(stack) }
     for index in stack.services.indices { stack.services[index].dependencies = nil }
     guard level < .isolatesNetworks else { return .deploy(stack) }

@@ -17,7 +17,7 @@ extension State {
     }
     if let reason = volumes.refusal(of: stack) { return .refused(reason: reason) }
     let changesVolumes = storage.declareVolumes(of: stack)
-    let logins = registryLogins
+    let images = (registryLogins, stackBuilds)
     stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers, jobs)
     stacks.insertSorted(stack.name)
@@ -35,7 +35,7 @@ extension State {
     purgers[stack.name] = stack.purger
     allocateAddresses()
     if ingresses.deploy(stack, at: featureLevel) { return .accepted }
-    guard registryLogins == logins, !changesVolumes else { return .accepted }
+    guard (registryLogins, stackBuilds) == images, !changesVolumes else { return .accepted }
     return (services, databases, stacks, purgers, jobs) == before ? .unchanged : .accepted
   }
 
@@ -88,6 +88,7 @@ extension State {
     ingresses[stack] = nil
     releaseSecrets(of: stack)
     registryLogins[stack] = nil
+    stackBuilds[stack] = nil
     allocateAddresses()
     return .accepted
   }

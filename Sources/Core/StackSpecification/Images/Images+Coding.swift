@@ -16,6 +16,7 @@ extension StackImages: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &logins)
     coder.field(2, &adoptions)
+    coder.field(3, nonEmpty: &builds)
   }
 }
 
@@ -37,5 +38,30 @@ extension RegistryLogin: WireRecord {
     coder.field(1, &registry)
     coder.field(2, &username)
     coder.field(3, &secret)
+  }
+}
+
+extension BuildRecord: WireRecord {
+  public static let blank = Self(image: "")
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &image)
+    coder.field(2, &ids)
+    coder.field(3, &source)
+    coder.field(4, &context)
+    coder.field(5, &dockerfile)
+    coder.field(6, &target)
+    coder.field(7, sorted: &arguments)
+    coder.field(8, &inlineDockerfile)
+    coder.field(9, &key)
+  }
+}
+
+extension BuildRecord.Source: WireRecord {
+  public static let blank = Self(commit: "", isClean: false)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &commit)
+    coder.field(2, &isClean)
   }
 }

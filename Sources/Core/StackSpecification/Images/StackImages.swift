@@ -1,9 +1,11 @@
-/// A deployment's registry logins and pin adoptions. `GET /v1/stacks` never returns them.
+/// A deployment's registry logins, pin adoptions and builds. `GET /v1/stacks` never returns them.
 public struct StackImages: Hashable, Codable, Sendable {
   /// Each replaces the stack's stored login for the same registry.
   public var logins: [RegistryLogin]
   /// Applied before the templates are compared.
   public var adoptions: [PinAdoption]
+  /// Each replaces the stack's stored record of the same image. Nil if there are none.
+  public var builds: [BuildRecord]?
 
   public init(logins: [RegistryLogin] = [], adoptions: [PinAdoption] = []) {
     self.logins = logins

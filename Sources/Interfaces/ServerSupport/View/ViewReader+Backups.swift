@@ -10,6 +10,7 @@ extension ViewReader {
     let name = database.specification.name
     let backups = database.backups
     var status = backupStatus(backups, of: database.stack, in: settings) { progress(of: $0, database) }
+    status.recoveredKeys = state.recoveredKeys(in: settings)
     // A generation's first backup creates the stanza in its turn, and reports archiving's failures itself.
     let isFirstBackup =
       backups.run?.request.kind == .backup && (backups.lastBackup == nil || backups.lacksBackup)

@@ -34,6 +34,7 @@ extension ViewReader {
       progress(ofStep: $0.stepID, on: $0.node, using: [])
     }
     status.lastRejected = backup.rejection?.status
+    status.recoveredKeys = state.recoveredKeys(in: settings)
     status.restoredFrom = backup.predecessor
     status.pendingSinceMilliseconds = backup.backups.awaitedSinceMilliseconds
     status.sharingFailure = sharingFailure(foundBy: backup.repositoryStepID)

@@ -15,6 +15,8 @@ extension ViewReader {
       if state.publishers(ofStack: stack.name).isEmpty { stack.ingress = nil }
       let logins = state.logins(ofStack: stack.name)
       stack.images = logins.isEmpty ? nil : StackImages(logins: logins)
+      let running = state.services.declared(inStack: stack.name).map(\.template)
+      stack.builds = state.builds(ofStack: stack.name).filter { running.contains(where: $0.describes) }
       stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }
       let certificates = state.certificates.values.filter { $0.stack == stack.name && !$0.isStandIn }.map {
         certificate in

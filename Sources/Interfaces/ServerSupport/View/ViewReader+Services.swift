@@ -29,6 +29,7 @@ extension ViewReader {
       let isNamed = service.specification.update.failureAction == .rollBack && fallback < service.revision
       status.rollout?.fallbackObstacle = isNamed ? nil : obstacle
     }
+    status.build = state.build(of: service.specification.template, inStack: name.stack).map(BuildStatus.init)
     status.volumeObstacle = volumeObstacle(of: name, in: state)
     status.stopsFirst = stopReason(of: service, tasks: tasks)
     let missing = missingImages(of: name, service)
@@ -49,6 +50,10 @@ extension ViewReader {
       image: service.template(of: task.revision)?.image ?? "",
       desired: task.revision == service.revision || state.isJob(task.service), phase: phase, message: message,
       placedMilliseconds: state.workloads.run(of: task)?.startedMilliseconds ?? placedMilliseconds(task.id))
+    let build = service.template(of: task.revision).flatMap {
+      state.build(of: $0, inStack: task.service.stack)
+    }
+    status.build = build.map(BuildStatus.init)
     if isStuck(task, in: phase, service) { status.stuck = true }
     // A node that reports no identity does not tell busy from hung either.
     if phase == .unhealthy, let report = report(of: task.id), report.wasHealthy, report.identity != nil {

@@ -99,6 +99,7 @@ extension ViewReader {
       return status
     }
     status.backup = backupStatus(of: volume, in: settings)
+    status.backup?.recoveredKeys = state.recoveredKeys(of: volume.specification)
     status.obstacle = state.storage.backupObstacle(of: volume)
     status.awaitsRestore = volume.awaitsRestore
     status.database = volume.specification.procedure.database

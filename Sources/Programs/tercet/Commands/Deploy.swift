@@ -59,7 +59,8 @@ struct Deploy: ClusterCommand {
   {
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).push(isSilent: cluster.json)
-    let pinned = try await images.resolve(built.stack, client).deployment
+    let pinned = try await images.resolve(built.stack, buildable: contents.buildableServices, client)
+      .deployment
     for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
     let secrets = try await StackSecrets(of: pinned, client)
     if secrets.obstacles.isEmpty { await printForecastWarnings(for: secrets.planned, client) }

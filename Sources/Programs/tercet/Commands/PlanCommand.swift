@@ -33,7 +33,7 @@ struct PlanCommand: ClusterCommand {
     let stack = try await contents.stack.fitted(to: Preflight(client))
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).planned()
-    let pinned = try await images.resolve(built, client)
+    let pinned = try await images.resolve(built, buildable: contents.buildableServices, client)
     let desired = pinned.stack
     let deployed = pinned.deployed
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)

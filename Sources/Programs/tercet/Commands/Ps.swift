@@ -1,13 +1,15 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 import Foundation
 
 struct Ps: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Lists the tasks of all services, or of one stack.",
     discussion: """
-      It also lists the containers that still run although their tasks were removed.
+      It also lists the containers that still run although their tasks were removed. An image from \
+      `deploy --build` is followed by its Git commit, with -dirty if the build had uncommitted changes.
 
       Examples:
         tercet ps
@@ -42,7 +44,7 @@ struct Ps: ClusterCommand {
       // A task that has failed on its volume says so itself.
       let data = (task.phase == .failed ? nil : service.volumeObstacle?.message) ?? service.pin?.summary
       table.add([
-        "\(task.service).\(task.slot)", task.node, task.image,
+        "\(task.service).\(task.slot)", task.node, image(task.image, task.build),
         task.phase.words + progress(hung: task.hung) + (task.desired ? "" : ", to be stopped"),
         age(task.placedMilliseconds, now: now),
         [task.message, data].compactMap(\.self).joined(separator: "; "),
@@ -58,7 +60,7 @@ struct Ps: ClusterCommand {
     }
     for service in list.services where service.tasks.count < service.desired {
       table.add([
-        service.name, "-", service.image, "waiting", "",
+        service.name, "-", image(service.image, service.build), "waiting", "",
         "\(service.desired - service.tasks.count) of \(service.desired) tasks have no place yet"
           + ((service.volumeObstacle?.message ?? service.pin?.summary).map { "; \($0)" } ?? ""),
       ])
@@ -72,6 +74,11 @@ struct Ps: ClusterCommand {
       ])
     }
     return table
+  }
+
+  private static func image(_ name: String, _ build: BuildStatus?) -> String {
+    guard let build else { return name }
+    return "\(name) (\(build.source?.summary ?? "no commit"))"
   }
 
   private static func progress(hung: Bool?) -> String { hung.map { $0 ? ", hung" : ", busy" } ?? "" }

@@ -44,7 +44,10 @@ extension ClusterStateCommand {
 
     @OptionGroup var source: ImportOptions
     @OptionGroup var rebuild: RebuildOptions
-    @Flag(help: "Only show what would be restored. The exit code is 1 if a backup cannot be found.")
+    @Flag(
+      help:
+        "Only show what would be restored. The exit code is 1 if a backup cannot be found, or --build is refused."
+    )
     var dryRun = false
     @Option(help: ArgumentHelp("How long to wait for each step; then the exit code is 4.", valueName: "time"))
     var timeout = TimeLimit(duration: .seconds(86_400), description: "24h")
@@ -100,7 +103,7 @@ extension ClusterStateCommand {
       try await recovery.settleCredentials(environment: ProcessInfo.processInfo.environment)
       var images = try await RecoveryImages(of: recovery.importer.export, client)
       var preview = try await recovery.preview(of: export)
-      preview.add(missingImages: images.missing)
+      preview.add(missingImages: images.missing, deployedBuilds: images.deployedBuilds)
       recovery.importer.export.soleCopies?.noteNewestBackups(in: preview)
       // A first backup may have ended after the export.
       let refuted = preview.items.filter { $0.asOfMilliseconds != nil }.map {
@@ -112,6 +115,7 @@ extension ClusterStateCommand {
       let ages = preview.text(now: Self.now)
       if dryRun {
         cluster.show(summary, or: ages + summary.omissionLines)
+        if !rebuild.files.isEmpty { _ = try await images.builds(rebuild) }
         guard !preview.unavailable.isEmpty else { return }
         throw CommandFailure(.error, "no backup was found for \(preview.unavailable.joined(separator: ", "))")
       }

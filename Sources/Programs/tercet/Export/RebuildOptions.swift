@@ -18,7 +18,13 @@ struct RebuildOptions: ParsableArguments {
     completion: .file())
   var variableFiles: [String] = []
 
+  @Flag(
+    name: .customLong("accept-build-changes"),
+    help: "Build the images although their commit, target or arguments differ from the deployed build's.")
+  var acceptsChanges = false
+
   func validate() throws {
+    if files.isEmpty, acceptsChanges { throw ValidationError("--accept-build-changes needs --build.") }
     if files.isEmpty, !variableFiles.isEmpty { throw ValidationError("--env-file needs --build.") }
   }
 

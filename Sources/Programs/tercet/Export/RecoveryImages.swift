@@ -25,9 +25,12 @@ struct RecoveryImages {
         let running = deployed?.services.first { $0.name == service.name && $0.template.image == image }
         let copies = answers.compactMap { answer in answer.value.named[image].map { (answer.value.node, $0) }
         }
+        // Stacks that share a name have each had their own build.
+        let isAnothers =
+          stack.builds.contains { service.runs($0.image) } && copies.contains { $1.isForeignBuild ?? false }
         if let pin = running?.template.imagePin, pin.digest == nil {
           stacks[place].services[number].template.imagePin = pin
-        } else if !copies.isEmpty, copies.count == answers.count {
+        } else if !copies.isEmpty, copies.count == answers.count, !isAnothers {
           stacks[place].services[number].template.imagePin = ImagePin(
             ids: copies.map { Setting($0, $1.id) }, isPushed: copies.contains { $1.isPushed })
         }
@@ -38,21 +41,56 @@ struct RecoveryImages {
   /// Sorted.
   var missing: [String] { Set(stacks.flatMap(missing(in:))).sorted() }
 
-  /// Builds the missing images, and sends them to the nodes.
+  /// The deployed builds of an image, such as `shop: commit 3f1c07a9, target production`.
+  func deployedBuilds(of image: String) -> [String] {
+    stacks.filter { missing(in: $0).contains(image) }.flatMap { stack in
+      stack.builds.filter { $0.image == ImageName(image).canonical }.compactMap { record in
+        record.outline.map { "\(stack.name): \($0)" }
+      }
+    }
+  }
+
+  /// Reads the builds of the missing images, and compares them with the deployed ones.
   ///
-  /// - Throws: `CommandFailure`, before any build, if the files do not cover all of them.
-  mutating func build(_ options: RebuildOptions, isSilent: Bool) async throws {
+  /// - Returns: the builds by stack.
+  /// - Throws: `CommandFailure` if the files do not cover all missing images, or would build others.
+  func builds(_ options: RebuildOptions) async throws -> [String: StackFile.Contents] {
     let incomplete = stacks.filter { !missing(in: $0).isEmpty }
-    let files = try options.read(for: incomplete, among: stacks.map(\.name))
+    var files = try options.read(for: incomplete, among: stacks.map(\.name))
     try check(
       except: files, remedy: "name the stack file that builds them with --build, or run `tercet image push`")
-    for (place, stack) in stacks.enumerated() {
-      guard var contents = files[stack.name] else { continue }
+    var comparison = BuildComparison()
+    for stack in incomplete {
       let needed = missing(in: stack).map { ImageName($0).canonical }
-      contents.builds = contents.builds.filter { needed.contains($0.value.image) }
+      let builds = files[stack.name]?.builds.filter { needed.contains($0.value.image) } ?? [:]
+      files[stack.name]?.builds = builds
+      for deployed in stack.builds {
+        guard let service = builds.filter({ $0.value.image == deployed.image }).keys.min(),
+          let build = builds[service]
+        else { continue }
+        let docker = DockerBuild(service: ServiceName(stack: stack.name, service: service), build: build)
+        try docker.checkFiles()
+        comparison.add(await docker.record(), deployed: deployed, of: docker.service)
+      }
+    }
+    for warning in try comparison.warnings(acceptingChanges: options.acceptsChanges) {
+      StandardError.line("tercet: warning: \(warning)")
+    }
+    return files
+  }
+
+  /// Builds the missing images, and sends them to the nodes.
+  ///
+  /// - Throws: `CommandFailure`, before any build if `builds` refuses the files.
+  mutating func build(_ options: RebuildOptions, isSilent: Bool) async throws {
+    let files = try await builds(options)
+    for (place, stack) in stacks.enumerated() {
+      guard let contents = files[stack.name] else { continue }
       let built = try await StackBuild(stack.placedByPlatformOnly, from: contents, client).push(
         isSilent: isSilent
       ).stack
+      // The cluster keeps the last record of each image that runs.
+      stacks[place].builds += built.builds
       for (number, service) in stack.services.enumerated() where isMissing(service) {
         stacks[place].services[number].template.imagePin = built.services[number].template.imagePin
       }

@@ -66,9 +66,11 @@ struct RecoveryPreview {
     }
   }
 
-  mutating func add(missingImages: [String]) {
-    items += missingImages.map {
-      Item(kind: .image, name: $0, detail: "in no backup; it must be built again")
+  /// - Parameter deployedBuilds: describes the builds of an image that were deployed.
+  mutating func add(missingImages: [String], deployedBuilds: (String) -> [String] = { _ in [] }) {
+    items += missingImages.map { image in
+      let builds = deployedBuilds(image).map { " (\($0))" }.joined()
+      return Item(kind: .image, name: image, detail: "in no backup; it must be built again" + builds)
     }
   }
 

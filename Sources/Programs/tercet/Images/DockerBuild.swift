@@ -64,6 +64,7 @@ struct DockerBuild {
     program.environment["BUILDX_NO_DEFAULT_ATTESTATIONS"] = "1"
     program.command += ["--platform=linux/\(architecture)", "--tag=\(build.image)"]
     program.command += ["--tag=\(localTag(for: architecture))"] + build.options
+    if let target = build.target { program.command.append("--target=\(target)") }
     switch build.dockerfile {
     case .path(let path): program.command.append("--file=\(inContext(path))")
     case .inline: program.command.append("--file=-")
@@ -107,7 +108,8 @@ struct DockerBuild {
     "\(ImageName.ofBuild(stack: service.stack, service: service.service)):\(architecture)"
   }
 
-  private var context: String {
+  /// An absolute path or a URL.
+  var context: String {
     build.hasRemoteContext ? build.context : Self.path(build.context, from: build.directory ?? ".")
   }
 

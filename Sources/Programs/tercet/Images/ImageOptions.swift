@@ -36,13 +36,16 @@ struct ImageOptions: ParsableArguments {
     var deployment: Stack {
       guard !logins.isEmpty else { return stack }
       var stack = stack
-      stack.images = StackImages(logins: logins, adoptions: stack.images?.adoptions ?? [])
+      stack.images = stack.images ?? StackImages()
+      stack.images?.logins = logins
       return stack
     }
   }
 
   /// Asks the nodes, and through them the registries. An unresolved image is a warning on standard error.
-  func resolve(_ stack: Stack, _ client: OperatorClient) async throws -> Resolved {
+  ///
+  /// - Parameter buildable: the services that have `build` and `image`, and were not built.
+  func resolve(_ stack: Stack, buildable: [String], _ client: OperatorClient) async throws -> Resolved {
     let deployed = try await client.stack(named: stack.name)
     guard let nodes = try await client.nodes(), nodes.supports(.pinnedImages) else {
       guard !withRegistryAuth else {
@@ -51,13 +54,15 @@ struct ImageOptions: ParsableArguments {
       return Resolved(stack: stack, deployed: deployed)
     }
     let logins = withRegistryAuth ? try await logins(for: stack) : []
-    var pinning = ImagePinning(stack: stack, deployed: deployed, resolution: resolveImage)
+    var pinning = ImagePinning(
+      stack: stack, deployed: deployed, resolution: resolveImage, buildable: buildable)
     let engines = EngineNodes(nodes, client)
     if !(pinning.images + pinning.immutableImages).isEmpty { await ask(engines, for: &pinning, logins) }
     pinning.pin()
     let platforms = PlatformCheck(pinning)
-    guard platforms.refusals.isEmpty else {
-      throw CommandFailure(.error, "nothing was changed: \(platforms.refusals.joined(separator: "\n  "))")
+    let refusals = pinning.refusals + platforms.refusals
+    guard refusals.isEmpty else {
+      throw CommandFailure(.error, "nothing was changed: \(refusals.joined(separator: "\n  "))")
     }
     for warning in pinning.warnings + platforms.warnings { StandardError.line("tercet: warning: \(warning)") }
     return Resolved(stack: pinning.stack, deployed: pinning.deployed, logins: logins)

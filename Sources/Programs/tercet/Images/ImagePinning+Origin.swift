@@ -16,10 +16,33 @@ extension ImagePinning {
     return Set(references).sorted()
   }
 
-  /// The images that the nodes have under a name. A copy from another node does not count once the name
-  /// has moved on to another build there.
+  /// The builds of other stacks that the nodes have under a name, and that this stack must not run. A stack that neither
+  /// builds the image nor has it from a registry has no other source, and takes such a build.
+  func foreignBuilds(of image: String) -> [NodeImage] {
+    let name = ImageName(image).canonical
+    let isBuildable = stack.services.contains { buildable.contains($0.name) && $0.runs(name) }
+    guard isBuildable || wasPulled(image) else { return [] }
+    return nodes.compactMap { $0.named[image] }.filter { $0.isForeignBuild ?? false }
+  }
+
+  /// The stack's deployed build of an image whose name another stack's build has taken.
+  func keptBuild(of image: String) -> ImagePin? {
+    guard !foreignBuilds(of: image).isEmpty else { return nil }
+    return deployedPins(of: image).first { $0.digest == nil }
+  }
+
+  private func wasPulled(_ image: String) -> Bool { deployedPins(of: image).contains { $0.digest != nil } }
+
+  private func deployedPins(of image: String) -> [ImagePin] {
+    (deployed?.services ?? []).map(\.template).filter { $0.image == image }.compactMap(\.imagePin)
+  }
+
+  /// The images that the nodes have under a name, without `foreignBuilds`. A copy from another node does not count once
+  /// the name has moved on to another build there.
   func copies(of image: String) -> [(node: String, image: NodeImage)] {
+    let foreign = foreignBuilds(of: image)
     let all = nodes.compactMap { node in node.named[image].map { (node: node.node, image: $0) } }
+      .filter { !foreign.contains(where: $0.image.isSameBuild) }
     let originals = all.map(\.image).filter { $0.isCopy != true }
     return all.filter { originals.isEmpty || originals.contains(where: $0.image.isSameBuild) }
   }
@@ -42,10 +65,7 @@ extension ImagePinning {
   func isLocal(_ image: String) -> Bool {
     let held = copies(of: image).map(\.image)
     guard !held.isEmpty, held.allSatisfy({ origin(of: $0, named: image) == .local }) else { return false }
-    let wasPulled = (deployed?.services ?? []).contains {
-      $0.template.image == image && $0.template.imagePin?.digest != nil
-    }
-    return !wasPulled || held.contains(where: \.isPushed) || held.count == nodes.count
+    return !wasPulled(image) || held.contains(where: \.isPushed) || held.count == nodes.count
   }
 
   /// Those of `registryImages` whose registry has failed, and may answer a moment later. A likely local build is left out.

@@ -9,6 +9,9 @@ struct ImagePinning {
   private(set) var stack: Stack
   private(set) var deployed: Stack?
   private(set) var warnings: [String] = []
+  private(set) var refusals: [String] = []
+  /// The services that have `build` and `image`, and were not built.
+  let buildable: [String]
   private let resolution: ImageOptions.Resolution
   /// The services that `StackBuild` has pinned.
   private let built: [String]
@@ -20,7 +23,8 @@ struct ImagePinning {
   /// The registries' answers for `registryImages` and `unverifiedReferences`.
   var digests: [String: DigestReply] = [:]
 
-  init(stack: Stack, deployed: Stack?, resolution: ImageOptions.Resolution) {
+  init(stack: Stack, deployed: Stack?, resolution: ImageOptions.Resolution, buildable: [String] = []) {
+    self.buildable = buildable
     self.stack = stack
     self.deployed = deployed
     self.resolution = resolution
@@ -37,7 +41,9 @@ struct ImagePinning {
   }
 
   /// Those of `images` to ask a registry for.
-  var registryImages: [String] { nodes.isEmpty ? [] : images.filter { !isLocal($0) } }
+  var registryImages: [String] {
+    nodes.isEmpty ? [] : images.filter { !isLocal($0) && keptBuild(of: $0) == nil }
+  }
 
   /// Sets the pins of `stack`, and the adopted ones in `deployed` too.
   mutating func pin() {
@@ -46,7 +52,9 @@ struct ImagePinning {
     }
     for (place, service) in stack.services.enumerated() where !built.contains(service.name) {
       let old = deployedTemplate(of: service)
-      if isResolved(service) {
+      if isResolved(service), !foreignBuilds(of: service.template.image).isEmpty {
+        stack.services[place].template.imagePin = pinBesideForeignBuild(for: service, old: old)
+      } else if isResolved(service) {
         stack.services[place].template.imagePin = pin(for: service, old: old)
       } else if var old {
         // The file's secrets have no versions yet.
@@ -67,6 +75,24 @@ struct ImagePinning {
   private func deployedTemplate(of service: Service) -> TaskTemplate? {
     deployed?.services.first { $0.name == service.name && $0.template.image == service.template.image }?
       .template
+  }
+
+  /// The name on the nodes stands for another stack's build, so the service keeps its own, or follows the registry.
+  private mutating func pinBesideForeignBuild(for service: Service, old: TaskTemplate?) -> ImagePin? {
+    let image = service.template.image
+    let cause = "the nodes' \(image) is another stack's build"
+    let remedy = "pass --build, or share that build with `tercet image push \(image)`"
+    if let kept = keptBuild(of: image) {
+      let own = old?.imagePin ?? kept
+      if !foreignBuilds(of: image).contains(where: { own.distinctIDs.contains($0.id) }) {
+        warn("\(cause), so stack \(stack.name) keeps its deployed image; \(remedy)")
+      }
+      return own
+    }
+    let result = pin(for: service, old: old)
+    let refusal = "\(cause), and stack \(stack.name) has none of its own; \(remedy)"
+    if result == nil, !refusals.contains(refusal) { refusals.append(refusal) }
+    return result
   }
 
   private mutating func pin(for service: Service, old: TaskTemplate?) -> ImagePin? {
@@ -157,7 +183,8 @@ struct ImagePinning {
     let adoption = PinAdoption(
       service: service.name, image: service.template.image,
       replacing: deployed?.services[place].template.imagePin, pin: pin)
-    stack.images = StackImages(adoptions: (stack.images?.adoptions ?? []) + [adoption])
+    stack.images = stack.images ?? StackImages()
+    stack.images?.adoptions.append(adoption)
     deployed?.services[place].template.imagePin = pin
   }
 

@@ -32,6 +32,7 @@ final class ImagePush: Sendable {
   private static let silence = Duration.seconds(600)
 
   private let image: LocalImage
+  private let builder: String?
   private let engines: EngineNodes
   private let progress: PushProgress
   /// Guards the one `docker save`, which starts when the first node needs it.
@@ -39,8 +40,10 @@ final class ImagePush: Sendable {
 
   private var client: OperatorClient { engines.client }
 
-  init(_ image: LocalImage, to engines: EngineNodes, isSilent: Bool) {
+  /// - Parameter builder: the stack that has built the image; nil for `image push`.
+  init(_ image: LocalImage, builtBy builder: String? = nil, to engines: EngineNodes, isSilent: Bool) {
     self.image = image
+    self.builder = builder
     self.engines = engines
     progress = PushProgress(image.name, isSilent: isSilent)
   }
@@ -56,14 +59,20 @@ final class ImagePush: Sendable {
     let node = manager.name
     let (present, held) = try await image.find(at: manager, client)
     if let present {
+      try await claim(present, at: manager)
       progress.show("present already", on: node)
       return Report.Node(node: node, result: "present", id: present.id, sentBytes: 0)
     }
     progress.show("preparing", on: node)
     let loaded = try await transfer(to: manager, held: held)
+    try await claim(loaded, at: manager)
     let sent = progress.sent(to: node)
     progress.show("done, \(ImagePin.short(loaded.id)), \(PushProgress.size(sent)) sent", on: node)
     return Report.Node(node: node, result: "pushed", id: loaded.id, sentBytes: sent)
+  }
+
+  private func claim(_ copy: NodeImage, at manager: OperatorClient.Manager) async throws {
+    try await client.claim(ImageClaim(id: copy.id, stack: builder), of: image.name, at: manager)
   }
 
   private func transfer(to manager: OperatorClient.Manager, held: [String]?) async throws -> NodeImage {

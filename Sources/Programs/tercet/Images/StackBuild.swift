@@ -11,6 +11,8 @@ struct StackBuild {
   private var stack: Stack
   private var deployed: Stack?
   private var variants: [Variant] = []
+  /// Without their IDs.
+  private var records: [BuildRecord] = []
 
   /// Builds all images, and changes nothing on the nodes.
   ///
@@ -29,20 +31,21 @@ struct StackBuild {
       work.append((docker, try await targets(of: docker, among: EngineNodes(nodes, client))))
     }
     for (docker, targets) in work {
+      records.append(await docker.record())
       for (architecture, engines) in targets.sorted(by: { $0.key < $1.key }) {
         variants.append((try await docker.run(for: architecture), engines))
       }
     }
   }
 
-  /// Sends the images to the nodes.
+  /// Sends the images to the nodes. The returned stack has the builds' records.
   ///
   /// - Throws: `CommandFailure` if an image has reached no node from which the others can copy it.
   func push(isSilent: Bool) async throws -> (stack: Stack, reports: [ImagePush.Report]) {
     var reports: [ImagePush.Report] = []
     for (image, engines) in variants {
       Interrupt.announce("nothing was deployed; some nodes may have the new images")
-      let report = await ImagePush(image, to: engines, isSilent: isSilent).run()
+      let report = await ImagePush(image, builtBy: stack.name, to: engines, isSilent: isSilent).run()
       // A manager copies no image from a worker.
       let managers = engines.nodes.filter { $0.isWorker != true }
       let (sources, kind) = managers.isEmpty ? (engines.nodes, "node") : (managers, "manager")
@@ -59,7 +62,16 @@ struct StackBuild {
       reports.append(report)
     }
     let ids = reports.map { $0.nodes.compactMap { node in node.id.map { Setting(node.node, $0) } } }
-    return (pinned(to: ids), reports)
+    var result = pinned(to: ids)
+    result.builds = records.compactMap { record in
+      guard let pin = result.services.first(where: { $0.runs(record.image) })?.template.imagePin else {
+        return nil
+      }
+      var record = record
+      record.ids = pin.distinctIDs
+      return record
+    }
+    return (result, reports)
   }
 
   /// The stack that `push` would return. The local ID stands for an image that a node lacks.
@@ -161,5 +173,5 @@ extension EngineNodes {
 
 extension Service {
   /// - Parameter image: as `ImageName.canonical`.
-  fileprivate func runs(_ image: String) -> Bool { ImageName(template.image).canonical == image }
+  func runs(_ image: String) -> Bool { ImageName(template.image).canonical == image }
 }

@@ -35,6 +35,10 @@ final class NodeEngine: EngineGateway {
     }
     for name in query.images { answer.named[name] = try await image(name) }
     guard let stack = query.stack else { return answer }
+    for (name, image) in answer.named {
+      guard let builder = await engine.builder(of: image.id, named: name), builder != stack else { continue }
+      answer.named[name]?.isForeignBuild = true
+    }
     for (id, imageID) in try await engine.imageIDs(ofStack: stack) {
       guard let task = state.tasks[id], task.revision == state.services[task.service]?.revision,
         answer.running[task.service.service]?.contains(where: { $0.id == imageID }) != true
@@ -95,6 +99,10 @@ final class NodeEngine: EngineGateway {
     -> NodeImage where Archive.Element == ByteBuffer
   {
     await document(try await engine.assemble(archive, named: name))
+  }
+
+  func claim(_ claim: ImageClaim, of name: String) async throws {
+    try await engine.claim(claim.id, named: name, for: claim.stack)
   }
 
   func offer(of image: ImageRequest) async throws -> ImageOffer {

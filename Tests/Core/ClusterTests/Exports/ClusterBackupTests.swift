@@ -155,6 +155,21 @@ struct ClusterBackupTests {
     #expect(new.exports.map(\.history) == [site.backup.history, new.backup.history])
   }
 
+  @Test("a rehearsal tells the old cluster's repository and passphrase from new ones, until its confirmation")
+  mutating func recoveredKeys() throws {
+    let old = try Site.settings()
+    var moved = try Site.settings("/elsewhere")
+    site.replica.accept(.settings(.recovery(.rehearsal)))
+    #expect(site.replica.state.recoveredKeys(in: old) == nil)
+    site.apply(.inherit(old, after: "export"))
+    #expect(site.replica.state.recoveredKeys(in: old) == ["repository", "passphrase"])
+    #expect(site.replica.state.recoveredKeys(in: moved) == ["passphrase"])
+    moved.passphrase = "a new one"
+    #expect(site.replica.state.recoveredKeys(in: moved) == [])
+    site.replica.accept(.settings(.recovery(.confirmed)))
+    #expect(site.replica.state.recoveredKeys(in: old) == nil)
+  }
+
   @Test("a rehearsal that is confirmed after the live cluster has gone on does not displace it")
   mutating func staleRehearsal() throws {
     try site.enable()

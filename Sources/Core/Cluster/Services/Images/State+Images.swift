@@ -29,13 +29,14 @@ extension State {
     if let (service, _) = pins.first(where: { $0.1?.isValid == false }) {
       return "service \(service): its image is pinned to an invalid digest"
     }
+    if let limit = stack.builds.lazy.compactMap(\.exceededLimit).first { return limit }
     let oversized = stack.images?.logins.first {
       $0.registry.utf8.count + $0.username.utf8.count + $0.secret.utf8.count > RegistryLogin.maximumBytes
     }
     return oversized.map { _ in "a registry login may have at most \(RegistryLogin.maximumBytes >> 10) KiB" }
   }
 
-  /// The first step of a deployment: stores its logins and adopts its pins. An adoption alone leaves the
+  /// The first step of a deployment: stores its logins and builds, and adopts its pins. An adoption alone leaves the
   /// deployment `unchanged`: it only records the image that runs already.
   ///
   /// - Returns: the stack to deploy. A service without a pin that is otherwise unchanged keeps the deployed pin, so
@@ -45,6 +46,7 @@ extension State {
       services.update(ServiceName(stack: stack.name, service: adoption.service)) { $0.adopt(adoption) }
     }
     storeLogins(of: stack)
+    storeBuilds(of: stack)
     var stack = stack
     for (place, service) in stack.services.enumerated() where service.template.imagePin == nil {
       let deployed = services[ServiceName(stack: stack.name, service: service.name)]?.specification.template
