@@ -10,11 +10,16 @@ extension ClusterStateCommand {
       discussion: """
         After `tercet cluster recover --from`, the cluster is a rehearsal. This command starts its backups, alerts, \
         heartbeats, scheduled jobs and certificate orders, and lets it take its ingresses. It cannot be undone, so make \
-        sure that the old cluster is off.
+        sure that the old cluster is off. It first names the repositories that it will write to with the old \
+        cluster's keys.
 
-        Example:
+        Examples:
+          tercet cluster confirm --dry-run
           tercet cluster confirm
         """)
+
+    @Flag(help: "Only name the repositories that the cluster would write to with the old cluster's keys.")
+    var dryRun = false
 
     @OptionGroup var waiting: BackupCommand.Wait
     @OptionGroup var cluster: ClusterOptions
@@ -25,6 +30,12 @@ extension ClusterStateCommand {
       let status = try await client.status(isCurrent: true)
       let isRehearsal = status.rehearsal == true
       if isRehearsal { try await ClusterBackupCommand.requireNoLaterExport(status, client) }
+      let repositories = RecoveredRepositories(status)
+      guard !dryRun else {
+        return cluster.show(
+          repositories, or: isRehearsal ? repositories.text : "no recovery awaits a confirmation")
+      }
+      if isRehearsal { StandardError.line(repositories.text) }
       cluster.say(isRehearsal ? "confirming the recovery" : "no recovery awaits a confirmation")
       try await Change(client: client, cluster: cluster, waiting: waiting.options, followUp: "tercet status")
         .make(.confirmRecovery, interrupted: "the recovery is confirmed, and its backups continue") {
