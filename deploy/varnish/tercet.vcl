@@ -272,19 +272,19 @@ sub vcl_synth {
 # When the fetch began: bans are repeated for what was on its way when they came, and spare what was asked for later. And
 # the address by which the page is cached: a site's rules may ask the backend for another one.
 sub vcl_backend_fetch {
-  if (local.socket == "tercet") {
-    return (error(230, "Not cached"));
-  }
   set bereq.http.x-tercet-began = tercet_std.integer(time = now);
   if (bereq.retries == 0) {
     set bereq.http.x-tercet-url = bereq.url;
     set bereq.http.x-tercet-host = bereq.http.host;
   }
+  if (local.socket == "tercet") {
+    return (error(230, "Not cached"));
+  }
 }
 
 # Kept on the object, a ban can be tested by the lurker thread, which sees objects and no requests; bans on
 # `req.*` would wait for a request to every object and pile up.
-sub vcl_backend_response {
+sub tercet_name_page {
   if (bereq.http.x-tercet-url ~ "^.{8192}.") {
     # No purge can name an address as long as this, so its page is not kept. And on a text of such a length the
     # regular expression of a ban may take more steps than Varnish survives.
@@ -304,13 +304,17 @@ sub vcl_backend_response {
   }
 }
 
-# The page of a probe.
+sub vcl_backend_response {
+  call tercet_name_page;
+}
+
+# A site's rules may cache a page that they make up. So does a probe.
 sub vcl_backend_error {
+  call tercet_name_page;
   if (local.socket == "tercet") {
     set beresp.ttl = 30s;
     set beresp.grace = 0s;
     set beresp.keep = 0s;
-    set beresp.http.x-tercet-timed = "yes";
     return (deliver);
   }
 }
