@@ -268,6 +268,10 @@ extension FeatureLevel {
   public static let forwardsPurgeHeaders = FeatureLevel(rawValue: 12)
   /// A flush can name its stack, and a restore spares the caches of other sites: `Purge.flush`.
   public static let flushesStacks = FeatureLevel(rawValue: 12)
+  /// `Policy` also judges the ports that a failure brings back and a route's page, and the state has `ReservedImage`s.
+  public static let authorizesFailures = FeatureLevel(rawValue: 12)
+  /// A key with an end changes no role, and an operator is revoked with its last key.
+  public static let endsRolesWithKeys = FeatureLevel(rawValue: 12)
   /// A volume also gets its home from a task whose revision a later deploy has withdrawn.
   public static let locatesWithdrawnVolumes = FeatureLevel(rawValue: 12)
   /// A rollback is also refused if it would separate the users of a volume before its writer has run.

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Foundation
 internal import Manager
 internal import NIOHTTP1
 
@@ -20,12 +21,20 @@ extension SwarmView {
   }
 
   func author(forUser name: String) -> Result<String, APIError> {
-    guard let record = state.access.operators[name] else { return .failure(.readOnly) }
-    guard !record.isRevoked else { return .failure(APIError(.forbidden, "operator \(name) is revoked")) }
+    guard state.access.operators.has(name) else { return .failure(.readOnly) }
+    if let end = endOfRole(of: name) { return .failure(APIError(.forbidden, "operator \(name) is \(end)")) }
     guard state.featureLevel >= .authorizesEdits else {
       return .failure(APIError(.forbidden, "\(name) may only read until all managers are upgraded"))
     }
     return .success("operator/\(name)")
+  }
+
+  /// Why an operator's role has ended; nil while it lasts.
+  private func endOfRole(of name: String) -> String? {
+    guard let record = state.access.operators[name] else { return nil }
+    if record.isRevoked { return "revoked" }
+    let now = Int64(Date().timeIntervalSince1970 * 1_000)
+    return state.access.hasOnlyExpiredKeys(name, at: now) ? "left with only expired keys" : nil
   }
 
   func require(stack: String) throws(APIError) {
@@ -59,10 +68,11 @@ extension SwarmView {
     // An outdated state may lack the user's role.
     guard view.isCurrent else { return .catchingUp(view.node) }
     guard let record = state.access.operators[user] else { return nil }
-    if !record.isRevoked, record.grant.role == .admin || record.grant.isPrivileged { return nil }
+    let end = endOfRole(of: user)
+    if end == nil, record.grant.mayUseHostPrivileges { return nil }
     return APIError(
       .forbidden,
-      "\(user) is \(record.isRevoked ? "revoked" : record.grant.summary): the node's own containers, images, "
+      "\(user) is \(end ?? record.grant.summary): the node's own containers, images, "
         + "volumes and networks need a privileged deployer")
   }
 }

@@ -89,6 +89,27 @@ struct UserRoleTests {
     #expect((outcome == .accepted) == (refusal == nil))
   }
 
+  @Test("a role ends at the socket with the operator's last key", arguments: [false, true])
+  func lastKey(isRevoked: Bool) throws {
+    var scene = Scene(withUsersAt: .current)
+    func addKey(_ fingerprint: String, until end: Int64) {
+      let grant = Grant(.deployer, stacks: ["shop"], isPrivileged: true)
+      let key = OperatorKey(
+        name: "eva", fingerprint: fingerprint, expiresMilliseconds: end, lastsUntilRevoked: false,
+        needsRecord: true)
+      scene.apply(.access(.grant(operator: "eva", grant, key: fingerprint)))
+      scene.apply(.access(.listKey(key)))
+    }
+    let lines = ["DELETE /services/shop_web", "GET /containers/x/json"]
+    addKey("first", until: isRevoked ? .max : 1)
+    if isRevoked { scene.apply(.access(.revokeKey(operator: "eva", fingerprint: "first"))) }
+    for line in lines {
+      #expect(try scene.reply(to: "eva", line).contains(isRevoked ? "revoked" : "expired"))
+    }
+    addKey("second", until: .max)
+    for line in lines { #expect(try scene.reply(to: "eva", line) == "allowed") }
+  }
+
   @Test("no deployer changes a node")
   func node() throws {
     let scene = Scene(withUsersAt: .current)

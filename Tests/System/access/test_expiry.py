@@ -129,6 +129,17 @@ def test_keys_last_unless_asked(managers):
     managers.refused("expired", "log", "--follow", home=home)
 
 
+def test_temporary_key_changes_no_role(managers):
+    """A role belongs to all keys of a name, so neither way to a key with an end may change it."""
+    managers.import_authority()
+    join(managers, "eva", "--role", "viewer")
+    raised = ["operator", "add", "eva", *CI[1:], "--expires", "1h"]
+    managers.refused("would outlast", *raised)
+    managers.refused("would outlast", *raised, "--authority", managers.authority, "--output", managers.directory / "x")
+    roles = {each["name"]: each["grant"]["role"] for each in managers.document("operator", "ls")}
+    check(roles["eva"] == "viewer", f"the old key is still a viewer's: {roles}")
+
+
 def test_nearing_end(managers):
     """An expiring key is a problem until it is revoked, because CI may still have a copy of it."""
     managers.import_authority()

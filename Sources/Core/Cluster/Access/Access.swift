@@ -35,6 +35,9 @@ public struct Grant: Hashable, Codable, Sendable {
   /// Whether it may change a stack, and read its file and its logs.
   public func covers(stack: String) -> Bool { role == .admin || stacks.contains(stack) }
 
+  /// Whether it may become root on the nodes.
+  public var mayUseHostPrivileges: Bool { role == .admin || isPrivileged }
+
   /// Such as `deployer of shop, blog`.
   public var summary: String {
     guard role == .deployer else { return role.rawValue }

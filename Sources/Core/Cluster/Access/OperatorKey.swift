@@ -31,6 +31,20 @@ public struct OperatorKey: Hashable, Sendable {
   public static func id(of fingerprint: String) -> String { String(fingerprint.prefix(12)) }
 }
 
+extension Grant {
+  /// Why an existing operator cannot get a key that has this grant and an end; nil if the operator can. A role belongs
+  /// to all keys of a name, and a name with keys has it at the Swarm socket only while one of them is valid.
+  public func refusal(ofTemporaryKeyFor name: String, withRole present: Grant, hasKeys: Bool) -> String? {
+    guard role == present.role, Set(stacks) == Set(present.stacks), isPrivileged == present.isPrivileged
+    else {
+      return "\(name) is \(present.summary), and a new role would outlast a key with --expires; give the key "
+        + "another name, or change the role for good with `tercet operator role`"
+    }
+    return hasKeys
+      ? nil : "\(name) has a role without a key, which would end with this one; give the key another name"
+  }
+}
+
 extension Access {
   public static let maximumKeys = 2_000
 
@@ -51,6 +65,14 @@ extension Access {
     return registered
       + keys.filter { $0.name == name && !isRevoked($0) && !registered.contains($0.fingerprint) }.map(
         \.fingerprint)
+  }
+
+  /// Whether the operator has keys, and all of them have expired.
+  ///
+  /// - Parameter time: milliseconds since 1970.
+  public func hasOnlyExpiredKeys(_ name: String, at time: Int64) -> Bool {
+    let ends = acceptedKeys(of: name).map { index(ofKey: $0, of: name).map { keys[$0].expiresMilliseconds } }
+    return !ends.isEmpty && ends.allSatisfy { $0 ?? .max < time }
   }
 
   private func index(ofKey fingerprint: String, of name: String) -> Int? {
@@ -82,7 +104,7 @@ extension Access {
   }
 
   /// The record names the keys that remain, so the revocation lasts even when the list forgets the key.
-  mutating func revoke(key fingerprint: String, of name: String) -> Outcome {
+  mutating func revoke(key fingerprint: String, of name: String, at level: FeatureLevel) -> Outcome {
     let accepted = acceptedKeys(of: name)
     let listed = index(ofKey: fingerprint, of: name).map { keys[$0] }
     guard accepted.contains(fingerprint) else {
@@ -93,7 +115,9 @@ extension Access {
     if let reason = refusal(of: .admin, for: name) { return .refused(reason: reason) }
     var record = operators[name] ?? OperatorRecord(grant: .admin)
     record.keys = accepted.filter { $0 != fingerprint }
-    if listed?.needsRecord != true { record.wasRevoked = true }
+    // A record without keys would be taken for that of a Unix user, and keep its role at the Swarm socket.
+    let isLast = level >= .endsRolesWithKeys && record.keys.isEmpty
+    if listed?.needsRecord != true || isLast { record.wasRevoked = true }
     operators[name] = record
     // A token does not tell which of its creator's keys has made it.
     tokens.removeAll { $1.usedBy == nil && $1.creator == name }

@@ -24,8 +24,9 @@ extension State {
     case .listKey(let key):
       return access.list(key, time: time)
     case .revokeKey(let name, let fingerprint):
-      return access.revoke(key: fingerprint, of: name)
+      return access.revoke(key: fingerprint, of: name, at: featureLevel)
     case .addToken(let token):
+      if let reason = refusal(ofTemporaryKeyFrom: token) { return .refused(reason: reason) }
       return access.add(token, time: time)
     case .removeToken(let id):
       access.tokens.removeAll { $1.id == id }
@@ -58,7 +59,9 @@ extension State {
     guard let token = access.tokens[redemption.tokenHash], token.usedBy == nil else { return .unchanged }
     switch (token.purpose, redemption.node) {
     case (.operator(let name, let grant), nil):
-      if let reason = access.refusal(of: grant, for: name) { return .refused(reason: reason) }
+      if let reason = access.refusal(of: grant, for: name) ?? refusal(ofTemporaryKeyFrom: token) {
+        return .refused(reason: reason)
+      }
       access.tokens.update(token.hash) { $0.usedBy = redemption.request }
       access.setGrant(grant, of: name, key: redemption.key)
     case (.worker, let node?):
@@ -80,6 +83,16 @@ extension State {
       $0.admitted = redemption.node?.node
     }
     return .accepted
+  }
+
+  private func refusal(ofTemporaryKeyFrom token: JoinToken) -> String? {
+    guard featureLevel >= .endsRolesWithKeys, token.keyExpiresMilliseconds != nil,
+      case .operator(let name, let grant) = token.purpose
+    else { return nil }
+    let record = access.operators[name]
+    let keys = access.acceptedKeys(of: name)
+    guard record.map({ !$0.isRevoked }) ?? !keys.isEmpty else { return nil }
+    return grant.refusal(ofTemporaryKeyFor: name, withRole: record?.grant ?? .admin, hasKeys: !keys.isEmpty)
   }
 
   /// Certificates name a node by its name and its address, so both have to be its own.

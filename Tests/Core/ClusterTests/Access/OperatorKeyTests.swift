@@ -4,6 +4,11 @@ import TestTraits
 import Testing
 import WireFormat
 
+/// The last release's level has the rules by which its log must still replay.
+private let levels = [FeatureLevel.listsKeys, .current]
+private let redeem = Intent.access(.redeem(Redemption(tokenHash: "t", request: "r", key: "new", node: nil)))
+private let deployer = Grant(.deployer, stacks: ["shop", "blog"])
+
 @Suite("The list of operators' keys")
 struct OperatorKeyTests {
   private func key(
@@ -56,6 +61,57 @@ struct OperatorKeyTests {
     replica.accept(
       .access(.storeAuthority(key: SecretContent([1]))), .access(.addToken(token)), revoke("one"))
     #expect(replica.state.access.tokens.isEmpty)
+  }
+
+  private func token(_ grant: Grant, for name: String = "ben", keyEnd: Int64? = 5_000) -> Intent {
+    var token = JoinToken(
+      hash: "t", purpose: .operator(name: name, grant), expiresMilliseconds: .max, creator: "ana")
+    token.keyExpiresMilliseconds = keyEnd
+    return .access(.addToken(token))
+  }
+
+  private func replica(at level: FeatureLevel, benIs grant: Grant) -> Replica {
+    var replica = Replica()
+    replica.accept(
+      .raise(level), .access(.storeAuthority(key: SecretContent([1]))),
+      .access(.grant(operator: "ben", grant, key: "old")), .access(.listKey(key("old", needsRecord: true))))
+    return replica
+  }
+
+  @Test("a temporary key does not raise the role of the name's other keys", arguments: levels)
+  func temporaryRole(level: FeatureLevel) {
+    var replica = replica(at: level, benIs: Grant(.viewer))
+    let outcome = replica.apply(token(deployer))
+    _ = replica.apply(redeem)
+    #expect("\(outcome)".contains("would outlast") == (level == .current))
+    let role = replica.state.access.grant(of: "ben", key: "old", needsRecord: true)?.role
+    #expect(role == (level == .current ? .viewer : .deployer))
+  }
+
+  @Test("a temporary key needs a new or revoked name, or the role that the name has with its keys")
+  func temporaryKeys() {
+    var replica = replica(at: .current, benIs: deployer)
+    replica.accept(
+      .access(.grant(operator: "plone", deployer, key: nil)), .access(.listKey(key("own", of: "ida"))),
+      .access(.revoke(operator: "gone")))
+    func isRefused(_ intent: Intent) -> Bool {
+      var copy = replica
+      return copy.apply(intent).isRefused || copy.apply(redeem).isRefused
+    }
+    #expect(!isRefused(token(Grant(.deployer, stacks: ["blog", "shop"]))))
+    #expect(!isRefused(token(deployer, for: "new")) && !isRefused(token(deployer, for: "gone")))
+    #expect(isRefused(token(Grant(.viewer))) && !isRefused(token(Grant(.viewer), keyEnd: nil)))
+    #expect(isRefused(token(deployer, for: "plone")) && isRefused(token(deployer, for: "ida")))
+    // The name gets a key between the token's creation and its use.
+    replica.accept(token(deployer, for: "eva"), .access(.listKey(key("own", of: "eva"))))
+    #expect(replica.apply(redeem).isRefused)
+  }
+
+  @Test("an operator is revoked with its only key, also one from a token", arguments: levels)
+  func onlyKey(level: FeatureLevel) {
+    var replica = replica(at: level, benIs: deployer)
+    replica.accept(revoke("old"))
+    #expect(replica.state.access.operators["ben"]?.isRevoked == (level == .current))
   }
 
   @Test("an admin cannot revoke its last key")

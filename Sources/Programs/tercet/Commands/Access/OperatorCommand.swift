@@ -76,10 +76,21 @@ struct OperatorCommand: ParsableCommand {
       lifetime.show(reply, command: "tercet join TOKEN", json: cluster.json)
     }
 
+    /// The managers check a token, but do not learn the end of a key that is made here until its first use.
+    private func checkTemporaryKey(with grant: Grant) async throws {
+      let operators = try await cluster.client().access().operators
+      guard let known = operators.first(where: { $0.name == name && !$0.revoked }) else { return }
+      let hasKeys = !(known.keys ?? []).isEmpty || (known.certificates ?? []).contains { !$0.revoked }
+      if let reason = grant.refusal(ofTemporaryKeyFor: name, withRole: known.grant, hasKeys: hasKeys) {
+        throw CommandFailure(.error, "nothing was changed: \(reason)")
+      }
+    }
+
     private func write(_ grant: Grant?, from directory: String, to output: String) async throws {
       var known = try OperatorHome.find(cluster.home).read()
       try NewFiles.check(output: output)
       let authority = try Authority.read(from: directory, of: known.cluster)
+      if let grant, expires != nil { try await checkTemporaryKey(with: grant) }
       let credentials = try authority.issueOperator(
         name: name, validity: keySeconds.map(Validity.seconds) ?? .untilRevoked, needsRecord: grant != nil)
       let configuration = OperatorConfigurationText(
