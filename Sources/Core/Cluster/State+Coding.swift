@@ -42,6 +42,7 @@ extension State: WireRecord {
     coder.field(42, &recoveredHashes)
     coder.field(64, &access, unless: .blank)
     coder.field(84, entries: &stackRecords)
+    coder.field(85, &reservedImages)
     coder.field(135, &volumes, by: \.name)
     coder.field(136, entries: &volumeMoves)
     coder.field(170, &batches)

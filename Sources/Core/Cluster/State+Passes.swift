@@ -20,6 +20,7 @@ extension State {
     if !outcome.isRefused, featureLevel >= .recordsStackVolumes { recordStacks(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersWithheldSecrets { recordWithheldSecrets(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersRecoveredKeys { recordRecoveredKeys(after: intent) }
+    if !outcome.isRefused, featureLevel >= .authorizesFailures { recordReservedImages(after: proposal) }
     // Routes follow the declared services, and remove those that have handed theirs over.
     if case .accepted = outcome { followRoutes(after: oldRoutes, time: time) }
     // Jobs follow their services, and the gates of updates follow the jobs' runs.

@@ -64,6 +64,8 @@ public struct State: Hashable, Sendable {
   /// By stack, removed ones included.
   /// Invariant: a record is never removed.
   var stackRecords = SortedMap<String, StackRecord>()
+  /// Sorted. See `allReservedImages`.
+  var reservedImages: [ReservedImage] = []
   /// By stack.
   public internal(set) var registryLogins = SortedMap<String, StackLogins>()
   /// By stack.

@@ -67,7 +67,7 @@ extension OperatorRoutes {
   @Sendable private func loadImage(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let grant = try context.requireCaller().grant
     // An archive can set any tag, also one of another stack.
-    guard grant?.role == .admin || grant?.isPrivileged == true else {
+    guard let grant, grant.mayUseHostPrivileges else {
       throw APIFailure.forbidden("pushing an image needs a privileged deployer or an admin; use a registry")
     }
     let engine = try requireEngine()

@@ -168,6 +168,28 @@ def test_deployer():
     engines.remove(site.name)
 
 
+def test_push_under_a_privileged_name():
+    """A plain deployer's image gets no bind mount: not by a restart of an unpinned service, nor by an admin's deploy."""
+    site = Project("agent")
+    image = "tercet.internal/agent/web"
+    home = ["--home", str(WORK / "agent-ci")]
+    lab.tercet("authority", "import", str(lab.DIRECTORY / "cluster/authority"))
+    lab.tercet("join", document("operator", "add", "agent-ci", "--role", "deployer", "--stack", "agent")["token"], *home)
+    site.run("docker", "build", "--tag", image, site.directory)
+    site.run("tercet", "image", "push", image, *home)
+    site.compose({"web": {"image": image, "volumes": [f"{site.directory}:/host"]}})
+    site.write("version", "2")
+    site.run("docker", "build", "--tag", image, site.directory)
+    for resolution in "never", "always":
+        site.tercet("deploy", "--resolve-image", resolution)
+        push = site.run("tercet", "image", "push", image, *home, code=None)
+        lab.tercet("restart", "agent/web", *home)
+        site.tercet("deploy", "--resolve-image", resolution)
+        check(site.versions() == ["1", "1"], f"the deployer's new program does not run (resolution {resolution})")
+        check(push.returncode != 0 and "host privilege" in push.stderr, f"its push is refused: {push}")
+    engines.remove(site.name)
+
+
 @pytest.mark.parametrize("workstation", WORKSTATIONS)
 def test_pulled_base(workstation):
     """The nodes' layers from a registry are not sent, and the result is complete without that image."""

@@ -9,8 +9,8 @@ public struct Policy {
   }
 
   private let name: String
-  private let grant: Grant
-  private let before: State
+  let grant: Grant
+  let before: State
 
   public init(forOperator name: String, _ grant: Grant, in state: State) {
     self.name = name
@@ -120,8 +120,48 @@ public struct Policy {
     if !grant.isPrivileged, let action = ProtectionChange(from: before, to: after).privilegedAction {
       return forbid("\(action) needs a privileged deployer")
     }
+    if let reason = portRefusal(ofChanging: stack, to: after, isDeployed: isDeploy) { return forbid(reason) }
     return .allowed
   }
+
+  /// A version that a failure puts in force publishes its ports, as a declared one does.
+  private func portRefusal(ofChanging stack: String, to after: State, isDeployed: Bool) -> String? {
+    guard before.featureLevel >= .authorizesFailures, !grant.isPrivileged else { return nil }
+    let old = before.runnableVersions(inStack: stack)
+    // As for other effects, only a deploy answers for a rollback that was pending before it.
+    let accepted = old.filter { $0.cause == .declared || $0.cause == .automaticRollback && !isDeployed }
+    var added = after.databases.filter { $0.1.stack == stack }.compactMap { name, database -> Port? in
+      let port = database.specification.port
+      return port == before.databases[name]?.specification.port ? nil : Port(target: port, published: port)
+    }
+    for version in after.runnableVersions(inStack: stack)
+    where version.cause == .declared || version.cause == .automaticRollback {
+      let known = accepted.filter { $0.name == version.name }.flatMap(\.service.template.ports)
+      let ports = version.service.template.ports.filter { !known.contains($0) }
+      if version.cause == .automaticRollback, let port = ports.first, before.protectedStacks.contains(stack) {
+        return "an automatic rollback would restore an earlier version of service \(version.name.service): "
+          + "\(ProtectionChange.action(publishing: port)) needs a privileged deployer; \(Self.rollbackRemedy)"
+      }
+      added += ports
+    }
+    return refusal(ofTaking: added)
+  }
+
+  /// A rollback is refused while another service has one of its ports.
+  private func refusal(ofTaking ports: [Port]) -> String? {
+    guard !ports.isEmpty else { return nil }
+    for stack in before.stacks where !grant.stacks.contains(stack) {
+      for version in before.runnableVersions(inStack: stack) {
+        let needed = version.service.template.ports
+        guard let port = ports.first(where: { needed.contains(where: $0.isSameListener) }) else { continue }
+        return "\(version.name) needs port \(port.published) for a rollback; publish another port"
+      }
+    }
+    return nil
+  }
+
+  private static let rollbackRemedy =
+    "wait until the update has ended, or deploy with `failure_action: pause`"
 
   /// The request without the mounts by which its jobs keep their lent secrets. The trial of a changed job, or of a
   /// guessed version, could tell something of the content.
@@ -222,9 +262,7 @@ public struct Policy {
     // Scaling or running a job adds nothing to what an admin's update would restore anyway.
     let restorable = isDeployed ? kept : kept.union(old.fallback.map(\.key))
     if let reason = refusal(of: new.fallback, besides: restorable) {
-      return
-        "an automatic rollback would restore an earlier version of \(reason); wait until the update has ended, "
-        + "or deploy with `failure_action: pause`"
+      return "an automatic rollback would restore an earlier version of \(reason); \(Self.rollbackRemedy)"
     }
     return refusal(of: new.outgoing, besides: held.union(old.outgoing.map(\.key))).map {
       "this changes an earlier version, which still runs, of \($0)"
@@ -333,15 +371,19 @@ extension Intent {
   }
 }
 
+extension Proposal {
+  /// Nil if its author is not an operator.
+  var operatorName: String? {
+    let prefix = "operator/"
+    return origin.utf8.starts(with: prefix.utf8) ? String(origin.dropFirst(prefix.count)) : nil
+  }
+}
+
 extension State {
   /// Why the entry's author is no longer authorised; nil if authorised, or if the author is not an operator.
   /// The operator's rights, or the stack, may have changed since a manager accepted the request.
   func refusal(ofAuthorOf proposal: Proposal) -> String? {
-    let prefix = "operator/"
-    guard featureLevel >= .authorizesEntries, proposal.origin.utf8.starts(with: prefix.utf8) else {
-      return nil
-    }
-    let name = String(proposal.origin.dropFirst(prefix.count))
+    guard featureLevel >= .authorizesEntries, let name = proposal.operatorName else { return nil }
     let record = access.operators[name]
     guard record?.isRevoked != true else { return "operator \(name) was revoked meanwhile" }
     switch Policy(forOperator: name, record?.grant ?? .admin, in: self).verdict(on: proposal.intent) {

@@ -35,8 +35,7 @@ package struct ProtectionChange {
     if let location = changedLocations.first {
       return "changing the password or the allowed networks of \(location)"
     }
-    let protectedStacks = Set(
-      before.services.filter { $0.1.specification.routeOptions?.isProtected == true }.map(\.0.stack))
+    let protectedStacks = before.protectedStacks
     for (name, service) in after.services {
       for id in service.routeOptionSecrets
       where id.kind == .secret && before.secrets[id]?.current != after.secrets[id]?.current {
@@ -57,16 +56,27 @@ package struct ProtectionChange {
     }
   }
 
+  static func action(publishing port: Port) -> String {
+    "publishing port \(port.published) beside a route with a password or allowed networks"
+  }
+
   /// A new way for visitors into a stack with a protected route. Any service of the stack could forward a port's requests.
   private func bypass(by service: Service, named name: ServiceName) -> String? {
     let former = before.services[name]?.specification
     if let port = service.template.ports.first(where: { former?.template.ports.contains($0) != true }) {
-      return "publishing port \(port.published) beside a route with a password or allowed networks"
+      return Self.action(publishing: port)
     }
     let known = Set((former?.routes ?? []).map { old.declaredProtection(at: $0.location) })
     guard !known.isEmpty, known.allSatisfy(\.isProtected) else { return nil }
     return service.routes.first { !known.contains(new.declaredProtection(at: $0.location)) }.map {
       "routing \($0.location) to it without its password or allowed networks"
     }
+  }
+}
+
+extension State {
+  /// The stacks that have a route with a password or allowed networks.
+  var protectedStacks: Set<String> {
+    Set(services.filter { $0.1.specification.routeOptions?.isProtected ?? false }.map(\.0.stack))
   }
 }

@@ -1,4 +1,4 @@
-/// The effects of one stack in one state.
+/// The effects of one stack in one state. Those of its services come from `State.runnableVersions`.
 struct Reach {
   struct Item {
     /// Such as `service web`, for messages.
@@ -26,6 +26,7 @@ struct Reach {
   private let stack: String
   private let record: StackRecord
   private let lendsSecrets: Bool
+  private let showsPages: Bool
 
   /// The desired effects as they count for ownership, where a lent secret is a used one.
   var uses: [StackEffect] {
@@ -36,21 +37,14 @@ struct Reach {
     self.stack = stack
     record = state.record(ofStack: stack)
     lendsSecrets = state.featureLevel >= .lendsSecrets
-    var running: [ServiceName: Set<UInt64>] = [:]
-    for task in state.tasks.values where task.service.stack == stack && !task.isDone {
-      running[task.service, default: []].insert(task.revision)
-    }
-    for (name, var service) in state.services where name.stack == stack {
-      // As in `State.launch`, the placeholders of an update command are those of its service.
-      if let owner = state.services.updatedService(of: name),
-        let labels = state.services[owner]?.specification.labels
-      {
-        service.specification.name = owner.service
-        service.specification.labels = labels
-      }
-      add(service, running: running[name] ?? [])
-      for former in state.formerLogins.flatMap(\.returns) where former.service == name {
-        fallback += service.template(of: former.number).map { items($0, of: service.specification) } ?? []
+    showsPages = state.featureLevel >= .authorizesFailures
+    for version in state.runnableVersions(inStack: stack) {
+      switch version.cause {
+      case .declared: desired += items(of: version)
+      case .automaticRollback: fallback += templateItems(of: version.service)
+      case .outgoing: outgoing += templateItems(of: version.service)
+      // The policy judges that command when it is given.
+      case .requestedRollback: break
       }
     }
     for (name, database) in state.databases where database.stack == stack {
@@ -81,26 +75,17 @@ struct Reach {
     desired += Self.items(state.ingresses[stack]?.specification.effects ?? [], of: "x-ingress")
   }
 
-  private mutating func add(_ state: ServiceState, running: Set<UInt64>) {
-    let service = state.specification
-    desired +=
-      items(service.template, of: service) + Self.items(service.effects, of: "service \(service.name)")
-    var earlier = running
-    if let rollout = state.rollout, service.job == nil, rollout.phase == .updating || rollout.isPaused {
-      earlier.insert(rollout.from)
-      if !rollout.isPaused, service.update.failureAction == .rollBack,
-        let old = state.template(of: rollout.from)
-      {
-        fallback += items(old, of: service)
-      }
-    }
-    for revision in state.revisions
-    where revision.number != state.revision && earlier.contains(revision.number) {
-      outgoing += items(revision.template, of: service)
-    }
+  /// The effects that the stack has through one version.
+  func items(of version: RunnableVersion) -> [Item] {
+    let service = version.service
+    var effects = service.effects
+    // Every visitor can read the page, once the service is down.
+    if showsPages, let page = service.routeOptions?.pageConfig { effects.append(.readsSecret(page)) }
+    return templateItems(of: service) + Self.items(effects, of: "service \(service.name)")
   }
 
-  private func items(_ template: TaskTemplate, of service: Service) -> [Item] {
+  private func templateItems(of service: Service) -> [Item] {
+    let template = service.template
     let name = ServiceName(stack: stack, service: service.name)
     var effects = template.effects(inStack: stack) {
       VolumeName(filling: $0, image: template.image, of: name, labels: service.labels)

@@ -31,6 +31,7 @@ public struct StateDelta: Hashable, Sendable {
     changed.managers = new.managers
     changed.stacks = new.stacks
     changed.settings = new.settings
+    changed.reservedImages = new.reservedImages
     if old.access != new.access {
       hasAccess = true
       changed.access = new.access
@@ -98,6 +99,7 @@ public struct StateDelta: Hashable, Sendable {
     state.managers = changed.managers
     state.stacks = changed.stacks
     state.settings = changed.settings
+    state.reservedImages = changed.reservedImages
     if hasAccess { state.access = changed.access }
     state.nodes.merge(changed.nodes, removing: removed.nodes)
     state.services.merge(changed.services, removing: removed.services)

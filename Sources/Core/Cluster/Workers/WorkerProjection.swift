@@ -34,6 +34,7 @@ public struct WorkerProjection: Sendable {
     shared.network = state.network
     shared.ingresses = state.ingresses
     shared.settings = state.settings.sharedWithWorkers
+    if state.featureLevel >= .authorizesFailures { shared.reservedImages = state.allReservedImages }
     for (name, service) in state.services {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
     }
