@@ -39,7 +39,7 @@ struct ScenarioGenerator {
     some([
       .rebalanceAfter(duration()), .transferAfter(duration()), .snapshotEntries(1 + below(500)),
       .entriesKept(below(500)), .relaxAfter(chance(2) ? nil : duration()), .replicas(below(9)), .ploneCheck,
-      .scheduler(pick(SchedulerKind.allCases)), .tightMemory,
+      .scheduler(pick(SchedulerKind.allCases)), .tightMemory, .deployers,
       .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }
@@ -153,6 +153,13 @@ struct ScenarioGenerator {
       .scale(below(1_001)), .promote,
       .purge(path: "/news?page=\(below(9))", pages: chance(2) ? nil : 1 + below(9_999)), .drain(target()),
       .activate(target()), .forget(target()), .replace(target()), .add(target()), .remove(target()),
+      .team(
+        TeamRequest(
+          pick(Team.allCases),
+          chance(2)
+            ? .admin(pick(TeamRequest.AdminAction.allCases))
+            : .deployer(pick(TeamRequest.DeployerAction.allCases)),
+          failure: chance(2) ? nil : pick(TeamRequest.Failure.allCases))),
       .takeOver(target()), .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }

@@ -169,12 +169,13 @@ def test_deployer():
 
 
 def test_push_under_a_privileged_name():
-    """A plain deployer's image gets no bind mount: not by a restart of an unpinned service, nor by an admin's deploy."""
+    """A plain deployer's image gets no bind mount: not by a restart without a pin, nor by an admin's deploy."""
     site = Project("agent")
     image = "tercet.internal/agent/web"
     home = ["--home", str(WORK / "agent-ci")]
     lab.tercet("authority", "import", str(lab.DIRECTORY / "cluster/authority"))
-    lab.tercet("join", document("operator", "add", "agent-ci", "--role", "deployer", "--stack", "agent")["token"], *home)
+    token = document("operator", "add", "agent-ci", "--role", "deployer", "--stack", "agent")["token"]
+    lab.tercet("join", token, *home)
     site.run("docker", "build", "--tag", image, site.directory)
     site.run("tercet", "image", "push", image, *home)
     site.compose({"web": {"image": image, "volumes": [f"{site.directory}:/host"]}})

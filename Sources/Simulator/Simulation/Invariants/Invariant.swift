@@ -149,6 +149,10 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   /// A route leaves its service only for the declared one, and only after a task of that was ready. A protected service
   /// stays protected meanwhile.
   case routesHandOver = "routes-hand-over"
+  /// A plain deployer's commands and their failures give a stack no privilege, and take no protection from it.
+  case deployersGainNothing = "deployers-gain-nothing"
+  /// Nor do they change another stack's service, or block its update or its rollback.
+  case deployersSpareOtherStacks = "deployers-spare-other-stacks"
   /// In the log, no two nodes share a subnet and no two tasks or services an address.
   case addressesUnique = "addresses-unique"
   /// The address of a service or a task never changes.

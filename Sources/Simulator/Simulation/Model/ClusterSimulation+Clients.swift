@@ -8,20 +8,26 @@ extension ClusterSimulation {
   static let operatorOrigin = "operator/test"
 
   /// Sends an intent to a machine's manager. The answer is recorded in `calls` under the returned token.
+  ///
+  /// - Parameter origin: nil for an admin.
   @discardableResult
-  public mutating func submit(_ intent: Intent, to index: Int, request: RequestID? = nil) -> UInt64 {
+  public mutating func submit(
+    _ intent: Intent, to index: Int, request: RequestID? = nil, origin: String? = nil
+  ) -> UInt64 {
     let token = drawToken(at: index)
     counters[.intents] += 1
     noteForHarmRule(intent)
     calls[token]?.write = intent.write
     calls[token]?.intent = intent
+    calls[token]?.origin = origin
     if case .forget(let node) = intent { forgottenNodes.insert(node) }
     if request == nil { calls[token]?.appliedBefore = invariants.appliedAnywhere }
     let request = request ?? RequestID(high: 1, low: token)
     if volumes.isActive { noteRequest(request, for: intent) }
     trace?.note(now, index, .asked(intent.summary))
     hear(
-      .submit([.init(token: token, request: request, origin: Self.operatorOrigin, intent: intent)]), at: index
+      .submit([.init(token: token, request: request, origin: origin ?? Self.operatorOrigin, intent: intent)]),
+      at: index
     )
     return token
   }
@@ -29,7 +35,7 @@ extension ClusterSimulation {
   /// Resends a request with its original ID, so it must be deduplicated.
   mutating func submitAgain(_ token: UInt64, to index: Int) {
     guard let intent = calls[token]?.intent else { return }
-    submit(intent, to: index, request: RequestID(high: 1, low: token))
+    submit(intent, to: index, request: RequestID(high: 1, low: token), origin: calls[token]?.origin)
   }
 
   /// Sends a purge to a machine's zone endpoint.

@@ -174,6 +174,8 @@ public struct ClusterSimulation: Sendable {
     var write: (register: Register, value: Int)?
     /// The intent, kept for resending; nil for a read and for a purge at the zone endpoint.
     var intent: Intent?
+    /// Its author; nil for an admin.
+    var origin: String?
     /// The highest index that any manager had applied when it was first asked for; nil if it was asked again.
     var appliedBefore: Index?
   }

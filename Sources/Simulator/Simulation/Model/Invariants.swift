@@ -9,7 +9,9 @@ struct Invariants: Sendable {
   private var raft = RaftInvariants()
   private var requests = RequestRule()
   private var epochs = EpochRule()
-  /// The entries that these two rules have seen.
+  /// Nil unless the scenario has deployers.
+  var teams: TeamRule?
+  /// The entries that these rules have seen.
   private var written: Set<Position> = []
   private var states: EqualStatesRule
   private var lastApplied: [Index]
@@ -60,6 +62,7 @@ struct Invariants: Sendable {
     appliedAnywhere = min(appliedAnywhere, raft.committedIndex)
     requests.forget(after: raft.committedIndex)
     epochs.forget()
+    teams?.loseEntries()
     states.forget(after: raft.committedIndex)
     return raft.committedIndex < before
   }
@@ -90,6 +93,7 @@ struct Invariants: Sendable {
       lastApplied[machine] = applied
       if applied > appliedAnywhere {
         checkRequests(after: appliedAnywhere, manager.state, at: id)
+        teams?.follow(manager.state)
         appliedAnywhere = applied
         note(manager.state, at: now)
       }
@@ -106,6 +110,7 @@ struct Invariants: Sendable {
       }
       requests.wrote(proposal, at: entry.position)
       epochs.wrote(proposal, at: entry.position)
+      teams?.wrote(proposal, at: entry.position)
     }
   }
 
@@ -131,6 +136,7 @@ struct Invariants: Sendable {
       if let text = epochs.applied(position, state) {
         raft.fail(.oneStepPerEpoch, "\(node): \(text)", [node], index)
       }
+      if let broken = teams?.applied(position) { raft.fail(broken.invariant, broken.text, [node], index) }
       if let text = requests.applied(position, state) {
         raft.fail(.appliedOnce, "\(node): \(text)", [node], index)
       }

@@ -137,6 +137,7 @@ extension ClusterSimulation {
     var intents: [Intent] = state.heldStacks.filter { state.batches.recovery(of: $0) == nil }.map {
       .volume(.hold(stack: $0, false, owner: .recovery))
     }
+    intents += teamRepairs(in: state)
     if state.isRehearsal { intents.append(.settings(.recovery(.confirmed))) }
     for (name, database) in state.databases {
       if database.isPaused { intents.append(.databaseChange(name, .resume)) }

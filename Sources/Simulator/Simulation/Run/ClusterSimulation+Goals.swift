@@ -141,7 +141,9 @@ extension ClusterSimulation {
     let running = containers.reduce(0) { $0 + $1.count { $0.isHealthy } }
     let present = containers.reduce(0) { $0 + $1.count }
     let isServing = machines.indices.allSatisfy { index in
-      let own = containers[index].count { $0.isHealthy && !$0.isOfHandover && !$0.isOfBackground }
+      let own = containers[index].count {
+        $0.isHealthy && !$0.isOfHandover && !$0.isOfBackground && !$0.isOfTeam
+      }
       return own == 0 || serving(at: index).count >= own
     }
     return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
@@ -149,7 +151,9 @@ extension ClusterSimulation {
       && servers.allSatisfy { $0.1.rollout?.isMoving != true }
       && isSpread(
         containers.map {
-          $0.count { !$0.isOfStore && !$0.isOfSiteStack && !$0.isOfHandover && !$0.isOfBackground }
+          $0.count {
+            !$0.isOfStore && !$0.isOfSiteStack && !$0.isOfHandover && !$0.isOfBackground && !$0.isOfTeam
+          }
         })
       && volumeShortfall(state) == nil
   }

@@ -59,6 +59,9 @@ extension ExampleStack {
 extension ClusterSimulation {
   /// The ports on which a program listens, although its stack file declares none.
   func undeclaredPorts(of launch: TaskLaunch) -> [Int] {
+    if Team(rawValue: launch.task.service.stack) != nil, launch.template.ports.isEmpty {
+      return [RouteRequest.port]
+    }
     guard launch.task.service.stack == ExampleStack.backgroundStackName else { return [] }
     return launch.task.service == ExampleStack.scheduler && lifecycle.scheduler == .noPort ? [] : [9000]
   }

@@ -40,6 +40,7 @@ extension ScenarioRun {
     deploy(jobs: 0)
     deploySiteStacks(within: limit)
     deployBackground(within: limit)
+    if scenario.settings.contains(.deployers) { deployTeams(within: limit) }
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {
       if simulation.newestState?.services.isEmpty == false, goals.allSatisfy({ simulation.meets($0) }) {
@@ -110,6 +111,19 @@ extension ScenarioRun {
       $0.newestState?.services.keys.contains { $0.stack == stack.name } == true
     }
     if !isDeployed, simulation.isGoingOn { fail(.convergence, "stack \(stack.name) was not deployed") }
+  }
+
+  private mutating func deployTeams(within limit: Duration) {
+    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
+    for team in Team.allCases {
+      simulation.submit(.access(.grant(operator: team.deployer, team.grant, key: nil)), to: 0)
+      simulation.submit(.deploy(team.firstStack), to: 0)
+      let isDeployed = awaitSetup(within: limit) { simulation in
+        guard let state = simulation.newestState else { return false }
+        return state.services.has(team.service) && state.access.operators.has(team.deployer)
+      }
+      if !isDeployed, simulation.isGoingOn { fail(.convergence, "stack \(team.rawValue) was not deployed") }
+    }
   }
 
   private mutating func beginRehearsal(within limit: Duration) {

@@ -33,6 +33,9 @@ public struct ScenarioRun: Sendable {
       simulation.machines[index].containers.memoryLimitBytes = ExampleStack.memoryLimitBytes
     }
     for case .scheduler(let kind) in scenario.settings { simulation.lifecycle.scheduler = kind }
+    if scenario.settings.contains(.deployers) {
+      simulation.invariants.teams = TeamRule(cluster: simulation.machines[0].configuration.cluster)
+    }
     simulation.hasPloneCheck = scenario.settings.contains(.ploneCheck)
     // The steps of files without a tolerance are timed for links that are heard at once.
     for case .tolerance in scenario.settings { simulation.network.reconnectsWithin = .milliseconds(300) }

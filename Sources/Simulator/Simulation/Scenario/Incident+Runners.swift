@@ -47,6 +47,7 @@ extension Incident {
     case .operate(.stack(.deploy(let layout)), _): layout.imported.isEmpty ? .both : .simulated
     case .operate(.rollBack, _), .operate(.restart, _), .operate(.deploy(_, _, pauses: true), _): .simulated
     case .operate(.label, _), .operate(.route, _), .operate(.exports, _), .operate(.purgeBy, _): .simulated
+    case .operate(.team, _): .simulated
     case .operate: .both
     }
   }

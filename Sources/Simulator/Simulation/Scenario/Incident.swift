@@ -400,6 +400,8 @@ public enum Operation: Hashable, Sendable {
   case network(NetworkRequest)
   /// `route split`
   case route(RouteRequest)
+  /// `admin red publish`, `deployer red release pauses`
+  case team(TeamRequest)
   /// `exports enable`
   case exports(ExportRequest)
   /// `replace m1`: sets up a manager with a new disk and identity on the machine, and asks another machine to

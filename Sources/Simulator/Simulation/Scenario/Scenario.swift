@@ -118,6 +118,8 @@ extension Scenario {
     case volume
     /// The site has further stacks, each with a database.
     case stacks([SiteStack])
+    /// Each `Team` has its stack and its plain deployer.
+    case deployers
     /// The cluster network is active before the stack is deployed.
     case network
     /// Every machine probes the outside.

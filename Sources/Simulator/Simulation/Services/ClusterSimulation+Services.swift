@@ -155,7 +155,7 @@ extension ClusterSimulation {
     if launch.isOfLayoutJob {
       schedule(.workEnds(machine: index, launch.task.id, succeeded: true), after: .seconds(1))
     }
-    let nature = images[launch.template.image] ?? .healthy
+    let nature = launch.template.isCrashingRelease ? .broken : images[launch.template.image] ?? .healthy
     let ports = launch.template.ports.map(\.target) + routedPorts(of: launch) + undeclaredPorts(of: launch)
     guard let started = machines[index].containers.run(launch, as: nature, listeningOn: ports, at: now) else {
       return

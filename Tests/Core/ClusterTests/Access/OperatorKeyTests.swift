@@ -5,7 +5,7 @@ import Testing
 import WireFormat
 
 /// The last release's level has the rules by which its log must still replay.
-private let levels = [FeatureLevel.listsKeys, .current]
+private let ruleLevels = [FeatureLevel.listsKeys, .current]
 private let redeem = Intent.access(.redeem(Redemption(tokenHash: "t", request: "r", key: "new", node: nil)))
 private let deployer = Grant(.deployer, stacks: ["shop", "blog"])
 
@@ -78,7 +78,7 @@ struct OperatorKeyTests {
     return replica
   }
 
-  @Test("a temporary key does not raise the role of the name's other keys", arguments: levels)
+  @Test("a temporary key does not raise the role of the name's other keys", arguments: ruleLevels)
   func temporaryRole(level: FeatureLevel) {
     var replica = replica(at: level, benIs: Grant(.viewer))
     let outcome = replica.apply(token(deployer))
@@ -107,7 +107,7 @@ struct OperatorKeyTests {
     #expect(replica.apply(redeem).isRefused)
   }
 
-  @Test("an operator is revoked with its only key, also one from a token", arguments: levels)
+  @Test("an operator is revoked with its only key, also one from a token", arguments: ruleLevels)
   func onlyKey(level: FeatureLevel) {
     var replica = replica(at: level, benIs: deployer)
     replica.accept(revoke("old"))

@@ -102,6 +102,7 @@ struct EpisodeDrawing: Sendable {
       return requests([.remove(dice.pick([anyMachine, witness], "removed"))])
     case .release: return requests([.release])
     case .exports: return requests(ExportRequest.allCases.map { .exports($0) })
+    case .admin, .deployer: return requests([.team(teamRequest(by: verb))])
     case .route: return requests(RouteRequest.allCases.map { .route($0) })
     case .network: return requests(NetworkRequest.allCases.map { .network($0) })
     case .database: return requests(DatabaseOperation.allCases.map { .database($0, of: database) })

@@ -45,7 +45,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .snapshotEntries, .entriesKept, .chunkBytes, .inFlight, .uncommittedBytes, .transferAfter:
       self == .managers
     case .rehearsal: self == .exports
-    case .program, .certificate: false
+    case .program, .certificate, .deployers: false
     }
   }
 
@@ -76,7 +76,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .database(let request, _): [topic(of: request)]
     case .tolerance: [.fencing]
     case .deploy, .scale, .rollBack, .restart, .network, .label: [.services]
-    case .route: [.routes]
+    case .route, .team: [.routes]
     case .volume, .stack, .release, .evacuate: [.volumes]
     case .cluster, .cancel: [.databaseData, .volumes]
     case .drain, .activate, .forget: [.replication, .services, .volumes, .ingress]

@@ -106,6 +106,7 @@ extension Operation {
       Self.words("volume", operation.rawValue, subject, node.map { "on \($0.text)" })
     case .stack(let operation): "stack \(operation.text)"
     case .exports(let request): "exports \(request.rawValue)"
+    case .team(let request): request.text
     case .route(let request): "route \(request.rawValue)"
     case .network(let request): "network \(request.rawValue)"
     case .replace(let target): "replace \(target.text)"

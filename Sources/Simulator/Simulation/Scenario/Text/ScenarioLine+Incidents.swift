@@ -13,6 +13,7 @@ enum Verb: String, CaseIterable {
   case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
     database, volume, stack, cluster, operation, tolerance, route, exports
+  case admin, deployer
 }
 
 enum ClockFault: String, CaseIterable {
@@ -98,6 +99,7 @@ extension ScenarioLine {
     case .file: return .file(try target(), try choice("a state of the bound file"))
     case .repository: return .repository(try choice("a state of the repository"))
     case .restore: return .restore(try target())
+    case .admin, .deployer: return try request(verb)
     case .label, .rollback, .restartService, .takeOver, .tolerance, .route, .exports: return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
       .network, .database, .volume, .stack, .cluster, .operation:
@@ -270,6 +272,7 @@ extension ScenarioLine {
       return .cancel(
         isAtArgument ? try choice("a kind of operation", ClusterOperation.Kind.self).rawValue : nil)
     case .exports: return .exports(try choice("a request about the cluster's backup"))
+    case .admin, .deployer: return .team(try teamRequest(by: verb))
     case .route: return .route(try choice("a change of the routes"))
     case .network: return .network(try choice("a change of the cluster network"))
     default: return .promote

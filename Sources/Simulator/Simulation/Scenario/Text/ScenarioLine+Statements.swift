@@ -93,6 +93,7 @@ extension ScenarioLine {
       case .program: .program(try choice("a version of the program"))
       case .tolerance: .tolerance(try tolerance())
       case .ploneCheck: try flag(.ploneCheck, "plone")
+      case .deployers: try flag(.deployers, "plain")
       case .tightMemory: try flag(.tightMemory, "tight")
       case .scheduler: .scheduler(try choice("a kind of scheduler"))
       }
@@ -226,6 +227,7 @@ extension Scenario.ScenarioSetting {
     case ploneCheck = "healthcheck"
     case tightMemory = "memory"
     case scheduler
+    case deployers
   }
 
   var key: Key {
@@ -262,6 +264,7 @@ extension Scenario.ScenarioSetting {
     case .ploneCheck: .ploneCheck
     case .tightMemory: .tightMemory
     case .scheduler: .scheduler
+    case .deployers: .deployers
     case .program: .program
     }
   }
@@ -294,6 +297,7 @@ extension Scenario.ScenarioSetting {
       case .rehearsal: "unconfirmed"
       case .ploneCheck: "plone"
       case .tightMemory: "tight"
+      case .deployers: "plain"
       case .scheduler(let kind): kind.rawValue
       case .program(let program): program.rawValue
       }
