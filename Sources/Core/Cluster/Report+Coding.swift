@@ -55,6 +55,7 @@ extension Report: WireRecord {
     coder.field(30, boxed: &unheard)
     coder.field(64, &isShuttingDown)
     coder.field(65, &memoryLimitBytes)
+    coder.field(66, &awaitsEngine)
     coder.field(74, &tags, memo: &memos.tags)
     coder.field(100, &holds, unless: .blank)
     coder.skipUnknownFields()

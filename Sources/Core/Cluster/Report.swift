@@ -33,6 +33,8 @@ public struct Report: Hashable, Sendable {
   public var markedVolumes: [VolumeConfirmation] = []
   /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine = false
+  /// The process has just started and has not asked the engine yet, so `tasks` lacks the orphans.
+  public var awaitsEngine = false
   /// Nil if the node has no part in the cluster network.
   @Indirect public var network: NetworkReport?
   /// Nil if the node does not probe the outside, or has no result yet.

@@ -13,6 +13,9 @@ extension ControllerInput {
     return report.lacksEngine
   }
 
+  /// Whether the node has yet to tell which containers it has: to a new leader, or after the start of its manager.
+  func awaitsContainers(of node: String) -> Bool { reports[node]?.awaitsEngine ?? true }
+
   /// Whether the node reports that its load balancer has failed.
   ///
   /// A node without a report is not suspected, so a change of leader does not make its zone look closed to visitors.

@@ -72,7 +72,9 @@ extension Controllers {
     let state = input.state
     return state.nodes.values.allSatisfy { node in
       guard node.health == .ready, !input.engineless.contains(node.name) else { return true }
-      guard let report = input.reports[node.name], report.appliedIndex >= index else { return false }
+      guard let report = input.reports[node.name], report.appliedIndex >= index, !report.awaitsEngine else {
+        return false
+      }
       // Such a report lists no orphans, although they run on.
       if report.lacksEngine, node.description.runsContainers,
         services.contains(where: { state.pins.pinnedNode(of: $0) ?? node.name == node.name })

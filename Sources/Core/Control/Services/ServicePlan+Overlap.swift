@@ -88,9 +88,8 @@ extension ServicePlan {
     guard obstacleToOverlap != nil else {
       return policy.order == .stopFirst && input.hasOrphan(of: name, slot: slot, on: fixed)
     }
-    // A new leader does not know of an orphan until its node has reported.
     let isUnknown = input.state.nodes.values.contains { node in
-      node.health == .ready && node.description.runsContainers && !input.reports.has(node.name)
+      node.health == .ready && node.description.runsContainers && input.awaitsContainers(of: node.name)
     }
     // With `start-first`, a node retains an orphan until the new task serves, so the new task cannot wait for that one.
     return isUnknown

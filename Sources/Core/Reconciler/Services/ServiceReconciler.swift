@@ -212,5 +212,7 @@ extension ServiceReconciler: ResourceReconciler {
       report.memoryLimitBytes = memoryLimitBytes
     }
     report.lacksEngine = isUnavailable("containers")
+    // At every level: a manager that has just started may not have applied any entry yet.
+    report.awaitsEngine = report.description.runsContainers && containers == nil && !report.lacksEngine
   }
 }

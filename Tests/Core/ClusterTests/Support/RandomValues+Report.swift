@@ -38,6 +38,7 @@ extension RandomValues {
       return hold
     }
     report.isShuttingDown = bool()
+    report.awaitsEngine = bool()
     report.memoryLimitBytes = int64()
     report.network = optional { $0.networkReport() }
     report.outside = optional { OutsideReport(isReachable: $0.bool(), detectionTime: $0.duration()) }
