@@ -278,6 +278,11 @@ extension FeatureLevel {
   public static let checksUnwrittenVolumesOnRollback = FeatureLevel(rawValue: 12)
   /// A service records that its file writes `order: stop-first`: `UpdatePolicy.isStopFirstWritten`.
   public static let recordsWrittenOrder = FeatureLevel(rawValue: 12)
+  /// Services with the same new image or password end their updates as one, and only a database's clients are searched
+  /// for its password: `DeployGroup`.
+  public static let groupsUpdates = FeatureLevel(rawValue: 12)
+  /// An operator can roll back a stack's last deploy: `Intent.rollBackStack`.
+  public static let rollsBackStacks = FeatureLevel(rawValue: 12)
   /// A task records that it replaces a failed one: `DesiredTask.followsUncountedFailure`.
   public static let recordsUncountedFailures = FeatureLevel(rawValue: 12)
 }

@@ -71,6 +71,7 @@ extension Intent: WireRecord {
       $0.add(40, Self.rollBack) { if case .rollBack(let service) = $0 { service } else { nil } }
       $0.add(41, Self.restart) { if case .restart(let service) = $0 { service } else { nil } }
       $0.add(42, Self.label) { if case .label(let change) = $0 { change } else { nil } }
+      $0.add(43, Self.rollBackStack) { if case .rollBackStack(let stack) = $0 { stack } else { nil } }
       $0.add(52, at: 1, 2, Self.backup) {
         if case .backup(let database, let change) = $0 { (database, change) } else { nil }
       }

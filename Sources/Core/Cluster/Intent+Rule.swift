@@ -37,7 +37,9 @@ extension Intent {
     // MARK: Stacks and services
     case .deploy(let stack):
       IntentRule("deploy \(stack.summary)", in: .stack(stack.name), needs: stack.requiredLevel) {
-        $0.deployWithHandovers(stack, time: $1.wallClockMilliseconds)
+        let outcome = $0.deployWithHandovers(stack, time: $1.wallClockMilliseconds)
+        if !outcome.isRefused { $0.recordDeploy(of: stack.name, since: $0.appliedIndex) }
+        return outcome
       }
     case .remove(let stack):
       IntentRule("remove \(stack)", in: .stack(stack), needs: .first) { state, _ in state.remove(stack: stack)
@@ -49,6 +51,10 @@ extension Intent {
     case .rollBack(let service):
       IntentRule("roll back \(service)", in: .stack(service.stack), needs: .rollsBackServices) { state, _ in
         state.rollBack(service)
+      }
+    case .rollBackStack(let stack):
+      IntentRule("roll back stack \(stack)", in: .stack(stack), needs: .rollsBackStacks) { state, _ in
+        state.rollBack(stack: stack)
       }
     case .restart(let service):
       IntentRule("restart \(service)", in: .stack(service.stack), needs: .restartsServices) { state, _ in

@@ -8,6 +8,8 @@ public indirect enum Intent: Hashable, Sendable {
   case remove(stack: String)
   case scale(ServiceName, replicas: Int)
   case rollBack(ServiceName)
+  /// Rolls back the services that the stack's last deploy has updated.
+  case rollBackStack(String)
   case restart(ServiceName)
   /// A run of `docker stack deploy` has written its last service: see `Edit.deployment`.
   case endDeployment(UInt64, stack: String)

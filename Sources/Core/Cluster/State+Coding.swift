@@ -54,6 +54,8 @@ extension State: WireRecord {
     coder.field(178, entries: &vacatedNodes)
     coder.field(150, &localVolumes, by: \.name)
     coder.field(192, &formerLogins)
+    coder.field(193, &groups)
+    coder.field(194, &lastUpdates)
     coder.field(200, &settings, unless: .blank)
     coder.field(210, &clusterBackup, unless: .blank)
   }

@@ -26,8 +26,10 @@ extension State {
     // Jobs follow their services, and the gates of updates follow the jobs' runs.
     workloads.recordJobs(after: proposal)
     workloads.recordUpdateCommands(after: proposal)
-    // A rollout that has failed, also at its gate, takes a new password back. The jobs then follow once more.
-    if settlePasswords(after: proposal) {
+    // A rollout that has failed, also at its gate, fails its group. The routes and the jobs then follow once more.
+    let routes = groups.isEmpty ? nil : tls
+    if settleGroups(after: proposal, outcome) {
+      if routes != nil { followRoutes(after: routes, time: time) }
       workloads.recordJobs(after: proposal)
       workloads.recordUpdateCommands(after: proposal)
     }

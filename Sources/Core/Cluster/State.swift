@@ -78,6 +78,10 @@ public struct State: Hashable, Sendable {
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
   /// Oldest first.
   public internal(set) var formerLogins: [FormerLogin] = []
+  /// Those whose updates have not ended.
+  public internal(set) var groups: [DeployGroup] = []
+  /// The services that each stack's last deploy has updated, with their revisions from before it.
+  var lastUpdates: [ServiceRevision] = []
   /// Invariant: every version that a kept revision mounts is kept.
   public internal(set) var secrets = SecretMap()
   /// By kind and name, such as `network public`.

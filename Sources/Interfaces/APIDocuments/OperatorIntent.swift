@@ -7,6 +7,7 @@ internal import Raft
 ///     {"remove": {"stack": "shop"}}
 ///     {"scale": {"service": "shop/web", "replicas": 4}}
 ///     {"rollBack": {"service": "shop/web"}}
+///     {"rollBackStack": {"stack": "shop"}}
 ///     {"restart": {"service": "shop/web"}}
 ///     {"label": {"node": "a", "set": [{"name": "disk", "value": "ssd"}], "remove": ["rack"]}}
 ///     {"promote": {"database": "plone"}}
@@ -67,6 +68,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case remove(stack: String)
   case scale(ServiceName, replicas: Int)
   case rollBack(ServiceName)
+  case rollBackStack(String)
   case restart(ServiceName)
   case label(LabelChange)
   case promote(database: String)
@@ -140,6 +142,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .remove(let stack): .remove(stack: stack)
     case .scale(let service, let replicas): .scale(service, replicas: replicas)
     case .rollBack(let service): .rollBack(service)
+    case .rollBackStack(let stack): .rollBackStack(stack)
     case .restart(let service): .restart(service)
     case .label(let change): .label(change)
     case .promote(let database): .promote(database: database)
@@ -206,7 +209,7 @@ extension OperatorIntent: Codable {
     case runJob, stopJob
     case moveIngress, cancelOperation
     case beginRehearsal, confirmRecovery, expectData, adoptDatabase
-    case rollBack, restart, label
+    case rollBack, rollBackStack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, withholdSecret, removeSecret
     case renewCertificate
@@ -269,6 +272,7 @@ extension OperatorIntent: Codable {
     switch kind {
     case .deploy: self = .deploy(try container.decode(Stack.self, forKey: kind))
     case .remove: self = .remove(stack: try container.decode(Removal.self, forKey: kind).stack)
+    case .rollBackStack: self = .rollBackStack(try container.decode(Removal.self, forKey: kind).stack)
     case .scale: self = try Self.scale(from: container)
     case .rollBack, .restart:
       let name = try container.decode(NamedService.self, forKey: kind).service
@@ -385,6 +389,7 @@ extension OperatorIntent: Codable {
         Scaling(service: service.description, replicas: replicas), forKey: .scale)
     case .rollBack(let service):
       try container.encode(NamedService(service: service.description), forKey: .rollBack)
+    case .rollBackStack(let stack): try container.encode(Removal(stack: stack), forKey: .rollBackStack)
     case .restart(let service):
       try container.encode(NamedService(service: service.description), forKey: .restart)
     case .label(let change): try container.encode(change, forKey: .label)

@@ -60,6 +60,8 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   /// Why a task that moves to another node stops before its replacement starts. Missing if both may run, or if its
   /// tasks do not move; older managers omit it.
   public var stopsFirst: StopReason?
+  /// True if its stack's last deploy has updated it, so that `tercet rollback --stack` covers it; otherwise missing.
+  public var inLastDeploy: Bool?
 
   public enum StopReason: OpenEnum {
     case startsOnce, writtenOrder, noPort
@@ -72,7 +74,7 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
 
   private enum CodingKeys: String, CodingKey {
     case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle, missingImages
-    case stopsFirst, build
+    case stopsFirst, build, inLastDeploy
     case desired = "wanted"
   }
 
@@ -190,7 +192,7 @@ public struct RolloutStatus: Hashable, Codable, Sendable {
   public var to: UInt64
   /// Tasks of the new revision that failed.
   public var failures: Int
-  /// Why it was paused or rolled back.
+  /// Why it was paused or rolled back, or what it waits for.
   public var reason: String?
   /// True during a rollback that an operator has asked for; otherwise missing.
   public var requested: Bool?

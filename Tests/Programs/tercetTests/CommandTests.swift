@@ -163,6 +163,38 @@ struct CommandTests {
     }
   }
 
+  @Test("rollback takes a service or a stack, and --stack needs upgraded managers")
+  func stackRollback() async throws {
+    try await Operator.withManager(Self.scene()) { ana async throws in
+      let neither = try await ana.tercet("rollback")
+      let both = try await ana.tercet("rollback", "shop/web", "--stack", "shop")
+      for tool in [neither, both] {
+        #expect(tool.code != 0 && tool.errors.contains("either a service"), "\(tool.errors)")
+      }
+      let early = try await ana.tercet("rollback", "--stack", "shop")
+      #expect(early.code == 1 && early.errors.contains("needs all managers upgraded"), "\(early.errors)")
+    }
+  }
+
+  @Test("rollback --stack waits until the last deploy's services have returned")
+  func stackRollbackWaits() async throws {
+    let manager = Self.scene()
+    manager.decide(.raise(.current))
+    try await Operator.withManager(manager) { ana async throws in
+      try await Self.obliging(manager) {
+        for image in ["web:1", "web:2"] {
+          var stack = FakeManager.webStack()
+          stack.services[0].template.image = image
+          manager.decide(.deploy(stack))
+        }
+        let tool = try await ana.tercet("rollback", "--stack", "shop")
+        #expect(tool.code == 0, "\(tool.errors)")
+        let web = await manager.view().state.services[Self.web]
+        #expect(web?.specification.template.image == "web:1" && web?.rollout?.phase == .completed)
+      }
+    }
+  }
+
   @Test("a timeout ends with 4, and --detach does not wait")
   func unfinished() async throws {
     try await Operator.withManager(Self.scene()) { ana async throws in

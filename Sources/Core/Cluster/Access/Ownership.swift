@@ -84,7 +84,7 @@ extension State {
   /// certificate's, so the present uses alone would not protect the secret.
   mutating func recordWithheldSecrets(after intent: Intent) {
     switch intent {
-    case .deploy, .edit, .secret, .remove, .rollBack, .raise: break
+    case .deploy, .edit, .secret, .remove, .rollBack, .rollBackStack, .raise: break
     default: return
     }
     let candidates = secrets.values.filter { $0.stack == nil && $0.current != nil && !$0.isWithheld }

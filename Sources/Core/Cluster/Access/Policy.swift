@@ -104,7 +104,7 @@ public struct Policy {
       return .invalid(reason: reason)
     }
     // A rollback may take a password back, and other services with it.
-    _ = after.settlePasswords(after: trial)
+    _ = after.settleGroups(after: trial, .accepted)
     if let reason = refusal(ofNewServicesIn: after, ownership) { return forbid(reason) }
     for (name, service) in before.services
     where !grant.stacks.contains(name.stack)

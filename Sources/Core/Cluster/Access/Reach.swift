@@ -53,7 +53,7 @@ struct Reach {
         effects.append(.parameters(database: name, change.parameters))
       }
       desired += Self.items(effects, of: "database \(name)")
-      for login in state.formerLogins where login.database == name && !login.returns.isEmpty {
+      for login in state.passwordGroups.flatMap(\.logins) where login.database == name {
         var restored = database.specification
         restored.restore(login.role)
         fallback += Self.items(restored.effects.filter { !effects.contains($0) }, of: "database \(name)")

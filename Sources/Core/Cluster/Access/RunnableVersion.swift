@@ -57,9 +57,10 @@ extension State {
     return versions
   }
 
-  /// The trial of a new password takes a service back whatever its `failure_action` says.
+  /// A member of a `DeployGroup` is updating until the group ends. A new password takes it back whatever its
+  /// `failure_action` says.
   private func revisionsAfterFailure(of service: ServiceState, named name: ServiceName) -> [UInt64] {
-    let withPasswords = formerLogins.flatMap(\.returns).filter { $0.service == name }.map(\.number)
+    let withPasswords = passwordGroups.flatMap(\.members).filter { $0.service == name }.map(\.number)
     guard let rollout = service.rollout, rollout.phase == .updating, service.specification.job == nil,
       service.specification.update.failureAction == .rollBack
     else { return withPasswords }

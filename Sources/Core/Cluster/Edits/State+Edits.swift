@@ -41,6 +41,10 @@ extension State {
     {
       return .refused(reason: reason)
     }
+    // Any client may send any number, so it is limited before the addition.
+    if let start = edit.deployment, let stack = edit.deployedStack {
+      next.recordDeploy(of: stack, since: min(start, appliedIndex) + 1)
+    }
     self = next
     return outcome
   }

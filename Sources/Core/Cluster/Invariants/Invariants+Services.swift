@@ -51,6 +51,7 @@ extension ServiceState {
       keeps(previousRevision ?? revision) && keeps(rollbackRevision ?? revision),
       "a revision to roll back to is kept")
     check(rollout?.to ?? revision == revision, "a rollout leads to the revision in force")
+    check(!isUnderWatch || rollout?.phase == .updating, "only an update stays under watch")
   }
 }
 

@@ -210,7 +210,7 @@ extension ServiceName {
 }
 
 extension ServiceState {
-  fileprivate var hasNewImage: Bool {
+  var hasNewImage: Bool {
     previousRevision.flatMap(template(of:))?.imageKey != specification.template.imageKey
   }
 

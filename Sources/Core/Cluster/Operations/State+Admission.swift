@@ -97,7 +97,8 @@ extension State {
       .managerStep, .elapsed, .endDeployment, .adoption, .handOver:
       return nil
     // Declarations and facts. An operation that one of them makes pointless ends by itself.
-    case .deploy, .remove, .scale, .rollBack, .restart, .oneOff, .label, .edit, .purge, .drain, .activate,
+    case .deploy, .remove, .scale, .rollBack, .rollBackStack, .restart, .oneOff, .label, .edit, .purge,
+      .drain, .activate,
       .managers, .network, .secret, .certificate, .access, .job, .ingress, .register, .health, .shutdown,
       .cachePositions, .raise, .clusterBackup, .settings:
       return nil

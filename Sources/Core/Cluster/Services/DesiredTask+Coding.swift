@@ -89,6 +89,7 @@ extension Rollout: WireRecord {
     coder.field(2, &to)
     coder.field(3, &phase, required: "a rollout's phase")
     coder.field(4, &failures)
+    coder.field(5, &isFinished)
   }
 }
 

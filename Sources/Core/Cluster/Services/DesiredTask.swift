@@ -88,6 +88,10 @@ public struct ServiceState: Hashable, Sendable {
     return rollout.isMoving
   }
 
+  var isReturning: Bool {
+    if case .rollingBack? = rollout?.phase { true } else { false }
+  }
+
   public struct Revision: Hashable, Sendable {
     public var number: UInt64
     @Indirect public var template: TaskTemplate
@@ -171,6 +175,9 @@ public struct Rollout: Hashable, Sendable {
   public var phase: Phase
   /// Tasks of the new revision that failed.
   public var failures: Int
+  /// It has replaced all tasks, and stays `updating` for the sake of its `DeployGroup`.
+  /// Invariant: it is set in no other phase.
+  public var isFinished = false
 
   public init(from: UInt64, to: UInt64, phase: Phase = .updating, failures: Int = 0) {
     self.from = from

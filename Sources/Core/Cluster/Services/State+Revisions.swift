@@ -62,7 +62,7 @@ extension State {
   /// for its command return too.
   mutating func rollBack(_ name: ServiceName) -> Outcome {
     guard var service = services[name] else { return .refused(reason: "there is no service \(name)") }
-    if case .rollingBack? = service.rollout?.phase { return .unchanged }
+    if service.isReturning { return .unchanged }
     guard let target = service.rollbackTarget, let template = service.template(of: target) else {
       return .refused(reason: "\(name) has no earlier version to roll back to; deploy the one that you want")
     }

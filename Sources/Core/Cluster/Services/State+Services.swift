@@ -85,6 +85,7 @@ extension State {
     for name in services.keys where name.stack == stack { workloads.removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
+    lastUpdates.removeAll { $0.service.stack == stack }
     ingresses[stack] = nil
     releaseSecrets(of: stack)
     registryLogins[stack] = nil
@@ -221,7 +222,7 @@ extension State {
       attach(task, to: networks(of: task))
     }
     recordVacancies(removed: removed, added: add)
-    workloads.forgetUnusedRevisions(oneOffs: oneOffs, keeping: formerLogins.flatMap(\.returns))
+    workloads.forgetUnusedRevisions(oneOffs: oneOffs, keeping: passwordGroups.flatMap(\.members))
     return .accepted
   }
 
@@ -235,12 +236,15 @@ extension State {
         return .refused(reason: "the number of failures, \(count), is out of range")
       }
       rollout.failures += count
+    case (.completed, .updating) where groups.contains { $0.has(name) }:
+      rollout.isFinished = true
     case (.completed, .updating), (.completed, .rollingBack(.requested)):
       rollout.phase = .completed
     case (.completed, .rollingBack(.failure(let reason))):
       rollout.phase = .rolledBack(reason: reason)
     case (.paused(let reason), .updating), (.paused(let reason), .rollingBack):
       rollout.phase = .paused(reason: reason)
+      rollout.isFinished = false
     case (.formerVersionFails, .updating):
       service.fallback = nil
     case (.rollBack(let reason), .updating):

@@ -77,7 +77,7 @@ public struct Workloads {
     return .accepted
   }
 
-  mutating func forgetUnusedRevisions(oneOffs: TaskMap, keeping returns: [FormerLogin.Revision]) {
+  mutating func forgetUnusedRevisions(oneOffs: TaskMap, keeping returns: [ServiceRevision]) {
     for (name, service) in services where service.revisions.count > 2 {
       let used =
         (tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision)

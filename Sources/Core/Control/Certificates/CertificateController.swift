@@ -111,6 +111,8 @@ extension Controllers {
     let wasRestart = service.template(of: rollout.from) == service.template(of: rollout.to)
     let waiting = Condition.certificateOutdated(name)
     switch rollout.phase {
+    // Its group may take long.
+    case .updating where rollout.isFinished: return hasCurrent
     case .updating, .rollingBack: return false
     case .completed: return hasCurrent
     case .paused: return wasRestart && timers.hasHeld(waiting, for: Self.certificateRolloutRetry, &pass)

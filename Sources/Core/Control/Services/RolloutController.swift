@@ -8,7 +8,7 @@ extension ServicePlan {
     if rollout.phase == .updating, isFallbackBroken { report(.formerVersionFails) }
     if newFailures > 0 {
       report(.failed(count: newFailures))
-      if isBeyondTolerance(rollout.failures + newFailures), abortRollout(rollout, because: lastFailure) {
+      if isBeyondTolerance(rollout.failures + newFailures), abortRollout(because: lastFailure) {
         return
       }
     }
@@ -22,17 +22,21 @@ extension ServicePlan {
       return replaceOutdated(among: present, updated: updated, &timers, &pass)
     }
     if let abandoned, isBeyondTolerance(rollout.failures + newFailures + abandoned.count),
-      abortRollout(rollout, because: abandoned.lastMessage)
+      abortRollout(because: abandoned.lastMessage)
     {
       return
     }
-    if let failure = wrongListener(in: rollout), abortRollout(rollout, because: failure) { return }
+    if let failure = wrongListener(in: rollout), abortRollout(because: failure) { return }
     let isTooMany = isBeyondTolerance(rollout.failures + newFailures + 1)
     let mayMove = !isTooMany || rollout.phase != .updating || policy.failureAction == .proceed
     if let failure = missingImage(mayMove: mayMove), isTooMany,
-      abortRollout(rollout, because: failure)
+      abortRollout(because: failure)
     {
       return
+    }
+    // Only failures count while it waits for its group.
+    guard !rollout.isFinished else {
+      return replaceOutdated(among: present, updated: updated, &timers, &pass)
     }
     // No place can be updated.
     if present == 0, !places.isEmpty, missing == 0 { return }
@@ -47,7 +51,7 @@ extension ServicePlan {
     }
     let patience = settings.progressWithin + policy.delay
     if timers.hasHeld(.rolloutStalled(name, to: rollout.to, updated: updated), for: patience, &pass),
-      abortRollout(rollout, because: "no progress for \(patience.milliseconds / 1_000) s")
+      abortRollout(because: "no progress for \(patience.milliseconds / 1_000) s")
     {
       return
     }
@@ -244,17 +248,9 @@ extension ServicePlan {
   }
 
   /// Applies the policy's failure action. Returns whether that ends the rollout.
-  private mutating func abortRollout(_ rollout: Rollout, because reason: FailureText) -> Bool {
-    switch (policy.failureAction, rollout.phase) {
-    case (.proceed, _): return false
-    case (.rollBack, .updating):
-      if let obstacle = input.state.obstacle(toReturning: name, to: rollout.from) {
-        report(.paused(reason: "\(reason); it does not go back, because \(obstacle)"))
-      } else {
-        report(.rollBack(reason: reason))
-      }
-    case (.rollBack, _), (.pause, _): report(.paused(reason: reason))
-    }
+  private mutating func abortRollout(because reason: FailureText) -> Bool {
+    guard let event = input.state.event(onFailureOf: name, because: reason) else { return false }
+    report(event)
     // The next pass decides again, under the new phase.
     discardAssignments()
     return true

@@ -12,7 +12,7 @@ extension ViewReader {
         database.password(of: login.role.name).isEmpty ? "loses its password" : "gets a new password"
       var text =
         "\(login.role.name) in database \(login.database) \(change), and the former one stops working at once."
-      let moving = login.returns.map(\.service).filter(own.contains)
+      let moving = login.returningRevisions.map(\.service).filter(own.contains)
       let keeping = own.filter { trial.keeps(login, $0) }
       if !moving.isEmpty {
         text += " Requests to \(list(moving)) can fail until the tasks are replaced."

@@ -22,6 +22,10 @@ extension ViewReader {
     {
       status.rollout?.reason = disclose(reason, ofStack: name.stack)
     }
+    if service.isUnderWatch, let awaited = state.awaitedUpdate(of: name) {
+      status.rollout?.reason = "it stays under watch until \(awaited) has finished"
+    }
+    if state.isInLastDeploy(name) { status.inLastDeploy = true }
     if service.gate == .open, let fallback = service.activeFallback, fallback != service.revision {
       let obstacle = state.fallbackObstacle(of: name)
       status.rollout?.fallback = obstacle == nil ? fallback : nil

@@ -39,7 +39,10 @@ struct ServicesGoal: Goal {
       }
     }
     if isMoving { return halt ?? .moving }
-    if !rolledBack.isEmpty { return .rolledBack("rolled back: " + rolledBack.joined(separator: "; ")) }
+    if !rolledBack.isEmpty {
+      let paused = stuck.isEmpty ? "" : "; paused: " + stuck.joined(separator: "; ")
+      return .rolledBack("rolled back: " + rolledBack.joined(separator: "; ") + paused)
+    }
     if !stuck.isEmpty { return .stuck("the rollout is paused: " + stuck.joined(separator: "; ")) }
     return .done
   }

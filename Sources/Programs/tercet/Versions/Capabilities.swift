@@ -31,6 +31,7 @@ enum ClusterCapability: CaseIterable {
   case writtenOrder
   case purgeHeaders
   case stackFlushes
+  case stackRollbacks
 
   /// The lowest feature level that has the capability.
   var level: FeatureLevel {
@@ -57,6 +58,7 @@ enum ClusterCapability: CaseIterable {
     case .writtenOrder: .recordsWrittenOrder
     case .purgeHeaders: .forwardsPurgeHeaders
     case .stackFlushes: .flushesStacks
+    case .stackRollbacks: .rollsBackStacks
     }
   }
 }

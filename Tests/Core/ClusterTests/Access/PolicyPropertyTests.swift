@@ -70,7 +70,8 @@ private struct Game {
     let name = ServiceName(stack: stack, service: "web")
     if hasBackups, chance(oneIn: 3) { return .volume(volumeChange(on: stack)) }
     switch Int.random(in: 0..<20, using: &generator) {
-    case 0..<3: return .rollBack(name)
+    case 0..<2: return .rollBack(name)
+    case 2: return .rollBackStack(stack)
     case 3: return .restart(name)
     case 4: return .scale(name, replicas: pick([1, 2]))
     case 5: return .remove(stack: stack)

@@ -1,6 +1,7 @@
 import Cluster
 import Raft
 import Testing
+import WireFormat
 
 @Suite("A database's new password, and the revisions that have the former one")
 struct PasswordChangeTests {
@@ -178,6 +179,98 @@ struct PasswordChangeTests {
       report(.completed, of: shopWeb, worker)
       #expect(replica.state.formerLogins.count == count)
     }
+  }
+
+  @Test("a stack's rollback restores the password, and is no failure")
+  mutating func stackRollback() {
+    deploy("one")
+    deploy("two")
+    report(.completed, of: worker)
+    #expect(replica.apply(.rollBackStack("shop"), by: "root") == .accepted)
+    #expect(database?.password == "one" && variables == ["one", "one"])
+    #expect(replica.state.services.values.allSatisfy { $0.rollout?.phase == .rollingBack(.requested) })
+  }
+
+  @Test(
+    "a failure passes through a service from its image to its password, and back",
+    arguments: ["mail", "worker"])
+  mutating func imageAndPassword(failing: String) {
+    let mail = ServiceName(stack: "shop", service: "mail")
+    for password in ["one", "two"] {
+      deploy(password) {
+        $0.services[0].template.image = "app:\(password)"
+        $0.services.append(Service(name: "mail", template: template("app:\(password)")))
+        $0.services[2].update.failureAction = .rollBack
+      }
+    }
+    report(.completed, of: shopWeb, failing == "mail" ? worker : mail)
+    #expect(replica.state.services.values.allSatisfy { $0.rollout?.phase == .updating })
+    report(.paused(reason: "exit code 1"), of: ServiceName(stack: "shop", service: failing))
+    #expect(database?.password == "one" && variables == ["one", "one"])
+    #expect(
+      replica.state.services[mail]?.specification.template.image
+        == (failing == "mail" ? "app:two" : "app:one"))
+    #expect(replica.state.groups.isEmpty)
+  }
+
+  /// The first version of `blog/web` has the password as an ordinary word, and its second version fails.
+  private mutating func failOtherStack(raisesLevel: Bool = false) -> Outcome {
+    func blog(_ mode: String) -> Intent {
+      var template = template()
+      template.environment = [Setting("MODE", mode)]
+      return .deploy(Stack(name: "blog", services: [Service(name: "web", template: template)]))
+    }
+    replica.accept(blog("staging"))
+    for password in ["staging", "two"] { deploy(password) }
+    report(.completed, of: shopWeb, worker)
+    if raisesLevel { replica.accept(.raise(.current)) }
+    replica.accept(blog("broken"))
+    let name = ServiceName(stack: "blog", service: "web")
+    return replica.apply(
+      .rollout(name, revision: replica.state.appliedIndex, .rollBack(reason: "exit code 1")))
+  }
+
+  @Test("the same word in a stack that cannot reach the database blocks no rollback")
+  mutating func otherStack() {
+    #expect(failOtherStack() == .accepted)
+  }
+
+  @Test("level 11 blocks that rollback, until the level is raised", arguments: [false, true])
+  mutating func otherStackAsReleased(isRaised: Bool) {
+    replica = Replica(withRolesAt: FeatureLevel(rawValue: 11))
+    #expect(failOtherStack(raisesLevel: isRaised).isRefused == !isRaised)
+  }
+
+  @Test("a service of another stack that mounts the password's secret returns with it, but waits for nobody")
+  mutating func clientInOtherStack() {
+    let client = ServiceName(stack: "blog", service: "web")
+    var mounting = template()
+    mounting.secrets = [SecretMount(key, target: "/run/secrets/key")]
+    setSecret("one")
+    let database = DatabaseSpecification(name: "db", zones: ["a"], owner: "db")
+    var shop = Stack(
+      name: "shop", services: [Service(name: "web", template: mounting)], databases: [database])
+    shop.databases[0].passwordSecret = key.name
+    replica.accept(.deploy(shop), .deploy(Stack(name: "blog", services: shop.services)))
+    setSecret("two")
+    report(.completed, of: client)
+    #expect(replica.state.services[client]?.rollout?.phase == .completed)
+    report(.paused(reason: "exit code 1"), of: shopWeb)
+    #expect(replica.state.services[client]?.specification.template.secrets?.first?.version == "one")
+  }
+
+  @Test(
+    "a change that level 11 has begun ends in the same way, also after an upgrade", arguments: [false, true])
+  mutating func upgrade(isRaised: Bool) throws {
+    replica = Replica(withRolesAt: FeatureLevel(rawValue: 11))
+    deploy("one")
+    deploy("two")
+    report(.completed, of: worker)
+    if isRaised { replica.accept(.raise(.current)) }
+    #expect(replica.state.groups.count == (isRaised ? 1 : 0) && replica.state.passwordGroups.count == 1)
+    #expect(try State(decoding: replica.state.encoded()) == replica.state)
+    report(.paused(reason: "exit code 1"), of: shopWeb)
+    #expect(database?.password == "one" && variables == ["one", "one"])
   }
 
   @Test("the entries of an earlier release keep their meaning")

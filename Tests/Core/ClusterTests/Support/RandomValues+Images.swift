@@ -34,7 +34,8 @@ extension RandomValues {
   mutating func labelChange() -> LabelChange { LabelChange(node: text(), set: settings(), remove: texts()) }
 
   mutating func serviceOperation() -> Intent {
-    switch below(6) {
+    switch below(7) {
+    case 6: .rollBackStack(text())
     case 3: .oneOff(.run(serviceName(), node: text()))
     case 4: .oneOff(.attach(node: text(), networks: texts()))
     case 5: .oneOff(.end(list { $0.taskID() }))

@@ -52,7 +52,9 @@ extension RandomValues {
   }
 
   mutating func rollout() -> Rollout {
-    Rollout(from: uint(), to: uint(), phase: rolloutPhase(), failures: int())
+    var rollout = Rollout(from: uint(), to: uint(), phase: rolloutPhase(), failures: int())
+    rollout.isFinished = bool()
+    return rollout
   }
 
   mutating func rolloutPhase() -> Rollout.Phase {

@@ -3,14 +3,8 @@ public import WireFormat
 /// A database login with a password that has been replaced or removed, while kept revisions of services still have it.
 ///
 /// Postgres has one password for a role, so a new one applies before any task has proven it. Until the services have moved
-/// to it, the change is *on trial*: if one of them fails, this login is restored and all of them return. Afterwards, no
-/// service may return to a revision with this password.
+/// to it, their `DeployGroup` can restore this login. Afterwards, no service may return to a revision with this password.
 public struct FormerLogin: Hashable, Sendable {
-  public struct Revision: Hashable, Sendable {
-    public var service: ServiceName
-    var number: UInt64
-  }
-
   public var database: String
   /// The owner is a role of its own name here.
   public var role: DatabaseRole
@@ -20,9 +14,9 @@ public struct FormerLogin: Hashable, Sendable {
   var secret: SecretDefinition?
   var secretStack: String?
   /// The revisions that contain the password.
-  var holders: [Revision] = []
-  /// The revisions that return with this login; empty once the trial is over.
-  public var returns: [Revision] = []
+  var holders: [ServiceRevision] = []
+  /// The revisions that return with this login. From `FeatureLevel.groupsUpdates` the state has them in a group instead.
+  public var returningRevisions: [ServiceRevision] = []
 }
 
 extension FormerLogin: WireRecord {
@@ -34,17 +28,8 @@ extension FormerLogin: WireRecord {
     coder.field(3, &secret)
     coder.field(4, &secretStack)
     coder.field(5, &holders)
-    coder.field(6, &returns)
+    coder.field(6, &returningRevisions)
     coder.field(7, &index)
-  }
-}
-
-extension FormerLogin.Revision: WireRecord {
-  public static let blank = Self(service: .blank, number: 0)
-
-  public mutating func describe(to coder: inout WireCoder) {
-    coder.field(1, &service)
-    coder.field(2, &number)
   }
 }
 

@@ -15,10 +15,25 @@ extension State {
           login.secret = SecretDefinition(stored.id, version: version, content: stored.content(of: version))
           login.secretStack = stored.stack
         }
-        login.holders = services.flatMap { holders(of: login, in: $0.1, named: $0.0) }
-        login.returns = returns(with: login)
+        let clients = services.filter {
+          featureLevel < .groupsUpdates || canReach(database, as: role, from: $0.0)
+        }
+        login.holders = clients.flatMap { holders(of: login, in: $0.1, named: $0.0) }
+        login.returningRevisions = returns(with: login, among: clients)
         return login
       }
+    }
+  }
+
+  /// Whether a service is a client of the database by the stack files: it is in the same stack, on one of the database's
+  /// networks, or mounts the role's secret or a secret of that stack. In any other service the same word is a coincidence.
+  func canReach(_ database: Database, as role: DatabaseRole, from name: ServiceName) -> Bool {
+    guard name.stack != database.stack else { return true }
+    let networks = database.specification.service?.networks ?? []
+    let own = role.passwordSecret.map { SecretID(.secret, $0) }
+    return (services[name]?.revisions ?? []).map(\.template).contains { template in
+      template.networks(inStack: name.stack).contains(where: networks.contains)
+        || (template.secrets ?? []).contains { $0.id == own || secrets[$0.id]?.stack == database.stack }
     }
   }
 
@@ -32,10 +47,10 @@ extension State {
     for login in formerLogins where needs(login, .init(service: name, number: number)) {
       let reason =
         "its earlier version has a password of \(login.role.name) that database \(login.database) no longer accepts"
-      guard login.returns.contains(where: { $0.service == name }) else {
+      guard let group = group(restoring: login, for: name) else {
         return reason + "; deploy that version with the present password"
       }
-      if !isMigrated(name), let other = trial(of: login).keys.first(where: isMigrated) {
+      if !isMigrated(name), let other = group.firstRevisions.keys.first(where: isMigrated) {
         return reason
           + ", and the migration of \(other) has run; deploy a fix, or run `tercet rollback \(other)`"
       }
@@ -43,11 +58,16 @@ extension State {
     return nil
   }
 
+  private func group(restoring login: FormerLogin, for name: ServiceName) -> DeployGroup? {
+    guard featureLevel >= .groupsUpdates else { return releasedTrial(restoring: login, for: name) }
+    return groups.first { $0.restores(login) && $0.has(name) }
+  }
+
   private func presentPassword(of login: FormerLogin) -> String? {
     databases[login.database]?.specification.password(of: login.role.name)
   }
 
-  private func hasEnded(_ login: FormerLogin) -> Bool {
+  func hasEnded(_ login: FormerLogin) -> Bool {
     presentPassword(of: login).map { $0 != login.role.password } ?? false
   }
 
@@ -57,7 +77,7 @@ extension State {
   }
 
   private func holders(of login: FormerLogin, in service: ServiceState, named name: ServiceName)
-    -> [FormerLogin.Revision]
+    -> [ServiceRevision]
   {
     let counts = service.revisions.map { (number: $0.number, count: count(login, in: $0.template)) }
     let present = counts.first { $0.number == service.revision }?.count ?? 0
@@ -71,7 +91,7 @@ extension State {
   }
 
   /// Whether a revision has the password in a place where the service's current one does not.
-  private func needs(_ login: FormerLogin, _ revision: FormerLogin.Revision) -> Bool {
+  private func needs(_ login: FormerLogin, _ revision: ServiceRevision) -> Bool {
     guard login.holders.contains(revision), hasEnded(login), let service = services[revision.service] else {
       return false
     }
@@ -80,8 +100,10 @@ extension State {
   }
 
   /// The former revisions of the services that are moving away from the password, and of those that get the new one with them.
-  private func returns(with login: FormerLogin) -> [FormerLogin.Revision] {
-    let moving = services.compactMap { name, service -> FormerLogin.Revision? in
+  private func returns(with login: FormerLogin, among clients: [(ServiceName, ServiceState)])
+    -> [ServiceRevision]
+  {
+    let moving = clients.compactMap { name, service -> ServiceRevision? in
       let isUpdating = name.stack == databases[login.database]?.stack && service.rollout?.phase == .updating
       guard service.revision == appliedIndex || isUpdating, service.updatedService == nil,
         service.gate != .beforeFirstVersion
@@ -100,20 +122,19 @@ extension State {
 
   private func isMigrated(_ name: ServiceName) -> Bool { services[name]?.fallback?.predatesMigration == true }
 
-  /// A service may have several passwords, so those that are on trial in one stack stand or fall together. Oldest first.
-  private func loginsOnTrial(with login: FormerLogin) -> [FormerLogin] {
-    formerLogins.filter {
-      !$0.returns.isEmpty && databases[$0.database]?.stack == databases[login.database]?.stack
+  /// Whether the former passwords and all members may return without an operator's word.
+  func mayReturn(_ group: DeployGroup) -> Bool {
+    group.firstRevisions.allSatisfy {
+      !isMigrated($0.0) && obstacle(toReturning: $0.0, to: $0.1, at: featureLevel) == nil
     }
   }
 
-  /// The revision that each service had when the trial began.
-  private func trial(of login: FormerLogin) -> SortedMap<ServiceName, UInt64> {
-    var result = SortedMap<ServiceName, UInt64>()
-    for revision in loginsOnTrial(with: login).flatMap(\.returns).reversed() {
-      result[revision.service] = revision.number
-    }
-    return result
+  /// The member whose rollback or pause takes the group's passwords back; nil if there is none.
+  func causeOfReturn(of group: DeployGroup) -> ServiceName? {
+    let open = openMembers(of: group)
+    // A job has no rollout, and is open only after a rollback.
+    return open.first { services[$0]?.isReturning ?? false || isJob($0) }
+      ?? open.first { services[$0]?.rollout?.isPaused ?? false && mayReturn(group) }
   }
 }
 
@@ -122,67 +143,45 @@ extension State {
 extension State {
   mutating func recordFormerLogins(since earlier: DatabaseMap, _ earlierSecrets: SecretMap) {
     guard featureLevel >= .rotatesPasswords else { return }
-    formerLogins += endedLogins(since: earlier, earlierSecrets)
-  }
-
-  /// Ends trials by the results of their rollouts, and forgets the passwords that no revision has any more.
-  ///
-  /// - Returns: whether services have returned to earlier revisions.
-  mutating func settlePasswords(after proposal: Proposal) -> Bool {
-    guard !formerLogins.isEmpty else { return false }
-    forgetUnusedLogins()
-    guard proposal.intent.mayChangeObjects else { return false }
-    var hasReturned = false
-    for login in formerLogins where !login.returns.isEmpty && formerLogins.contains(login) {
-      let logins = loginsOnTrial(with: login)
-      let open = logins.flatMap(\.returns).filter { services[$0.service]?.hasLeft($0.number) == false }.map(
-        \.service)
-      // A job has no rollout, and is open only after a rollback.
-      let mayReturn = { [self] in
-        trial(of: login).allSatisfy {
-          !isMigrated($0.0) && obstacle(toReturning: $0.0, to: $0.1, at: featureLevel) == nil
-        }
+    for var login in endedLogins(since: earlier, earlierSecrets) {
+      if featureLevel >= .groupsUpdates {
+        addToGroup(login, members: login.returningRevisions)
+        login.returningRevisions = []
       }
-      if let failed = open.first(where: { services[$0]?.isReturning == true || isJob($0) })
-        ?? open.first(where: { services[$0]?.rollout?.isPaused == true && mayReturn() })
-      {
-        takeBack(trialOf: login, after: failed, time: proposal.wallClockMilliseconds)
-        hasReturned = true
-      } else if open.isEmpty {
-        for place in formerLogins.indices where logins.contains(formerLogins[place]) {
-          formerLogins[place].returns = []
-        }
-      }
+      formerLogins.append(login)
     }
-    return hasReturned
   }
 
-  private mutating func forgetUnusedLogins() {
+  /// Forgets the passwords that no revision has any more, or that are in force again.
+  mutating func forgetUnusedLogins() {
     let kept = formerLogins.compactMap { login -> FormerLogin? in
       var login = login
-      login.holders.removeAll { services[$0.service]?.keeps($0.number) != true }
-      login.returns.removeAll { services[$0.service]?.keeps($0.number) != true }
-      let isOnTrial = !login.returns.isEmpty && databases.has(login.database)
-      return isOnTrial || !login.holders.isEmpty && hasEnded(login) ? login : nil
+      login.holders = login.holders.filter { services[$0.service]?.keeps($0.number) ?? false }
+      return !login.holders.isEmpty && hasEnded(login) ? login : nil
     }
     if kept != formerLogins { formerLogins = kept }
   }
 
-  private mutating func takeBack(trialOf login: FormerLogin, after failed: ServiceName, time: Int64) {
-    let logins = loginsOnTrial(with: login)
-    let revisions = trial(of: login)
-    formerLogins.removeAll(where: logins.contains)
+  /// Restores the group's logins, and returns all members to their first revisions.
+  mutating func takeBack(_ group: DeployGroup, after failed: ServiceName, time: Int64) {
+    let logins = group.logins
+    formerLogins.removeAll(where: group.restores)
     for login in logins.reversed() { restore(login, time: time) }
-    let note = "database \(login.database) has its former password again"
+    let note = "database \(logins[0].database) has its former password again"
     let cause: Rollout.Cause =
       switch services[failed]?.rollout?.phase {
       case .paused(let reason)?, .rollingBack(.failure(let reason))?: .failure("\(reason); \(note)")
       default: .requested
       }
-    for (name, number) in revisions where obstacle(toReturning: name, to: number, at: featureLevel) == nil {
+    for (name, number) in group.firstRevisions
+    where obstacle(toReturning: name, to: number, at: featureLevel) == nil {
+      // A stack's rollback has asked for all of them.
+      let isRequested =
+        featureLevel >= .groupsUpdates && services[name]?.rollout?.phase == .rollingBack(.requested)
       workloads.takeBack(
         name, to: number, undoing: logins.last?.index ?? 0,
-        name == failed ? cause : .failure("\(failed) was rolled back, and \(note)"))
+        isRequested ? .requested : name == failed ? cause : .failure("\(failed) was rolled back, and \(note)")
+      )
     }
     tls.retireUnusedCertificates()
   }
@@ -220,17 +219,5 @@ extension Workloads {
     services[name] = service
     // A job does not run again for this.
     jobs.update(name) { $0.withdrawDeploy(returningTo: number) }
-  }
-}
-
-extension ServiceState {
-  fileprivate var isReturning: Bool {
-    if case .rollingBack? = rollout?.phase { true } else { false }
-  }
-
-  /// Whether a later revision than this one has been rolled out in full.
-  fileprivate func hasLeft(_ number: UInt64) -> Bool {
-    previousRevision ?? 0 > number
-      || revision > number && (isJob || rollout?.phase ?? .completed == .completed)
   }
 }

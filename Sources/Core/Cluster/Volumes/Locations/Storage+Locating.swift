@@ -17,7 +17,8 @@ extension Storage {
     switch intent {
     case .raise: adoptServicePins()
     case .forget(let node) where !nodes.has(node): localVolumes.updateAll { $0.forget(node: node) }
-    case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .rollBack, .volume, .oneOff,
+    case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .rollBack, .rollBackStack,
+      .volume, .oneOff,
       .label, .endDeployment, .handOver, .adoption:
       break
     default: return
