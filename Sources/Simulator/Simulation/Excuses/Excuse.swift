@@ -22,7 +22,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   // The ingress
   case addressInUse, dampedIngress, rateLimit, routedByProvider, routedNodeFailed
   // Intended waits
-  case retainedOrphan, avoidedNode, delayedTransfer
+  case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate
   // The models
   case lateStart, shortCertificate
 
@@ -193,7 +193,7 @@ public enum Excuse: String, CaseIterable, Sendable {
         end: "An operator changes that.", manual: "databases.md#failures")
     case .awaitsOperator:
       Terms(
-        scope: [.siteIsServed, .stoppedServicesReturn, .operationsEnd, .convergence],
+        scope: [.siteIsServed, .stoppedServicesReturn, .operationsEnd, .convergence, .groupsEndAsOne],
         reason:
           "A database, a volume or an update after its migration waits for a decision, and the status says so.",
         end: "An operator decides.", manual: "guide/disaster-recovery.md")
@@ -202,6 +202,11 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.rolloutKeepsMinimum, .addressHeldWhileUsed, .updateCommandsRunOnce, .linearizable],
         reason: "An operator has declared a node lost for good, although it runs.",
         end: "With the run, for that node.", manual: "services.md#lost-nodes")
+    case .strandedUpdate:
+      Terms(
+        scope: [.groupsEndAsOne],
+        reason: "The other updates do not wait for one that has no node to run on.",
+        end: "With that update.", manual: "services.md#services-that-share-an-image")
     case .undoneAtOnce:
       Terms(
         scope: [.successHasEffect],
@@ -211,7 +216,7 @@ public enum Excuse: String, CaseIterable, Sendable {
       Terms(
         scope: [
           .siteIsServed, .databaseHasWayOut, .plannedStopsAreHeld, .successHasEffect, .updateCommandsRunOnce,
-          .stoppedServicesReturn,
+          .stoppedServicesReturn, .groupsEndAsOne,
           .noStalePage, .dataStaysWithTask,
           .oneVolumeWriter,
         ],

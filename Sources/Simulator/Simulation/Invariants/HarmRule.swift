@@ -88,7 +88,7 @@ extension ClusterSimulation {
     case .deploy(let stack) where stack.databases.allSatisfy(differsOnlyInParameters): [.services, .capacity]
     // A node without data is drained in the same entry, so no evacuation is ever seen to run.
     case .volume(.beginBatch(.evacuate)): HarmRule.Subject.allCases
-    case .scale, .restart, .rollBack, .remove, .release, .volume, .network, .ingress, .label:
+    case .scale, .restart, .rollBack, .rollBackStack, .remove, .release, .volume, .network, .ingress, .label:
       [.services, .capacity]
     case .databaseChange(_, .pause): []
     case .deploy, .promote, .takeOver, .databaseChange, .drain, .forget, .managers: HarmRule.Subject.allCases

@@ -139,6 +139,9 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case secretsMatchRevision = "secrets-match-revision"
   /// The database accepts the password of the version that a service runs, returns to, or keeps during a pause.
   case passwordsMatch = "passwords-match"
+  /// Of the services that one deploy gives the same new image, none succeeds before the last has finished, and none goes
+  /// on after one has failed. A stack's rollback covers all of them.
+  case groupsEndAsOne = "groups-end-as-one"
   /// An order reaches the issuer once, not before the time that the issuer gave, and with the one account of its
   /// contact. No hour has more than five that fail in a row, plus one for every 12 minutes once the domains lead here.
   case certificateOrderedOnce = "certificate-ordered-once"

@@ -112,6 +112,7 @@ extension ClusterSimulation {
       checkHandovers(in: state)
       checkAddresses(in: state)
       checkPasswords(in: state)
+      checkGroups(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasIngress { noteIngress(in: state) }
       noteOperations(in: state)

@@ -31,6 +31,7 @@ extension ClusterSimulation {
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
     case .tolerance(let time): return [submit(.settings(.tolerance(Tolerance(time))), to: index)]
     case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]
+    case .rollBackStack: return [submit(.rollBackStack(ExampleStack.web.stack), to: index)]
     case .restart: return [submit(.restart(ExampleStack.web), to: index)]
     case .promote: return [submit(.promote(database: ExampleStack.database), to: index)]
     case .takeOver(let node):

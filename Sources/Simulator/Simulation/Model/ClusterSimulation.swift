@@ -82,6 +82,7 @@ public struct ClusterSimulation: Sendable {
   var eventJob: EventJobModel?
   /// Nil unless the replicated service has commands around its updates.
   var updateCommands: UpdateCommandModel?
+  var groups = GroupModel()
   private var queue = EventQueue<Event>()
   /// The number of events scheduled so far.
   var sequence: UInt64 { queue.added }

@@ -93,6 +93,7 @@ extension Scenario.Measure.Counter {
     case .imageCopies: 63
     case .imageFailures: 64
     case .exports: 65
+    case .watchedUpdates: 66
     }
   }
 }

@@ -45,9 +45,11 @@ extension Incident {
     case .operate(.database(let operation, _), _): operation.runners
     case .operate(.volume(.accept, _, _), _), .operate(.volume(.delete, _, _), _): .simulated
     case .operate(.stack(.deploy(let layout)), _): layout.imported.isEmpty ? .both : .simulated
-    case .operate(.rollBack, _), .operate(.restart, _), .operate(.deploy(_, _, pauses: true), _): .simulated
     case .operate(.label, _), .operate(.route, _), .operate(.exports, _), .operate(.purgeBy, _): .simulated
     case .operate(.team, _): .simulated
+    case .operate(.rollBack, _), .operate(.rollBackStack, _), .operate(.restart, _),
+      .operate(.deploy(_, _, pauses: true), _):
+      .simulated
     case .operate: .both
     }
   }

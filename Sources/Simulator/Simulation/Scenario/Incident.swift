@@ -368,6 +368,8 @@ public enum Operation: Hashable, Sendable {
   case tolerance(Duration)
   /// `tercet rollback` of the web service.
   case rollBack
+  /// `tercet rollback --stack` of the example stack.
+  case rollBackStack
   /// `tercet restart` of the web service.
   case restart
   case promote

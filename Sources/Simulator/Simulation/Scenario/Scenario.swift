@@ -345,6 +345,8 @@ extension Scenario {
       case waitingServices = "waiting-services"
       /// Commands around updates that started.
       case updateCommands = "update-commands"
+      /// Updates that had finished, and waited for another one to the same image.
+      case watchedUpdates = "watched-updates"
       /// Containers of services that were removed while they answered requests.
       case stops
       /// Those of them that ran when the scenario began.

@@ -35,6 +35,10 @@ extension EpisodeDrawing {
       // A cache that is away gets it when it returns.
       return ask(2).at(-100, .varnish(.all, .unreachable)).at(length, .varnish(.all, .reachable))
     case .rollBack: return ask(2).at(-50 - dice.below(8_000, "rollout"), ask: deployment)
+    case .rollBackStack:
+      guard site.supports(.rollsBackStacks) else { return nil }
+      let episode = ask(4).at(-1_000 - dice.below(15_000, "rollout"), ask: deployment)
+      return dice.isOne(in: 3, "one service first") ? episode.at(-500, ask: .rollBack) : episode
     case .promote:
       return hasTwoZones ? ask(5).passing(modes(.switching, .stopped, .promoting, .solo, .syncing)) : nil
     case .drain(let node):

@@ -82,6 +82,7 @@ struct EpisodeDrawing: Sendable {
     case .deploy: return requests([deployment])
     case .scale: return requests([.scale(dice.below(8, "tasks"))])
     case .rollback: return requests([.rollBack])
+    case .rollbackStack: return requests([.rollBackStack])
     case .restartService: return requests([.restart])
     case .promote: return requests([.promote])
     case .takeOver: return requests([.takeOver(firstMachines[firstMachines.count - 1])])

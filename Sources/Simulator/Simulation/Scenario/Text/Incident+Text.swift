@@ -88,6 +88,7 @@ extension Operation {
     case .scale(let count): "scale \(count)"
     case .tolerance(let time): "tolerance \(Quantity.text(time))"
     case .rollBack: "rollback"
+    case .rollBackStack: "rollback-stack"
     case .restart: "restart-service"
     case .promote: "promote"
     case .takeOver(let target): "take-over \(target.text)"

@@ -9,6 +9,7 @@ enum Verb: String, CaseIterable {
   case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients, file, repository
   case spike, restore, label, shutdown
   case rollback
+  case rollbackStack = "rollback-stack"
   case takeOver = "take-over"
   case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
@@ -100,7 +101,8 @@ extension ScenarioLine {
     case .repository: return .repository(try choice("a state of the repository"))
     case .restore: return .restore(try target())
     case .admin, .deployer: return try request(verb)
-    case .label, .rollback, .restartService, .takeOver, .tolerance, .route, .exports: return try request(verb)
+    case .label, .rollback, .rollbackStack, .restartService, .takeOver, .tolerance, .route, .exports:
+      return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
       .network, .database, .volume, .stack, .cluster, .operation:
       return try request(verb)
@@ -243,6 +245,7 @@ extension ScenarioLine {
       return .purge(path: path.text, pages: pages)
     case .tolerance: return .tolerance(try tolerance())
     case .rollback: return .rollBack
+    case .rollbackStack: return .rollBackStack
     case .restartService: return .restart
     case .takeOver: return .takeOver(try target())
     case .drain:
