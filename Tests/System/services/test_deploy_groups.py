@@ -1,6 +1,7 @@
 """A deploy succeeds or fails as one, and tells a deployer nothing about another stack."""
 
 import json
+import re
 from pathlib import Path
 
 import lab
@@ -71,7 +72,7 @@ def test_shared_build() -> None:
     check_version("1")
 
 
-def test_plan_confirms_no_password() -> None:
+def test_plan_confirms_no_password(monkeypatch: pytest.MonkeyPatch) -> None:
     """A plain deployer's plan is the same for a right and a wrong guess of another stack's database password."""
     right, wrong = "plum-4711", "pear-0815"
     vault = {
@@ -99,13 +100,24 @@ def test_plan_confirms_no_password() -> None:
         check(code == CHANGES and guess in output, f"the plan shows the value: {output}")
         return str(output).replace(guess, "GUESS")
 
-    def plans(guess: str) -> list[str]:
-        """Also with the guess as the former password of the deployer's own database."""
+    def plan_after_deploy(guess: str) -> str:
+        """With the guess as the former password of the deployer's own database."""
         code, output = tercet("deploy", "--stack", "guess", file(guess, guess), "--detach", home=deployer)
         check(code == 0, f"the deployer's own stack is deployed: {output}")
-        return [str(tercet("plan", "--stack", "guess", file(guess, "next"), home=deployer)[1]).replace(guess, "GUESS")]
+        output = tercet("plan", "--stack", "guess", file(guess, "next"), home=deployer)[1]
+        return str(output).replace(guess, "GUESS")
 
     check(plan(right) == plan(wrong), "the text is the same")
     check(plan(right, "--json") == plan(wrong, "--json"), "the JSON is the same")
-    first, second = plans(right), plans(wrong)
+
+    # A secret of the command's own environment is hidden, whether or not a database has it.
+    masked = []
+    for guess in (right, wrong):
+        monkeypatch.setenv("DB_PASSWORD", guess)
+        masked.append(tercet("plan", "--stack", "guess", file(guess, "next"), home=deployer)[1].replace(guess, "GUESS"))
+    monkeypatch.delenv("DB_PASSWORD")
+    is_hidden = re.search(r"environment\.NOTE: +\(hidden\)", masked[0]) is not None
+    check(is_hidden and masked[0] == masked[1], f"both are hidden: {masked}")
+
+    first, second = plan_after_deploy(right), plan_after_deploy(wrong)
     check(first == second, f"a change of its own password reads the same: {first} {second}")
