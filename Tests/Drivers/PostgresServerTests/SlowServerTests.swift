@@ -46,7 +46,9 @@ extension RealServers {
 
     /// The callers' ends that are open (01), or closed and waiting for the server's end (05).
     private func connections(toPort port: Int) throws -> Int {
-      let table = try String(contentsOfFile: "/proc/self/net/tcp", encoding: .utf8)
+      // `String(contentsOfFile:)` would read only the first page.
+      let bytes = try #require(try FileHandle(forReadingAtPath: "/proc/self/net/tcp")?.readToEnd())
+      let table = String(decoding: bytes, as: UTF8.self)
       return ["01", "05"].map { table.ranges(of: String(format: ":%04X ", port) + $0 + " ").count }.reduce(
         0, +)
     }

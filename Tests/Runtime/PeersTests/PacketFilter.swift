@@ -28,7 +28,9 @@ extension TestManager {
   var hasUnansweredCaller: Bool {
     get throws {
       let remoteAndState = String(format: ":%04X 02 ", peers.port)
-      return try String(contentsOfFile: "/proc/self/net/tcp", encoding: .utf8).contains(remoteAndState)
+      // `String(contentsOfFile:)` would read only the first page.
+      let table = try #require(try FileHandle(forReadingAtPath: "/proc/self/net/tcp")?.readToEnd())
+      return String(decoding: table, as: UTF8.self).contains(remoteAndState)
     }
   }
 
