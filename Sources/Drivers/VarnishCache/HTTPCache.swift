@@ -19,6 +19,9 @@ package actor HTTPCache {
   /// Beyond this, new purges wait in the log, which folds and bounds them.
   private static let maximumWaitingBytes = 32 << 20
 
+  /// A larger step leaves the other schemes to its repeats. Many VCLs add a ban for each request, and a cache that is
+  /// catching up must not get three times as many at once.
+  private static let largeStep = 500
   private static let maximumOwed = 10_000
   /// The optional rule in `deploy/varnish/purger-flush.vcl` answers a flush with this; any other VCL takes it for a page.
   private static let flushed = 220
@@ -149,7 +152,7 @@ package actor HTTPCache {
   /// others.
   ///
   /// - Throws: when Varnish is unreachable or refuses every `PURGE`.
-  private func send(_ all: [PurgeRequest]) async throws(VarnishError) -> (
+  private func send(_ all: [PurgeRequest], isRepeat: Bool = false) async throws(VarnishError) -> (
     done: [PurgeRequest], refused: [PurgeRequest]
   ) {
     let answers = try await client.answers(to: all.filter { !isRefusing($0.host) })
@@ -174,7 +177,9 @@ package actor HTTPCache {
       }
     }
     if !refused.isEmpty { try await probe(hosts.filter { sites.isEmpty || doubted.contains($0) }) }
-    _ = try await client.answers(to: done.flatMap(otherSchemes))
+    if isRepeat || done.count <= Self.largeStep {
+      _ = try await client.answers(to: done.flatMap(otherSchemes))
+    }
     return (done, refused)
   }
 
@@ -227,7 +232,7 @@ package actor HTTPCache {
     let requests = due.flatMap(\.requests)
     var left = Array(Set(requests))
     do throws(VarnishError) {
-      left = try await send(left).refused
+      left = try await send(left, isRepeat: true).refused
     } catch {
       logger.debug("purges were not repeated", metadata: ["cache": "\(name)", "reason": "\(error)"])
     }
