@@ -43,7 +43,7 @@ struct PeerReportTests {
     try await node.balancer.master.reload()
   }
 
-  @Test("twenty idle sites cause no more checks than one")
+  @Test("twenty idle sites share one check between two nodes, and one sweep")
   func idleSites() async throws {
     try await ProxyNode.run(2) { nodes in
       for node in nodes {
@@ -52,12 +52,13 @@ struct PeerReportTests {
       }
       try await idle()
       let began = ContinuousClock.now
-      let before = try await connections(of: nodes[0]).values.reduce(0, +)
+      let before = try await connections(of: nodes[0])
       try await idle()
-      let checks = try await connections(of: nodes[0]).values.reduce(0, +) - before
+      let checks = try await connections(of: nodes[0]).merging(before, uniquingKeysWith: -)
       let rounds = Int((ContinuousClock.now - began) / .milliseconds(250)) + 1
-      // The peer's check, and the sweep.
-      #expect((1...2 * rounds).contains(checks))
+      #expect((1...rounds).contains(checks["tercet:status"] ?? 0))
+      // At each of the two addresses, the server without a role is checked once a second.
+      #expect((1...rounds + 40 * (rounds / 4 + 1)).contains(checks["tercet:roles"] ?? 0))
     }
   }
 

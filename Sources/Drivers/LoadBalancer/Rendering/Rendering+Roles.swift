@@ -47,13 +47,14 @@ extension Rendering {
       "http-check send meth GET uri-lf /\(database.id)/\(address)/%[srv_name]"
       // An overloaded machine must not lose its sessions.
       "timeout check 1m"
-      // A prompt also reaches a server that is down.
+      // With HAProxy 2.6, a prompt also brings a server up.
       "force-persist if TRUE"
       "option http-server-close"
       "http-request set-path \(Self.promptPath)"
       "use-server %[var(txn.outdated),field(3,/)] if TRUE"
+      // HAProxy 3 does not check a server that is down any sooner for a prompt, so that has an interval of its own.
       for (position, _) in database.servers {
-        "server \(position) \(localSocket("roles")) check inter 1m fastinter 20ms rise 1 fall 3 "
+        "server \(position) \(localSocket("roles")) check inter 1m fastinter 20ms downinter 1s rise 1 fall 3 "
           + "observe layer7 error-limit 1 on-error fastinter"
       }
     }
