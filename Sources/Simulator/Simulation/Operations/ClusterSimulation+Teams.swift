@@ -31,9 +31,7 @@ extension Team {
   fileprivate func apply(_ action: TeamRequest.AdminAction, to service: inout Service) {
     switch action {
     case .privilege: service.template.addedCapabilities = ["SYS_ADMIN"]
-    case .publish:
-      service.endpoint = nil
-      service.template.ports = [port]
+    case .publish: service.template.ports = [port]
     case .protect:
       var settings = RouteTLS()
       var options = RouteOptions()

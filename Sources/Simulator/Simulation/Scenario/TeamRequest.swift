@@ -18,7 +18,7 @@ public struct TeamRequest: Hashable, Sendable {
   public enum AdminAction: String, Hashable, Sendable, CaseIterable {
     /// Adds a capability.
     case privilege
-    /// Publishes the team's port, in place of its route.
+    /// Publishes the team's port, also beside its route.
     case publish
     /// Replaces the ports by a route with allowed networks.
     case protect
