@@ -22,6 +22,22 @@ def test_rejoin(drill):
     drill.check_copies(rewound="a")
 
 
+@pytest.mark.full
+@case(shared=True)
+def test_rejoin_while_idle(drill):
+    """A rewound server needs a WAL record after the new primary's last segment switch, also if nobody writes."""
+    drill.check_failover(lab.cut("a"), 3)
+    drill.inserts.stop()
+    servers.query("b", "ANALYZE")
+    servers.query("b", "CHECKPOINT")
+    servers.wait_until_idle("b")
+    servers.query("b", "SELECT pg_switch_wal()")
+    lab.run("heal")
+    check_seconds(cluster.wait_until_replicated(), 12, "a is back in sync")
+    drill.check_copies(rewound="a")
+    drill.inserts.enter("c")
+
+
 @case(relax_after="5s", shared=True)
 def test_secondary_cut(drill):
     """relax_after counts from the start of the secondary's silence."""

@@ -51,6 +51,20 @@ def test_stalled_disk(drill):
 
 @pytest.mark.full
 @case(disk="a")
+def test_stalled_disk_while_idle(drill):
+    """It is also replaced if nobody writes."""
+    drill.inserts.stop()
+    servers.wait_until_idle("a")
+    try:
+        lab.run("stall", "a")
+        within(HUNG_SECONDS, "b is the primary", lambda: servers.answers_as_primary("b"), interval=0.2)
+    finally:
+        lab.run("thaw", "a")
+    drill.inserts.enter("c")
+
+
+@pytest.mark.full
+@case(disk="a")
 def test_full_disk_primary(drill):
     """A primary with a full disk is reported and replaced, and rejoins when there is room."""
     with full_disk("a") as since:

@@ -3,12 +3,14 @@
 
 import os
 import subprocess
+import time
 from contextlib import suppress
 from pathlib import Path
 
 import lab
 from checks import Failure
 from sessions import NAME, PORT, Session, as_owner
+from timing import within
 
 
 def postgres_directory(zone):
@@ -53,6 +55,17 @@ def answers_as_primary(zone, session=None):
             return new.value(question, seconds=0.5)
     except Failure:
         return False
+
+
+def wait_until_idle(zone):
+    """Postgres logs its running transactions up to 15 s after the last write."""
+
+    def is_idle():
+        before = query(zone, "SELECT pg_current_wal_insert_lsn()")
+        time.sleep(16)
+        return query(zone, "SELECT pg_current_wal_insert_lsn()") == before
+
+    within(90, f"{zone} writes no WAL", is_idle)
 
 
 def write_ballast(zone, megabytes):
