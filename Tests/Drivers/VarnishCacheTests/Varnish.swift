@@ -131,13 +131,19 @@ final class Varnish: Sendable {
   func load(site: String = "", isPlain: Bool, origin: Origin) async throws {
     try writeFiles(originPort: origin.port, before: "", site: site, hasKeys: !isPlain, isPlain: isPlain)
     let name = "rules_\(UUID().uuidString.prefix(8))"
-    let log = directory.appending(path: "\(name).txt")
-    for command in [["vcl.load", name, directory.appending(path: "test.vcl").path], ["vcl.use", name]] {
-      let arguments = ["-t", "60", "-T", "127.0.0.1:\(commandLinePort)", "-S", secretFile] + command
-      let process = try RunningProcess("/usr/bin/varnishadm", arguments, log: log)
-      try await eventually("varnishadm ends") { !process.isRunning }
+    try await administer(["vcl.load", name, directory.appending(path: "test.vcl").path], until: "compiled")
+    try await administer(["vcl.use", name], until: "now active")
+  }
+
+  /// Waits for varnishadm's answer: `Process` may not notice its end while another test's varnishd runs.
+  private func administer(_ command: [String], until answer: String) async throws {
+    let log = directory.appending(path: "\(UUID().uuidString).txt")
+    let arguments = ["-t", "60", "-T", "127.0.0.1:\(commandLinePort)", "-S", secretFile] + command
+    let process = try RunningProcess("/usr/bin/varnishadm", arguments, log: log)
+    try await eventually("varnishadm says '\(answer)'") {
+      try String(contentsOf: log, encoding: .utf8).contains(answer)
     }
-    try #require(try String(contentsOf: log, encoding: .utf8).contains("now active"))
+    withExtendedLifetime(process) {}
   }
 
   private func copyRules(from shipped: URL) throws {
