@@ -61,8 +61,17 @@ struct ArchiveListingTests {
   func idleRecovery(text: String, isReached: Bool) throws {
     let record = try #require(IdleRecord(text: text))
     let history = "1\t0/3000500\tno target\n2\t0/5000000\tno target\n"
-    #expect(record.isReached(byReplayTo: LSN(0x500_0000), history: history) == isReached)
-    #expect(!record.isReached(byReplayTo: LSN(0x200_0000), history: history))
+    #expect(record.isReached(byReplayTo: LSN(0x500_0000), on: 2, history: history) == isReached)
+    #expect(!record.isReached(byReplayTo: LSN(0x200_0000), on: 1, history: history))
+  }
+
+  @Test("a replaced primary's segment does not stand in for its successor's missing one")
+  func idleRecoveryBeyondFork() throws {
+    let record = try #require(IdleRecord(text: "2 0/4000000 1"))
+    // Postgres 15 writes this history after either segment 3.
+    let history = "1\t0/3000090\tno recovery target specified\n\n2\t0/4000000\tno recovery target specified\n"
+    #expect(record.isReached(byReplayTo: LSN(0x400_0000), on: 2, history: history))
+    #expect(!record.isReached(byReplayTo: LSN(0x400_0000), on: 1, history: history))
   }
 
   @Test("a segment that was stored late does not extend the range")

@@ -148,15 +148,16 @@ extension BackupJob {
   private func hasReached(_ record: IdleRecord, _ server: ServerProcess, in scratch: ScratchServer) throws
     -> Bool
   {
+    // The last checkpoint is the one that has ended the recovery.
     let row = try scratch.session.connect(to: server).query(
-      "SELECT pg_last_wal_replay_lsn(), substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8)",
+      "SELECT pg_last_wal_replay_lsn(), prev_timeline_id, timeline_id FROM pg_control_checkpoint()",
       within: .seconds(30)
     ).first
-    guard let end = row?[0].flatMap({ LSN($0) }), let timeline = row?[1].flatMap({ UInt64($0, radix: 16) })
-    else {
-      return false
-    }
-    return record.isReached(byReplayTo: end, history: WALFiles(in: scratch.data).history(of: timeline))
+    guard let end = row?[0].flatMap({ LSN($0) }), let replayed = row?[1].flatMap({ UInt64($0) }),
+      let timeline = row?[2].flatMap({ UInt64($0) })
+    else { return false }
+    let history = WALFiles(in: scratch.data).history(of: timeline)
+    return record.isReached(byReplayTo: end, on: replayed, history: history)
   }
 
   // MARK: One start of the scratch server

@@ -31,9 +31,16 @@ package struct IdleRecord: Hashable, Sendable {
 
   /// Whether a recovery has replayed all WAL up to the position.
   ///
-  /// - Parameter history: the history file of the timeline that the recovery has begun.
-  package func isReached(byReplayTo end: LSN, history: String) -> Bool {
-    guard let fork = forkPosition(of: timeline, history: history) else { return false }
+  /// If the segment with a fork is missing, Postgres replays the replaced primary's segment of that number, and still
+  /// names the later timeline in the history.
+  ///
+  /// - Parameters:
+  ///   - replayed: the timeline of the last record that was replayed.
+  ///   - history: the history file of the timeline that the recovery has begun.
+  package func isReached(byReplayTo end: LSN, on replayed: UInt64, history: String) -> Bool {
+    guard let limit = forkPosition(of: replayed, history: history), end <= limit,
+      let fork = forkPosition(of: timeline, history: history)
+    else { return false }
     return position <= min(end, fork)
   }
 }
