@@ -24,11 +24,12 @@ sub vcl_backend_response {
   if (beresp.http.xkey) {
     std.collect(beresp.http.xkey, " ");
   }
-  # The IDs follow the word `tercet:ids`. After a 304 the stored page's IDs are there, and the response may have others.
-  if (beresp.was_304 && beresp.http.xkey) {
-    set beresp.http.xkey = regsub(beresp.http.xkey, "(^| )tercet:ids .*", "");
-  }
+  # The IDs follow the word `tercet:ids`. After a 304 the stored page's IDs are there. They stay unless the response has
+  # its own, because the site's rules may have removed the header from the stored page.
   if (beresp.http.X-Ids-Involved) {
+    if (beresp.was_304 && beresp.http.xkey) {
+      set beresp.http.xkey = regsub(beresp.http.xkey, "(^| )tercet:ids .*", "");
+    }
     std.collect(beresp.http.X-Ids-Involved, "");
     set beresp.http.xkey = beresp.http.xkey + " tercet:ids " + regsuball(beresp.http.X-Ids-Involved, "#+", " ");
   }

@@ -258,6 +258,31 @@ struct SiteMeaningTests {
     }
   }
 
+  @Test("a 304 without IDs leaves a page its own, also if the site's rules remove their header")
+  func revalidatedWithoutIDs() async throws {
+    let site = """
+      sub vcl_backend_response {
+        unset beresp.http.X-Ids-Involved;
+        if (!beresp.was_304) { set beresp.ttl = 1ms; set beresp.grace = 0s; set beresp.keep = 1h; }
+        set beresp.http.X-Revalidated = beresp.was_304;
+      }
+      """
+    try await Varnish.run(site: site) { varnish, _ in
+      let cache = varnish.client()
+      try await Visitor.visit(port: varnish.publicPort) { visit in
+        _ = try await visit.request(
+          "/", host: "one", headers: ["X-Tag-ETag": "\"1\"", "X-Tag-X-Ids-Involved": "#u1#"])
+        try await eventually("the page is revalidated") {
+          try await visit.request("/", host: "one").headers["X-Revalidated"] == ["true"]
+        }
+        #expect(try await visit.hits("/", host: "one"))
+        try await cache.carryOut(.purge([.key(name: "u1", soft: false)], through: 1))
+        #expect(try await !visit.hits("/", host: "one"))
+      }
+      await cache.close()
+    }
+  }
+
   @Test("an import that purges 25,000 tags leaves the other pages")
   func manyTags() async throws {
     try await Varnish.run { varnish, origin in
