@@ -31,7 +31,8 @@ struct PurgeProof {
     ("X-Forwarded-For", "192.0.2.1"),
   ].map { Setting($0, $1) }
 
-  init(host: String) { self.host = host }
+  /// `tercet.vcl` writes the host of a real visit and of a purge in lower case, but not that of a probe's visit.
+  init(host: String) { self.host = host.lowercased() }
 
   func verdict(
     isolation: isolated (any Actor)? = #isolation, send: ([PurgeText]) async throws(VarnishError) -> [Int]

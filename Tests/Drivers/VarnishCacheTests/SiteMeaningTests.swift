@@ -213,6 +213,16 @@ struct SiteMeaningTests {
     }
   }
 
+  @Test("the proof accepts a site that is written with capitals")
+  func proofWithCapitals() async throws {
+    // This skips the built-in rules, which would write the host in lower case.
+    let site = "sub vcl_recv { return (hash); }"
+    let pages = [Page(path: "/1"), Page(path: "/stays")]
+    let editions = try await Self.editions(
+      of: pages, site: site, after: [Page(path: "/1", host: "One")], by: .node)
+    #expect(editions == ["2", "1"])
+  }
+
   @Test("pages that were cached under a VCL without tercet.vcl do not escape later purges")
   func correctedRules() async throws {
     try await Varnish.run { varnish, origin in
