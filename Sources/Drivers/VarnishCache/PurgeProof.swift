@@ -21,6 +21,8 @@ struct PurgeProof {
 
   /// Some sites cache only pages, and others only files.
   private static let paths = ["/", "/tercet.css"]
+  /// Many sites sort the query or drop its tracking parameters.
+  private static let untidyPath = "/?utm_source=tercet&b=1&a=1"
   private static let notCached = 230
   private static let cached = 231
   /// The headers of a browser that sites are known to hash.
@@ -44,15 +46,33 @@ struct PurgeProof {
     guard try await send(fetches).contains(Self.notCached) else { return .literalOnly }
     guard try await send(looks).contains(Self.cached) else { return .thorough }
 
-    // The first address of a bundle is the only one that meets the site's rules without a restart.
-    let bundled = ([PurgeRequest(host: host, path: "/tercet")] + pages).map { $0.as(.unchanged) }
-    let bundle = PurgeBundle.bundles(of: bundled)[0]
-    let isPurged = bundle.status(by: try await send([marked(bundle.request())])[0]) == 200
-    if isPurged, try await !send(looks).contains(Self.cached) { return .unchanged }
+    if try await bundleAccepts(pages, send: send), try await !send(looks).contains(Self.cached) {
+      return try await bundleMissesRewriting(send: send) ? .thorough : .unchanged
+    }
 
     _ = try await send(pages.flatMap(\.thorough).map { marked($0.head) })
     guard let left = try await send(looks).firstIndex(of: Self.cached) else { return .thorough }
     return .pageStays(host + visits[left].path)
+  }
+
+  /// Purges the pages behind another address: only the first of a bundle meets the site's rules without a restart.
+  private func bundleAccepts(
+    _ pages: [PurgeRequest], isolation: isolated (any Actor)? = #isolation,
+    send: ([PurgeText]) async throws(VarnishError) -> [Int]
+  ) async throws(VarnishError) -> Bool {
+    let bundled = ([PurgeRequest(host: host, path: "/tercet")] + pages).map { $0.as(.unchanged) }
+    let bundle = PurgeBundle.bundles(of: bundled)[0]
+    return bundle.status(by: try await send([marked(bundle.request())])[0]) == 200
+  }
+
+  /// Whether a bundle accepts an untidy address and leaves its page, as when the rules tidy only before a restart.
+  private func bundleMissesRewriting(
+    isolation: isolated (any Actor)? = #isolation, send: ([PurgeText]) async throws(VarnishError) -> [Int]
+  ) async throws(VarnishError) -> Bool {
+    let page = PurgeRequest(host: host, path: Self.untidyPath)
+    _ = try await send([request(page.by("https"), visit: "fetch")])
+    guard try await bundleAccepts([page], send: send) else { return false }
+    return try await send([request(page.by("https"), visit: "look")]) == [Self.cached]
   }
 
   private func request(_ page: PurgeRequest, visit: String) -> PurgeText {

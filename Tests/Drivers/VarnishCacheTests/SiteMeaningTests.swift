@@ -129,6 +129,7 @@ struct SiteMeaningTests {
     arguments: [
       #"sub vcl_recv { set req.http.host = regsub(req.http.host, ":[0-9]+$", ""); }"#,
       "import std; sub vcl_recv { set req.url = std.querysort(req.url); }",
+      "import std; sub vcl_recv { if (req.restarts == 0) { set req.url = std.querysort(req.url); } }",
       "sub vcl_hash { hash_data(req.http.X-Forwarded-Proto); }",
     ], Way.allCases)
   func rewriting(site: String, way: Way) async throws {
