@@ -79,7 +79,8 @@ struct Explore: AsyncParsableCommand {
       "tolerated faults: \(covered.tolerated.faults) in \(covered.tolerated.runs) of \(covered.runs) runs")
     console.line(
       "unhealed minorities: \(covered.unhealed.runs) runs, \(covered.unhealed.served) served at their end; "
-        + "outages of a minute: \(covered.longOutages)")
+        + "outages of a minute: \(covered.longOutages); seconds with deployers: \(covered.secondsWithDeployers)"
+    )
     report(covered.excused)
     guard !covered.gaps.isEmpty else { return }
     console.line(

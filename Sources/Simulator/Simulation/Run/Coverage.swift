@@ -18,6 +18,8 @@ public struct Coverage: Sendable {
   public fileprivate(set) var unhealed = (runs: 0, served: 0)
   /// The outages of a minute, which need a problem and an alert.
   public fileprivate(set) var longOutages = 0
+  /// The seconds of the runs with deployers. In all other runs, their two invariants have nothing to judge.
+  public fileprivate(set) var secondsWithDeployers = 0
   public fileprivate(set) var excused = ExcuseTally()
 
   public init() {}
@@ -25,6 +27,7 @@ public struct Coverage: Sendable {
   public mutating func add(_ other: Coverage) {
     runs += other.runs
     longOutages += other.longOutages
+    secondsWithDeployers += other.secondsWithDeployers
     excused.add(other.excused)
     unhealed = (unhealed.runs + other.unhealed.runs, unhealed.served + other.unhealed.served)
     tolerated = (tolerated.faults + other.tolerated.faults, tolerated.runs + other.tolerated.runs)
@@ -49,12 +52,18 @@ public struct Coverage: Sendable {
     if unhealed.served * 4 <= unhealed.runs {
       gaps.append("no more than a quarter of the runs that never healed served the site")
     }
+    if secondsWithDeployers * 100 < excused.samples * Self.deployersFloor {
+      gaps.append("the deployers' invariants were in force for less than \(Self.deployersFloor)% of the time")
+    }
     if longOutages == 0 { gaps.append("no outage lasted for a minute") }
     return gaps
       + Invariant.allCases.filter { excused.shareInForce($0) * 100 < Double(Self.floor(of: $0)) }.map {
         "\($0.rawValue) was in force for less than \(Self.floor(of: $0))% of the time"
       }
   }
+
+  /// The percentage of the time that must have deployers. No excuse suspends their invariants in those runs.
+  private static let deployersFloor = 12
 
   /// The percentage of the time for which an invariant must be in force. No excuse suspends those that are not listed.
   private static func floor(of invariant: Invariant) -> Int {
@@ -109,6 +118,7 @@ struct CoverageRecorder: Sendable {
   func coverage(of simulation: ClusterSimulation) -> Coverage {
     var coverage = hits
     coverage.excused = simulation.excused
+    if simulation.invariants.teams != nil { coverage.secondsWithDeployers = simulation.excused.samples }
     coverage.longOutages = simulation.statusRule.longOutages
     if simulation.excused.cases[.lastingFault] != nil {
       coverage.unhealed = (1, simulation.siteShortfall == nil ? 1 : 0)

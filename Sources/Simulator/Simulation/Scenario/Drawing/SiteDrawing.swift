@@ -103,7 +103,8 @@ struct SiteDrawing: Sendable {
       supports(.storesSettings) ? (1, Self.tolerances.map { .tolerance(.milliseconds($0)) }) : nil
     case .rehearsal: supports(.rehearsesRecoveries) ? (12, [.rehearsal]) : nil
     case .ploneCheck: (12, [.ploneCheck])
-    case .deployers: nil
+    // Only a site with routes can protect one.
+    case .deployers: isCurrent ? (has(.routes) ? 2 : 6, [.deployers]) : nil
     case .tightMemory: isCurrent ? (8, [.tightMemory]) : nil
     case .scheduler: isCurrent ? (5, SchedulerKind.allCases.map { .scheduler($0) }) : nil
     }

@@ -7,13 +7,15 @@ enum StoryTopic: CaseIterable, Sendable {
   /// A database's backups, restores and upgrades.
   case databaseData
   case services, routes, volumes, ingress, managers, caches, exports
+  /// The commands of two stacks' deployers and their admin.
+  case roles
 
   /// The database protocol has the most kinds of steps, and the most to lose.
   var weight: UInt64 {
     switch self {
     case .replication: 6
     case .fencing, .volumes, .services: 2
-    case .databaseData, .routes, .ingress, .managers, .caches, .exports: 1
+    case .databaseData, .routes, .ingress, .managers, .caches, .exports, .roles: 1
     }
   }
 
@@ -25,6 +27,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .routes: site.has(.routes)
     case .volumes: site.hasStore || site.layout != nil
     case .ingress: site.has(.ingress)
+    case .roles: site.has(.deployers)
     case .databaseData, .services, .caches, .exports: true
     }
   }
@@ -35,17 +38,18 @@ enum StoryTopic: CaseIterable, Sendable {
     case .noWitness, .tolerance: true
     case .relaxAfter: [.replication, .fencing, .databaseData].contains(self)
     case .probe, .stacks: [.replication, .ingress].contains(self)
-    case .network: [.services, .routes, .ingress].contains(self)
+    case .network: [.services, .routes, .ingress, .roles].contains(self)
     case .replicas, .agents, .jobs, .cron, .commands, .dependent, .rebalanceAfter, .ploneCheck, .tightMemory,
       .scheduler:
       self == .services
-    case .routes: self == .routes
+    case .routes: self == .routes || self == .roles
+    case .deployers: self == .roles
     case .volume: self == .volumes
     case .ingress, .proxy, .provider, .addressInUse, .mortalGuards, .events: self == .ingress
     case .snapshotEntries, .entriesKept, .chunkBytes, .inFlight, .uncommittedBytes, .transferAfter:
       self == .managers
     case .rehearsal: self == .exports
-    case .program, .certificate, .deployers: false
+    case .program, .certificate: false
     }
   }
 
@@ -75,8 +79,9 @@ enum StoryTopic: CaseIterable, Sendable {
     case .promote, .takeOver: [.replication]
     case .database(let request, _): [topic(of: request)]
     case .tolerance: [.fencing]
-    case .route, .team: [.routes]
     case .deploy, .scale, .rollBack, .rollBackStack, .restart, .network, .label: [.services]
+    case .route: [.routes]
+    case .team: [.roles]
     case .volume, .stack, .release, .evacuate: [.volumes]
     case .cluster, .cancel: [.databaseData, .volumes]
     case .drain, .activate, .forget: [.replication, .services, .volumes, .ingress]
