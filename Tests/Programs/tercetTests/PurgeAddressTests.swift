@@ -29,7 +29,9 @@ struct PurgeAddressTests {
   }
 
   @Test(
-    "a word or another scheme is not an address",
-    arguments: ["news", "news/today", "ftp://a.org/", "http:///a"])
+    "a word, a file's name or another scheme is not an address",
+    arguments: [
+      "news", "news/today", "ftp://a.org/", "http:///a", "logo.png", "app.min.JS?v=2", "index.php/news",
+    ])
   func refused(text: String) { #expect(BrowserAddress(text) == nil) }
 }

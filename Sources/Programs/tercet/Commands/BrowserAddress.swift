@@ -9,6 +9,13 @@ struct BrowserAddress {
   /// With the query.
   private let path: String
 
+  /// The endings of files that sites commonly serve. None is a top-level domain.
+  private static let fileEndings = Set(
+    """
+    asp aspx avif css csv doc docx gif gz htm html ico jpeg jpg js json jsp mjs mp3 mp4 otf pdf php png ppt pptx rss \
+    svg ttf txt wasm webm webmanifest webp woff woff2 xls xlsx xml
+    """.split(separator: " "))
+
   /// Nil if the text is neither a path nor an address of the web.
   init?(_ text: String) {
     let text = text.withoutFragment
@@ -21,7 +28,7 @@ struct BrowserAddress {
     let rest = text.dropFirst(scheme?.count ?? 0)
     let end = rest.firstIndex { $0 == "/" || $0 == "?" } ?? rest.endIndex
     guard let host = rest[..<end].split(separator: "@").last else { return nil }
-    // Without a scheme, a single word is more likely a path that lacks its slash.
+    // Without a scheme, a single word or a file's name is more likely a path that lacks its slash.
     guard scheme != nil || Self.looksLikeHost(host) else { return nil }
     authority = host.withoutUsualPort(of: scheme ?? "https://")
     path = (rest[end...].hasPrefix("/") ? "" : "/") + rest[end...]
@@ -42,7 +49,9 @@ struct BrowserAddress {
   private static func looksLikeHost(_ text: Substring) -> Bool {
     let parts = text.split(separator: ":", omittingEmptySubsequences: false)
     guard parts.count <= 2, parts.dropFirst().allSatisfy({ UInt16($0) != nil }) else { return false }
-    return parts[0] == "localhost" || parts[0].split(separator: ".").count > 1
+    let labels = parts[0].lowercased().split(separator: ".")
+    guard labels.count > 1, let ending = labels.last else { return labels == ["localhost"] }
+    return !fileEndings.contains(ending)
   }
 
   private static func requested(authority: String) -> String {

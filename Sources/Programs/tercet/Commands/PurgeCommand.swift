@@ -45,7 +45,8 @@ struct PurgeCommand: ClusterCommand {
       throw ValidationError("name an address, a --ban or a --key")
     }
     for address in addresses where BrowserAddress(address) == nil {
-      throw ValidationError("'\(address)' is neither http://HOST/PATH nor a path that begins with /")
+      throw ValidationError(
+        "'\(address)' is neither an address such as www.example.org/news nor a path that begins with /")
     }
     if let diagnostic = purges.lazy.compactMap(\.diagnostic).first { throw ValidationError(diagnostic) }
   }
