@@ -38,8 +38,10 @@ package actor HTTPCache {
   private var probed: [String: HTTPSite] = [:]
   private var nextProbe = ContinuousClock.now
   /// The purges of sites that refuse all, while other sites go on. They are sent once their site accepts purges.
-  private var owed: Set<PurgeRequest> = []
-  private var hasLostOwed = false
+  /// Each has the index up to which the cache is settled meanwhile, so that a restarted manager replays it from the log.
+  private var owed: [PurgeRequest: Index] = [:]
+  /// The same index for the purges that did not fit; nil if all did.
+  private var lostAfter: Index?
   private var findings = Findings()
   private var isClosed = false
   private var carriedThrough: Index = 0
@@ -67,15 +69,15 @@ package actor HTTPCache {
   @discardableResult
   package func carryOut(_ step: CacheAction.Step) async throws(VarnishError) -> String? {
     guard waitingBytes < Self.maximumWaitingBytes else { throw .tooManyRepeats }
-    if !probed.values.contains(where: { $0.refusal(at: client.endpoint) == nil }) { try await probe(hosts) }
+    try await probe(refusing.count == hosts.count ? hosts : hosts.filter { probed[$0] == nil })
     let plan = HTTPPurgePlan(step, hosts: hosts)
     noteBareAddresses(in: plan)
-    let (done, refused) = try await send(plan.requests + plan.forwarded)
+    let (done, refused) = try await send(plan.requests + plan.forwarded, after: carriedThrough)
     let refusal = refused.first.map { "Varnish refused PURGE \($0.path.prefix(80))" }
     let gap = refusal ?? plan.inexpressible.map { "HTTP PURGE cannot express \($0)" }
     let flush = gap == nil ? nil : try await flush()
     let isFlushed = flush != nil
-    scheduleRepeats(of: flush.map { [$0] } ?? done)
+    scheduleRepeats(of: flush.map { [$0] } ?? done, after: carriedThrough)
     switch step {
     case .purge(_, let through), .flush(let through): carriedThrough = max(carriedThrough, through)
     }
@@ -86,14 +88,15 @@ package actor HTTPCache {
   /// HTTP does not show a restart of Varnish. `instance` changes with the settings instead, as a new driver is made then.
   package func observe() async -> CacheObservation {
     guard await client.isReachable() else { return CacheObservation(cache: name, isReachable: false) }
+    let unsettled = repeats.map(\.after) + owed.values
     var seen = CacheObservation(
       cache: name, isReachable: true, instance: "\(client.endpoint) \(sites) \(listed)",
-      settledThrough: repeats.reduce(carriedThrough) { min($0, $1.after) })
+      settledThrough: unsettled.reduce(lostAfter ?? carriedThrough, min))
     // If no site accepts purges, the step fails and says so.
     if refusing.count < hosts.count {
       seen.findings = refusing.prefix(5).compactMap { $0.refusal(at: client.endpoint) }.map { "\($0)" }
     }
-    if hasLostOwed {
+    if lostAfter != nil {
       seen.findings.append("a site has refused too many purges to keep them; replace the task")
     }
     seen.findings += findings.texts
@@ -104,11 +107,13 @@ package actor HTTPCache {
   package func verify() async {
     guard !refusing.isEmpty || !owed.isEmpty, refusing.count < hosts.count, nextProbe < .now else { return }
     do throws(VarnishError) {
+      nextProbe = .now + .seconds(5)
       try await probe(refusing.map(\.host))
-      let due = owed.filter { !isRefusing($0.host) }
-      let done = try await send(Array(due)).done
-      owed.subtract(due.filter { !isRefusing($0.host) })
-      scheduleRepeats(of: done)
+      let due = owed.filter { !isRefusing($0.key.host) }
+      guard let after = due.values.min() else { return }
+      let done = try await send(Array(due.keys), after: after).done
+      for request in due.keys where !isRefusing(request.host) { owed[request] = nil }
+      scheduleRepeats(of: done, after: after)
     } catch {
       logger.debug("the sites were not probed", metadata: ["cache": "\(name)", "reason": "\(error)"])
     }
@@ -130,7 +135,6 @@ package actor HTTPCache {
 
   /// - Throws: if no site accepts purges. They then stay pending in the log.
   private func probe(_ asked: [String]) async throws(VarnishError) {
-    nextProbe = .now + .seconds(5)
     for host in asked { probed[host] = try await HTTPSite(probing: host, listed: listed, with: client) }
     if refusing.count == hosts.count, let refusal = refusing[0].refusal(at: client.endpoint) { throw refusal }
   }
@@ -151,17 +155,22 @@ package actor HTTPCache {
   /// Returns the requests that Varnish has accepted, and the addresses of its sites that it refuses while it accepts
   /// others.
   ///
+  /// - Parameter after: the index up to which the cache is settled without these requests.
   /// - Throws: when Varnish is unreachable or refuses every `PURGE`.
-  private func send(_ all: [PurgeRequest], isRepeat: Bool = false) async throws(VarnishError) -> (
-    done: [PurgeRequest], refused: [PurgeRequest]
-  ) {
+  private func send(_ all: [PurgeRequest], after: Index, isRepeat: Bool = false) async throws(VarnishError)
+    -> (
+      done: [PurgeRequest], refused: [PurgeRequest]
+    )
+  {
+    // A site may pass its probe while the answers are awaited.
+    owe(all.filter { isRefusing($0.host) }, after: after)
     let answers = try await client.answers(to: all.filter { !isRefusing($0.host) })
     // Only the probe tells an odd URL from a site that has stopped purging. The log holds the purges of all stacks, and a
     // VCL may reject hosts that it does not serve.
-    let odd = answers.filter { !SiteAnswer.isPurged($0.status) && isOwn($0.request.host) }
+    let odd = answers.filter { isOdd($0.status, for: $0.request) }
     let doubted = Set(odd.map { $0.request.host.lowercased() })
     if !odd.isEmpty { try await probe(hosts.filter { sites.isEmpty || doubted.contains($0) }) }
-    owe(all.filter { isRefusing($0.host) })
+    owe(all.filter { isRefusing($0.host) }, after: after)
 
     var done = answers.filter { SiteAnswer.leavesNoPage($0.status) }.map(\.request)
     var refused: [PurgeRequest] = []
@@ -183,16 +192,28 @@ package actor HTTPCache {
     return (done, refused)
   }
 
-  private func isOwn(_ host: String) -> Bool { sites.isEmpty || sites.contains(host.lowercased()) }
-
-  private func otherSchemes(of request: PurgeRequest) -> [PurgeRequest] {
-    let site = probed[sites.isEmpty ? hosts[0] : request.host.lowercased()]
-    return (site?.schemes ?? []).map(request.by).filter { $0 != request }
+  /// Nil for a host that is none of the cache's sites.
+  private func site(of request: PurgeRequest) -> HTTPSite? {
+    probed[sites.isEmpty ? hosts[0] : request.host.lowercased()]
   }
 
-  private func owe(_ requests: [PurgeRequest]) {
-    for request in requests where !owed.contains(request) {
-      if owed.count < Self.maximumOwed { owed.insert(request) } else { hasLostOwed = true }
+  /// Whether the probe of the request's site does not explain the answer.
+  private func isOdd(_ status: Int, for request: PurgeRequest) -> Bool {
+    guard !SiteAnswer.isPurged(status), let site = site(of: request) else { return false }
+    return !(status == 400 && request.headers.isEmpty && site.acceptance == .withHeaders)
+  }
+
+  private func otherSchemes(of request: PurgeRequest) -> [PurgeRequest] {
+    (site(of: request)?.schemes ?? []).map(request.by).filter { $0 != request }
+  }
+
+  private func owe(_ requests: [PurgeRequest], after: Index) {
+    for request in requests where owed[request] == nil {
+      if owed.count < Self.maximumOwed {
+        owed[request] = after
+      } else {
+        lostAfter = min(lostAfter ?? after, after)
+      }
     }
   }
 
@@ -207,9 +228,9 @@ package actor HTTPCache {
 
   // MARK: Repeats
 
-  private func scheduleRepeats(of requests: [PurgeRequest]) {
+  private func scheduleRepeats(of requests: [PurgeRequest], after: Index) {
     guard !requests.isEmpty, !isClosed else { return }
-    for delay in delays { add(Repeat(requests: requests, due: .now + delay, after: carriedThrough)) }
+    for delay in delays { add(Repeat(requests: requests, due: .now + delay, after: after)) }
     if repeating == nil { repeating = Task { await repeatUntilSettled() } }
   }
 
@@ -232,7 +253,7 @@ package actor HTTPCache {
     let requests = due.flatMap(\.requests)
     var left = Array(Set(requests))
     do throws(VarnishError) {
-      left = try await send(left, isRepeat: true).refused
+      left = try await send(left, after: after, isRepeat: true).refused
     } catch {
       logger.debug("purges were not repeated", metadata: ["cache": "\(name)", "reason": "\(error)"])
     }

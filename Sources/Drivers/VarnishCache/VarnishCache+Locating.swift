@@ -6,7 +6,16 @@ import NIOCore
 extension VarnishCache {
   /// The bans for the addresses that the site's rules rewrite. There are none with an earlier `tercet.vcl`.
   func bansOfRewritten(_ work: Work) async throws(VarnishError) -> [Ban] {
-    guard !work.exact.isEmpty || !work.paths.isEmpty, let endpoint = try await locator() else { return [] }
+    guard !work.exact.isEmpty || !work.paths.isEmpty else { return [] }
+    guard let endpoint = try await locator() else {
+      // To wait for the HTTP port would hold up the bans of the written addresses too.
+      if !rules.isLocatorKnown {
+        rules.findings.note(
+          "its HTTP port did not answer during a purge, so pages whose URL the VCL rewrites may stay; purge them again"
+        )
+      }
+      return []
+    }
     var rewritten = Work([])
     rewritten.exact = try await locate(work.exact, at: endpoint).filter { $0 != $1 }.map(\.found)
     rewritten.banAddresses()
@@ -15,21 +24,31 @@ extension VarnishCache {
     return rewritten.bans + Ban.addresses(paths, host: nil)
   }
 
-  /// The first of Varnish's HTTP addresses that locates pages.
-  private func locator() async throws(VarnishError) -> Endpoint? {
+  /// The first of Varnish's HTTP addresses that locates pages. That there is none is known only once all have answered.
+  func locator() async throws(VarnishError) -> Endpoint? {
     if rules.isLocatorKnown { return rules.locator }
+    guard rules.isProofDue else { return nil }
     let identity = rules.identity
     var found: Endpoint?
+    var failure: VarnishError?
     // Each line has a listener's name, address and port. One on loopback is out of reach, and a PROXY one does not answer.
     for line in try await send([.listeners])[0].text.split(separator: "\n") where found == nil {
       guard let port = line.split(separator: " ").last.flatMap({ Int($0) }), port > 0 else { continue }
       let endpoint = Endpoint(host: configuration.commandLine.host, port: port)
-      let located = try? await locate([PurgeRequest(host: sites[0], path: "/.tercet/probe")], at: endpoint)
-      if !(located ?? []).isEmpty { found = endpoint }
+      do throws(VarnishError) {
+        let located = try await locate([PurgeRequest(host: sites[0], path: "/.tercet/probe")], at: endpoint)
+        if !located.isEmpty { found = endpoint }
+      } catch {
+        failure = error
+      }
     }
-    if rules.identity == identity {
+    guard rules.identity == identity, !rules.isLocatorKnown else { return found ?? rules.locator }
+    if found == nil, let failure {
+      rules.noteFailure(failure)
+    } else {
       rules.locator = found
       rules.isLocatorKnown = true
+      rules.failure = nil
     }
     return found
   }

@@ -18,11 +18,20 @@ struct KnownRules {
   /// Clients choose the hosts. Further ones are purged thoroughly, without a proof.
   static let maximumHosts = 200
 
+  var isProofDue: Bool { failure.map { $0.retry <= .now } ?? true }
+
+  mutating func noteFailure(_ error: VarnishError) { failure = ("\(error)", .now + .seconds(5)) }
+
   var allFindings: [String] {
     let staying = verdicts.values.compactMap { if case .pageStays(let page) = $0 { page } else { nil } }
-    let texts = staying.sorted().prefix(5).map {
+    var texts = staying.sorted().prefix(5).map {
       "a test page at \($0) was still cached after its purge; let vcl_recv and vcl_hash depend only on URL, host and "
         + "X-Forwarded-Proto, and use Vary for a visitor's other headers"
+    }
+    if isLocatorKnown, locator == nil {
+      texts.append(
+        "no HTTP port tells where a page is cached, so pages whose URL the VCL rewrites may stay; include this "
+          + "version's tercet.vcl before the site's rules")
     }
     return texts + (failure.map { ["purging cannot be tested: \($0.reason)"] } ?? []) + findings.texts
   }
@@ -30,16 +39,20 @@ struct KnownRules {
 
 /// The site's own rules decide what a purge means.
 extension VarnishCache {
-  /// Proves that purging works for each site, unless that is known of the active VCL.
+  /// Proves that purging works for each site, unless that is known of the active VCL. A Varnish in a container has no
+  /// address for test pages, and only has to locate one.
   public func verify() async {
-    guard configuration.purges != nil, rules.identity != nil else { return }
-    if let failure = rules.failure, failure.retry > .now { return }
+    guard rules.identity != nil, rules.isProofDue else { return }
     do throws(VarnishError) {
+      guard configuration.purges != nil else {
+        _ = try await locator()
+        return
+      }
       try await banNamelessOnce()
       for site in sites { _ = try await verdict(for: site) }
       rules.failure = nil
     } catch {
-      rules.failure = ("\(error)", .now + .seconds(5))
+      rules.noteFailure(error)
     }
   }
 

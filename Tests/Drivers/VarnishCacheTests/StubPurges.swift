@@ -17,14 +17,17 @@ final class StubPurges: Sendable {
   let endpoint: Endpoint
 
   /// - Parameter answer: to a request's head.
-  static func start(_ answer: @escaping @Sendable (String) -> Answer) async throws -> StubPurges {
+  static func start(port: Int = 0, _ answer: @escaping @Sendable (String) -> Answer) async throws
+    -> StubPurges
+  {
     let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+      .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.addHandler(Handler(answer))
         }
       }
-      .bind(host: "127.0.0.1", port: 0).get()
+      .bind(host: "127.0.0.1", port: port).get()
     return StubPurges(channel: channel)
   }
 
@@ -52,7 +55,7 @@ final class StubPurges: Sendable {
         received.removeSubrange(..<end.upperBound)
         switch answer(head) {
         case .status(let status):
-          let text = "HTTP/1.1 \(status) Stub\r\nContent-Length: 0\r\n\r\n"
+          let text = "HTTP/1.1 \(status) Stub\r\nServer: Varnish\r\nContent-Length: 0\r\n\r\n"
           context.writeAndFlush(wrapOutboundOut(ByteBuffer(string: text)), promise: nil)
         case .silence: isSilent = true
         case .end: return context.close(promise: nil)
