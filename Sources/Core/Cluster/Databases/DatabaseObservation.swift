@@ -10,7 +10,7 @@ public struct DatabaseObservation: Hashable, Sendable {
   /// The data may have been exchanged unseen: since the node's manager started, it has neither run as the primary nor
   /// caught up with it. The reconciler sets this.
   public var isUnproven = false
-  /// The result of the health probe, which commits on a new connection.
+  /// The result of the health probe.
   public var responsiveness = Responsiveness.normal
   /// The running server has not passed the probe's test for damage since it started, or since that test last failed. So
   /// the lack of such a finding says nothing. Releases up to feature level 11 never set it.

@@ -55,6 +55,18 @@ struct StackRollbackTests {
     #expect(rollBack() == "" && images == ["cache:1", "app:1", "app:2"])
   }
 
+  @Test("a deploy that only retries a paused update continues the last one", arguments: ["app:2", "app:3"])
+  mutating func retry(image: String) throws {
+    deploy("cache:1", "app:1")
+    let services = zip(names, ["cache:2", "app:2"]).map { Service(name: $0.service, template: template($1)) }
+    replica.accept(.deploy(Stack(name: "shop", services: services)))
+    let revision = try #require(replica.state.services[shopWeb]?.revision)
+    replica.accept(.rollout(names[0], revision: revision, .completed))
+    replica.accept(.rollout(shopWeb, revision: revision, .paused(reason: "exit code 1")))
+    deploy("cache:2", image)
+    #expect(rollBack() == "" && images == ["cache:1", "app:1"])
+  }
+
   @Test("none is rolled back if one is refused")
   mutating func refusal() {
     deploy("cache:1", "app:1", "app:1") { $0.services[2].template.ports = [Port(target: 80, published: 81)] }

@@ -9,10 +9,15 @@ extension State {
     let own = services.filter { $0.0.stack == stack && $0.1.updatedService == nil }
     let changed = own.filter { $0.1.revision >= first }
     guard !changed.isEmpty else { return }
-    lastUpdates.removeAll { $0.service.stack == stack }
-    lastUpdates += changed.compactMap { name, service in
+    let formers = changed.compactMap { name, service -> ServiceRevision? in
       guard let target = service.rollbackTarget, target == service.previousRevision else { return nil }
       return ServiceRevision(service: name, number: target)
+    }
+    // A deploy that only repeats or corrects unfinished updates continues the last one.
+    let isRetry = formers.count == changed.count && formers.allSatisfy(lastUpdates.contains)
+    if !isRetry {
+      lastUpdates.removeAll { $0.service.stack == stack }
+      lastUpdates += formers
     }
     // An update that an earlier deploy has begun counts too, so a fix for one service leaves it with the others.
     let updates = own.compactMap { name, service in
