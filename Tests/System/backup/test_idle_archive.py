@@ -10,6 +10,7 @@ from backed_up import (
     backed_up,
     backup,
     check_notes,
+    check_restores,
     fails,
     listing,
     note,
@@ -20,6 +21,7 @@ from backed_up import (
 from checks import check
 from drill import frozen, has_problem, wait_for_code, wait_for_end
 from sessions import NAME
+from test_copies import STAGING, copy, deploy
 from timing import throughout, within
 
 pytestmark = pytest.mark.full
@@ -80,6 +82,35 @@ def test_idle_traffic(site):
     wait_for_end("backup_archive_failed", 20)
     check(is_quiet(), "the database has written nothing for that")
     backup("verify")
+
+
+@backed_up(parameters=PARAMETERS)
+def test_idle_copies(site):
+    """A time without a later commit is copied, from a server's WAL or from the repository alone, and restored."""
+    deploy(STAGING, 5500)
+    fall_idle(site)
+    moment = later_restorable_time()
+    ((transaction,),) = query("SELECT pg_current_snapshot()::text")
+    copy("--to", moment, "--repository", str(site.repository))
+    check_notes(STAGING, "zero", "one")
+    check(query("SELECT pg_current_snapshot()::text") == [(transaction,)], "the source has made no commit")
+    # From here on, only the source's servers have the commits.
+    (script,) = [word for word in servers.setting("a", "archive_command").split() if word.endswith("-archive")]
+    lab.run("exec", "a", "sh", "-c", f"cp {script} {script}.kept && echo 'exit 1' >{script}")
+    for notes in ("two",), ("two", "three"):
+        note(notes[-1])
+        copy("--to", now())
+        check_notes(STAGING, "zero", "one", *notes)
+        # The second copy reads the source's standby.
+        if len(notes) == 1:
+            within(
+                60, "staging is replicated", lambda: all(each["replicated"] for each in cluster.status()["databases"])
+            )
+            cluster.tercet("promote", STAGING)
+    refusal = copy("--to", now(), "--repository", str(site.repository), exit_code=1)
+    check("the archived WAL ends before that time" in refusal, "unarchived commits are not taken for idleness")
+    lab.run("exec", "a", "mv", f"{script}.kept", script)
+    check_restores("zero", "one", options=("--to", moment))
 
 
 @idle
