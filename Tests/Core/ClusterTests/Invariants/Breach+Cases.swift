@@ -50,6 +50,11 @@ extension Breach {
     Breach("a rollout leads to the revision in force") {
       $0.services[shopWeb]?.rollout = Rollout(from: 1, to: 2)
     },
+    Breach("only an update stays under watch") {
+      var rollout = Rollout(from: 1, to: $0.services[shopWeb]?.revision ?? 0, phase: .completed)
+      rollout.isFinished = true
+      $0.services[shopWeb]?.rollout = rollout
+    },
   ]
 
   private static let ofTasks: [Breach] = [

@@ -146,7 +146,8 @@ extension RandomValues {
       case 1: return .key(name: $0.text(), soft: $0.bool())
       case 2 where $0.bool():
         let request = ForwardedPurge(
-          stack: $0.optional { $0.name() }, host: hosts[$0.below(4)], path: $0.text(),
+          stack: $0.optional { $0.name() }, host: $0.style == .full ? hosts[1] : hosts[$0.below(4)],
+          path: $0.text(),
           headers: $0.list { Setting($0.name(), $0.text()) })
         return $0.bool() ? .request(request) : .flush(stack: $0.text())
       default: break
