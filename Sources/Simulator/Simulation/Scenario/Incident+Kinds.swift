@@ -66,6 +66,7 @@ extension Incident {
     case .file(_, let fault): "file \(fault.rawValue)"
     case .repository: text
     case .operate(.evacuate, _): "drain move-volumes"
+    case .operate(.purgeBy, _): "purge by"
     case .operate(.database, _), .operate(.volume, _), .operate(.stack, _), .operate(.network, _),
       .operate(.cluster, _), .operate(.cancel, _), .operate(.route, _), .operate(.exports, _):
       text.split(separator: " ").prefix(2).joined(separator: " ")
