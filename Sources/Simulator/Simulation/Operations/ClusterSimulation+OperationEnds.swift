@@ -174,8 +174,11 @@ extension ClusterSimulation {
     {
       intents.append(.job(UpdateCommands.Stage.before.job(of: ExampleStack.web), .run))
     }
-    // Every move of the ingress waits for this job, which waits for the store.
-    if state.reroutes(ExampleStack.repair), isStoreRefused(in: state),
+    // Every move of the ingress waits for this job, which waits for the store. So do the updates of its group.
+    let isStoreAwaited =
+      state.reroutes(ExampleStack.repair)
+      || state.services.keys.contains { state.awaitedUpdate(of: $0) == ExampleStack.store }
+    if isStoreAwaited, isStoreRefused(in: state),
       let node = state.pins.pinnedNode(of: ExampleStack.store)
     {
       intents.append(.volume(.accept(source: ExampleStack.storeVolume, node: node)))
