@@ -10,6 +10,8 @@ struct WorkLedger: Sendable {
     var audibleSince: Instant
     /// The index from which the log has to know of it; nil while the work may still be repeated.
     var knownFrom: Index?
+    /// Whether an update has removed its task. A rollback then asks for the work of its version again.
+    var isSuperseded = false
   }
 
   var successes: [Success] = []
@@ -25,9 +27,14 @@ extension ClusterSimulation {
   mutating func noteRecordedWork(in state: State) {
     let isAudible = canSchedule && state.featureLevel >= .recordsCompletedTasks
     work.successes = work.successes.compactMap { success in
+      var success = success
+      if !state.tasks.has(success.task.id), let service = state.services[success.task.service],
+        service.revision > success.task.revision
+      {
+        success.isSuperseded = true
+      }
       guard success.knownFrom == nil else { return success }
       guard let logged = state.tasks[success.task.id] else { return nil }
-      var success = success
       let engine = machines[success.machine].containers
       if !isAudible { success.audibleSince = now }
       if logged.isDone || now - success.audibleSince > Self.successRecordedWithin {
@@ -45,7 +52,7 @@ extension ClusterSimulation {
       guard let known = success.knownFrom, success.task.slot == task.slot,
         success.task.revision == task.revision
       else { return false }
-      return task.id == success.task.id || task.id.placedAt > known
+      return task.id == success.task.id || task.id.placedAt > known && !success.isSuperseded
     }
     if isKnownAsDone || engine.pruned.contains(task.id) {
       violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")
