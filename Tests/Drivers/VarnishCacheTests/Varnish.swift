@@ -131,19 +131,23 @@ final class Varnish: Sendable {
   func load(site: String = "", isPlain: Bool, origin: Origin) async throws {
     try writeFiles(originPort: origin.port, before: "", site: site, hasKeys: !isPlain, isPlain: isPlain)
     let name = "rules_\(UUID().uuidString.prefix(8))"
-    try await administer(["vcl.load", name, directory.appending(path: "test.vcl").path], until: "compiled")
-    try await administer(["vcl.use", name], until: "now active")
+    try await administer(["vcl.load", name, directory.appending(path: "test.vcl").path])
+    try await administer(["vcl.use", name])
   }
 
-  /// Waits for varnishadm's answer: `Process` may not notice its end while another test's varnishd runs.
-  private func administer(_ command: [String], until answer: String) async throws {
+  /// A shell reports varnishadm's end, because `Process` may not notice it while another test's varnishd runs.
+  private func administer(_ command: [String]) async throws {
     let log = directory.appending(path: "\(UUID().uuidString).txt")
     let arguments = ["-t", "60", "-T", "127.0.0.1:\(commandLinePort)", "-S", secretFile] + command
-    let process = try RunningProcess("/usr/bin/varnishadm", arguments, log: log)
-    try await eventually("varnishadm says '\(answer)'") {
-      try String(contentsOf: log, encoding: .utf8).contains(answer)
+    let script = #"/usr/bin/varnishadm "$@"; echo "ended with $?""#
+    let process = try RunningProcess("/bin/sh", ["-c", script, "sh"] + arguments, log: log)
+    var output = ""
+    try await eventually("varnishadm ends") {
+      output = try String(contentsOf: log, encoding: .utf8)
+      return output.contains("ended with")
     }
     withExtendedLifetime(process) {}
+    try #require(output.contains("ended with 0"), "\(output)")
   }
 
   private func copyRules(from shipped: URL) throws {
