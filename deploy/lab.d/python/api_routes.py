@@ -43,6 +43,7 @@ ROUTES = {
     "POST /v1/images/load": "admin",
     "POST /v1/images/layers?name=tercet.internal/blog/web": "deployer admin",
     "POST /v1/images/assemble?name=tercet.internal/shop/web": "admin",
+    "POST /v1/images/claim?name=tercet.internal/shop/web": "admin",
     "POST /v1/images/prune": "admin",
     "GET /v1/ended-tasks": f"{READERS} manager",
     "POST /v1/restarts": "admin",
