@@ -60,16 +60,20 @@ extension VarnishCache {
   var sites: [String] { configuration.sites.isEmpty ? ["localhost"] : configuration.sites }
 
   /// Takes the replies to `pid` and `vcl.list`, and forgets what was known of another VCL.
-  func noteRules(processes: CommandReply, list: CommandReply) {
+  func noteRules(processes: CommandReply, list: CommandReply) async {
     let identity = processes.text + list.loadedRules
-    if identity != rules.identity { rules = KnownRules(identity: identity) }
+    guard identity != rules.identity else { return }
+    let isChange = rules.identity != nil
+    rules = KnownRules(identity: identity)
+    // Only a new connection asks whether `tercet.vcl` is loaded. Without it, requests would reach the backend.
+    if isChange { await closePurgeLines() }
   }
 
   /// A step must not rely on the proof of a VCL that was replaced since the last observation.
   func refreshRules() async throws(VarnishError) {
     // Addresses can be purged without the command line, and its failure shows in the observation.
     guard let replies = try? await send([.processes, .rules]) else { return }
-    noteRules(processes: replies[0], list: replies[1])
+    await noteRules(processes: replies[0], list: replies[1])
     // A Varnish in a container gets that ban with every purge of an address.
     if configuration.purges != nil { try await banNamelessOnce() }
   }

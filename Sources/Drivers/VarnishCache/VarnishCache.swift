@@ -263,7 +263,7 @@ public actor VarnishCache {
         return CacheObservation(cache: configuration.name, isReachable: false)
       }
       let manager = replies[1].number(after: "Master:") ?? 0
-      noteRules(processes: replies[1], list: replies[3])
+      await noteRules(processes: replies[1], list: replies[3])
       var seen = CacheObservation(
         cache: configuration.name, isReachable: true, instance: "\(manager).\(worker)",
         bans: replies[2].pendingBans, counts: await statistics?.counts(),
@@ -282,11 +282,13 @@ public actor VarnishCache {
     await repetition.close()
     await lastRepetition.close()
     await commandLine?.close()
-    await purges?.close()
-    await purgesAtOnce?.close()
     commandLine = nil
-    purges = nil
-    purgesAtOnce = nil
+    await closePurgeLines()
+  }
+
+  func closePurgeLines() async {
+    let lines = [purges.take(), purgesAtOnce.take()]
+    for line in lines { await line?.close() }
   }
 }
 
