@@ -55,6 +55,8 @@ def drop_database():
             drop = pool.submit(administer, f"DROP DATABASE {NAME} WITH (FORCE)")
             within(10, "the drop has begun", lambda: session.value(invalid, NAME))
             session.query("SELECT pg_current_xact_id()")
+            # A restore cuts its time to milliseconds.
+            session.query("SELECT pg_sleep(0.002)")
             inside = session.value("SELECT clock_timestamp()::text")
         drop.result()
     return inside
