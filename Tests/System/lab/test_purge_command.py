@@ -93,7 +93,7 @@ def test_order_after_cut():
 
 def logged_purges(zone):
     """From Varnish's own log, without the second passes, which come when no fetch is under way."""
-    query = 'ReqMethod eq "PURGE" and ReqURL ~ "^/order/" and not ReqHeader:X-Tercet-Settle'
+    query = 'ReqStart[3] eq "tercet" and ReqURL ~ "^/order/" and not ReqHeader:X-Tercet-Settle'
     log = bash(zone, f"varnishlog -d -g vxid -n {lab.DIRECTORY}/{zone}/varnish/work -q '{query}' -i ReqURL,Timestamp")
     # One request purges several URLs by restarts. Each pass purges the last URL that it logs.
     url = None
