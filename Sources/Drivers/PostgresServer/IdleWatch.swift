@@ -39,7 +39,8 @@ struct IdleWatch {
 extension DatabaseObservation {
   /// A standby that connects changes no file.
   fileprivate var awaitsOtherServer: Bool {
-    guard let primary else { return follower?.isStreaming != true }
+    let isStreaming = follower?.isStreaming ?? false
+    guard let primary else { return !isStreaming }
     return primary.standbys.contains { !$0.isStreaming } || primary.hasSlot && primary.standbys.isEmpty
   }
 }

@@ -43,7 +43,7 @@ struct PurgeRequest: Hashable, Sendable {
 
   // MARK: Schemes
 
-  /// What a proxy in front tells Varnish of a visitor's scheme; nil if there is no proxy. A purge does not name the
+  /// The values of a proxy's `X-Forwarded-Proto` header; nil if there is no proxy. A purge does not name the
   /// scheme, and many sites cache a page for each.
   static let schemes: [String?] = [nil, "https", "http"]
   private static let schemeHeader = "x-forwarded-proto"

@@ -1,6 +1,6 @@
 import Cluster
 
-/// What is known of the VCL that a Varnish runs.
+/// The results of probing the active VCL of a Varnish.
 struct KnownRules {
   /// Changes with the active VCL; nil until it is read.
   var identity: String?

@@ -117,7 +117,8 @@ extension Access {
     record.keys = accepted.filter { $0 != fingerprint }
     // A record without keys would be taken for that of a Unix user, and keep its role at the Swarm socket.
     let isLast = level >= .endsRolesWithKeys && record.keys.isEmpty
-    if listed?.needsRecord != true || isLast { record.wasRevoked = true }
+    let needsRecord = listed?.needsRecord ?? false
+    if !needsRecord || isLast { record.wasRevoked = true }
     operators[name] = record
     // A token does not tell which of its creator's keys has made it.
     tokens.removeAll { $1.usedBy == nil && $1.creator == name }

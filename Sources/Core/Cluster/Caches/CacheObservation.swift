@@ -12,7 +12,7 @@ public struct CacheObservation: Hashable, Sendable {
   /// because a fetch that overlaps a purge may store a stale object after it. Nil if the driver does not
   /// report it.
   public var settledThrough: Index?
-  /// What the driver has seen of purges that leave their pages in this cache, each with its remedy.
+  /// The reasons why purges leave their pages in this cache, each with its remedy.
   public var findings: [String] = []
 
   public init(

@@ -62,10 +62,13 @@ extension State {
   }
 
   private mutating func forgetUnusedReleasedLogins() {
+    func isKept(_ revision: ServiceRevision) -> Bool {
+      services[revision.service]?.keeps(revision.number) ?? false
+    }
     let kept = formerLogins.compactMap { login -> FormerLogin? in
       var login = login
-      login.holders.removeAll { services[$0.service]?.keeps($0.number) != true }
-      login.returningRevisions.removeAll { services[$0.service]?.keeps($0.number) != true }
+      login.holders.removeAll { !isKept($0) }
+      login.returningRevisions.removeAll { !isKept($0) }
       let isOnTrial = !login.returningRevisions.isEmpty && databases.has(login.database)
       return isOnTrial || !login.holders.isEmpty && hasEnded(login) ? login : nil
     }

@@ -2,7 +2,7 @@ import Cluster
 
 extension DatabaseReconciler {
   /// Tells the driver of this node's backup work whenever that changes.
-  func planBackups(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+  func planBackups(_ pass: Pass, in state: State, into desired: inout [Action]) {
     guard state.nodes.runsDatabases(node) else { return }
     var plan = BackupPlan()
     for (name, database) in state.databases where database.hasBackupWork {

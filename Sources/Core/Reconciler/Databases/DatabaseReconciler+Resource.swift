@@ -49,7 +49,7 @@ extension DatabaseReconciler: ResourceReconciler {
     planReplay(pass, state, &desired)
     planStops(pass, state, &desired)
     reconcileDatabases(state, excerpt: pass.excerpt, others: pass.others, at: pass.now, &desired)
-    planBackups(pass, state, &desired)
+    planBackups(pass, in: state, into: &desired)
   }
 
   /// A database's step of a later epoch ends an earlier one.

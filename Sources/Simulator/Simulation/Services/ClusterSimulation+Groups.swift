@@ -3,7 +3,7 @@ import Raft
 
 // MARK: Updates to the same image
 
-/// What `Invariant.groupsEndAsOne` remembers. It finds the groups by the rollouts' revisions, not in `State.groups`.
+/// The state of `Invariant.groupsEndAsOne`. It finds the groups by the rollouts' revisions, not in `State.groups`.
 struct GroupModel: Sendable {
   /// The last entry at a feature level without groups.
   fileprivate var ungroupedThrough: Index = 0

@@ -41,7 +41,10 @@ extension State {
 
   /// The members that have not left their former revision for good.
   func openMembers(of group: DeployGroup) -> [ServiceName] {
-    group.members.filter { services[$0.service]?.hasLeft($0.number) == false }.map(\.service)
+    group.members.compactMap { member in
+      guard let service = services[member.service], !service.hasLeft(member.number) else { return nil }
+      return member.service
+    }
   }
 
   /// An update that ignores its failures, or that has no node to run on, may never end.
