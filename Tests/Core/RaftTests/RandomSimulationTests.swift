@@ -41,6 +41,14 @@ struct RandomSimulationTests {
     #expect(simulation.earlySnapshots > 0, "the draws have changed: choose a seed that has such a joiner")
   }
 
+  @Test("a leader that resumes from a snapshot is asked to add members")
+  func joinersAfterRevert() {
+    var simulation = RaftSimulation(seed: 1_799_153_053_412)
+    let failure = simulation.run()
+    #expect(failure == nil)
+    #expect(simulation.reverts.total > 0, "the draws have changed: choose a seed that has such a revert")
+  }
+
   @Test("equal seeds give equal runs")
   func deterministic() {
     for seed: UInt64 in 1...3 {
