@@ -62,6 +62,7 @@ extension ClusterSimulation {
     for operation in before where !running.contains(where: { $0.id == operation.id }) {
       if state.result(of: operation.id) == .succeeded { checkSuccess(of: operation, in: state) }
       operations.promises[operation.id] = nil
+      noteForEventJob(endOf: operation, in: state)
     }
     // Until `listsOperations`, the log does not record that a restart has passed over a lost node.
     for operation in running where operation.kind == .databaseRestart && operations.level < .listsOperations {

@@ -9,7 +9,7 @@ extension ExampleStack {
 
 /// The effects of the job `repair`, judged by the machines and not by the leader's observations.
 struct EventJobModel: Sendable {
-  /// When the store last started after an outage; nil once a later task of the job has succeeded.
+  /// When the store last started after an outage; nil once a later task of the job has succeeded or a run was stopped.
   fileprivate var damagedAt: Instant?
   /// The holder that the last task to succeed was told of, as a DNS record would keep it.
   private var record: String?
@@ -22,6 +22,12 @@ struct EventJobModel: Sendable {
     if let damagedAt, start.at > damagedAt { self.damagedAt = nil }
     record = start.holder
     return true
+  }
+
+  /// An operator who stops a run takes over its work. Only later events need a run.
+  fileprivate mutating func stop(in state: State) {
+    damagedAt = nil
+    record = state.ingresses[ExampleStack.repair.stack]?.holder
   }
 
   /// Describes an event whose run has not succeeded; nil if there is none.
@@ -41,6 +47,14 @@ extension ClusterSimulation {
   var eventShortfall: String? {
     guard let eventJob, let state = newestState, !isStoreRefused(in: state) else { return nil }
     return eventJob.shortfall(in: state)
+  }
+
+  /// Call it for each operation that has just ended.
+  mutating func noteForEventJob(endOf operation: ClusterOperation, in state: State) {
+    guard operation.kind == .jobRun, operation.subject == ExampleStack.repair.description,
+      state.jobs[ExampleStack.repair]?.runs.last?.phase == .stopped
+    else { return }
+    eventJob?.stop(in: state)
   }
 
   /// The example stack, with the job on events if the scenario has one.
