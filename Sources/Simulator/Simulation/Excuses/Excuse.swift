@@ -216,7 +216,7 @@ public enum Excuse: String, CaseIterable, Sendable {
       Terms(
         scope: [
           .siteIsServed, .databaseHasWayOut, .plannedStopsAreHeld, .successHasEffect, .updateCommandsRunOnce,
-          .stoppedServicesReturn, .groupsEndAsOne,
+          .stoppedServicesReturn, .groupsEndAsOne, .tasksStayUntilReplaced,
           .noStalePage, .dataStaysWithTask,
           .oneVolumeWriter,
         ],

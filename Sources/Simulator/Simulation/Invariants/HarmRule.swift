@@ -267,7 +267,9 @@ extension ClusterSimulation {
 
   /// An engine is about to start a task of `web`. A second start would feed a spike.
   mutating func noteStart(ofWeb task: DesiredTask) {
-    guard harm.wasOverloaded, harm.protected.contains(.services), let state = newestState else { return }
+    guard harm.wasOverloaded, harm.protected.contains(.services), isInForce(.tasksStayUntilReplaced),
+      let state = newestState
+    else { return }
     let others = machines.flatMap(\.containers.running).filter {
       $0.isOfWeb && $0.isRunning && $0.task != task.id && state.tasks.has($0.task)
     }
