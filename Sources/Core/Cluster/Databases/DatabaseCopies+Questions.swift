@@ -15,6 +15,15 @@ extension DatabaseCopies {
     return obstacle.isBehind || obstacle == .unknownPosition ? obstacle : nil
   }
 
+  /// How far the primary's WAL has to reach. A former secondary that has more than a lone primary was sent that WAL, so
+  /// its position counts even after it falls silent.
+  public func requiredPosition(of primary: String) -> WALPosition? {
+    guard database.mode == .solo(primary: primary), case .behindCopy(let other)? = lack(of: primary),
+      let theirs = self[other]?.position
+    else { return acknowledged }
+    return max(acknowledged ?? theirs, theirs)
+  }
+
   /// Whether the primary is not started because its secondary cannot be compared with it.
   public func awaitsComparison(_ primary: String) -> Bool {
     guard self[primary]?.server == .stopped, case .serveUncompared = verdict(on: primary, as: .primary) else {

@@ -7,8 +7,8 @@ import Raft
 extension DatabaseDecision {
   /// Commits the highest position that any report has shown: at intervals, and at once when the primary no longer reports.
   mutating func recordPosition() {
-    guard level >= .recordsCommitPositions, let primary = database.primary, let heard = copies.acknowledged,
-      heard != database.lineage.acknowledged
+    guard level >= .recordsCommitPositions, let primary = database.primary,
+      let heard = copies.requiredPosition(of: primary), heard != database.lineage.acknowledged
     else { return }
     let moved = Condition.positionMoved(database: name)
     let isPrimaryHeard = runsAsPrimary(primary) && input.silence(of: primary) < settings.nodeHeardWithin

@@ -79,6 +79,19 @@ struct DatabaseCopiesTests {
     #expect(copies.verdict(on: "b", as: .successor) == .serve)
   }
 
+  @Test("a lone primary keeps waiting when the former secondary that has more falls silent")
+  mutating func formerSecondaryAhead() {
+    database.mode = .solo(primary: "a")
+    let primary = Self.stopped(at: 104)
+    #expect(copies(a: primary, b: Self.standby(received: 104)).requiredPosition(of: "a") == Self.at(100))
+    let required = copies(a: primary, b: Self.standby(received: 105)).requiredPosition(of: "a")
+    #expect(required == Self.at(105))
+    database.lineage.acknowledged = required
+    #expect(
+      copies(a: primary).verdict(on: "a", as: .primary)
+        == .wait(.behind(at: Self.at(104), acknowledged: Self.at(105))))
+  }
+
   @Test("a part of a record is no commit, on either side")
   func partOfRecord() {
     let torn = Self.standby(received: 8_192, replayed: 8_000)
