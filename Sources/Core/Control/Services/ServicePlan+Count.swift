@@ -77,7 +77,7 @@ extension ServicePlan {
     var slot = 0
     for _ in 0..<min(missing, Self.startsAtOnce) {
       repeat { slot += 1 } while places.contains { $0.slot == slot }
-      if awaitsOrphan(inSlot: slot) { continue }
+      if awaitsOrphan(inSlot: slot), !mayLeaveOrphans(inSlot: slot, revision: revision) { continue }
       guard start(slot: slot, on: nil, revision: revision, &pass) else { return }
     }
   }

@@ -98,6 +98,26 @@ extension ServicePlan {
       }
   }
 
+  /// Whether a slot's new task may start in another zone although the slot's orphans still run. A node that
+  /// does not hear the leader learns of no stop, so a site that has left its zone would stay down for the
+  /// whole cut. A task that must not run twice still waits.
+  func mayLeaveOrphans(inSlot slot: Int, revision: UInt64) -> Bool {
+    guard obstacleToOverlap == nil, service.isNeededBySite,
+      let abandoned = input.site(of: name.stack)?.other.zone
+    else { return false }
+    let nodes = input.state.nodes
+    for orphan in input.index.orphans {
+      guard orphan.report.isOf(name, slot: slot), nodes[orphan.node]?.health == .ready else { continue }
+      let unheard = input.reports[orphan.node]?.unheard ?? []
+      guard nodes[orphan.node]?.zone == abandoned, unheard.contains(input.leader) else { return false }
+    }
+    var trial = scheduler
+    guard case .success(let node) = trial.place(name, service, slot: slot, revision: revision) else {
+      return false
+    }
+    return nodes[node]?.zone != abandoned
+  }
+
   /// Whether another node hears the lost node's manager, or reaches its machine through the tunnel. A node that reports
   /// neither is no witness.
   func isReached(_ node: Node) -> Bool {
