@@ -21,6 +21,8 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var authorityExpiresMilliseconds: Int64?
   /// Open alerts, and those resolved within the last day; oldest first.
   public var alerts: [Alert] = []
+  /// How long an outage that has no alert yet has lasted. Missing without one, and from older managers.
+  public var outageMilliseconds: Int64?
   /// Of the services whose tasks on this node have answered within the last 20 s. Missing from older nodes.
   public var responses: [Responses]?
   /// The managers that have told this one that they cannot start.

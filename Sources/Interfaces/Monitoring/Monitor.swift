@@ -147,6 +147,7 @@ package final class Monitor: MonitoringGateway {
     own.disruptions = await kernel.disruptions
     own.limits = await kernel.limits
     own.alerts = await alerter.alerts
+    own.outageMilliseconds = await alerter.outageMilliseconds
     own.probes += await routes?.results ?? []
     own.responses = await sampler.responses
     own.refusedStores = refusedStores.withLock { $0.values.map(\.notice) }

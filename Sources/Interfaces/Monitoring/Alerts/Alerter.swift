@@ -16,6 +16,7 @@ actor Alerter {
   private var node: MonitoredNode { telemetry.node }
   private var quorumKey: String { "quorum:\(node.name)" }
   var alerts: [Alert] { watch.ledger.alerts }
+  var outageMilliseconds: Int64? { watch.ledger.outageMilliseconds }
 
   init(telemetry: Telemetry, logger: Logger) {
     self.telemetry = telemetry

@@ -35,6 +35,13 @@ package struct AlertLedger: Sendable {
 
   package init() {}
 
+  /// See `NodeMonitoring.outageMilliseconds`.
+  package var outageMilliseconds: Int64? { clocks.outageMilliseconds }
+
+  mutating func hear(outageMilliseconds age: Int64, at now: Int64) {
+    clocks.hear(outageMilliseconds: age, at: now)
+  }
+
   package var openKeys: Set<String> { Set(alerts.filter { $0.resolvedMilliseconds == nil }.map(\.key)) }
 
   package mutating func merge(_ others: [Alert], at now: Int64) {

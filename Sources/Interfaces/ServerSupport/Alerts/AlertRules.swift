@@ -124,9 +124,15 @@ package struct AlertRules {
     if problem != root, root.code == .serviceDegraded { return root.subject.map(starting.contains) == true }
     if root.code == .ingressUnheld { return starting.contains { ServiceName($0)?.stack == root.subject } }
     guard root.code == .databaseNotWritable else { return root.code == .restoreAwaited }
-    let stops: [ClusterOperation.Kind?] = [.databaseUpgrade, .upgradeRollback, .databaseRestore]
     return status.databases.contains { $0.name == root.subject && $0.mode == .waiting }
-      || (status.operations ?? []).contains { $0.subject == root.subject && stops.contains($0.knownKind) }
+      || (status.operations ?? []).contains { $0.subject == root.subject && stopsDatabase($0) }
+  }
+
+  private func stopsDatabase(_ operation: OperationStatus) -> Bool {
+    guard let kind = operation.knownKind else { return false }
+    // A restore first builds its data beside the live database, which keeps serving.
+    if kind == .databaseRestore { return operation.stopsServices || !operation.cancellable }
+    return kind == .databaseUpgrade || kind == .upgradeRollback
   }
 
   /// Whether it comes from a node that `tercet maintain --allow-downtime` has drained.

@@ -36,7 +36,10 @@ package struct AlertWatch: Sendable {
   ) -> [Alert] {
     let node = reader.view.node
     let isLeader = reader.view.leadership.isLeader
-    for peer in nodes where peer.node != node { ledger.merge(peer.alerts, at: now) }
+    for peer in nodes where peer.node != node {
+      ledger.merge(peer.alerts, at: now)
+      if peer.hasQuorum, let age = peer.outageMilliseconds { ledger.hear(outageMilliseconds: age, at: now) }
+    }
     let speaksForMinority =
       !reader.isCurrent && !nodes.contains(where: \.hasQuorum) && answering.allSatisfy { $0 > node }
     let zone = nodes.first { $0.node == node }?.zone ?? ""

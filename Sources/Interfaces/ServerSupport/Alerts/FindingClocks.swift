@@ -9,7 +9,9 @@ struct FindingClocks: Sendable {
   }
 
   private struct Outage {
-    let began: Int64
+    var began: Int64
+    /// It was there at the first evaluation, so it may be older.
+    let wasUnderWay: Bool
     /// The time in which ordinary work has explained it.
     var plannedMilliseconds: Int64 = 0
   }
@@ -22,9 +24,19 @@ struct FindingClocks: Sendable {
   private var outage: Outage?
   private var notedAt: Int64 = 0
 
+  /// How long the outage had lasted at the last evaluation, without the time of ordinary work.
+  var outageMilliseconds: Int64? { outage.map { notedAt - $0.began - $0.plannedMilliseconds } }
+
+  /// Takes another manager's time for an outage whose beginning this one has not seen.
+  mutating func hear(outageMilliseconds age: Int64, at now: Int64) {
+    guard let known = outage, known.wasUnderWay, (0...max(0, now)).contains(age) else { return }
+    outage?.began = min(known.began, now - age - known.plannedMilliseconds)
+  }
+
   /// - Parameter alerted: the keys that open alerts stand for.
   mutating func note(_ findings: [Finding], alerted: Set<String>, at now: Int64) {
-    if abs(now - notedAt) > Self.blindMilliseconds { self = Self() }
+    let wasBlind = abs(now - notedAt) > Self.blindMilliseconds
+    if wasBlind { self = Self() }
     let elapsed = max(0, now - notedAt)
     notedAt = now
     for finding in findings {
@@ -36,7 +48,7 @@ struct FindingClocks: Sendable {
     clocks = clocks.filter { now - $1.seen <= min($1.finding.holdMilliseconds / 10, Self.blindMilliseconds) }
     let critical = findings.filter { $0.severity == .critical && !alerted.contains($0.key) }
     if critical.contains(where: \.isOutage) {
-      if outage?.began ?? .max > now { outage = Outage(began: now) }
+      if outage?.began ?? .max > now { outage = Outage(began: now, wasUnderWay: wasBlind) }
     } else if let began = outage?.began, critical.contains(where: { clocks[$0.key]?.since ?? now >= began }) {
       // Ordinary work that arises in the middle of an outage does not end it, and does not count either.
       outage?.plannedMilliseconds += elapsed

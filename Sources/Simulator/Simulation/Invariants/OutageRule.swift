@@ -76,6 +76,7 @@ extension ClusterSimulation {
         var node = NodeMonitoring(node: machines[other].name, zone: machines[other].node.zone)
         node.hasQuorum = its.isCurrent
         node.alerts = statusRule.outage.watches[other]?.watch.ledger.alerts ?? []
+        node.outageMilliseconds = statusRule.outage.watches[other]?.watch.ledger.outageMilliseconds
         return node
       }
       let answering = nodes.map(\.node).filter { $0 != machines[index].name }
