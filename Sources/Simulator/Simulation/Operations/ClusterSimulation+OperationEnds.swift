@@ -15,9 +15,9 @@ extension ClusterSimulation {
   /// A drain would have left the service running, so it excuses only a stop by an earlier release. The goals
   /// check that the new task serves. A service has not stopped yet while its old container still runs.
   mutating func checkStoppedServices() {
-    guard let state = newestState else { return }
+    let state = newestState
     for (name, since) in operations.stopped {
-      guard isInForce(.stoppedServicesReturn), let service = state.services[name],
+      guard let state, isInForce(.stoppedServicesReturn), let service = state.services[name],
         state.desiredTasks(of: service) > 0, !hasRunningContainer(of: name),
         !isExcused(.stoppedServicesReturn, by: [.stoppedOnPurpose: isStoppedOnPurpose(name, in: state)]),
         !isExcused(
@@ -117,7 +117,7 @@ extension ClusterSimulation {
     return decidedAt
   }
 
-  /// A revert has taken the only copy of data that was made after the snapshot.
+  /// A revert has taken the only copy of data that was made after the snapshot, or a recovery has lost a removal.
   private func remedyForVanishedData(of database: Database) -> Intent? {
     let name = database.specification.name
     let copies = machines.compactMap { $0.databases[name] }
@@ -145,7 +145,10 @@ extension ClusterSimulation {
     if state.isRehearsal { intents.append(.settings(.recovery(.confirmed))) }
     for (name, database) in state.databases {
       if database.isPaused { intents.append(.databaseChange(name, .resume)) }
-      if losses.hasReverted, let remedy = remedyForVanishedData(of: database) { intents.append(remedy) }
+      let mayBeRemoved = recovery != nil && !databaseNames.contains(name) && !hasReplacedData(of: database)
+      if losses.hasReverted || mayBeRemoved, let remedy = remedyForVanishedData(of: database) {
+        intents.append(remedy)
+      }
       if database.isInDoubt, database.backups.run == nil, hasReplacedData(of: database),
         reportedProblems.contains(where: { $0.code == .databasePrimaryLost && $0.advisesRestoring(name) })
       {

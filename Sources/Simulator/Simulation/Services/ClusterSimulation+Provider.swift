@@ -40,6 +40,13 @@ struct ProviderModel: Sendable {
   /// When each machine last had a fault, in a random run. Looked up only.
   fileprivate var troubledAt: [Int: Instant] = [:]
 
+  /// The latest holder in the log, and its generation.
+  fileprivate var holder: Int?
+  fileprivate var generation: UInt64 = 0
+  /// The machines that took over from a faulty holder after a drain had stopped their proxy, and that have
+  /// run no proxy since. Looked up only.
+  fileprivate var holdersWithoutProxy: Set<Int> = []
+
   init(duration: Duration) { self.duration = duration }
 
   mutating func succeed(_ task: TaskID, at now: Instant) {
@@ -114,6 +121,41 @@ extension ClusterSimulation {
       || machines.indices.contains { $0 != index && !network.connects($0, index) }
   }
 
+  /// The tasks of the proxy that the log wants on a machine.
+  private func wantedProxies(on index: Int) -> [TaskID] {
+    let name = machines[index].name
+    let tasks: [DesiredTask] = newest { $0.state.tasks(of: ExampleStack.proxy) } ?? []
+    return tasks.filter { $0.node == name }.map(\.id)
+  }
+
+  /// A drained machine is fitter than a holder with a fault, and gets no new task when it takes over. So it
+  /// may have no proxy to keep.
+  private func noteHoldersWithoutProxy(in model: inout ProviderModel) {
+    for index in machines.indices where model.holdersWithoutProxy.contains(index) {
+      let wanted = wantedProxies(on: index)
+      let isRunning = machines[index].containers.running.contains {
+        wanted.contains($0.task) && $0.condition == .running
+      }
+      if isRunning { model.holdersWithoutProxy.remove(index) }
+    }
+    guard let logged = newest({ $0.state.ingresses })?.values.first, logged.generation > model.generation,
+      let index = machine(named: logged.holder)
+    else { return }
+    var isFailover = false
+    if let former = model.holder {
+      isFailover = isTroubled(former)
+      if let time = model.troubledAt[former], now - time < ProviderModel.lag { isFailover = true }
+    }
+    model.holder = index
+    model.generation = logged.generation
+    let isDrained = newestNodes?[machines[index].name]?.availability == .drained
+    if isFailover, isDrained, wantedProxies(on: index).isEmpty {
+      model.holdersWithoutProxy.insert(index)
+    } else {
+      model.holdersWithoutProxy.remove(index)
+    }
+  }
+
   /// The machine at which visitors arrive keeps the address and a proxy, unless a fault has taken them.
   mutating func checkProviderTarget() {
     guard var model = provider else { return }
@@ -125,6 +167,7 @@ extension ClusterSimulation {
     }
     for index in machines.indices where isDrawn && isTroubled(index) { model.troubledAt[index] = now }
     if !isInForce(.providerRateLimit) { model.forgetCalls() }
+    noteHoldersWithoutProxy(in: &model)
     guard let index = machine(named: model.target) else { return }
     let name = machines[index].name
     let hasProxy = machines[index].containers.running.contains { $0.isOfProxy && $0.condition == .running }
@@ -143,7 +186,7 @@ extension ClusterSimulation {
     if role == .standby {
       violate(.routedNodeServes, "\(name) has given the address up while visitors arrive there")
     }
-    if !hasProxy {
+    if !hasProxy, !model.holdersWithoutProxy.contains(index) {
       violate(.routedNodeServes, "\(name) has stopped its proxy while visitors arrive there")
     }
   }
