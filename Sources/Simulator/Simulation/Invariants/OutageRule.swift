@@ -104,7 +104,7 @@ extension ClusterSimulation {
           isStoppedOnPurpose(service, in: state) || state.services[service]?.admitted == nil
             || excuse(forImagesOf: service, in: state) == .badImage
         case .noWrites(let name)?:
-          state.databases[name].map { $0.upgrade?.isUnderWay == true || $0.members.isEmpty } == true
+          state.databases[name].map { $0.upgrade?.phase == .converting || $0.members.isEmpty } == true
         case .unreachable?, .noBalancer?, .noAddress?, nil: false
         }
       }
