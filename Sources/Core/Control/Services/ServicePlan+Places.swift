@@ -273,11 +273,12 @@ extension ServicePlan {
       leading: input.now - input.leadingSince, isOwn: task.id.placedAt > input.watchedAfter, failing: failing,
       restart: service.specification.restart)
     let isAtLimit = history.isAtLimit { timers.hasHeld(.failed(task.id), for: $0, &pass) }
-    // A task that keeps failing gets the new revision early, which may fix it. Beside a task that still runs, only the
-    // new revision can take over during a rollout.
+    // A task that keeps failing gets the new revision early, which may fix it. Beside a task that still runs, or
+    // without the old revision's data, only the new revision can take over during a rollout.
     let getsNewRevision =
       history.failsAgain(monitor: policy.monitor) || isAtLimit
       || entry.mayRecover && mayRunBesideFailedTask && policy.order == .startFirst
+      || !hasNodeWithData(for: task.revision)
     let mayUpdate = service.isUpdating && input.state.pins.volumeSplit(of: name) == nil
     let revision = getsNewRevision && mayUpdate ? service.revision : revision(inPlaceOf: task)
     let attempt = revision == task.revision ? history.nextAttempt : 0

@@ -16,6 +16,11 @@ extension ServicePlan {
     return places.max { rank($0) < rank($1) }?.slot
   }
 
+  /// Whether one node has all volumes of a revision. Those of an earlier revision may have been separated since.
+  func hasNodeWithData(for revision: UInt64) -> Bool {
+    input.state.nodes.keys.contains { input.state.pins.hasData(for: name, revision: revision, on: $0) }
+  }
+
   /// Whether a move away from the data was under way when the service became pinned.
   func isLeavingData(_ place: Place) -> Bool {
     guard place.tasks.count > 1, let node = survey.pinnedNode else { return false }
