@@ -15,6 +15,7 @@ extension ClusterSimulation {
       return
     }
     machines[index].life += 1
+    network.noteStart(of: index)
     counters[.restarts] += 1
     let life = machines[index].life
     let nonce = chance.draw(.nonce, UInt64(index), UInt64(life))
@@ -192,7 +193,7 @@ extension ClusterSimulation {
     for flight in flights {
       let delivery = Delivery(
         from: index, sender: machines[index].id, disk: machines[index].disk.incarnation,
-        to: to, addressee: peer, epoch: flight.epoch, frame: frame)
+        to: to, addressee: peer, flight: flight, frame: frame)
       schedule(.deliver(delivery), after: flight.delay)
     }
   }
@@ -205,12 +206,12 @@ extension ClusterSimulation {
     var disk: Incarnation
     var to: Int
     var addressee: NodeID
-    var epoch: UInt64
+    var flight: Network.Flight
     var frame: [UInt8]
   }
 
   mutating func deliver(_ delivery: Delivery) {
-    guard network.arrives(from: delivery.from, to: delivery.to, epoch: delivery.epoch),
+    guard network.arrives(delivery.flight, from: delivery.from, to: delivery.to),
       machines[delivery.to].process != nil, machines[delivery.to].id == delivery.addressee
     else { return }
     guard !machines[delivery.to].refused.contains(delivery.sender) else { return dismiss(delivery) }

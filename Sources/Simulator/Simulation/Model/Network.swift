@@ -12,6 +12,9 @@ struct Network: Sendable {
     /// Messages sent before this time are held until then.
     var cloggedUntil = Instant.origin
     var sent: UInt64 = 0
+    /// The highest number of a message that has arrived, and its value when the receiver's manager last started.
+    var arrived: UInt64 = 0
+    var arrivedBeforeStart: UInt64 = 0
     /// Rises when the link is cut, which loses the messages in flight.
     var epoch: UInt64 = 0
     var cutSince = Instant.never
@@ -41,6 +44,7 @@ struct Network: Sendable {
   struct Flight: Hashable, Sendable {
     var delay: Duration
     var epoch: UInt64
+    var message: UInt64
   }
 
   /// Sends the next message: returns no flight if it is lost, two if it is duplicated.
@@ -53,10 +57,12 @@ struct Network: Sendable {
       lost += 1
       return []
     }
-    var flights = [Flight(delay: delay(link, identity, link.sent, at: now), epoch: link.epoch)]
+    var flights = [
+      Flight(delay: delay(link, identity, link.sent, at: now), epoch: link.epoch, message: link.sent)
+    ]
     if chance.occurs(link.quality.duplicated, .duplication, identity, link.sent) {
       let later = delay(link, identity, link.sent | 1 << 63, at: now)
-      flights.append(Flight(delay: later, epoch: link.epoch))
+      flights.append(Flight(delay: later, epoch: link.epoch, message: link.sent))
     }
     return flights
   }
@@ -69,13 +75,22 @@ struct Network: Sendable {
     return (max(link.cloggedUntil, link.reconnectedAt, now) - now) + delay
   }
 
-  /// Whether a message that left in that epoch still arrives.
-  mutating func arrives(from: Int, to: Int, epoch: UInt64) -> Bool {
-    guard links[number(from, to)].epoch == epoch else {
+  /// Whether a message on its way still arrives.
+  mutating func arrives(_ flight: Flight, from: Int, to: Int) -> Bool {
+    let link = links[number(from, to)]
+    guard link.epoch == flight.epoch, flight.message > link.arrivedBeforeStart else {
       lost += 1
       return false
     }
+    links[number(from, to)].arrived = max(link.arrived, flight.message)
     return true
+  }
+
+  /// A new process has new connections. It gets no message that is older than one which came over the former ones.
+  mutating func noteStart(of machine: Int) {
+    for other in 0..<count {
+      links[number(other, machine)].arrivedBeforeStart = links[number(other, machine)].arrived
+    }
   }
 
   /// Whether both directions work, as a TCP connection needs.
