@@ -13,16 +13,14 @@ struct OutageRule: Sendable {
   var alertedAt = 0
   /// The last one at which ordinary work explained it. The alert's delay starts again when that work ends.
   var plannedAt: Int?
+  /// The services that had the replacement of a failed task at one of them.
+  var failedServices: Set<ServiceName> = []
   /// By machine. They run only during an outage, because a status is costly, and end with their process.
   var watches: [Int: (life: Int, watch: AlertWatch)] = [:]
 }
 
 extension ClusterSimulation {
   private static let toldWithinSeconds = 60
-  /// A status is costly, so a short outage is evaluated less often than the daemon would. A long one gets every second,
-  /// because its only manager with a quorum may be awake for just a moment.
-  private static let secondsBetweenEarlyEvaluations = 5
-  private static let longFromSeconds = 15
 
   mutating func checkOutage(isServed: Bool) {
     guard !isServed, machines.indices.contains(where: isAwake) else {
@@ -31,14 +29,15 @@ extension ClusterSimulation {
     }
     statusRule.outage.seconds += 1
     let seconds = statusRule.outage.seconds
-    guard seconds >= Self.longFromSeconds || seconds.isMultiple(of: Self.secondsBetweenEarlyEvaluations)
-    else { return }
     if seconds == Self.toldWithinSeconds { statusRule.longOutages += 1 }
     let readers = machines.indices.filter(isAwake).compactMap { index -> (index: Int, reader: ViewReader)? in
       let local = machines[index].clock.local(at: now)
       return machines[index].process.map { (index, ViewReader($0.read { $0.view(at: local) })) }
     }
     evaluateAlerts(readers)
+    for task in newestState?.tasks.values ?? [] where task.attempt > 0 || task.followsUncountedFailure {
+      statusRule.outage.failedServices.insert(task.service)
+    }
     if isOutagePlanned { statusRule.outage.plannedAt = seconds }
     let watches = readers.compactMap { statusRule.outage.watches[$0.index]?.watch }
     let alerted = watches.flatMap(\.ledger.alerts.alertedKeys)
@@ -46,10 +45,12 @@ extension ClusterSimulation {
     // alert that is not noted now may no longer fit at the limit.
     guard !alerted.isEmpty || seconds >= Self.toldWithinSeconds - 15 else { return }
     let problems = operatorStatus(from: readers.map(\.index))?.problemDetails ?? []
-    let explanations = explanations(among: problems)
-    let keys = Set(explanations.map(\.alertName.key))
-    if !explanations.isEmpty { statusRule.outage.explainedAt = seconds }
-    if alerted.contains(where: { keys.contains($0) || $0.hasPrefix("quorum:") }) {
+    if !explanations(among: problems).isEmpty { statusRule.outage.explainedAt = seconds }
+    // The leader opens the alerts. A manager that it does not hear explains the outage by other problems.
+    var leaders: [Int] { readers.filter { $1.isCurrent && $1.view.leadership.isLeader }.map(\.index) }
+    if alerted.contains(where: { $0.hasPrefix("quorum:") }) || tell(alerted, ofOutageAmong: problems)
+      || tell(alerted, ofOutageAmong: operatorStatus(from: leaders)?.problemDetails ?? [])
+    {
       statusRule.outage.alertedAt = seconds
     }
     let outage = "the site has not been served for \(seconds) s (\(siteShortfall ?? ""))"
@@ -86,6 +87,10 @@ extension ClusterSimulation {
     }
   }
 
+  private func tell(_ alerted: [String], ofOutageAmong problems: [ProblemDetail]) -> Bool {
+    explanations(among: problems).contains { alerted.contains($0.alertName.key) }
+  }
+
   /// The problems that say why the machines serve no visitor; none unless each machine has one.
   private func explanations(among problems: [ProblemDetail]) -> [ProblemDetail] {
     let groups = shortfalls.map { index, reasons in
@@ -102,11 +107,26 @@ extension ClusterSimulation {
         switch reasons.first {
         case .noTask(let service)?:
           isStoppedOnPurpose(service, in: state) || state.services[service]?.admitted == nil
-            || excuse(forImagesOf: service, in: state) == .badImage
+            || excuse(forImagesOf: service, in: state) == .badImage || awaitsUpdatedTasks(service, in: state)
         case .noWrites(let name)?:
           state.databases[name].map { $0.upgrade?.phase == .converting || $0.members.isEmpty } == true
         case .unreachable?, .noBalancer?, .noAddress?, nil: false
         }
+      }
+  }
+
+  /// Whether the service lacks only the first health check of its update's containers.
+  private func awaitsUpdatedTasks(_ name: ServiceName, in state: State) -> Bool {
+    guard let service = state.services[name], service.rollout?.phase == .updating,
+      !statusRule.outage.failedServices.contains(name)
+    else { return false }
+    let starting = machines.filter(\.isOn).flatMap(\.containers.running).filter {
+      $0.isRunning && $0.health == .starting
+    }
+    let tasks = state.tasks(of: name)
+    return !tasks.isEmpty
+      && tasks.allSatisfy { task in
+        task.revision == service.revision && starting.contains { $0.task == task.id }
       }
   }
 }
