@@ -95,16 +95,6 @@ struct AlertLedgerTests {
     #expect(ledger.alerts.last?.severity == .critical)
   }
 
-  @Test("an alert names an outage that it has caused, once", arguments: ["", "; web is down"])
-  mutating func namesItsEffect(known: String) {
-    var failover = lost
-    failover.summary += "; shop failed over" + known
-    var down = effect("web", .critical)
-    down.summary = "node a is unreachable; web is down"
-    _ = run([(40, [failover, down])])
-    #expect(ledger.alerts.map(\.summary) == ["node a is unreachable; shop failed over; web is down"])
-  }
-
   @Test("an outage whose cause changes is timed as a whole")
   mutating func changingCause() {
     #expect(run([(20, [effect("ingress", .critical)]), (15, [effect("web", .critical)])]) == ["web"])

@@ -139,6 +139,24 @@ struct AlertRulesTests {
       ])
   }
 
+  @Test("a failover's alert names a service that is down with the node")
+  mutating func failoverWithOutage() {
+    degrade(.promoting(primary: "b", from: "a"), .primaryLost, primary: "b")
+    let lost = Problem(.nodeLost, "node a is lost", subject: "a", node: "a")
+    let effects = [
+      Problem(.databaseWritesBlocked, "writes wait", subject: "db"),
+      Problem(.serviceDown, "service shop/web is down", subject: "shop/web"),
+    ]
+    // The database's own problem comes first.
+    status.problemDetails =
+      [ProblemDetail(lost, cause: nil, nextStep: "")]
+      + effects.map { ProblemDetail($0, cause: 1, nextStep: "") }
+    #expect(
+      findings.first { $0.key == "node:a" }?.summary
+        == "node a in zone a is unreachable; database db failed over from a to b and has no second copy; "
+        + "service shop/web is down")
+  }
+
   @Test("a cut of the primary's zone is one incident, from the failover until the copy has caught up")
   mutating func zoneCut() {
     #expect(findings.isEmpty)

@@ -107,10 +107,8 @@ package struct AlertLedger: Sendable {
     guard finding.severity != .critical, let outage else { return finding }
     var named = finding
     named.severity = .critical
-    // Both summaries may begin with their common cause.
-    for clause in outage.summary.split(separator: "; ") where !finding.summary.contains(clause) {
-      named.summary += "; " + clause
-    }
+    // A summary already has the critical effects of its own cause.
+    if outage.cause != finding.cause ?? finding.key { named.summary += "; " + outage.summary }
     return named
   }
 

@@ -40,7 +40,13 @@ extension AlertRules {
     finding.topic = key
     finding.nextStep = Problem(.nodeLost, "", subject: node.name).nextStep
     let problems = status.problemDetails ?? []
-    finding.cause = problems.first { $0.alertName.key == key }?.cause.map { problems[$0].alertName.key }
+    guard let index = problems.firstIndex(where: { $0.alertName.key == key }) else { return finding }
+    finding.cause = problems[index].cause.map { problems[$0].alertName.key }
+    // A database that stays down after the failover gets its own alert.
+    let outages = outages(causedBy: problems[index].cause ?? index).filter {
+      $0.alertName.kind != "database_down"
+    }
+    for outage in outages.prefix(3) { finding.summary += "; " + outage.message }
     return finding
   }
 

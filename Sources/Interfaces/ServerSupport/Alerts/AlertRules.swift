@@ -54,7 +54,7 @@ package struct AlertRules {
     let rootIndex = problems[index].cause ?? index
     guard let delay = delay(of: problem) else { return nil }
     let root = problems[rootIndex]
-    let outages = problems.filter { $0.cause == rootIndex && $0.code.severity == .critical && $0 != problem }
+    let outages = outages(causedBy: rootIndex).filter { $0 != problem }
     let story = (root == problem ? [] : [root]) + [problem] + outages.prefix(3)
     let (kind, key) = name(of: problem)
     var finding = Finding(key, kind, story.map(text(of:)).joined(separator: "; "), holdMilliseconds: delay)
@@ -82,6 +82,11 @@ package struct AlertRules {
       }
     }
     return finding
+  }
+
+  /// An alert names these, because it may stand for them.
+  func outages(causedBy root: Int) -> [ProblemDetail] {
+    problems.filter { $0.cause == root && $0.code.severity == .critical }
   }
 
   /// The table's delay, except where one code covers both a fault and a passing or requested state.
