@@ -188,8 +188,7 @@ package final class Monitor: MonitoringGateway {
   private func followCluster() async {
     let receivers = telemetry.receivers
     var recorder = TraceRecorder()
-    var polledAt: ContinuousClock.Instant?
-    var hasJustPolled = false
+    var schedule = PollSchedule()
     var reported: [Problem] = []
     while !Task.isCancelled {
       let reader = ViewReader(await gateway.view())
@@ -205,14 +204,9 @@ package final class Monitor: MonitoringGateway {
       if !reader.view.isWorker { await dispatcher.configure(reader.state.settings) }
       let hasReceivers = await dispatcher.hasReceivers
       if !reader.view.isWorker {
-        // Without a receiver, alerts only fill `tercet alert ls`, and a manager at rest saves most of the work.
         let isUrgent = hasReceivers || isLeader && hasChecks || !reader.isCurrent
-        let evaluates = isUrgent || hasJustPolled
-        hasJustPolled = polledAt.map { .now - $0 >= .seconds(isUrgent ? 1 : 5) } ?? true
-        if hasJustPolled {
-          polledAt = .now
-          await pollPeers(reader)
-        }
+        let (polls, evaluates) = schedule.tick(isLeader: isLeader, isUrgent: isUrgent, at: .now)
+        if polls { await pollPeers(reader) }
         if evaluates, await peers.hasAskedAll { await evaluate(reader, isLeader: isLeader) }
         let problems = await dispatcher.problems
         if problems != reported { reportReceivers(problems) }
