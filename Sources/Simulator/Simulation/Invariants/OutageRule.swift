@@ -108,11 +108,16 @@ extension ClusterSimulation {
         case .noTask(let service)?:
           isStoppedOnPurpose(service, in: state) || state.services[service]?.admitted == nil
             || excuse(forImagesOf: service, in: state) == .badImage || awaitsUpdatedTasks(service, in: state)
-        case .noWrites(let name)?:
-          state.databases[name].map { $0.upgrade?.phase == .converting || $0.members.isEmpty } == true
+        case .noWrites(let name)?: isBeingCreatedOrConverted(database: name, in: state)
         case .unreachable?, .noBalancer?, .noAddress?, nil: false
         }
       }
+  }
+
+  /// Whether the database has no server yet, or its primary is stopped for an upgrade.
+  private func isBeingCreatedOrConverted(database name: String, in state: State) -> Bool {
+    guard let database = state.databases[name] else { return false }
+    return database.members.isEmpty || database.upgrade?.phase == .converting
   }
 
   /// Whether the service lacks only the first health check of its update's containers.
