@@ -11,7 +11,7 @@ actor StoredData {
 
   private let directory: DatabaseDirectory
   private let configuration: PostgresServer.Configuration
-  private var control: (state: FileState, data: ControlData, tools: Tools)?
+  private var control: ControlFile?
   /// `isFinal`: no server has written since it began.
   private var scan: (run: WALScan, isFinal: Bool)?
   /// The result of the last scan, and the control file that it belongs to.
@@ -39,24 +39,22 @@ actor StoredData {
 
   /// `isComplete` is false while the WAL of a stopped server is still being read.
   func contents(writtenBy writer: Writer) async throws -> (DatabaseObservation.Contents, isComplete: Bool) {
-    let (state, data, tools) = try await controlData()
+    let control = try await controlFile(isFinal: writer == .none)
+    let data = control.data
     let isFinal = writer == .none || writer == .stopping && data.isCleanlyShutDown
-    let isRecovering = writer == .starting && directory.isMarkedAsStandby
-    if !isFinal { scan?.isFinal = false }
+    var position: WALPosition?
     var isComplete = true
-    let isOld = scan?.run.endedAt.map { .now - $0 >= Self.rescanAfter } ?? false
     if isFinal {
-      if scan?.isFinal != true || scan?.run.control != state || isOld && scan?.run.position == nil {
-        scan = (WALScan(of: directory.data, data, state, tools), true)
-        end = nil
-      }
-      if let run = scan?.run { isComplete = try await run.wait(atMost: Self.patience) }
+      // Another observation may replace `scan` during the wait, so the result is taken from this run.
+      let run = finalScan(control)
+      isComplete = try await run.wait(atMost: Self.patience)
+      position = run.position
+      recordEndOfScan()
+    } else {
+      scan?.isFinal = false
+      recordEndOfScan()
+      if writer == .starting { position = endWhileStarting(control) }
     }
-    if let run = scan?.run, let position = run.position { end = (position, run.control.inode) }
-    if isRecovering, scan == nil || isOld {
-      scan = (WALScan(of: directory.data, data, state, tools), false)
-    }
-    let position = isFinal || writer == .starting ? knownEnd(state) : nil
     let timeline = position?.timeline ?? data.timeline
     let isUnpromoted = writer == .none && !directory.mayHoldTail(on: timeline)
     var contents = DatabaseObservation.Contents(
@@ -88,24 +86,69 @@ actor StoredData {
   }
 
   /// `ControlData.limits`; nil if the control file cannot be read.
-  func limits() async -> [String: Int]? { try? await controlData().data.limits }
+  func limits() async -> [String: Int]? { try? await controlFile(isFinal: false).data.limits }
 
-  private var controlPath: String { directory.data + "/global/pg_control" }
+  // MARK: The WAL
+
+  /// A scan of the WAL that the server has left. It starts one unless that has been done.
+  private func finalScan(_ control: ControlFile) -> WALScan {
+    if let scan, scan.isFinal, scan.run.control == control.state {
+      let needsRetry = isScanOld && scan.run.position == nil
+      if !needsRetry { return scan.run }
+    }
+    end = nil
+    return startScan(control, isFinal: true)
+  }
+
+  private func endWhileStarting(_ control: ControlFile) -> WALPosition? {
+    if directory.isMarkedAsStandby, scan == nil || isScanOld { startScan(control, isFinal: false) }
+    return knownEnd(control.state)
+  }
+
+  @discardableResult
+  private func startScan(_ control: ControlFile, isFinal: Bool) -> WALScan {
+    let run = WALScan(of: directory.data, control.data, control.state, control.tools)
+    scan = (run, isFinal)
+    return run
+  }
+
+  private var isScanOld: Bool {
+    guard let endedAt = scan?.run.endedAt else { return false }
+    return .now - endedAt >= Self.rescanAfter
+  }
+
+  private func recordEndOfScan() {
+    if let run = scan?.run, let position = run.position { end = (position, run.control.inode) }
+  }
 
   private func knownEnd(_ state: FileState) -> WALPosition? {
     end?.inode == state.inode ? end?.position : nil
   }
 
-  private func controlData() async throws -> (state: FileState, data: ControlData, tools: Tools) {
+  // MARK: The control file
+
+  private struct ControlFile {
+    var state: FileState
+    var data: ControlData
+    var tools: Tools
+    /// No server ran when it was read. Otherwise `data` may be older than `state`, because a write sets the file's times
+    /// before it changes the bytes.
+    var isFinal: Bool
+  }
+
+  private var controlPath: String { directory.data + "/global/pg_control" }
+
+  private func controlFile(isFinal: Bool) async throws -> ControlFile {
     guard let state = FileState(controlPath) else {
       throw PostgresError.unreadableData(
         directory: directory.data, reason: "it has no control file (global/pg_control)")
     }
-    if let control, control.state == state { return control }
+    if let control, control.state == state, control.isFinal || !isFinal { return control }
     let tools = try await configuration.tools(for: directory.data)
     let data = try await tools.controlData(of: directory.data)
-    control = (state, data, tools)
-    return (state, data, tools)
+    let read = ControlFile(state: state, data: data, tools: tools, isFinal: isFinal)
+    control = read
+    return read
   }
 }
 

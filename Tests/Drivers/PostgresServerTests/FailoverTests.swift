@@ -239,7 +239,7 @@ extension RealServers {
 /// Stops the old primary and promotes the standby that has all it had.
 private func handOver(from old: Node, to new: Node, _ identity: UInt64, epoch: UInt64) async throws {
   try await old.succeed(.stop, epoch: epoch, identity)
-  let end = try #require(try await old.observation { $0.server == .stopped && $0.shutdown != nil }.shutdown)
+  let end = try #require(try await old.observation { $0.server == .stopped }.shutdown)
   let received = try await new.observation { ($0.received ?? LSN(0)) >= end }
   #expect(received.received == end)
   try await new.succeed(.promote, epoch: epoch + 1, identity)
