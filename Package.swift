@@ -262,7 +262,8 @@ add(
   tests("LogStoreTests", ["LogStore", "StoreSimulation"]),
   tests("ClusterAuthorityTests", ["ClusterAuthority", subprocess, system]),
   tests("PeersTests", ["Peers", "Eventually"]),
-  tests("ManagerRuntimeTests", ["ManagerRuntime", "Eventually", "ServerSupport", "ReleaseFixtures"]))
+  tests(
+    "ManagerRuntimeTests", ["ManagerRuntime", "Eventually", "FreePorts", "ServerSupport", "ReleaseFixtures"]))
 add(
   in: "Tests/Interfaces",
   tests("StackFileTests", ["StackFile", "Mutation"]),

@@ -101,6 +101,10 @@ final class Varnish: Sendable {
 
   /// Starts varnishd, also again after it has ended, at the same addresses; fails with its words when it ends.
   func start() async throws -> RunningProcess {
+    // A killed varnishd's worker outlives it for a moment.
+    try await eventually("the ports are free") {
+      [publicPort, purgePort, commandLinePort].allSatisfy(FreePorts.isFree)
+    }
     let log = directory.appending(path: "varnishd.log")
     let process = try RunningProcess(
       "/usr/sbin/varnishd",

@@ -2,7 +2,7 @@ import Cluster
 import ClusterAuthority
 import Eventually
 import Foundation
-import Glibc
+import FreePorts
 import Logging
 import Manager
 import ManagerRuntime
@@ -43,7 +43,7 @@ actor Managers {
     credentials = try Self.all.map {
       try authority.issueManager(name: Self.name($0), id: UInt64($0), addresses: ["127.0.0.1"])
     }
-    ports = try FreePorts.draw(Self.all.count)
+    ports = Self.all.map { _ in FreePorts.take() }
     for number in Self.all {
       try FileManager.default.createDirectory(
         atPath: "\(root)/\(number)", withIntermediateDirectories: true)
@@ -138,33 +138,5 @@ extension ClusterView {
 extension RequestID {
   static func random() -> RequestID {
     RequestID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
-  }
-}
-
-/// Ports of loopback that nobody listens on. They lie below those that the kernel gives to outgoing
-/// connections (`ip_local_port_range`, from 32768), which could take one before its listener does.
-enum FreePorts {
-  static func draw(_ count: Int) throws -> [Int] {
-    var ports: [Int] = []
-    for port in (20_000..<32_000).shuffled() where ports.count < count {
-      if isFree(port) { ports.append(port) }
-    }
-    try #require(ports.count == count, "no free ports")
-    return ports
-  }
-
-  private static func isFree(_ port: Int) -> Bool {
-    let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-    guard descriptor >= 0 else { return false }
-    defer { close(descriptor) }
-    var address = sockaddr_in()
-    address.sin_family = sa_family_t(AF_INET)
-    address.sin_port = in_port_t(port).bigEndian
-    address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
-    return withUnsafePointer(to: &address) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { generic in
-        bind(descriptor, generic, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-      }
-    }
   }
 }
