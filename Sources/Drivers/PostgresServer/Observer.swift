@@ -15,8 +15,9 @@ actor Observer {
   /// Reused between observations, because each new connection costs the server a process.
   private var connection: (server: ServerProcess.Identity, connection: Connection)?
   private let stored: StoredData
-  /// Observations made so far.
-  private var count: UInt64 = 0
+  /// Observations are numbered as they begin, and may end in another order.
+  private var lastBegun: UInt64 = 0
+  private var lastEnded: UInt64 = 0
 
   private var tidiedAt: ContinuousClock.Instant?
   /// Since when the server's processes have been running without a postmaster.
@@ -132,11 +133,11 @@ actor Observer {
     var isPresent: Bool
   }
 
-  /// The database's current state, and a number that orders it among concurrent observations. Throws if it cannot be
-  /// determined, as with a damaged data directory.
+  /// The database's current state. Throws if it cannot be determined, as with a damaged data directory.
   ///
   /// - Parameter isRoutine: no step has run since the last observation.
-  func observe(isRoutine: Bool) async throws -> (seen: DatabaseObservation, number: UInt64) {
+  /// - Returns: nil if a later observation has ended first. This one would look like data that went back in time.
+  func observe(isRoutine: Bool) async throws -> DatabaseObservation? {
     let hasNewPrograms = installationFiles?.areCurrent != true
     if hasNewPrograms { installationFiles = configuration.installationFiles }
     let readsAll = !isRoutine || hasNewPrograms || .now >= installed.until
@@ -147,18 +148,36 @@ actor Observer {
     }
     let mayLowerLimits = await mayLowerLimits()
     if readsAll { records = nil }
-    count += 1
-    let number = count
+    lastBegun += 1
+    let number = lastBegun
     if directory.takeFenceMark() { fenceCount += 1 }
-    var seen = try await currentState(installed: installed.versions, mayLowerLimits: mayLowerLimits)
+    var notes = Notes()
+    let result: Result<DatabaseObservation, any Error>
+    do {
+      result = .success(
+        try await currentState(installed: installed.versions, mayLowerLimits: mayLowerLimits, notes: &notes))
+    } catch let error where !(error is CancellationError) {
+      result = .failure(error)
+    }
+    guard number > lastEnded else { return nil }
+    lastEnded = number
+    wasIdle.store(notes.isIdle, ordering: .relaxed)
+    upstream.withLock { [notes] in $0 = notes.upstream }
+    var seen = try result.get()
     seen.fenceCount = fenceCount
-    return (seen, number)
+    return seen
+  }
+
+  /// The findings of an observation that are for the probes and are not reported.
+  private struct Notes {
+    var isIdle = false
+    var upstream: DatabaseAction.Upstream?
   }
 
   /// Asks the server before it first suspends.
-  private func currentState(installed: [Int], mayLowerLimits: Bool) async throws -> DatabaseObservation {
-    var isIdle = false
-    defer { wasIdle.store(isIdle, ordering: .relaxed) }
+  private func currentState(installed: [Int], mayLowerLimits: Bool, notes: inout Notes) async throws
+    -> DatabaseObservation
+  {
     let sign = sign()
     signAtObservation = sign
     try tidy()
@@ -178,8 +197,6 @@ actor Observer {
       if let crash = crashes.incident { seen.incidents = [crash] }
       return seen
     }
-    var streamsFrom: DatabaseAction.Upstream?
-    defer { upstream.withLock { [streamsFrom] in $0 = streamsFrom } }
     guard !directory.isEmpty else {
       connection = nil
       return observation(.absent, .stopped)
@@ -203,7 +220,7 @@ actor Observer {
     }
     orphanedAt = nil
     if server.status == "ready", let (state, pendingRestart, overridden) = answer(of: server) {
-      streamsFrom = state.upstream
+      notes.upstream = state.upstream
       cancelledCommits.scan(logDirectory: directory.log)
       var seen = observation(.present(await stored.contents(of: state)), state.server)
       let isFenced = seen.primary != nil && isFenced(server)
@@ -222,9 +239,9 @@ actor Observer {
       }
       let silence = silence.measure(state, at: .now)
       seen.primary?.standbySilence = silence.map { .milliseconds(Int($0 / .milliseconds(1))) }
-      isIdle = idleWatch.note(seen, of: state, in: directory, logFile: cancelledCommits.logFile)
+      notes.isIdle = idleWatch.note(seen, of: state, in: directory, logFile: cancelledCommits.logFile)
       // Only then is the server's exit signalled.
-      if ready?.end == nil { isIdle = false }
+      if ready?.end == nil { notes.isIdle = false }
       return seen
     }
     // A smart shutdown (`pg_ctl stop -m smart`) would wait for this connection too.

@@ -38,8 +38,6 @@ public final class PostgresServer: Sendable {
     var upstream: UpstreamProbe
     /// The last observation, without the probes' findings.
     var seen: DatabaseObservation?
-    /// The number of that observation.
-    var number: UInt64 = 0
     var filter = ReportFilter()
     var last: (epoch: UInt64, task: Task<ActionResult, Never>)?
     var running = 0
@@ -379,7 +377,7 @@ public final class PostgresServer: Sendable {
           shared.withLock { $0.databases[database]?.upstream }?.wake()
         }
       }
-      let observation = try await observer.observe(isRoutine: isRoutine)
+      guard let observation = try await observer.observe(isRoutine: isRoutine) else { return }
       publish(observation, of: database)
     } catch is CancellationError {
       // The result is no longer needed.
@@ -389,20 +387,17 @@ public final class PostgresServer: Sendable {
   }
 
   /// - Parameter latest: nil repeats the last observation with the probes' current findings.
-  private func publish(_ latest: (seen: DatabaseObservation, number: UInt64)?, of database: String) {
-    let hasSilentStandby = latest?.seen.primary?.standbySilence != nil
+  private func publish(_ latest: DatabaseObservation?, of database: String) {
+    let hasSilentStandby = latest?.primary?.standbySilence != nil
     let pace = hasSilentStandby ? HurriedPace(databases: 1) : hurriedPace(of: database)
     let interval = pace?.progressInterval ?? .milliseconds(500)
     // Report under the lock, so that this cannot overtake an `unavailable` report, which makes the core
     // forget all databases.
     shared.withLock { shared in
       guard let report = shared.report, var watched = shared.databases[database],
-        var observation = latest?.seen ?? watched.seen, latest != nil || shared.trouble[database] == nil
+        var observation = latest ?? watched.seen, latest != nil || shared.trouble[database] == nil
       else { return }
-      // An overtaken observation would look like data that went back in time.
-      if let latest, latest.number < watched.number { return }
       watched.seen = observation
-      watched.number = latest?.number ?? watched.number
       observation.responsiveness = watched.health.responsiveness
       observation.findings += watched.health.findings
       observation.awaitsProbe = observation.primary != nil && watched.health.awaitsResult

@@ -204,7 +204,7 @@ extension Tools {
     let output: String
     do {
       output = try await run("pg_controldata", ["-D", directory], in: "/")
-    } catch PostgresError.toolFailed(_, _, let message) {
+    } catch PostgresError.toolFailed(_, .exited, let message) {
       throw PostgresError.unreadableData(directory: directory, reason: "\(quoting: message)")
     }
     guard !output.contains("WARNING: Calculated CRC checksum does not match"),

@@ -1,45 +1,58 @@
 import Eventually
 import Foundation
 
+@testable import PostgresServer
+
 /// An installation of links to the real programs, in which a test can wrap one in a shell script.
 struct WrappedPrograms {
-  let directory: String
+  /// The node's configuration with this installation.
+  let configuration: PostgresServer.Configuration
 
-  init(in directory: String) throws {
-    self.directory = directory
-    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
-    chmod(directory, 0o755)
-    for name in try FileManager.default.contentsOfDirectory(atPath: Lab.binaries) { try restore(name) }
+  private var directory: String { configuration.binaries }
+
+  init(for node: Node) throws {
+    var configuration = node.configuration
+    configuration.binaries = configuration.dataDirectory + "-programs"
+    self.configuration = configuration
+    try Directory.make(directory, mode: 0o755, owner: nil)
+    for name in Directory.names(in: Lab.binaries) + ["pgbackrest"] { try restore(name) }
   }
 
   /// - Parameter script: it finds the real program in `$real`.
-  func replace(_ name: String, with script: String) throws {
+  func replace(_ name: String, with script: String) async throws {
     let path = directory + "/" + name
     unlink(path)
-    try "#!/bin/sh\nreal='\(Lab.binaries)/\(name)'\n\(script)\n".write(
-      toFile: path, atomically: false, encoding: .utf8)
-    chmod(path, 0o755)
+    // If this process wrote it, another test's starting child could hold it open, and it would not run (ETXTBSY).
+    let text = "#!/bin/sh\nreal='\(realPath(of: name))'\n\(script)\n"
+    try await Tools(binaries: "/bin", owner: nil).run(
+      "sh", ["-c", #"printf %s "$1" >"$2" && chmod 755 "$2""#, "sh", text, path], in: "/")
   }
 
   func restore(_ name: String) throws {
     let path = directory + "/" + name
     unlink(path)
-    try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: Lab.binaries + "/" + name)
+    try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: realPath(of: name))
   }
 
-  /// Makes each run of a program wait until the test releases it.
-  func hold(_ name: String) throws -> Gate {
+  /// Makes each run of a program wait until the test releases it, for five minutes at most.
+  func hold(_ name: String) async throws -> Gate {
     let gate = Gate(directory: directory + "/" + name + ".held")
-    try FileManager.default.createDirectory(atPath: gate.directory, withIntermediateDirectories: false)
-    chmod(gate.directory, 0o777)
-    try replace(
+    try Directory.make(gate.directory, mode: 0o700, owner: Tools.owner(user: Lab.user))
+    try await replace(
       name,
       with: """
         : >'\(gate.directory)'/$$
-        while [ -e '\(gate.directory)'/$$ ]; do sleep 0.01; done
-        exec "$real" "$@"
+        for _ in $(seq 15000); do
+          [ -e '\(gate.directory)'/$$ ] || exec "$real" "$@"
+          sleep 0.02
+        done
+        exit 1
         """)
     return gate
+  }
+
+  private func realPath(of name: String) -> String {
+    name == "pgbackrest" ? PgBackRest.program(binaries: Lab.binaries) : Lab.binaries + "/" + name
   }
 
   /// A directory with a file for each waiting run, named by its process ID.
