@@ -54,7 +54,7 @@ actor ArchiveAudit {
   private nonisolated let executor: QueueExecutor
 
   private var ledger: Ledger?
-  /// Raised by each backup. A check that began before is discarded.
+  /// Raised whenever the ledger is replaced. A check that began before is repeated.
   private var revision = 0
   private var last: (trigger: Trigger, repeatAt: ContinuousClock.Instant)?
   private var oldestWaiting: (name: String?, since: ContinuousClock.Instant) = (nil, .now)
@@ -108,7 +108,7 @@ actor ArchiveAudit {
 
   /// Forgets the findings, which a new backup has outdated, and checks from that backup on.
   func restart() async {
-    revision = revision + 1
+    revision += 1
     ledger = nil
     last = nil
     errors = 0
@@ -172,7 +172,9 @@ actor ArchiveAudit {
     let began = revision
     let trigger = trigger
     do {
-      guard let result = try await inspect(), began == revision else { return }
+      guard let result = try await inspect() else { return }
+      guard began == revision else { return await check() }
+      revision += 1
       ledger = result.ledger
       errors = 0
       let isSettled = result.ledger?.unconfirmed.isEmpty == true && result.finding.failure == nil
