@@ -139,13 +139,14 @@ add(
   in: "Sources/Core",
   // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
   module("WireFormat", []),
-  module("Raft", ["WireFormat"], exclude: ["README.md"]),
+  module("Timing", ["WireFormat"]),
+  module("Raft", ["Timing"], exclude: ["README.md"]),
   module("Cron", ["WireFormat"]),
   module("TextTemplates", []),
   module("BanExpressions", []),
   module("Spelling", []),
-  module("StackSpecification", ["Cron", "Raft"]),
-  module("Cluster", ["StackSpecification", "TextTemplates", "BanExpressions", collections]),
+  module("StackSpecification", ["Cron", "Timing"]),
+  module("Cluster", ["StackSpecification", "Raft", "TextTemplates", "BanExpressions", collections]),
   module("Control", ["Cluster"]),
   module("Reconciler", ["Cluster"]),
   module("Manager", ["Reconciler", "Control"]))

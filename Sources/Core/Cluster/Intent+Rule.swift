@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// Everything that the log needs to know about one intent.
 struct IntentRule {

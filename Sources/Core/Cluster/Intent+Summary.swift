@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension Intent {
   /// One line without secrets, such as `scale example/web to 4`, of at most `maximumSummaryLength`

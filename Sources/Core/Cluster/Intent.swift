@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// A requested change, and the unit of the log. Operators and the leader's controllers change the state only
 /// by proposing one.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 public import WireFormat
 
 // Reports are soft state, so unknown fields from a newer program are skipped. If the whole report were

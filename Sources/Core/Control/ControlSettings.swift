@@ -1,5 +1,5 @@
 public import Cluster
-public import Raft
+public import Timing
 
 /// The controllers' timeouts. They only bound waiting; none decides who may write.
 public struct ControlSettings: Hashable, Sendable {

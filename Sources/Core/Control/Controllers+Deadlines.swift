@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// Whether an operation has used up its time. It commits the elapsed time every 1 to 5 seconds, and a change of

@@ -1,5 +1,5 @@
 public import Cluster
-public import Raft
+public import Timing
 
 /// The leader's controllers. Between passes they remember how long conditions have held. A new leader starts
 /// without this memory, and at worst waits a little longer.

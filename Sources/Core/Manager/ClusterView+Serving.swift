@@ -1,5 +1,5 @@
 public import Cluster
-import Raft
+import Timing
 
 extension ClusterView {
   /// - Parameter ingress: the stack whose visitors count; nil for those of all stacks.

@@ -16,11 +16,6 @@ extension NodeID: WireRepresentable {
   public static func restoring(_ stored: UInt64) -> Self { Self(stored) }
 }
 
-extension Duration: WireRepresentable {
-  public var stored: Int64 { nanoseconds }
-  public static func restoring(_ stored: Int64) -> Self { Self(nanoseconds: stored) }
-}
-
 extension Entry: WireRecord {
   public static let blank = Self(position: .zero, payload: .empty)
 

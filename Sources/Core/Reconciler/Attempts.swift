@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Tracks the node's actions and their failures: one action at a time for each target, a few at a time under
 /// each concurrency limit, and retries with backoff.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension Instant {
   /// Whether periodic work is due at this instant. Work that has never been done is due at once.

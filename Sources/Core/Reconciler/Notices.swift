@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Actions that succeeded in another way than requested. Operators see them for an hour.
 struct Notices: Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The number of a local action, unique within the process.
 package typealias ActionID = UInt64

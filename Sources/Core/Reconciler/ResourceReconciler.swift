@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The state machine of one resource on one node. It owns the resource's observations, memory, retries, problems and
 /// part of the report, and learns of other resources only through `LocalFacts`.

@@ -1,6 +1,6 @@
 // StackSpecification: the content of a stack file as values, with their rules and encodings.
 
-public import Raft
+public import Timing
 
 /// The content of one stack file: services and databases that are deployed together.
 public struct Stack: Hashable, Codable, Sendable {

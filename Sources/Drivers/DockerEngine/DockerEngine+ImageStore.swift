@@ -2,7 +2,7 @@ package import Cluster
 internal import Foundation
 internal import Logging
 package import NIOCore
-package import Raft
+package import Timing
 internal import Support
 internal import Synchronization
 

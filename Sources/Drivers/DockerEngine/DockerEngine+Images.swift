@@ -2,7 +2,7 @@ public import Cluster
 internal import Foundation
 internal import Logging
 internal import NIOCore
-package import Raft
+package import Timing
 internal import Synchronization
 
 // MARK: Getting the image of a task

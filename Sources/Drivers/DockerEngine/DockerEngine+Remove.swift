@@ -1,6 +1,6 @@
 public import Cluster
-public import Raft
 import Support
+public import Timing
 
 extension DockerEngine {
   /// Stops a task's container with its grace period and removes it with its anonymous volumes. Succeeds if

@@ -3,7 +3,7 @@
 
 internal import Cluster
 public import Logging
-package import Raft
+package import Timing
 internal import Synchronization
 
 /// One Docker engine, reached through its unix socket. The cluster's containers are identified by their

@@ -2,7 +2,7 @@ internal import AsyncHTTPClient
 internal import Foundation
 internal import NIOCore
 internal import NIOFoundationCompat
-package import Raft
+package import Timing
 
 /// One request to the engine.
 package struct EngineRequest: Sendable {

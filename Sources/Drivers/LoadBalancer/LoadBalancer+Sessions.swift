@@ -1,8 +1,8 @@
 public import Cluster
 import Logging
 import NIOCore
-public import Raft
 import Support
+public import Timing
 
 // Sessions that outlive a change, in the current worker and in replaced ones.
 

@@ -1,9 +1,9 @@
 public import Cluster
 import Foundation
 import Logging
-import Raft
 import Support
 import Synchronization
+import Timing
 
 /// Keeps a `HoldPlan` in force in HAProxy, and observes the requests that still run.
 ///

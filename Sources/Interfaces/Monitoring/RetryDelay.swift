@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// The delay before the next attempt: it doubles from a second to half a minute, with jitter that keeps the managers
 /// from retrying in step.

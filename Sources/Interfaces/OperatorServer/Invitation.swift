@@ -3,9 +3,9 @@ import Cluster
 import ClusterAuthority
 import Foundation
 import Manager
-import Raft
 import ServerSupport
 import Support
+import Timing
 
 /// An admin's token that root has left in a manager's data directory, to be registered when it is first used.
 ///

@@ -4,11 +4,11 @@ import ClusterAuthority
 import Foundation
 public import Logging
 import Manager
-import Raft
 public import ServerSupport
 public import ServiceLifecycle
 import Support
 import Synchronization
+import Timing
 
 /// Puts the operators' keys that this node sees on the cluster's list. A key that acts without a quorum waits here for
 /// one. A worker cannot submit intents, so it only names the key in its own log.

@@ -7,9 +7,9 @@ import Hummingbird
 import Logging
 import Manager
 import NIOCore
-import Raft
 import ServerSupport
 import ServiceLifecycle
+import Timing
 
 // Routes for nodes, and those that need the node's own Docker engine: images and exec.
 

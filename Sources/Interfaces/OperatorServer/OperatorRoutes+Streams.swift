@@ -6,9 +6,9 @@ import HTTPTypes
 import Hummingbird
 import Manager
 import NIOCore
-import Raft
 import ServerSupport
 import ServiceLifecycle
+import Timing
 
 // Streams: server-sent events for documents, JSON lines for logs. Each sends data at least every few seconds,
 // so that both ends notice a broken connection. All end when the server shuts down.

@@ -1,4 +1,4 @@
-package import Raft
+package import Timing
 
 /// Exact readings of durations, sizes and fractions: integers throughout, and nothing is rounded but parts of the smallest unit.
 package enum Quantity {

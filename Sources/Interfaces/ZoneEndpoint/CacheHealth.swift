@@ -2,8 +2,8 @@ public import APIDocuments
 import Cluster
 import Manager
 import NIOHTTP1
-import Raft
 import ServerSupport
+import Timing
 
 /// Whether this node's caches may serve, for load balancers: 200 while they are fresh, 503 once one of them may hold
 /// pages that were purged longer ago than is tolerated.

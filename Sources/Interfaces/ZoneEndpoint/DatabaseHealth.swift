@@ -2,8 +2,8 @@ public import APIDocuments
 public import Cluster
 import Manager
 import NIOHTTP1
-import Raft
 import ServerSupport
+import Timing
 
 /// The health of this node's own database server, for load balancers, in the manner of Patroni's REST
 /// interface.

@@ -5,9 +5,9 @@ public import Logging
 public import NIOCore
 import NIOHTTP1
 public import NIOPosix
-public import Raft
 public import ServerSupport
 public import ServiceLifecycle
+public import Timing
 
 /// The zone endpoint: plain HTTP for the zone's own machines. It takes `PURGE` for any path, tells load
 /// balancers where a database is writable, and serves metrics. It runs until graceful shutdown.

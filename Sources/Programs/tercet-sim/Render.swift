@@ -1,8 +1,8 @@
 import ArgumentParser
 import Foundation
-import Raft
 import Simulation
 import StandardStreams
+import Timing
 
 struct Render: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

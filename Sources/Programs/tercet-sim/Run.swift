@@ -1,8 +1,8 @@
 import ArgumentParser
 import Foundation
-import Raft
 import Simulation
 import StandardStreams
+import Timing
 
 struct Run: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

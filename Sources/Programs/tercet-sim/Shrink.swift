@@ -1,7 +1,7 @@
 import ArgumentParser
-import Raft
 import Simulation
 import StandardStreams
+import Timing
 
 struct Shrink: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import Foundation
-import Raft
 import Simulation
 import StandardStreams
+import Timing
 
 /// Totals the results of cluster simulations, and prints each failure at once.
 struct Tally {

@@ -8,9 +8,9 @@ import Monitoring
 import NIOCore
 import NIOPosix
 import ProgramRunner
-import Raft
 import ServerSupport
 import SystemPackage
+import Timing
 
 /// Measures this node, and its paths to the cluster's other nodes, for `tercet doctor`.
 struct Inspector: Sendable {

@@ -2,7 +2,7 @@ import ClusterAuthority
 import NIOCore
 import NIOPosix
 import NIOSSL
-import Raft
+import Timing
 
 /// Keeps one connection to one peer: dials, waits, dials again, and moves the mailbox's frames onto the
 /// connection while it is open. Lives on the event loop.

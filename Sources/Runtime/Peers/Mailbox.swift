@@ -1,6 +1,6 @@
 import NIOCore
-import Raft
 import Synchronization
+import Timing
 
 /// The state of one peer that callers share with the event loop: the send queue and the link's status. The
 /// lock guards both and is held for a few queue operations at most.

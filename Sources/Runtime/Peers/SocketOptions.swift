@@ -1,6 +1,6 @@
 import Glibc
 import NIOCore
-import Raft
+import Timing
 
 /// Socket options that make the kernel detect a cut link quickly.
 enum SocketOptions {

@@ -2,8 +2,8 @@
 
 import Cluster
 import Foundation
-import Raft
 package import Simulation
+import Timing
 
 package struct LabOptions: Sendable {
   /// The directory that holds `deploy`.

@@ -1,9 +1,9 @@
 import APIDocuments
 import Cluster
 import Foundation
-import Raft
 import Simulation
 import Synchronization
+import Timing
 
 // MARK: Operators
 

@@ -1,9 +1,9 @@
 import APIDocuments
 import Cluster
 import Foundation
-import Raft
 import Simulation
 import Synchronization
+import Timing
 
 /// One scenario on a running lab: the counterpart of `ScenarioRun`.
 final class LabRun {

@@ -1,5 +1,5 @@
-import Raft
 package import Simulation
+import Timing
 
 /// A line of a scenario that real zones cannot play.
 package struct Obstacle: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Raft
 package import Simulation
+import Timing
 
 extension Scenario {
   /// A random scenario of what real zones can do; nil if this seed's is not worth a lab.

@@ -1,8 +1,8 @@
 import Cluster
 import Control
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 @Suite("Decisions about backups")
 struct BackupTests {

@@ -1,8 +1,8 @@
 import Cluster
 import Control
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 @Suite("Backups and drills take turns on a node")
 struct BackupTurnTests {

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("Databases that cannot go on by themselves")
 struct DatabaseDeadEndTests {

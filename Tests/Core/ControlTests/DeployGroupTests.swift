@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("Services that get the same new image")
 struct DeployGroupTests {

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 /// A task's image names its behaviour: `crash`, `loopback` and `slow` never serve, and all others do.
 @Suite("The former version of a paused update")

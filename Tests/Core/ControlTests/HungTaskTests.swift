@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 /// A busy task would be given 40 s or more.
 @Suite("A hung task is stopped without waiting for its replacement")

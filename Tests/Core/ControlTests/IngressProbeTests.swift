@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("An address that is added to an ingress")
 struct IngressProbeTests {

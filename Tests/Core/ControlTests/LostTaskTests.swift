@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("A lost node's task stays until its replacement serves, and wins if it returns first")
 struct LostTaskTests {

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("A single replica that must not run twice stops before its replacement starts")
 struct OverlapTests {

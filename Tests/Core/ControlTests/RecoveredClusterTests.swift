@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("Rehearsals, and the adoption of a sole manager's data")
 struct RecoveredClusterTests {

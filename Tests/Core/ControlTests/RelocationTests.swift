@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("A database leaves dropped zones and removed nodes")
 struct RelocationTests {

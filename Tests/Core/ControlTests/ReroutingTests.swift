@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("An ingress that a job has to follow")
 struct ReroutingTests {

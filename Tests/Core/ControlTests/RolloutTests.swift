@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("Rollouts")
 struct RolloutTests {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Scene {
   var database: Database { state.databases["db"]! }

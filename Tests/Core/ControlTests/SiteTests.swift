@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("A site between zones that are cut from each other")
 struct SiteTests {

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("Controllers under the cluster's tolerance")
 struct ToleranceTests {

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("A task that was healthy stays until its replacement serves, and wins if it recovers first")
 struct UnhealthyTaskTests {

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("Services that wait for another one's command")
 struct UpdateWaitTests {

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("The leader's decisions about volumes' backups and moves")
 struct VolumeDataTests {

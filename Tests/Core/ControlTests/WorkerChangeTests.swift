@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Testing
+import Timing
 
 @Suite("A node that keeps changing its description")
 struct WorkerChangeTests {

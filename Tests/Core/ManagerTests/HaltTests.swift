@@ -1,8 +1,8 @@
 import Cluster
 import Manager
 import ManagerSubject
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 @Suite("A manager that has stopped for good")

@@ -9,23 +9,28 @@ struct PurityTests {
   /// The allowed imports of each pure module: lower modules, and swift-collections.
   private static let modules: [(module: String, allowed: [String])] = [
     ("WireFormat", []),
-    ("Raft", ["WireFormat", "DequeModule"]),
+    ("Timing", ["WireFormat"]),
+    ("Raft", ["Timing", "WireFormat", "DequeModule"]),
     ("Cron", ["WireFormat"]),
     ("TextTemplates", []),
     ("BanExpressions", []),
     ("Spelling", []),
-    ("StackSpecification", ["Cron", "Raft", "WireFormat"]),
+    ("StackSpecification", ["Cron", "Timing", "WireFormat"]),
     (
       "Cluster",
-      ["StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", "DequeModule"]
+      [
+        "StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "Timing", "WireFormat",
+        "DequeModule",
+      ]
     ),
-    ("Control", ["Cluster", "Raft"]),
-    ("Reconciler", ["Cluster", "Raft"]),
-    ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "DequeModule"]),
+    ("Control", ["Cluster", "Raft", "Timing"]),
+    ("Reconciler", ["Cluster", "Raft", "Timing"]),
+    ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "Timing", "WireFormat", "DequeModule"]),
     (
       "Simulation",
       [
-        "Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule",
+        "Manager", "Reconciler", "Control", "Cluster", "Raft", "Timing", "WireFormat", "Spelling",
+        "DequeModule",
         "APIDocuments", "ServerSupport",
       ]
     ),

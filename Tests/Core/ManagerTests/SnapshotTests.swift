@@ -1,8 +1,8 @@
 import Cluster
 import Manager
 import ManagerSubject
-import Raft
 import Testing
+import Timing
 
 @Suite("When a manager makes a snapshot")
 struct SnapshotTests {

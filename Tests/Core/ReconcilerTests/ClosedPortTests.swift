@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 /// Node a runs a task that publishes the ports 80 and 90 as 8080 and 8090.
 @Suite("Published ports on which nothing listens")

@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 @Suite("The targets of the data path probe")
 struct DataPathTargetTests {

@@ -1,8 +1,8 @@
 import Cluster
 import Manager
 import ManagerSubject
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 @Suite("What a node does for a database that the log gives it a part in")

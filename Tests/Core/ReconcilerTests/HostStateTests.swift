@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 @Suite("Faults of a node's kernel state and of its links")
 struct HostStateTests {

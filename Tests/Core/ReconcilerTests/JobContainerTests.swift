@@ -1,8 +1,8 @@
 import Cluster
 import Manager
 import ManagerSubject
-import Raft
 import Testing
+import Timing
 
 @Suite("A job's container starts once")
 struct JobContainerTests {

@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 @Suite("Unhealthy tasks that were once healthy get traffic while no other task serves")
 struct LastResortTests {

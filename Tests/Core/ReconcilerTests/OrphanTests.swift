@@ -1,8 +1,8 @@
 import Cluster
 import Manager
 import ManagerSubject
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 @Suite("Containers orphaned while their node was away keep serving until enough others do")

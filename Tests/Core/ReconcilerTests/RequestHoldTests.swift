@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 /// Node a has the primary, and node b the secondary. Each has a task of `web` and one of `proxy`.
 @Suite("Requests are held for a planned stop of a database")

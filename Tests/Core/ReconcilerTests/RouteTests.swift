@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 @Suite("Routes in a node's load balancer")
 struct RouteTests {

@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Reconciler
 import Testing
+import Timing
 
 /// Node a runs the task of slot 1, whose check takes 8 s to fail.
 @Suite("A node drains a busy task, stops a hung one, and keeps a successor from starting too early")

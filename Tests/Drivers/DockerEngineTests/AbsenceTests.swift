@@ -2,8 +2,8 @@ import Cluster
 import DockerEngine
 import Foundation
 import Logging
-import Raft
 import Testing
+import Timing
 
 extension RealContainers {
   @Suite("an engine that is away")

@@ -1,8 +1,8 @@
 import Cluster
 import DockerEngine
 import Foundation
-import Raft
 import Testing
+import Timing
 
 extension RealContainers {
   @Test(

@@ -3,9 +3,9 @@ import DockerEngine
 import Eventually
 import Foundation
 import Logging
-import Raft
 import Synchronization
 import Testing
+import Timing
 
 /// A cluster of its own on the tests' engine, with everything it made removed at the end.
 final class Lab: Sendable {

@@ -1,9 +1,9 @@
 import Cluster
 import DockerEngine
 import Foundation
-import Raft
 import Synchronization
 import Testing
+import Timing
 
 extension RealContainers {
   @Suite("logs")

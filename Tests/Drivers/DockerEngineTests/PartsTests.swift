@@ -1,8 +1,8 @@
 import Cluster
 import DockerEngine
 import Foundation
-import Raft
 import Testing
+import Timing
 
 @Suite("the driver's parts")
 struct PartsTests {

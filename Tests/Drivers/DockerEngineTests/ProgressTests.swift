@@ -1,7 +1,7 @@
 import Cluster
 import Foundation
-import Raft
 import Testing
+import Timing
 
 @testable import DockerEngine
 

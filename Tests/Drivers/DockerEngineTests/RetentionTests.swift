@@ -1,8 +1,8 @@
 import Cluster
 import NIOCore
-import Raft
 import Synchronization
 import Testing
+import Timing
 
 @testable import DockerEngine
 

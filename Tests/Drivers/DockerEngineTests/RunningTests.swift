@@ -1,9 +1,9 @@
 import Cluster
 import DockerEngine
 import Foundation
-import Raft
 import TestTraits
 import Testing
+import Timing
 
 /// All tests with real containers, one after another: they share one engine, and one of them restarts it.
 @Suite("real containers", .serialized, .timeLimit(.minutes(5)), .needs("root and Docker"), .timed(.servers))

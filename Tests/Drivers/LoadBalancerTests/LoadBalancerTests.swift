@@ -6,10 +6,10 @@ import LoadBalancer
 import Logging
 import NIOCore
 import NIOPosix
-import Raft
 import Synchronization
 import TestTraits
 import Testing
+import Timing
 
 @Suite(
   "Driving a real HAProxy", .serialized, .timeLimit(.minutes(2)), .needs("root and HAProxy"), .timed(.proxies)

@@ -2,9 +2,9 @@ import Cluster
 import Eventually
 import Foundation
 import LoadBalancer
-import Raft
 import TestTraits
 import Testing
+import Timing
 
 @Suite(
   "Published ports on a real HAProxy", .serialized, .timeLimit(.minutes(3)), .needs("root and HAProxy"),

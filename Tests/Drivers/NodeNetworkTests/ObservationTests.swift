@@ -3,10 +3,10 @@ import Eventually
 import Logging
 import NIOPosix
 import NodeNetwork
-import Raft
 import Synchronization
 import TestTraits
 import Testing
+import Timing
 
 @Suite("Observing the network", .serialized, .needs("root and the network tools"), .timed(.servers))
 struct ObservationTests {

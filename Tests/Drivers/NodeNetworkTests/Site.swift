@@ -1,8 +1,8 @@
 import Cluster
 import NIOPosix
 import NodeNetwork
-import Raft
 import Testing
+import Timing
 
 /// A cluster's state with an active network, and the driver of its node `a`.
 struct Site {

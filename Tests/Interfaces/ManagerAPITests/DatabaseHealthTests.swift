@@ -2,9 +2,9 @@ import APIDocuments
 import Cluster
 import FakeManager
 import Manager
-import Raft
 import TestTraits
 import Testing
+import Timing
 
 @Suite("Database health in Patroni's manner", .timed(.clients))
 struct DatabaseHealthTests {

@@ -3,10 +3,10 @@ import Cluster
 import FakeManager
 import Foundation
 import Manager
-import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import Timing
 
 @Suite("Databases in the operators' API", .timed(.clients))
 struct DatabaseStatusTests {

@@ -2,10 +2,10 @@ import APIDocuments
 import Cluster
 import FakeManager
 import Manager
-import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import Timing
 
 @Suite("The status lists each problem once", .timed(.clients))
 struct DiagnosisTests {

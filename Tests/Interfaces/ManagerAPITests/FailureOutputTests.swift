@@ -2,10 +2,10 @@ import APIDocuments
 import Cluster
 import FakeManager
 import Manager
-import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import Timing
 
 @Suite("The output in a failure", .timed(.clients))
 struct FailureOutputTests {

@@ -3,10 +3,10 @@ import APIDocuments
 import Cluster
 import FakeManager
 import Manager
-import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import Timing
 
 @Suite("Answers while the link between a and b is cut", .timed(.clients))
 struct LinkCutTests {

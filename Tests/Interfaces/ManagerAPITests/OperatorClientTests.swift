@@ -9,11 +9,11 @@ import Manager
 import NIOCore
 import NIOPosix
 import OperatorServer
-import Raft
 import ServerSupport
 import Synchronization
 import TestTraits
 import Testing
+import Timing
 
 @Suite("The operators' client", .timed(.clients))
 struct OperatorClientTests {

@@ -4,9 +4,9 @@ import ClusterAuthority
 import FakeManager
 import Foundation
 import Manager
-import Raft
 import TestTraits
 import Testing
+import Timing
 
 @Suite("Roles in the operator API", .timed(.clients))
 struct RoleTests {

@@ -2,9 +2,9 @@ import APIDocuments
 import Cluster
 import FakeManager
 import Manager
-import Raft
 import ServerSupport
 import Testing
+import Timing
 
 @Suite("Slowness in the status")
 struct SlownessStatusTests {

@@ -3,10 +3,10 @@ import APIDocuments
 import Cluster
 import FakeManager
 import Manager
-import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import Timing
 
 @Suite("Answers of a manager without a quorum", .timed(.clients))
 struct StaleAnswerTests {

@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import StackFile
 import Testing
+import Timing
 
 @Suite("the habits of a Compose project")
 struct ComposeProjectTests {

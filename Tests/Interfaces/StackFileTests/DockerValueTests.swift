@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import StackFile
 import Testing
+import Timing
 
 /// The expected values are those that `docker stack config` 28.2 prints.
 @Suite("the same values as Docker")

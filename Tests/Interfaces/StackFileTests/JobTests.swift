@@ -1,8 +1,8 @@
 import Cluster
 import Foundation
-import Raft
 import StackFile
 import Testing
+import Timing
 
 @Suite("Jobs in stack files")
 struct JobTests {

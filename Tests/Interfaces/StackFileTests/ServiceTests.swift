@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import StackFile
 import Testing
+import Timing
 
 @Suite("a service's keys")
 struct ServiceTests {

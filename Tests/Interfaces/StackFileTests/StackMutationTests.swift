@@ -1,11 +1,11 @@
 import Cluster
 import Foundation
 import Mutation
-import Raft
 import Repository
 import StackFile
 import TestTraits
 import Testing
+import Timing
 import WireFormat
 
 @Suite("Damaged stack files", .slow, .timed(.blocking))

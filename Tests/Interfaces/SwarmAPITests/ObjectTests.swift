@@ -2,8 +2,8 @@ import Cluster
 import Manager
 import NIOCore
 import NIOHTTP1
-import Raft
 import Testing
+import Timing
 
 @testable import SwarmAPI
 

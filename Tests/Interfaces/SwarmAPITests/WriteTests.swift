@@ -2,9 +2,9 @@ import Cluster
 import Manager
 import NIOCore
 import NIOHTTP1
-import Raft
 import StackFile
 import Testing
+import Timing
 
 @testable import SwarmAPI
 

@@ -6,10 +6,10 @@ import FakeManager
 import Foundation
 import Manager
 import OperatorServer
-import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import Timing
 
 /// The built command against a manager: what it prints and, above all, how it ends.
 @Suite("tercet's commands", .timed(.clients))

@@ -4,10 +4,10 @@ import Eventually
 import FakeManager
 import Foundation
 import Manager
-import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import Timing
 
 @testable import tercet
 

@@ -1,7 +1,7 @@
 import Cluster
 import FakeManager
-import Raft
 import Testing
+import Timing
 
 @testable import tercet
 

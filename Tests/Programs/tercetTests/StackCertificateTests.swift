@@ -1,9 +1,9 @@
 import APIDocuments
 import Cluster
 import Manager
-import Raft
 import ServerSupport
 import Testing
+import Timing
 
 @testable import tercet
 

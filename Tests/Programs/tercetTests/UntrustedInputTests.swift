@@ -4,9 +4,9 @@ import Cluster
 import ClusterAuthority
 import FakeManager
 import Foundation
-import Raft
 import TestTraits
 import Testing
+import Timing
 
 @testable import tercet
 

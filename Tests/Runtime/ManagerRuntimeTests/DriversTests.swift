@@ -7,10 +7,10 @@ import Logging
 import ManagerRuntime
 import NIOCore
 import NIOPosix
-import Raft
 import Synchronization
 import TestTraits
 import Testing
+import Timing
 
 @Suite("a node's drivers together", .timed(.servers))
 struct DriversTests {

@@ -3,10 +3,10 @@ import ClusterAuthority
 import Foundation
 import LogStore
 import ManagerRuntime
-import Raft
 import ReleaseFixtures
 import TestTraits
 import Testing
+import Timing
 import WireFormat
 
 @Suite("A data directory written by a release", .timed(.servers))

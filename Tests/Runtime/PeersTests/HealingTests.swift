@@ -1,8 +1,8 @@
 import Eventually
 import Peers
-import Raft
 import TestTraits
 import Testing
+import Timing
 
 @Suite("cut and lossy links", .timed(.servers))
 struct HealingTests {

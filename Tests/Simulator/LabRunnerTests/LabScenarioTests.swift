@@ -1,8 +1,8 @@
 import Foundation
-import Raft
 import Repository
 import Simulation
 import Testing
+import Timing
 
 @testable import LabRunner
 

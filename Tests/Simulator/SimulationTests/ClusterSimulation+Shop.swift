@@ -1,7 +1,7 @@
 import Cluster
 import Manager
-import Raft
 import Simulation
+import Timing
 
 /// The stack that the stories play with.
 enum Shop {

@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Simulation
 import Testing
+import Timing
 
 @Suite("The rules about cron jobs")
 struct CronRuleTests {

@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import TestTraits
 import Testing
+import Timing
 
 @testable import Simulation
 

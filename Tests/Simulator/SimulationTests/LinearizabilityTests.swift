@@ -1,6 +1,6 @@
-import Raft
 import Simulation
 import Testing
+import Timing
 
 @Suite("The check for linearizability")
 struct LinearizabilityTests {

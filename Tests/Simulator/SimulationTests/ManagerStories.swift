@@ -1,9 +1,9 @@
 import Cluster
 import Control
 import Manager
-import Raft
 import Simulation
 import Testing
+import Timing
 
 @Suite("The whole manager, three zones")
 struct ManagerStories {

@@ -1,5 +1,5 @@
-import Raft
 import Testing
+import Timing
 
 @testable import Simulation
 

@@ -1,7 +1,7 @@
 import Cluster
 import Manager
-import Raft
 import Testing
+import Timing
 
 @testable import Simulation
 

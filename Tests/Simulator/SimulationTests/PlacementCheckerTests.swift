@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import Simulation
 import Testing
+import Timing
 
 @Suite("The checks of volumes and addresses can fail")
 struct PlacementCheckerTests {

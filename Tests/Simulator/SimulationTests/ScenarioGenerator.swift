@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Simulation
+import Timing
 
 /// Any scenario that a file can say, whether it makes sense in a run or not: from every case of every enumeration.
 struct ScenarioGenerator {

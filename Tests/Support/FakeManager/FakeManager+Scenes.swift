@@ -1,6 +1,6 @@
 public import Cluster
 import Manager
-public import Raft
+public import Timing
 
 // Starting states for tests.
 

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension Backups {
   /// Whether the present history has no backup yet.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // The rules of runs that databases and volumes share.
 

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // A volume and its `database` are restored by two runs with one ID. Both are staged before anything stops, and one entry
 // replaces both. Until that entry, the end of either run ends the other.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension State {
   /// Limits the wait for the next step. Nil while a step runs, which has its own limits.

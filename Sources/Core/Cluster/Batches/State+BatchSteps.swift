@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension DataBatch {
   /// How a batch without a running step goes on.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 public import WireFormat
 
 /// Purges in order. They are by far the most numerous items in the log, so they do not get a record each: the

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// The orders that one process of a manager has taken up. The daemon and the simulator ask it what to start.
 public struct CertificateOrders: Sendable {

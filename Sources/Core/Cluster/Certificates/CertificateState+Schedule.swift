@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // When a certificate is ordered, and for which domains.
 

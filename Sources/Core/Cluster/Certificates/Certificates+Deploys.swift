@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension Certificates {
   /// Returns a refusal, after which the state is to be discarded.

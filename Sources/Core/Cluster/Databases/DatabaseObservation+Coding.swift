@@ -1,4 +1,4 @@
-import Raft
+import Timing
 public import WireFormat
 
 // Details of the server and the data are fields of the observation, where earlier releases read them.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // Conclusions from one observation.
 

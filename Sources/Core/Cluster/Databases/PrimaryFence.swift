@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// Decides whether a primary must reject clients because its secondary may have been promoted.
 ///

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 public import WireFormat
 
 /// The cluster's backup of itself: a manager stores an export in a repository after each change.

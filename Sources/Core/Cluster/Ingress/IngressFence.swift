@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// Decides whether a node must drop the addresses of an ingress because another may have taken them.
 ///

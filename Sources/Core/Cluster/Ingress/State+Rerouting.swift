@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// The progress of the jobs that point a provider's address or a DNS record at an ingress's holder.
 public enum Rerouting: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 public import WireFormat
 
 /// The payload of `Intent.job`: one flat record with the job's name and the change's fields.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // MARK: Runs after events
 

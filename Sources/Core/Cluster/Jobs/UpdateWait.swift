@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// The reasons besides its own command for which a service's new version stays behind its `UpdateGate`.
 ///

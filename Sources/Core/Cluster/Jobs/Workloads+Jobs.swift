@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension State {
   public func isJob(_ name: ServiceName) -> Bool { jobs.has(name) }

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // Each command around an update is a job that the state derives from its service. The entry that deploys a new version
 // adds a waiting run to both, so no later leader can skip or repeat one:

@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 public import WireFormat
 
 /// The last result of a node's probe of the outside, which stands for whether visitors can reach its zone.

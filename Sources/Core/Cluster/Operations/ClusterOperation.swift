@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// Work that takes several log entries. It is not stored: `State.operations` derives it from each resource's own state,
 /// and that resource's controller moves it on.

@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 // MARK: The time limits of operations
 

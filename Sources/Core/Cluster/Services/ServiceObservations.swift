@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 public struct ContainerObservation: Hashable, Sendable {
   public enum Condition: Hashable, Sendable {

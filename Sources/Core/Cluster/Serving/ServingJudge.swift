@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// The one judgement of how well each node can serve visitors. The ingress moves by it, `/serving` answers by it, and
 /// the status quotes it.

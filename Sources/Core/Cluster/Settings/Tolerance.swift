@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 public import WireFormat
 
 /// How long a node may be silent before the cluster gives up its primary, its tasks and its connections.

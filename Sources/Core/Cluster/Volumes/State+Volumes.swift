@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // The changes of volumes that also stop tasks.
 

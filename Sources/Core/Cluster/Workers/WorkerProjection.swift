@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// The part of the state that is sent to workers. Every worker learns where services run and how they are
 /// reached. Secrets, environments, commands and registry logins go only to the workers that need them for a

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// Commits whether a node has the data of a volume that would otherwise be restored.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// An order waits at most this long for a load balancer, because its domains may lead to the others.

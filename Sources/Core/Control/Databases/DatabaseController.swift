@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// Lets each database take its next step. `DatabaseDecision` has the rules.

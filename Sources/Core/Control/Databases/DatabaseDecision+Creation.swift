@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The modes `waiting` and `initializing`: a new database gets its first server.
 

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The data zones are cut from each other, and both still run. A *site* is a group of stacks that share networks. It can be
 // served only from one zone, which `SiteChoice` selects for its databases, tasks and ingress alike.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The questions that several rules ask about nodes and servers. Each says what a missing report means.
 

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The replacement of a primary that has failed.
 

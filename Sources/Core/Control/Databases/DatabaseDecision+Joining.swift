@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The modes `solo` and `syncing`: the database gets its secondary. Only the primary has every commit in these modes, so
 // no rule promotes another copy, whatever happens to the primary.

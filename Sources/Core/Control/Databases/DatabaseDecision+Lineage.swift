@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Records how far the acknowledged commits reach, and stops a database whose copies disagree. Both guard against disks
 // that return from a snapshot.

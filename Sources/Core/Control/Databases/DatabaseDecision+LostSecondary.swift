@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The primary's wait for a secondary that does not follow, and its way on without it.
 

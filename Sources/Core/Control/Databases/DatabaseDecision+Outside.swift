@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Keeps the primary in a zone that visitors can reach, by each node's probe of the outside. A wrong probe can cause a
 // needless move, but never a lost commit.

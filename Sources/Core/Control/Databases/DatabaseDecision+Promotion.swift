@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The modes `promoting` and `abandoning`. `pair.secondary` is being promoted, and `pair.primary` is the old primary.
 //

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The work that changes no role: new parameters, an operator's restart or reinitialization, and the scheduled vacuum.
 

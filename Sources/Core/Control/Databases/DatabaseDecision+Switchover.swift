@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The modes `switching` and `stopped`: a planned switchover. The primary's node waits for the secondary's replay and for
 // the clients' requests, and then stops its server. Until then every commit waits for the secondary, which therefore has

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The mode `sync`: every commit waits for the secondary, so either server can go on without the other.
 

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The states that only an operator can end, because every way out may lose commits. These rules change no role. They name
 // the command, and commit the condition `failed`, with which the log accepts it although the primary's node is reachable.

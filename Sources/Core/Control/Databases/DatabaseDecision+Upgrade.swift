@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // An upgrade to a new major version of Postgres. The primary's node converts a copy of its data, and the old data stays
 // the database until that copy is committed.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The leader's decision about one database, in one pass of the controllers.
 ///

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Holds back a node that keeps dropping out of a database's replication. Each drop-out stalls commits or causes a
 /// failover. A new leader starts without this memory.

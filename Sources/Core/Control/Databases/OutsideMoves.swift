@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// How often a database has lately been moved because of the outside. A new leader starts without this memory.
 struct OutsideMoves: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Names the holder of each ingress. It moves only to a node that is fitter than the holder, so never back by
 // itself.

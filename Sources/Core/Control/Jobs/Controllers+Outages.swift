@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // MARK: Outages of the services that jobs observe
 

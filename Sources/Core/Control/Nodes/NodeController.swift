@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// Registers new nodes and changed descriptions, and marks nodes as lost or ready.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// The longest that a former target waits for a load balancer to follow a handover.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The nodes on which a service's tasks keep failing while they serve on another. The service then has all its tasks, so
 /// nothing else shows that it would not survive the loss of that other node.

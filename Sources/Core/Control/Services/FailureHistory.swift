@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The failures of one slot, as its restart policy counts them.
 struct FailureHistory {

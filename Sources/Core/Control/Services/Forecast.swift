@@ -1,5 +1,5 @@
 public import Cluster
-import Raft
+import Timing
 
 /// A dry run of the scheduler for one stack: which tasks find no node, and what the loss of a zone would do.
 public struct Forecast {

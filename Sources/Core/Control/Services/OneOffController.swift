@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// The time that a client has to create its container. A container that was removed is forgotten as late.

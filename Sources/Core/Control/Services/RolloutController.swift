@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension ServicePlan {
   /// Replaces tasks of older revisions, a few at a time, and completes or aborts the rollout.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Nodes on which a service's tasks have failed repeatedly, and until when they are avoided.
 struct Setbacks: Hashable, Sendable {

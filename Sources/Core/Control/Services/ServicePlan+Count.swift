@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension ServicePlan {
   mutating func adjustCount(_ pass: inout ControllerPass) {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// A node that stays in touch for so long has renewed its guards' leases.

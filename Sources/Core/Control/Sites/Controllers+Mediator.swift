@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // A leader at one end of a cut can gather a site only on its own side. If the site needs the other, it hands its
 // leadership to a mediator: a manager that hears both ends.

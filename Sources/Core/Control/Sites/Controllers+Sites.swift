@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Gathers each site in one zone while the data zones are cut from each other. The controllers of databases, services and
 // ingresses all follow the same `SiteChoice`. It only selects among the moves that `Database.Mode.maySucceed` allows, so a

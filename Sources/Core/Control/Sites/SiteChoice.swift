@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The one of two zones that serves a site while they are cut from each other.
 ///

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// How well one zone could serve a site without another zone, and the moves that this takes.
 struct ZoneProspect: Sendable {

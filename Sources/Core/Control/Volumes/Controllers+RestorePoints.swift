@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // A volume's backup takes a restore point from its `database`. Without one it goes on with a warning, because the files
 // may have no other copy.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Controllers {
   /// Begins the volumes' backups and drills that are due, and moves runs and moves on when a node has done its part.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Tells whether a node has lately been out of touch for so long that a lease can lapse. The messages that
 /// were sent meanwhile arrive first, and may confirm a state that is long past. An election is too short for

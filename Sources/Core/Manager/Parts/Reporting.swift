@@ -1,5 +1,5 @@
 package import Cluster
-import Raft
+import Timing
 
 /// The last report of each node, and the schedule of this node's own.
 package struct Reporting: Sendable {

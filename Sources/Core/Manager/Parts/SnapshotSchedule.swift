@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// Decides by the bytes applied when the log is shortened with a snapshot.
 struct SnapshotSchedule: Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Lets the backups and drills of a node's databases and volumes work one at a time, in the order of the log. A run that
 /// shows no progress goes on, but yields its turn. Restores and the databases' own steps do not take turns.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// The minimum time between two actions on a cache. A single purge is not delayed, and thousands a second
 /// reach Varnish in batches, which is much cheaper for both sides.

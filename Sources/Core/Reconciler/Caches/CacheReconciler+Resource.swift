@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension CacheReconciler: ResourceReconciler {
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {

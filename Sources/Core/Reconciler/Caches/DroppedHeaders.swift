@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The headers that this node's zone endpoint and purger have dropped in the last hour.
 struct DroppedHeaders: Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// This process's memory of a database, beyond its observable state.
 struct DatabaseMemory: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The results of this process's maintenance steps. After a restart the steps are simply taken again.
 struct MaintenanceMemory: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// A switchover's wait for the secondary's replay, on the primary's node.
 ///

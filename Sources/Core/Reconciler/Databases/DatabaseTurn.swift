@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Chooses the next step of one database's server on this node.
 struct DatabaseTurn {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Decides for each fault of the node's kernel state whether to restore it, to wait, or to report it.
 struct HostState: Sendable {

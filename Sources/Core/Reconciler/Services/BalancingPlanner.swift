@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Derives the configuration of a node's load balancer. Equal planners give equal configurations.
 struct BalancingPlanner: Equatable, Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension ContainerObservation {
   var isHealthy: Bool { condition == .running && (health == .healthy || health == .unchecked) }

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Everything that this process remembers about one task of its node, from the launch until the container is removed.
 struct LocalTask: Hashable, Sendable {

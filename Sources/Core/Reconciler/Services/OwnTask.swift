@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// A task of this node, with the facts about it that every pass and every report needs.
 ///

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // MARK: Tasks of jobs, and others that run to completion
 

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // MARK: Published ports on which nothing listens
 

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Derives the reports of a node's own tasks. Equal reporters give equal reports.
 struct TaskReporter: Equatable, Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Tells the driver of the node's work on volumes, and reports how far that has come.
 struct VolumeReconciler: ResourceReconciler {

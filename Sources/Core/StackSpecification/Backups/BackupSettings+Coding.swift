@@ -1,5 +1,5 @@
 import Cron
-import Raft
+import Timing
 public import WireFormat
 
 extension BackupSettings: WireRecord {

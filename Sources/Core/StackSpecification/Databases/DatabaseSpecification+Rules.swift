@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // Validation of a database. It runs when a stack is deployed, so that an accepted specification cannot fail a
 // promotion later. The stack file reader and the Postgres driver use the same rules and messages.

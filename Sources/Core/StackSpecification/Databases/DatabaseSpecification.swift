@@ -1,5 +1,5 @@
 public import Cron
-public import Raft
+public import Timing
 
 /// A database under `x-databases` in a stack file.
 public struct DatabaseSpecification: Hashable, Codable, Sendable {

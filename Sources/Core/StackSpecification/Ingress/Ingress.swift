@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 public import WireFormat
 
 /// `x-ingress`: one node at a time receives the stack's visitors.

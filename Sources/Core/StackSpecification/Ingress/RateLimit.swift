@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 public import WireFormat
 
 /// At most `count` attempts in any `period`.

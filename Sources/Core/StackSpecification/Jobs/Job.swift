@@ -1,5 +1,5 @@
 public import Cron
-public import Raft
+public import Timing
 
 /// Makes a service a job: its tasks start in runs and end by themselves.
 ///

@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 public import WireFormat
 
 /// The commands of the labels `tercet.before-update` and `tercet.after-update`. Each replaces the command of the

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 public import WireFormat
 
 extension Service: WireRecord {

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // Releases up to 95c5fab4 write no `isStopFirstWritten`, so the key is present only if it is true.
 

@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 public import WireFormat
 
 /// A top-level volume of a stack file that has `x-backup` or `x-disposable`.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Database addresses. See `DatabaseProxy` for how roles are chosen.
 

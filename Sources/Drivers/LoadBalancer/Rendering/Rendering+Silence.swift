@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Silent peers. Their checks fail within about a second, after which new requests avoid them.
 //

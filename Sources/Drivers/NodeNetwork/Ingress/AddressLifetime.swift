@@ -2,7 +2,7 @@
 import CMount
 import Cluster
 import Glibc
-import Raft
+import Timing
 
 /// The lifetime of an ingress address in the kernel, which removes the address when nobody extends it.
 enum AddressLifetime {

@@ -3,9 +3,9 @@ import Foundation
 import Glibc
 import Guards
 public import Logging
-import Raft
 import Support
 import Synchronization
+import Timing
 
 /// Configures and announces the node's ingress addresses. They stay when this process ends; `IngressGuard`
 /// watches over them then. The reconciler sends one plan at a time.

@@ -1,8 +1,8 @@
 import Cluster
 import Glibc
 import Guards
-import Raft
 import Support
+import Timing
 
 /// The process that carries out `IngressFence` on one node. It extends and removes the addresses that the node's
 /// record lists, and ends when that has had no ingress for a while.

@@ -3,8 +3,8 @@ import Cluster
 import DockerEngine
 import Glibc
 import Logging
-import Raft
 import Support
+import Timing
 
 /// Follows the kills, restarts and limits of this node's tasks, of its servers and of the machine. It reads counters,
 /// and so needs no list of causes. The actor guards the last readings.

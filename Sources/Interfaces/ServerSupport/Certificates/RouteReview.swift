@@ -1,5 +1,5 @@
 package import Cluster
-import Raft
+import Timing
 
 /// The harm that an intent would do to the routes' visitors. It reads the resulting state, so it covers every command.
 ///

@@ -1,7 +1,7 @@
 import APIDocuments
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// Groups problems under their root causes. A problem that no other explains is a cause itself.
 struct ProblemCauses {

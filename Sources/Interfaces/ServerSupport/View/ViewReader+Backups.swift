@@ -1,7 +1,7 @@
 import APIDocuments
 import Cluster
 import Manager
-import Raft
+import Timing
 
 extension ViewReader {
   /// Nil for a database without `backup:`.

@@ -2,7 +2,7 @@ package import APIDocuments
 import Cluster
 import DequeModule
 import Manager
-import Raft
+import Timing
 
 extension ViewReader {
   package var caches: [CacheStatus] { state.caches.values.map(status(of:)) }

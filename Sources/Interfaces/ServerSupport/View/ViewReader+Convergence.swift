@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Convergence: the condition that `tercet deploy` waits for.
 

@@ -1,7 +1,7 @@
 package import APIDocuments
 package import Cluster
 import Manager
-import Raft
+import Timing
 
 extension ViewReader {
   func databases(ofStack stack: String? = nil) -> [DatabaseStatus] {

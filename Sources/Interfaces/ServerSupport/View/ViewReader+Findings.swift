@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension ViewReader {
   /// A server's own findings, and those that need the log or the other server's report.

@@ -2,7 +2,7 @@ package import APIDocuments
 package import Cluster
 import Control
 import Manager
-import Raft
+import Timing
 
 extension ViewReader {
   /// `POST /v1/plan`: deploys the stack on a copy of the state and asks the scheduler.

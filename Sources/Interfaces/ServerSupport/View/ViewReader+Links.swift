@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 // Reports travel only directly, so the two ends of a cut know nothing of each other. A third manager's report tells
 // such a cut from a dead node.

@@ -2,7 +2,7 @@ package import APIDocuments
 import Cluster
 import DequeModule
 import Manager
-import Raft
+import Timing
 
 extension ViewReader {
   /// All services, or those of one stack, by name.

@@ -1,7 +1,7 @@
 package import APIDocuments
 import Cluster
 import Manager
-import Raft
+import Timing
 
 extension ViewReader {
   /// `GET /v1/volumes`.

@@ -1,6 +1,6 @@
 package import Cluster
 package import Manager
-import Raft
+import Timing
 
 /// Turns a manager's view into the API's documents. Pure.
 package struct ViewReader {

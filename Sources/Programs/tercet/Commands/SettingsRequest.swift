@@ -1,9 +1,9 @@
 import ArgumentParser
 import Cluster
 import Foundation
-import Raft
 import Spelling
 import StackFile
+import Timing
 
 /// The `NAME=VALUE` arguments of `tercet cluster settings`. No error repeats a text that may be a secret.
 struct SettingsRequest {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Stack {
   /// Describes the part of `service_completed_successfully` in the change of one of its services; nil if it has none.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension TaskTemplate {
   /// All but the image.

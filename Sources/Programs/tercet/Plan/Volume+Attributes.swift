@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension VolumeSpecification {
   var attributes: [Attribute] {

@@ -6,8 +6,8 @@ import Manager
 import NIOCore
 import NodeNetwork
 import OperatorServer
-import Raft
 import Synchronization
+import Timing
 import VolumeStore
 
 /// The node's Docker engine as the operator API sees it.

@@ -1,6 +1,6 @@
 import Foundation
-import Raft
 package import Simulation
+import Timing
 
 /// A run on real zones beside the range of the same scenario's simulated runs.
 package struct Comparison: Sendable {

@@ -1,9 +1,9 @@
 import APIDocuments
 import Cluster
 import Foundation
-import Raft
 import Simulation
 import Synchronization
+import Timing
 
 /// An operator's request, and the register that it sets.
 struct Request: Sendable {

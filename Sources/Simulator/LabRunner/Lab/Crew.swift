@@ -1,6 +1,6 @@
 import Foundation
-import Raft
 import Synchronization
+import Timing
 
 /// Seconds since the machine started. Containers read the same clock from `/proc/uptime`.
 var uptime: Double {

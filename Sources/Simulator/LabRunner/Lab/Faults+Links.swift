@@ -1,6 +1,6 @@
 import Foundation
-import Raft
 import Simulation
+import Timing
 
 extension Faults {
   /// One direction between two zones.

@@ -1,6 +1,6 @@
 import Foundation
-import Raft
 import Simulation
+import Timing
 
 /// Carries out a scenario's faults on the lab, and tracks which are active.
 final class Faults {

@@ -1,9 +1,9 @@
 import APIDocuments
 import Cluster
 import Foundation
-import Raft
 import Simulation
 import Synchronization
+import Timing
 
 /// Follows the managers' log files and the cluster's history during one scenario.
 ///

@@ -1,7 +1,7 @@
 import Cluster
 import Foundation
-import Raft
 import Simulation
+import Timing
 
 /// The simulator's example stack with real programs: busybox serves files that the runner writes, and each task notes
 /// in shared files its start, and the files that it writes and finds in its volumes.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// A model checker: explores every order of a bounded number of events in a small cluster of the production
 /// `Raft` type, breadth first, visiting each state once. It finds the shortest path to an invariant

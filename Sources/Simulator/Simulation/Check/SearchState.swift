@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// One state of the whole cluster: its nodes and messages, by their numbers in `LocalSteps`, and the history
 /// that the invariants need. It is small because millions are queued at once.

@@ -1,7 +1,7 @@
 import Cluster
 import Control
-import Raft
 import Reconciler
+import Timing
 
 /// Runs the production `State.apply`, `Controllers` and `Reconciler` for a search. Each distinct value is stored once under
 /// a handle, and each step is computed once.

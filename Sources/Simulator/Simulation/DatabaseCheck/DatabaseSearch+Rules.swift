@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // The rules of the search rest on what happened to the clients' commits, never on what the core has concluded.
 

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// How much may happen in an exhaustive search of the database protocol. Nodes return, links heal, delays end and
 /// time passes without a bound.

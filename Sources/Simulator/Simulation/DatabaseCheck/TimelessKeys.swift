@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Hashes a controller's or reconciler's memory so that two moments which differ only in the clock's reading are one
 /// state. An instant counts as the longest jump of time that has passed since.

@@ -1,5 +1,5 @@
 package import Cluster
-import Raft
+import Timing
 
 /// Checks the addresses that the log has allocated, each state against itself and against the one before.
 package struct AddressRule: Sendable {

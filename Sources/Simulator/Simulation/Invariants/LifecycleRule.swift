@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// The invariants about the end of a task and the start of its replacement.
 struct LifecycleRule: Sendable {

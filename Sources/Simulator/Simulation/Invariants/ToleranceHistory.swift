@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The tolerances that were in force, from which the invariants take their bounds.
 struct ToleranceHistory: Sendable {

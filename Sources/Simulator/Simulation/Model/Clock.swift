@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// A machine's monotonic clock: it may run faster or slower than simulated time, and jump ahead.
 struct Clock: Hashable, Sendable {

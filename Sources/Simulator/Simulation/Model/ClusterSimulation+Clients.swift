@@ -1,6 +1,6 @@
 public import Cluster
 public import Manager
-import Raft
+import Timing
 
 // MARK: Clients
 

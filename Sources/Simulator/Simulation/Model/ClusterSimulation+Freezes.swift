@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 // MARK: Pauses of whole machines
 

@@ -1,8 +1,8 @@
 import APIDocuments
 import Cluster
 import Manager
-import Raft
 import ServerSupport
+import Timing
 
 // MARK: `Invariant.statusIsTruthful`
 

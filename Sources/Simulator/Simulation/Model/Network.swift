@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// The links between machines. A message's delay, loss or duplication is drawn from its link and its number.
 struct Network: Sendable {

@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 extension Trace.Line {
   /// As one line: the time in seconds, the machine, what happened.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // MARK: The data of a lost cluster with one machine
 

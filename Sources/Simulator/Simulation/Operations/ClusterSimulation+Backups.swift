@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// It ends with its manager's process.
 struct BackupDriver: Sendable {

@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// The simulated operator's stack files and running commands.
 struct OperatorDesk: Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// Pending events, ordered by time and then by insertion.
 ///

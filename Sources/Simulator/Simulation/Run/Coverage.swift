@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// How often runs have completed each operation and each request, and how often a fault has hit it.
 public struct Coverage: Sendable {

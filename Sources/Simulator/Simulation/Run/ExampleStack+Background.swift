@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Why the scheduler's replacement has to wait for its end.
 public enum SchedulerKind: String, Hashable, Sendable, CaseIterable {

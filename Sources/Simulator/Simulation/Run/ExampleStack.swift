@@ -1,5 +1,5 @@
 public import Cluster
-public import Raft
+public import Timing
 
 /// The stack that simulated clusters run: a web service that publishes a port and has a health check, and a
 /// database with a copy in each zone that carries data. A scenario may add `agent`, a global service that

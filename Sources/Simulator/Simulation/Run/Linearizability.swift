@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// Checks whether a history of reads and writes of one register is linearizable: the search of Wing and Gong
 /// (1993) with Lowe's memoization (2017). Histories of several services are checked one service at a time,

@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// The scenario's clients: each sends a request, waits for the answer, and sends the next.
 struct LoadGenerator: Sendable {

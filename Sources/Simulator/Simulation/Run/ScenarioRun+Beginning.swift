@@ -1,7 +1,7 @@
 import Cluster
 import Control
 import Manager
-import Raft
+import Timing
 
 // MARK: The cluster at time zero
 

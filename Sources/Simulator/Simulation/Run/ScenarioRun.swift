@@ -1,7 +1,7 @@
 import Cluster
 import Control
 import Manager
-public import Raft
+public import Timing
 
 /// Runs a scenario with one seed.
 public struct ScenarioRun: Sendable {

@@ -1,5 +1,5 @@
 public import Cluster
-public import Raft
+public import Timing
 
 /// An event in a scenario: a fault, the end of one, or an operator's request.
 public enum Incident: Hashable, Sendable {

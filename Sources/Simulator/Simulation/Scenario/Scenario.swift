@@ -1,5 +1,5 @@
 public import Cluster
-public import Raft
+public import Timing
 
 /// A test of a cluster: its nodes, a schedule of incidents, and the properties that must hold.
 ///

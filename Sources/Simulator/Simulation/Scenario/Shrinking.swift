@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// Minimizes a failing scenario by removing and simplifying parts as long as it still fails (delta debugging;
 /// Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002). Keyed randomness

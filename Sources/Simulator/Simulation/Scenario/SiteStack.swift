@@ -1,5 +1,5 @@
 package import Cluster
-package import Raft
+package import Timing
 
 /// A further stack of the site: a service on the example's network, and a database that has the stack's name.
 public struct SiteStack: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// A program that answers nothing.
 struct Hang: Sendable {

@@ -1,5 +1,5 @@
 public import Cluster
-import Raft
+import Timing
 
 /// HAProxy on one machine.
 public struct BalancerModel: Sendable {

@@ -1,6 +1,6 @@
 package import Cluster
 import Manager
-import Raft
+import Timing
 
 // MARK: The cluster network
 

@@ -1,6 +1,6 @@
 public import Cluster
 import Manager
-import Raft
+import Timing
 
 // MARK: The cron job
 

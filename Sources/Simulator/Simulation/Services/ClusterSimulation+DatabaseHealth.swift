@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 // MARK: Database probes
 

@@ -1,5 +1,5 @@
 public import Cluster
-import Raft
+import Timing
 
 // MARK: The job on events
 

@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// The hold in one machine's HAProxy. Every container of the web service has a connection to each database,
 /// and always has requests running unless they are held.

@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// The images of one machine's engine, and its way to the registry.
 struct ImageStoreModel: Sendable {

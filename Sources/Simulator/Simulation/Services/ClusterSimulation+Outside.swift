@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// A machine's connection to the internet.
 struct UplinkModel: Sendable {

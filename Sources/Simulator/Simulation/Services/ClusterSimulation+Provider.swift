@@ -1,6 +1,6 @@
 package import Cluster
 import Manager
-import Raft
+import Timing
 
 // MARK: A proxy in a stack of its own, and a provider that routes its address
 

@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 // MARK: A standby's replay, and the switchovers that wait for it
 

@@ -1,6 +1,6 @@
 import Cluster
 import Manager
-import Raft
+import Timing
 
 /// A pooled connection. Each machine with a load balancer keeps one to every primary, and one to a task of `web` on
 /// every other machine. A closed session is opened again as soon as that is possible.

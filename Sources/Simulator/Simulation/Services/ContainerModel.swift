@@ -1,5 +1,5 @@
 public import Cluster
-import Raft
+import Timing
 
 /// Docker on one machine.
 public struct ContainerModel: Sendable {

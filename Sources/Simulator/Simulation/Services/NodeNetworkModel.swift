@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// One machine's part of the cluster network: tunnel, packet filter and resolver.
 struct NodeNetworkModel: Sendable {

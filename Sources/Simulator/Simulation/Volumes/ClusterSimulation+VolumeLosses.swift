@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // Every case in which a volume may go on without its newest data is in this file.
 

@@ -1,5 +1,5 @@
 package import Cluster
-import Raft
+import Timing
 
 extension VolumeLayout {
   package static let stackName = "files"

@@ -1,7 +1,7 @@
 import Cluster
-import Raft
 import TestTraits
 import Testing
+import Timing
 import WireFormat
 
 /// The last release's level has the rules by which its log must still replay.

@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 /// The last release's rules, by which its log must still replay.

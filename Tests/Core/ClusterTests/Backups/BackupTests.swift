@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("Backups and restores in the state")
 struct BackupTests {

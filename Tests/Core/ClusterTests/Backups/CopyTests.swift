@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("Copies of databases in the state")
 struct CopyTests {

@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("Certificates' accounts, and the issuer's answers")
 struct CertificateOrderTests {

@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("A database's extensions, roles, locale and assigned port")
 struct DatabaseSetupTests {

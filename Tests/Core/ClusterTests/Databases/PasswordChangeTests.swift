@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 @Suite("A database's new password, and the revisions that have the former one")

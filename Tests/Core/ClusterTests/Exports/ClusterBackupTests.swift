@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 /// A cluster whose nodes store their exports in a list.

@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("The lifetime of an ingress address, and the guards' keys")
 struct IngressGuardTests {

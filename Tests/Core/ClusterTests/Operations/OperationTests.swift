@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 @Suite("The list of operations")

@@ -1,7 +1,7 @@
 import Cluster
 import Foundation
-import Raft
 import Testing
+import Timing
 import WireFormat
 
 @Suite("Secrets and configs")

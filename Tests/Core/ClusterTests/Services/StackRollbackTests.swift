@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("The rollback of a stack's last deploy")
 struct StackRollbackTests {

@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("Judging which nodes can serve")
 struct ServingJudgeTests {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension RandomValues {
   mutating func job() -> Job {

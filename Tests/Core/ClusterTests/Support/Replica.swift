@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 /// A state with the log that made it: each intent is the next entry.
 struct Replica {

@@ -1,6 +1,6 @@
 import Cluster
-import Raft
 import Testing
+import Timing
 
 @Suite("Volumes and their database in the state")
 struct JointRestoreTests {

@@ -1,4 +1,4 @@
-public import Raft
+public import Timing
 
 /// The requests that a node's load balancer holds.
 public struct HoldPlan: Hashable, Sendable {

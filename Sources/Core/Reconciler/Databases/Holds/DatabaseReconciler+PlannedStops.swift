@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The planned stop of one of this node's servers.
 struct StopProgress: Hashable, Sendable {

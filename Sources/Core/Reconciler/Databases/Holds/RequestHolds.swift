@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Decides which requests this node's load balancer holds for the stops that nodes announce, and for how
 /// long.

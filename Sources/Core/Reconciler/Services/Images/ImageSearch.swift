@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The attempts to get one image that a node lacks. Each round tries every pull, and then a copy from every node that
 /// holds the image.

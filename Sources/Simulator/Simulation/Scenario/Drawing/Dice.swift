@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Keyed randomness with a name as the key.
 struct Dice: Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// An incident with its prerequisites and its end. Times are milliseconds from that incident.
 struct Episode: Sendable {

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension EpisodeDrawing {
   /// Nil if the site rules the incident out, or if it is only a part of other episodes, as the end of a fault is.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // MARK: Lost managers and lost data
 

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 // A prerequisite comes early enough for a healthy cluster. Under faults the request may be refused, which is tested too.
 

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Draws the targets, times and arguments of one episode.
 ///

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension Scenario {
   /// Confines a random scenario to what a runner can play.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Scenario {
   /// A random scenario of two to four requests and faults of one resource, close together, on a settled cluster.

@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Draws the episodes of a scenario, and when they happen. Times are in milliseconds.
 ///

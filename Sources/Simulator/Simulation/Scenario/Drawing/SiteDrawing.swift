@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// Draws the setup of a scenario: machines, stacks, settings, links and load.
 struct SiteDrawing: Sendable {

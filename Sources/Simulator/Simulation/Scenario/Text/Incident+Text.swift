@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 extension Incident {
   /// As scenario files write it.

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 /// Durations, percentages and counts as scenario files write them: digits, at most one decimal point, a unit.
 enum Quantity {

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension Scenario {
   /// The scenario in file syntax; parsing it gives the same scenario.

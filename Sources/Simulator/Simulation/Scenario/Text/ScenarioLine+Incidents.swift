@@ -1,5 +1,5 @@
 import Cluster
-import Raft
+import Timing
 
 /// The first word of an incident.
 enum Verb: String, CaseIterable {

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension ScenarioLine {
   /// `scenario leader-zone-cut v1`

@@ -1,5 +1,5 @@
-import Raft
 import Spelling
+import Timing
 
 /// A line of a scenario file, read from left to right.
 struct ScenarioLine: Sendable {

@@ -1,4 +1,4 @@
-import Raft
+import Timing
 
 extension Scenario {
   /// The databases of the site. Every scenario has the first.

@@ -1,4 +1,9 @@
-public import Raft
+public import WireFormat
+
+extension Duration: WireRepresentable {
+  public var stored: Int64 { nanoseconds }
+  public static func restoring(_ stored: Int64) -> Self { Self(nanoseconds: stored) }
+}
 
 /// In JSON a duration is a whole number of nanoseconds.
 extension Duration: Codable {
