@@ -14,10 +14,13 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
 
   public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-  /// The level of a new cluster.
+  /// The level at which every log begins.
   public static let first = FeatureLevel(rawValue: 1)
+  /// The lowest level at which this program operates a cluster: that of the previous release. Lower levels are only
+  /// replayed.
+  public static let minimum = FeatureLevel(rawValue: 12)
   /// The highest level that this program understands.
-  public static let current = FeatureLevel(rawValue: 12)
+  public static let current = FeatureLevel(rawValue: 13)
 
   public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool { left.rawValue < right.rawValue }
 }
@@ -120,6 +123,9 @@ extension ManagerStep {
 }
 
 extension State {
+  /// Whether the cluster has reached `FeatureLevel.minimum`. Until then a node decides nothing and takes no action.
+  public var isOperable: Bool { featureLevel >= .minimum }
+
   mutating func raise(to level: FeatureLevel) -> Outcome {
     guard level > featureLevel else { return .unchanged }
     featureLevel = level

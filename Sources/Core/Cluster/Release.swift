@@ -1,4 +1,4 @@
 /// The version that all programs of one build report.
 public enum Release {
-  public static let version = "0.6.0"
+  public static let version = "0.7.0"
 }
