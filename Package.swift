@@ -9,11 +9,6 @@ let package = Package(
     .executable(name: "tercetd", targets: ["tercetd"]),
     .executable(name: "tercet-sim", targets: ["tercet-sim"]),
   ],
-  traits: [
-    .trait(
-      name: "PlantedBugs",
-      description: "Has no effect. To test the simulator with planted bugs, run `Tests/run planted`.")
-  ],
   dependencies: [
     // Peers: framed mutual TLS between managers, ten times the message rate of gRPC here.
     .package(url: "https://github.com/apple/swift-nio.git", from: "2.101.2"),

@@ -15,7 +15,7 @@ public struct ClusterView: Sendable {
   public var reports: [ReceivedReport]
   /// An older report is stale.
   public var maximumReportAge: Duration
-  /// Whether the state has caught up with the cluster since the last restart.
+  /// Whether the state has caught up with the cluster since the last restart, and is operable.
   public var isCurrent: Bool
   /// How long ago the state was last known to be the cluster's: near zero while a leader is heard.
   public var unconfirmedFor: Duration

@@ -13,7 +13,7 @@ extension Manager {
     public var managers: [Peer]
     /// Whether this manager joins an existing cluster: it waits to be added, and never founds one.
     public var isJoining = false
-    /// The highest feature level that this program supports. Overridden only to simulate an older program.
+    /// The highest feature level that this program supports. Overridden only to simulate the previous release.
     public var featureLevel = FeatureLevel.current
     public var raft: Settings
     public var control: ControlSettings

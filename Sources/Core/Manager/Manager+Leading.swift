@@ -15,11 +15,14 @@ extension Manager {
   /// Runs the controllers, once all their earlier decisions are applied.
   mutating func lead(at now: Instant, into effects: inout [Effect]) {
     contact.heard[configuration.node.name] = now
-    considerTransfer(at: now, into: &effects)
-    steerMembership(at: now, into: &effects)
+    if state.isOperable {
+      considerTransfer(at: now, into: &effects)
+      steerMembership(at: now, into: &effects)
+    }
     raiseFeatureLevel(at: now, into: &effects)
     // The steps above may have ended its leadership.
-    guard raft.isCurrent, !isAwaitingDecision, now >= leaderBackoff.decideAfter, let since = leading?.since,
+    guard raft.isCurrent, mayDecide, !isAwaitingDecision, now >= leaderBackoff.decideAfter,
+      let since = leading?.since,
       changes.needsPass || changes.hasChanges || now >= leading?.controllers.nextPass ?? .never
     else { return }
     var controllerInput = ControllerInput(
@@ -42,6 +45,15 @@ extension Manager {
     let origin = "controller/\(configuration.node.name)"
     let commands = intents.map { propose($0, request: nil, origin: origin).encoded() }
     stepRaft(.propose(token: 0, commands: commands), isDecision: true, at: now, into: &effects)
+  }
+
+  /// Whether the feature level lets the controllers run.
+  var mayDecide: Bool { state.isOperable && upgradeGrace == nil }
+
+  mutating func endUpgradeGrace(at now: Instant) {
+    guard let grace = upgradeGrace, grace.isOver(state, reports: reporting.reports, at: now) else { return }
+    upgradeGrace = nil
+    changes.needsPass = true
   }
 
   /// Whether one of the leader's own intents is still on its way.

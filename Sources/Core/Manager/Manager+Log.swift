@@ -42,7 +42,7 @@ extension Manager {
         apply(entries, at: now, into: &effects)
         spare = spareManagers(after: entries, at: now)
       case .restore(let snapshot):
-        restore(snapshot, into: &effects)
+        restore(snapshot, at: now, into: &effects)
       case .appended(_, let first, let count, _):
         guard isDecision else { break }
         check(
@@ -104,7 +104,12 @@ extension Manager {
       halt("entry \(index) cannot be applied: \(diagnostic)", into: &effects)
       return
     }
+    let formerLevel = state.featureLevel
     let applied = applyToState(proposal, at: index, into: &effects)
+    if state.featureLevel > formerLevel {
+      snapshots.isOwedForRaise = true
+      if formerLevel < .minimum { beginUpgradeGrace(at: now) }
+    }
     if proposal.intent.changesManagers {
       adoptRoster(into: &effects)
     }
@@ -129,10 +134,18 @@ extension Manager {
     for token in clients.requests.remove(request) { effects.append(.answer(token, answer)) }
   }
 
-  private mutating func restore(_ snapshot: Snapshot, into effects: inout [Effect]) {
+  /// To be called when a state that was below the minimum level has changed its level.
+  private mutating func beginUpgradeGrace(at now: Instant) {
+    guard state.isOperable, !state.nodes.isEmpty else { return }
+    upgradeGrace = UpgradeGrace(operableAt: state.appliedIndex, at: now)
+  }
+
+  private mutating func restore(_ snapshot: Snapshot, at now: Instant, into effects: inout [Effect]) {
     changes.needsPass = true
     guard !snapshot.state.isEmpty else { return }
     snapshots.didRestore(bytes: snapshot.state.count)
+    // The state is still empty when the manager restores its own snapshot at the start.
+    let awaitedUpgrade = !state.isOperable && state.appliedIndex > 0
     do {
       state = try State(decoding: snapshot.state)
     } catch {
@@ -149,6 +162,7 @@ extension Manager {
         into: &effects)
     } else {
       checkRestoredState(into: &effects)
+      if awaitedUpgrade { beginUpgradeGrace(at: now) }
     }
     adoptRoster(into: &effects)
   }
@@ -159,7 +173,7 @@ extension Manager {
   private var needsSnapshot: Bool {
     haltReason == nil
       && (state.appliedIndex >= raft.snapshotPosition.index + Index(configuration.snapshotEntries)
-        || snapshots.isDueByBytes(configuration))
+        || snapshots.isOwedForRaise || snapshots.isDueByBytes(configuration))
   }
 
   mutating func snapshot(at now: Instant, into effects: inout [Effect]) {

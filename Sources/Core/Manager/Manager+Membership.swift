@@ -84,7 +84,7 @@ extension Manager {
       return "of the \(rest.count) managers left a majority must be reachable, and "
         + silent.map { manager($0)?.name ?? "\($0)" }.joined(separator: " and ") + " is not"
     }
-    guard state.featureLevel >= .releasesManagers, let name = manager(old)?.name else { return nil }
+    guard let name = manager(old)?.name else { return nil }
     return state.databases.conflict(ofRemoving: name, among: state.nodes)
   }
 
@@ -132,7 +132,7 @@ extension Manager {
 
   /// The node of a removed manager that the state has not marked yet.
   private var nodeWithoutManager: String? {
-    guard state.featureLevel >= .releasesManagers, !state.managers.removed.isEmpty,
+    guard !state.managers.removed.isEmpty,
       raft.membership.members.allSatisfy({ manager($0) != nil })
     else { return nil }
     let names = managers.roster.map(\.name)
@@ -182,7 +182,6 @@ extension Manager {
   /// Whether a change is abandoned with the voters unchanged: it was cancelled, or it removes a manager and
   /// the remaining ones have lost their majority. Once Raft's voters have changed it can only be completed.
   private func isOver(_ begun: ManagerRoster.Begun, _ membership: Membership, at now: Instant) -> Bool {
-    guard state.featureLevel >= .abandonsManagerChanges else { return false }
     if let new = begun.change.adding {
       return begun.isTakenBack && !hasTakenItsPlace(new, in: begun.change)
     }

@@ -83,6 +83,8 @@ extension Manager {
   private mutating func appendForwarded(
     _ commands: [[UInt8]], from peer: NodeID, at now: Instant, into effects: inout [Effect]
   ) {
+    // The sender repeats them, also to the next leader.
+    guard state.isOperable else { return }
     // Keep unreadable proposals out of the log: no manager could apply them.
     let longest = configuration.raft.maximumCommandBytes
     let level = configuration.featureLevel
@@ -147,7 +149,6 @@ extension Manager {
   /// this, because it is announced after each periodic report and with nothing else.
   @inline(never)  // See `anchor`.
   func awaitsReport(at now: Instant) -> Bool {
-    guard state.featureLevel > .first else { return false }
     for peer in others
     where peer.name != configuration.node.name
       && reportAge(of: peer.name, at: now) < configuration.control.nodeHeardWithin
@@ -161,8 +162,7 @@ extension Manager {
   @inline(never)  // See `anchor`.
   private func unheardManagers(at now: Instant) -> [String]? {
     let control = configuration.control
-    guard state.featureLevel >= .skipsUnknownFields, now - contact.awakeSince >= control.nodeLostAfter
-    else { return nil }
+    guard now - contact.awakeSince >= control.nodeLostAfter else { return nil }
     // A lazy filter's closure would capture a copy of the manager.
     var silent: [String] = []
     for peer in others where peer.name != configuration.node.name && !silent.contains(peer.name) {
@@ -181,23 +181,25 @@ extension Manager {
   }
 
   /// Sends this node's report to all managers: at once after a change, otherwise periodically.
+  ///
+  /// Below the minimum level the report stays here. It says nothing about the node's servers, and an older leader
+  /// would take them for stopped.
   mutating func report(at now: Instant, into effects: inout [Effect]) {
     var report = Report(
       description: configuration.node, process: clients.requests.process,
       sequence: reporting.reportSequence + 1,
       appliedIndex: state.appliedIndex)
-    reconciler.fill(&report, state)
+    if state.isOperable { reconciler.fill(&report, state) }
     report.unheard = unheardManagers(at: now)
     if raft.isLeader {
       report.problems += leading?.controllers.problems ?? []
       if let text = managers.membershipProblem {
         report.problems.append(Problem(.managerChangeWaiting, FailureText(text)))
       }
-      if let text = levelProblem(at: now) {
-        report.problems.append(Problem(.featureLevelHeld, FailureText(text)))
-      }
     }
-    if state.featureLevel < .skipsUnknownFields { report.problems = report.problems.map(\.withoutCode) }
+    if let text = levelProblem(at: now) {
+      report.problems.append(Problem(.featureLevelHeld, FailureText(text)))
+    }
     let isChange = reporting.sentReport.map { !$0.saysTheSame(as: report) } ?? true
     guard isChange || now >= reporting.nextReport else { return }
     let frame = reportFrames.encode(&report)
@@ -207,17 +209,10 @@ extension Manager {
     reporting.store(report, at: now, silenceLimit: control.nodeLostAfter)
     contact.heard[configuration.node.name] = now
     if isChange { changes.needsPass = true }
-    var frames = [frame]
-    if configuration.featureLevel > .first, now >= reporting.nextLevelAnnouncement {
-      // The interval is shorter than that of reports: a manager that stops announcing its level counts as an
-      // older program.
-      reporting.nextLevelAnnouncement =
-        now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
-      frames.append(PeerMessage.understands(configuration.featureLevel).encoded())
+    if state.isOperable {
+      for peer in others { effects.append(.send(to: peer.id, frame)) }
     }
-    for peer in others {
-      for frame in frames { effects.append(.send(to: peer.id, frame)) }
-    }
+    announceLevel(at: now, into: &effects)
   }
 }
 

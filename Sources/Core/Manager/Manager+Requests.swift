@@ -7,7 +7,7 @@ import WireFormat
 extension Manager {
   mutating func submit(_ submissions: [Submission], at now: Instant, into effects: inout [Effect]) {
     for submission in submissions {
-      let intent = submission.intent.adapted(to: state.featureLevel)
+      let intent = submission.intent
       if let answer = state.requests[submission.request] {
         let applied = Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
         effects.append(.answer(submission.token, .applied(applied)))
@@ -87,8 +87,7 @@ extension Manager {
   private static let broughtBytes = 1 << 20
 
   mutating func purge(_ requested: [PurgeRequest], at now: Instant, into effects: inout [Effect]) {
-    for var request in requested {
-      request.purges = request.purges.understood(at: state.featureLevel)
+    for request in requested {
       // Validate early: an invalid purge would get the whole shared entry refused.
       if let diagnostic = State.diagnostic(of: request.purges) {
         refuse(request.token, diagnostic, into: &effects)
@@ -143,15 +142,19 @@ extension Manager {
       Barrier(token: token, deadline: now + configuration.requestTimeout, stage: .idle(until: now)))
   }
 
-  /// Tells clients whose time is up that there is no majority; readers are told by `serveBarriers`.
+  /// Tells clients whose time is up why nothing happened; readers are told by `serveBarriers`.
   mutating func endLongWaits(at now: Instant, into effects: inout [Effect]) {
-    for token in clients.requests.expired(at: now) { effects.append(.answer(token, .noQuorum)) }
-    for token in clients.purges.expired(at: now) { effects.append(.answer(token, .noQuorum)) }
+    for token in clients.requests.expired(at: now) + clients.purges.expired(at: now) {
+      effects.append(.answer(token, belowMinimumDiagnostic(at: now).map(Answer.stopped) ?? .noQuorum))
+    }
   }
+
+  /// The leader, once it takes intents. Until then they wait, as a new cluster is about to raise its level.
+  var intentReceiver: NodeID? { state.isOperable ? raft.leader : nil }
 
   /// Forwards due requests to the leader, and serves read barriers.
   mutating func serveWaiting(at now: Instant, into effects: inout [Effect]) {
-    if let leader = raft.leader {
+    if let leader = intentReceiver {
       let (due, commands) = clients.requests.due(at: now)
       if !due.isEmpty { bring(due, commands, to: leader, at: now, into: &effects) }
     }

@@ -9,7 +9,8 @@ import Raft
 extension Manager {
   mutating func watchReverts(at now: Instant, into effects: inout [Effect]) {
     guard raft.recognizesReverts else {
-      guard state.featureLevel >= .recognizesReverts, var admission = raft.admission else { return }
+      // The managers of the earliest releases cannot read the messages that follow.
+      guard state.isOperable, var admission = raft.admission else { return }
       admission.recognizesReverts = true
       stepRaft(.admit(admission), at: now, into: &effects)
       return
@@ -62,9 +63,7 @@ extension Manager {
     let prefix = "it has returned from an older state of its disk, such as a snapshot"
     switch raft.revert(of: peer.id) {
     case nil:
-      guard raft.recognizesReverts, let said = contact.levels[peer.id], said.level < .recognizesReverts else {
-        return nil
-      }
+      guard state.isOperable, let said = contact.levels[peer.id], said.level < .minimum else { return nil }
       return
         "it runs an older version than the cluster allows, as after a return from a snapshot, and takes no "
         + "part: upgrade it"

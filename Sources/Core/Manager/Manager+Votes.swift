@@ -11,8 +11,7 @@ extension Manager {
   private static let closeEnough: Index = 200
 
   func isSpare(_ id: NodeID) -> Bool {
-    state.featureLevel >= .avoidsTwoVoters && raft.membership.learners.contains(id)
-      && state.managers.change?.change.adding?.node != id
+    raft.membership.learners.contains(id) && state.managers.change?.change.adding?.node != id
   }
 
   /// Whether no other manager can lead, or is about to be able to.
@@ -35,7 +34,7 @@ extension Manager {
     guard members.voters.count == 2 || !members.learners.isEmpty else { return members }
     var voters = members.voters + members.learners.filter { $0 == new || isSpare($0) && isFit($0, at: now) }
     // Three voters become two first: a removal needs a majority of all that stay.
-    if state.featureLevel >= .avoidsTwoVoters, voters.count == 2, raft.membership.voters.count < 3 {
+    if voters.count == 2, raft.membership.voters.count < 3 {
       voters = [soleVoter(voters[0], or: voters[1], at: now)]
     }
     return Membership(voters: voters, learners: members.members.filter { !voters.contains($0) })
@@ -71,7 +70,7 @@ extension Manager {
   /// Prepares a change from or to a sole voter. Returns the reason why it has to wait, if there is one.
   mutating func prepare(voters: [NodeID], at now: Instant, into effects: inout [Effect]) -> String? {
     let present = raft.membership.voters
-    guard state.featureLevel >= .avoidsTwoVoters, voters != present, present.count == 1 || voters.count == 1,
+    guard voters != present, present.count == 1 || voters.count == 1,
       voters != [configuration.id]
     else { return nil }
     let mark = leading?.votersChangeFrom ?? raft.lastPosition.index

@@ -13,7 +13,7 @@ public struct Manager: Sendable {
   public let configuration: Configuration
   /// This manager's disk.
   public let disk: Incarnation
-  public internal(set) var state: State
+  public package(set) var state: State
   package internal(set) var raft: Raft
   var snapshots: SnapshotSchedule
   var clients: Clients
@@ -24,6 +24,8 @@ public struct Manager: Sendable {
   /// Nil unless this manager leads.
   var leading: Leading?
   var leaderBackoff = LeaderBackoff()
+  /// Every manager keeps it, because any of them may lead before it is over.
+  var upgradeGrace: UpgradeGrace?
   var reconciler: Reconciler
   var changes = Changes(needsPass: true)
   var wallClockMilliseconds: Int64 = 0
@@ -126,10 +128,10 @@ public struct Manager: Sendable {
     if haltReason != nil { return .never }
     if managers.acquaintances.refusal != nil { return nextHandshake }
     var deadline = min(raft.nextDeadline, reporting.nextReport, contact.heldAppends.nextDeadline)
-    if !clients.isIdle { deadline = min(deadline, clients.nextDeadline(hasLeader: raft.leader != nil)) }
+    if !clients.isIdle { deadline = min(deadline, clients.nextDeadline(hasLeader: intentReceiver != nil)) }
     deadline = min(deadline, reconciler.nextPass, reconciler.caches.nextCachePass)
     deadline = min(deadline, nextHandshake, nextIntroduction, nextWorkerPass)
-    if raft.isLeader, raft.isCurrent, let nextPass = leading?.nextPass {
+    if raft.isLeader, raft.isCurrent, mayDecide, let nextPass = leading?.nextPass {
       deadline = min(deadline, max(nextPass, leaderBackoff.decideAfter))
     }
     return deadline
@@ -147,7 +149,8 @@ public struct Manager: Sendable {
 
   /// The settings follow from the state and the observations, so they change only together with `needsPass`.
   mutating func configureDrivers(into effects: inout [Effect]) {
-    guard changes.needsPass, let settings = reconciler.changedDriverSettings(state) else { return }
+    guard changes.needsPass, state.isOperable, let settings = reconciler.changedDriverSettings(state)
+    else { return }
     effects.append(.configureDrivers(settings))
   }
 
@@ -188,6 +191,8 @@ public struct Manager: Sendable {
   }
 
   /// Runs after the inputs that waited together: timeouts, the leader's decisions, the node's own actions, the report.
+  ///
+  /// Below `FeatureLevel.minimum` the manager only votes, replicates and applies.
   private mutating func finish(at now: Instant, into effects: inout [Effect]) {
     guard takesPart else { return }
     beAdmittedIfJoined(at: now, into: &effects)
@@ -197,7 +202,9 @@ public struct Manager: Sendable {
     confirm(at: now)
     renewLeases(at: now, into: &effects)
     // Entries committed during a pause of this process arrive shortly after it resumes.
-    if raft.isCurrent, !isAway(at: now), now - contact.runningSince >= configuration.control.nodeLostAfter {
+    if raft.isCurrent, contact.hasBeenCurrent, !isAway(at: now),
+      now - contact.runningSince >= configuration.control.nodeLostAfter
+    {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
     }
     if snapshots.isRestDue(configuration, at: now) { snapshot(at: now, into: &effects) }
@@ -221,8 +228,9 @@ public struct Manager: Sendable {
     if changes.needsPass || (changes.hasChanges && raft.isLeader) || now >= reporting.nextReport {
       report(at: now, into: &effects)
     }
+    endUpgradeGrace(at: now)
     if raft.isLeader { lead(at: now, into: &effects) }
-    if raft.isLeader { feedWorkers(at: now, into: &effects) }
+    if raft.isLeader, state.isOperable { feedWorkers(at: now, into: &effects) }
     configureDrivers(into: &effects)
     if changes.needsPass || changes.hasChanges || changes.isViewNew { effects.append(.changed) }
     changes = Changes()
@@ -240,9 +248,13 @@ public struct Manager: Sendable {
       contact.confirmedAt = now
       contact.lapse.confirm(at: now)
     }
+    guard state.isOperable else { return }
     // The entry that made the state current may have changed nothing, and earlier observations are still
     // unprocessed.
-    if !contact.hasBeenCurrent { changes.needsPass = true }
+    if !contact.hasBeenCurrent {
+      changes.needsPass = true
+      reporting.nextReport = now
+    }
     contact.hasBeenCurrent = true
   }
 

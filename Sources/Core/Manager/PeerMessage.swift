@@ -12,8 +12,8 @@ public enum PeerMessage: Hashable, Sendable {
   indirect case report(Report)
   indirect case identity(Identity)
   indirect case introduction(Introduction)
-  /// The sender's highest feature level, sent with its reports. It is separate because a program that
-  /// predates feature levels could not decode a report that contained it.
+  /// The sender's highest feature level, sent after its periodic reports, or in their place while the cluster is
+  /// below the minimum level.
   case understands(FeatureLevel)
 }
 

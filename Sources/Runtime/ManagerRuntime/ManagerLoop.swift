@@ -156,15 +156,15 @@ final class ManagerLoop<Core: NodeCore> {
     if hasChanged { handlers.watchers.tick() }
   }
 
-  /// Older programs cannot open an encrypted log. From this feature level on they cannot take part anyway.
+  /// The first release cannot open an encrypted log, and a manager can return to it until the level is raised.
   private func encryptLogIfDue() {
-    guard !hasRequestedEncryption, Self.featureLevel(of: &manager) >= .encryptsLog else { return }
+    guard !hasRequestedEncryption, Self.isOperable(&manager) else { return }
     hasRequestedEncryption = true
     handlers.store?.encrypt()
   }
 
   @inline(never)
-  private static func featureLevel(of manager: inout Core) -> FeatureLevel { manager.state.featureLevel }
+  private static func isOperable(_ manager: inout Core) -> Bool { manager.state.isOperable }
 
   @inline(never)
   private static func appliedIndex(of manager: inout Core) -> Index { manager.state.appliedIndex }

@@ -258,7 +258,7 @@ extension GatewayError {
     case .overloaded: self = .overloaded
     case .stopped(let reason): self = .stopped(reason: reason)
     case .applied(let applied):
-      if case .refused(let reason) = applied.outcome {
+      if let reason = applied.outcome.refusalText {
         self = .refused(reason: reason)
       } else {
         self = .stopped(reason: "it gave an answer to another question")

@@ -11,32 +11,12 @@ struct LevelTests {
     Proposal(request: nil, origin: "controller/b", wallClockMilliseconds: 0, intent: .raise(level)).encoded()
   }
 
-  private func refusal(_ subject: Subject, _ token: UInt64) -> String? {
-    guard case .applied(let applied) = subject.answers[token], case .refused(let reason) = applied.outcome
-    else { return nil }
-    return reason
-  }
-
-  @Test("the cluster's level is what all understand, and an intent above it does not come into the log")
-  func gate() {
-    var older = Subject.leading()
-    older.submit(.forget(node: "x"), token: 1)
-    #expect(
-      refusal(older, 1)?.contains("not before all managers are heard and understand feature level 2") == true)
-    #expect(older.manager.state.history.intents.allSatisfy { !$0.summary.contains("forget") })
-    var newer = Subject.leading(understanding: .current)
-    #expect(newer.manager.state.featureLevel == .current)
-    newer.submit(.forget(node: "x"), token: 1)
-    #expect(
-      newer.answers[1] == .applied(Applied(index: newer.manager.state.appliedIndex, outcome: .unchanged)))
-  }
-
-  @Test("the leader waits for a manager that was not heard or says nothing of levels, and says for whom")
+  @Test("the leader waits for a manager that was not heard or is older, and says for whom")
   func waits() {
     // The log has a learner beside the one that leads.
     var subject = Subject(
       restored: .fresh(Membership(voters: [NodeID(1)], learners: [NodeID(2)]), admission: Admission()),
-      understanding: .current)
+      clusterLevel: .minimum)
     func problems() -> [String] {
       subject.manager.view(at: subject.now).reports.flatMap(\.report.problems).map(\.message.encoded).filter {
         $0.contains("level")
@@ -44,16 +24,21 @@ struct LevelTests {
     }
     subject.pass(.seconds(2))
     #expect(subject.manager.isLeader)
-    #expect(subject.manager.state.featureLevel == .first)
+    #expect(subject.manager.state.featureLevel == .minimum)
     #expect(
       problems().first?.hasSuffix(
         "understand \(FeatureLevel.current.rawValue): not heard: b: start, replace or remove it") == true)
-    subject.submit(.forget(node: "x"), token: 2)
-    #expect(refusal(subject, 2)?.contains("`tercet status` shows which managers it waits for") == true)
+    subject.submit(.raise(.current), token: 2)
+    guard case .applied(let applied) = subject.answers[2] else {
+      Issue.record("an intent above the level is answered at once")
+      return
+    }
+    #expect(
+      applied.outcome.refusalText?.contains("`tercet status` shows which managers it waits for") == true)
     let report = Report(description: Subject.described("b"), process: 1, sequence: 1, appliedIndex: 0)
-    subject.receive(.report(report), from: 2)
+    subject.receive(.report(report), .understands(.minimum), from: 2)
     subject.pass(.seconds(1))
-    #expect(subject.manager.state.featureLevel == .first)
+    #expect(subject.manager.state.featureLevel == .minimum)
     #expect(problems().first?.hasSuffix("an older version runs on b: upgrade it") == true, "\(problems())")
     subject.receive(.understands(.current), .report(report), from: 2)
     subject.pass(.milliseconds(200))
@@ -65,18 +50,17 @@ struct LevelTests {
     #expect(raised.count == 1)
   }
 
-  @Test("what is beyond a program stops it, with the advice to upgrade it", arguments: [true, false])
-  func stops(raised: Bool) {
-    var subject = Subject()
-    let forgetting = Proposal.of(.forget(node: "x"), token: 1).encoded()
-    subject.follow(2, commands: [raised ? raise(to: .current) : forgetting])
+  @Test("a raise beyond a program stops it, with the advice to upgrade it")
+  func stops() {
+    var subject = Subject(understanding: .minimum, clusterLevel: .minimum)
+    subject.follow(2, commands: [raise(to: .current)])
     #expect(subject.halts.count == 1)
     #expect(
-      subject.halts.first?.contains(
-        "the cluster is at feature level \(raised ? FeatureLevel.current.rawValue : 2)") == true)
+      subject.halts.first?.contains("the cluster is at feature level \(FeatureLevel.current.rawValue)")
+        == true)
     #expect(subject.halts.first?.hasSuffix("upgrade this manager") == true)
-    var newer = Subject(understanding: .current)
-    newer.follow(2, commands: [raise(to: .current), forgetting])
+    var newer = Subject(clusterLevel: .minimum)
+    newer.follow(2, commands: [raise(to: .current)])
     #expect(newer.halts.isEmpty)
     #expect(newer.manager.state.featureLevel == .current)
   }
@@ -91,19 +75,16 @@ struct LevelTests {
     restored.snapshot = Snapshot(
       position: Position(index: 1, term: 1), membership: restored.snapshot.membership, state: state.encoded())
     restored.hardState = HardState(term: 1)
-    let older = Subject(restored: restored)
+    let older = Subject(restored: restored, understanding: .minimum, clusterLevel: .first)
     #expect(older.halts.first?.hasPrefix("the snapshot at 1 cannot be used: ") == true)
-    #expect(Subject(restored: restored, understanding: .current).halts.isEmpty)
+    #expect(Subject(restored: restored).halts.isEmpty)
   }
 
-  @Test("a report's problems keep their codes, and their text is in the field that older managers read")
+  @Test("a report's problems keep their codes, also those of a later version")
   func problemCodes() throws {
     var report = Report(description: Subject.described("b"), process: 5, sequence: 2, appliedIndex: 300)
     report.problems = [Problem(.other, "x"), Problem(.unrecognized("later"), "y", subject: "s", node: "a")]
     #expect(try Report(decoding: report.encoded()) == report)
-    var older = report
-    older.problems = report.problems.map(\.withoutCode)
-    #expect(report.encoded().starts(with: older.encoded()))
   }
 
   @Test("a report with fields of a later version is read, with what this one knows")

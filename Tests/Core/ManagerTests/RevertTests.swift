@@ -6,21 +6,20 @@ import Testing
 
 @Suite("A manager from a snapshot")
 struct RevertTests {
-  @Test("watermarks, which older programs cannot read, begin only at their feature level")
+  @Test("watermarks, which older programs cannot read, begin only at the minimum feature level")
   func waitsForLevel() {
-    var subject = Subject(understanding: .current)
+    var subject = Subject(clusterLevel: .first)
     subject.commit(.raise(FeatureLevel(rawValue: 8)))
     subject.pass(.seconds(2))
     #expect(subject.admission?.recognizesReverts != true && !subject.hasSentStanding)
-    subject.commit(.raise(.recognizesReverts))
+    subject.commit(.raise(.minimum))
     subject.pass(.seconds(1))
     #expect(subject.admission?.recognizesReverts == true && subject.hasSentStanding)
   }
 
   @Test("a manager whose snapshot holds an older program is told to upgrade")
   func olderProgram() {
-    var subject = Subject(understanding: .current)
-    subject.commit(.raise(.recognizesReverts))
+    var subject = Subject()
     subject.receive(.understands(FeatureLevel(rawValue: 8)), from: 2)
     let status = subject.manager.view(at: subject.now).managers[1]
     #expect(status.isReverted && status.diagnostic?.hasSuffix("upgrade it") == true)

@@ -10,9 +10,9 @@ struct WorkerLinkTests {
   private static let worker = ManagerMember(id: NodeID.firstWorker, name: "w", zone: "a", address: "10.0.0.9")
 
   private func follower() -> Subject {
-    var subject = Subject(understanding: .current)
+    var subject = Subject()
     subject.commit(
-      .raise(.current), .access(.storeAuthority(key: SecretContent([1]))),
+      .access(.storeAuthority(key: SecretContent([1]))),
       .access(.addToken(JoinToken(hash: "t", purpose: .worker, expiresMilliseconds: 1, creator: "ana"))),
       .access(.redeem(Redemption(tokenHash: "t", request: "", key: "", node: Self.worker))))
     subject.forgetSent()

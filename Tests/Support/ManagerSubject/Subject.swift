@@ -43,11 +43,13 @@ package struct Subject {
 
   package static let names = ["a", "b", "c"]
 
-  /// Manager 1, named `a`, of a cluster of one or three. It supports the lowest feature level by default, so
-  /// that its log holds only the test's entries.
+  /// Manager 1, named `a`, of a cluster of one or three.
+  ///
+  /// - Parameter clusterLevel: the state's level before the first entry, so that the log holds only the test's entries.
   package init(
     managers: Int = 3, node: NodeDescription = Subject.described("a"), admission: Admission? = Admission(),
-    restored: Restored? = nil, understanding level: FeatureLevel = .first
+    restored: Restored? = nil, understanding level: FeatureLevel = .current,
+    clusterLevel: FeatureLevel = .current
   ) {
     let peers = (1...managers).map {
       Manager.Peer(id: NodeID(UInt64($0)), name: Self.names[$0 - 1], zone: Self.names[$0 - 1])
@@ -60,13 +62,24 @@ package struct Subject {
       configuration: configuration,
       restored: restored ?? .fresh(Membership(voters: peers.map(\.id)), admission: admission),
       disk: Self.disk(1), nonce: 7, at: now)
+    manager.state = Self.emptyState(at: clusterLevel)
     var effects: [Manager.Effect] = []
     manager.start(at: now, into: &effects)
     carryOut(effects)
   }
 
+  /// Only an entry or a snapshot sets a state's level, so this reads a snapshot's version, cluster and level.
+  private static func emptyState(at level: FeatureLevel) -> State {
+    var writer = WireWriter()
+    writer.field(1, 1 as UInt64)
+    writer.field(2, "c1")
+    writer.field(15, level.rawValue)
+    guard let state = try? State(decoding: writer.bytes) else { preconditionFailure("an unreadable state") }
+    return state
+  }
+
   /// A cluster of one, that leads.
-  package static func leading(understanding level: FeatureLevel = .first) -> Subject {
+  package static func leading(understanding level: FeatureLevel = .current) -> Subject {
     var subject = Subject(managers: 1, understanding: level)
     subject.pass(.seconds(2))
     precondition(subject.manager.isLeader)

@@ -38,7 +38,7 @@ struct LeaseRenewal: Sendable {
 extension Manager {
   /// Heartbeats step a manager that is in touch often enough, so this needs no deadline.
   mutating func renewLeases(at now: Instant, into effects: inout [Effect]) {
-    guard raft.leader != nil, raft.isCurrent, now >= contact.leases.next else { return }
+    guard raft.leader != nil, raft.isCurrent, state.isOperable, now >= contact.leases.next else { return }
     let served = state.databases.filter { $1.mayServe(on: configuration.node.name) }
     guard !served.isEmpty || !state.ingresses.isEmpty else {
       contact.leases.next = now + PrimaryFence.renewalInterval

@@ -4,6 +4,8 @@ import Timing
 struct SnapshotSchedule: Sendable {
   var bytesSinceSnapshot = 0
   var lastApplied: Instant
+  /// A raise of the feature level ends with a snapshot, so that no later start replays entries by the former rules.
+  var isOwedForRaise = false
   /// By so many bytes the next snapshot is made earlier.
   private var snapshotLead: Int
   /// The bytes of the last snapshot's state.
@@ -28,11 +30,11 @@ struct SnapshotSchedule: Sendable {
 
   mutating func didSnapshot(bytes: Int, _ configuration: Manager.Configuration, at now: Instant) {
     snapshotLead = isRestDue(configuration, at: now) ? configuration.snapshotLead : 0
-    bytesSinceSnapshot = 0
-    snapshotSize = bytes
+    didRestore(bytes: bytes)
   }
 
   mutating func didRestore(bytes: Int) {
+    isOwedForRaise = false
     bytesSinceSnapshot = 0
     snapshotSize = bytes
   }

@@ -93,7 +93,9 @@ extension Manager {
   // MARK: To workers
 
   @inline(never)  // See `anchor`.
-  var nextWorkerPass: Instant { state.access.workers.isEmpty ? .never : leading?.workers.nextPass ?? .never }
+  var nextWorkerPass: Instant {
+    state.access.workers.isEmpty || !state.isOperable ? .never : leading?.workers.nextPass ?? .never
+  }
 
   mutating func feedWorkers(at now: Instant, into effects: inout [Effect]) {
     guard !state.access.workers.isEmpty else { return }

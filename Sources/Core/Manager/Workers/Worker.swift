@@ -76,10 +76,7 @@ public struct Worker: Sendable {
         effects.append(.answer(submission.token, .stopped(reason: "it is a worker; ask a manager")))
       }
     case .purge(let requested):
-      for request in requested {
-        ask(
-          request.token, purging: request.purges.understood(at: state.featureLevel), at: now, into: &effects)
-      }
+      for request in requested { ask(request.token, purging: request.purges, at: now, into: &effects) }
     case .barrier(let token):
       ask(token, purging: nil, at: now, into: &effects)
     case .finished(let action, let result):
@@ -143,6 +140,8 @@ public struct Worker: Sendable {
         "the cluster is at feature level \(latest.featureLevel.rawValue): upgrade this worker", into: &effects
       )
     }
+    // An older manager leads, and this worker waits for the cluster's upgrade.
+    guard latest.isOperable else { return }
     // A recovery reuses indices, so the reconciler's memory of them is wrong.
     if confirmedAt != nil, latest.recoveries > state.recoveries {
       return halt("the cluster was recovered from a lost majority: restart this worker", into: &effects)
@@ -251,7 +250,9 @@ public struct Worker: Sendable {
     }
     if needsPass || now >= reporting.nextReport { report(at: now, into: &effects) }
     guard needsPass else { return }
-    if let settings = reconciler.changedDriverSettings(state) { effects.append(.configureDrivers(settings)) }
+    if state.isOperable, let settings = reconciler.changedDriverSettings(state) {
+      effects.append(.configureDrivers(settings))
+    }
     effects.append(.changed)
     needsPass = false
   }

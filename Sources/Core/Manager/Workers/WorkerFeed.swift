@@ -10,7 +10,6 @@ struct WorkerFeed: Sendable {
   /// The worker's state once the update in flight has arrived.
   private var base: State
   private var version: UInt64?
-  private var copiesImages = false
   private var reports = SortedMap<String, Report>()
   private var purgedThrough: Index = 0
   /// The update under way; empty if there is none.
@@ -41,12 +40,8 @@ struct WorkerFeed: Sendable {
     guard bytes.isEmpty else { return now - sentAt >= Self.resendAfter ? chunk(term: term, at: now) : nil }
     guard now - sentAt >= Self.heartbeat || hasChanges(source, state, for: node) else { return nil }
     var update = WorkerUpdate(delta: StateDelta(cluster: state.cluster, appliedIndex: state.appliedIndex))
-    if !copiesImages, let report = source.reports[node], report.copiesImages {
-      copiesImages = true
-      version = nil
-    }
     if version != source.version {
-      let latest = source.projection(of: state).state(for: node, copiesImages: copiesImages)
+      let latest = source.projection(of: state).state(for: node)
       if latest != base { update.delta.addChanges(from: base, to: latest) }
       base = latest
       version = source.version
@@ -133,7 +128,7 @@ extension Report {
     summary.holds = holds
     // Only managers send images.
     summary.pullingImages = description.isManager ? pullingImages : pullingImages.map { _ in [] }
-    if description.isManager, copiesImages { summary.images = images.filter(\.isThere) }
+    if description.isManager { summary.images = images.filter(\.isThere) }
     // A launch's error may quote its settings.
     for (place, task) in tasks.enumerated() {
       guard case .ended(let succeeded, _) = task.phase else { continue }
