@@ -2,13 +2,16 @@
 ///
 /// While managers of two versions run together, the newer ones must not write entries that the older ones
 /// cannot read, nor apply an entry by a rule that those do not know. So the log records a level for the
-/// cluster, which the leader raises once every manager has reported support for it (like etcd's cluster
-/// version and Kafka's `metadata.version`). Until then an intent above the level is refused, and a downgrade
-/// is possible. A program below the cluster's level stops and asks to be upgraded.
+/// cluster (like etcd's cluster version and Kafka's `metadata.version`). The leader raises it to `current` once every
+/// manager has reported support for that, and until then a downgrade is possible. A program below the cluster's level
+/// stops and asks to be upgraded.
 ///
-/// A new kind of intent, a new field of an intent or of the state, and a changed rule of `State.apply` each
-/// need a new level. Messages between managers outside the log may gain fields without one: from the second
-/// level on, programs skip unknown fields there. `FeatureLevel+Features.swift` has the level of each feature.
+/// A cluster operates only from `minimum` on. Lower levels exist for replay: `State.apply` keeps their rules, which
+/// `Released/FeatureLevel+Replay.swift` names. Plans, views and other modules assume that all those features are in force.
+///
+/// A new kind of intent, a new field of an intent or of the state, and a changed rule of `State.apply` each need the
+/// level that is not released yet. Messages between managers outside the log may gain fields without one, because
+/// programs skip unknown fields there.
 public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
   public let rawValue: UInt64
 
@@ -25,99 +28,26 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
   public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool { left.rawValue < right.rawValue }
 }
 
-extension Intent {
-  /// The lowest cluster level at which it may be appended to the log.
-  public var requiredLevel: FeatureLevel { rule.level() }
+// The features above `minimum`. A cluster lacks them during a rolling upgrade. Code names the feature that it depends on,
+// never a number or another feature of the same level.
+extension FeatureLevel {
+  /// A raise runs only the migrations of the levels that it crosses: `Raise`.
+  static let migratesOnce = FeatureLevel(rawValue: 13)
+  /// An outcome may hold a refusal's code, which earlier programs cannot read in a snapshot: `RefusalReason`.
+  static let codesRefusals = FeatureLevel(rawValue: 13)
+  /// A worker does not move to a loopback, link-local or multicast address.
+  static let refusesUnroutableWorkers = FeatureLevel(rawValue: 13)
+}
 
-  /// The level that a program must have to apply it.
+extension Intent {
+  /// The level that a program must have to apply it; `first` for every intent that `minimum` knows.
+  ///
+  /// An intent, or a field of one, that is newer than `minimum` gets a case here with the level of its feature. Except
+  /// for a raise, such an intent must stay out of the log until the cluster has that level.
   public var understoodFrom: FeatureLevel {
     switch self {
     case .raise(let level): level
-    case .settings: .storesSettings
-    default: requiredLevel
-    }
-  }
-}
-
-extension Stack {
-  /// The highest level among the features that it uses.
-  var requiredLevel: FeatureLevel {
-    let jobs = services.compactMap(\.job)
-    let features: [(level: FeatureLevel, isUsed: Bool)] = [
-      (.clusterNetwork, !providedServices.isEmpty || services.contains { $0.endpoint != nil }),
-      (.isolatesNetworks, hasInternalNetworks),
-      (.backsUpDatabases, databases.contains { $0.backup != nil }),
-      (.pinsImages, images != nil || services.contains { $0.template.imagePin != nil }),
-      (.maintainsDatabases, databases.contains { $0.profile != nil || $0.vacuumSchedule != nil }),
-      (.setsUpDatabases, databases.contains(where: \.hasSetup)),
-      (.rotatesPasswords, databases.contains(where: \.hasSecondLogin)),
-      (.storesSecrets, hasSecrets),
-      (.rendersSecrets, secrets?.contains(where: \.isTemplate) == true),
-      (.fullStackFormat, needsFullFormat),
-      (.runsJobs, hasJobs),
-      (.holdsDependents, services.contains { $0.dependencies != nil }),
-      (.awaitsJobs, hasAwaitedJobs),
-      (.runsIngresses, ingress != nil),
-      (.pacesIngresses, ingress?.hasMoveSettings == true),
-      (.obtainsCertificates, certificates != nil),
-      (.routesHosts, services.contains(where: \.hasRouteFields)),
-      (.routesHosts, certificates?.contains { $0.isForRoute == true } == true),
-      (.appliesRouteOptions, hasRouteOptions),
-      (.managesVolumeData, volumes != nil),
-      (.runsJobsOnEvents, jobs.contains { $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil }),
-      (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
-      (.runsUpdateCommands, hasUpdateCommands),
-      (.bindsPorts, hasPortAddresses),
-      (.forwardsPurgeHeaders, purger?.headers != nil),
-      (.recordsBuilds, images?.builds != nil),
-      (.recordsWrittenOrder, services.contains(where: \.hasWrittenOrder)),
-    ]
-    return features.filter(\.isUsed).map(\.level).max() ?? .first
-  }
-}
-
-extension Service {
-  var hasRouteFields: Bool { !routes.isEmpty || routeTLS != nil }
-
-  /// No reader sets the flag in `rollback`, but a client of the API may send it.
-  public var hasWrittenOrder: Bool { update.isStopFirstWritten || rollback.isStopFirstWritten }
-}
-
-extension JobChange {
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .observe, .repeatElsewhere: .runsJobsOnEvents
-    case .run, .stop, .advance, .coverNewNodes, .wait, .start, .endTask, .finish: .runsJobs
-    }
-  }
-}
-
-extension DatabaseChange {
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .restart, .reinit, .pause, .resume, .remove, .completed: .databaseCommands
-    case .validated: .validatesParameters
-    case .maintenance(.adopted): .adoptsUpgrades
-    case .maintenance: .maintainsDatabases
-    case .cancelReinit: .cancelsReinits
-    case .failed, .recovered: .recordsDatabaseFailures
-    case .acknowledged, .conflict: .recordsCommitPositions
-    }
-  }
-}
-
-extension DatabaseStep {
-  var requiredLevel: FeatureLevel {
-    acknowledged != nil || uncompared != nil ? .recordsCommitPositions : reason?.requiredLevel ?? .first
-  }
-}
-
-extension ManagerStep {
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .disk, .completed: .first
-    case .abandoned: .abandonsManagerChanges
-    case .release: .releasesManagers
+    default: .first
     }
   }
 }

@@ -123,7 +123,8 @@ extension Outcome: WireRecord {
     coder.oneOf(&self, "an outcome") {
       $0.add(1, .accepted)
       $0.add(2, .unchanged)
-      $0.add(3, Self.refused) { if case .refused(let reason) = $0 { reason } else { nil } }
+      $0.add(3, Self.refused(reason:)) { if case .refused(.text(let text)) = $0 { text } else { nil } }
+      $0.add(4, { .refused(.coded($0)) }) { if case .refused(.coded(let code)) = $0 { code } else { nil } }
     }
   }
 }

@@ -113,7 +113,15 @@ public enum Outcome: Hashable, Sendable {
   /// The cluster was already in the requested state.
   case unchanged
   /// The intent is invalid; the state is unchanged.
-  case refused(reason: String)
+  case refused(RefusalReason)
+
+  /// A refusal that is stored as its text. A new refusal gets a code instead: see `RefusalReason`.
+  public static func refused(reason: String) -> Outcome { .refused(.text(reason)) }
+
+  /// The refusal in words; nil if the intent was not refused.
+  public var refusalText: String? {
+    if case .refused(let reason) = self { reason.description } else { nil }
+  }
 
   public var isRefused: Bool {
     if case .refused = self { true } else { false }

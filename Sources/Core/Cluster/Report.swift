@@ -57,7 +57,5 @@ public struct Report: Hashable, Sendable {
     self.appliedIndex = appliedIndex
   }
 
-  public var copiesImages: Bool { pullingImages != nil }
-
   public func holds(image key: String) -> Bool { images.contains { $0.image == key && $0.isThere } }
 }

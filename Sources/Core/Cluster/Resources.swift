@@ -68,9 +68,7 @@ extension State {
       services = newValue.services
     }
   }
-}
 
-extension PlanningState {
   public var pins: any VolumePins {
     VolumeHomes(nodes: nodes, services: services, tasks: tasks, localVolumes: localVolumes)
       .inForce(at: featureLevel, or: volumeRecords)

@@ -31,10 +31,12 @@ extension State {
     let oldObjects = proposal.intent.mayChangeObjects && featureLevel >= .recordsObjects ? objects : nil
     let oldRoutes = proposal.intent.mayChangeRoutes && featureLevel >= .handsOverRoutes ? tls : nil
     let oldExport = proposal.intent.mayChangeExport && clusterBackup.isActive ? ExportedParts(self) : nil
-    let outcome =
-      refusal(ofAuthorOf: proposal).map { Outcome.refused(reason: $0) } ?? perform(proposal)
+    let formerLevel = featureLevel
+    let outcome = refusal(ofAuthorOf: proposal).map { Outcome.refused($0) } ?? perform(proposal)
     if !proposal.intent.isPurge {
-      runPasses(after: proposal, outcome, since: oldObjects, oldRoutes, oldExport)
+      let isRaise = if case .raise = proposal.intent { !outcome.isRefused } else { false }
+      let raise = isRaise ? Raise(former: formerLevel, new: featureLevel) : nil
+      runPasses(after: proposal, outcome, since: oldObjects, oldRoutes, oldExport, migrating: raise)
     }
     if let request = proposal.request, !proposal.isShared {
       requests.record(request, RequestLedger.Answer(index: index, outcome: outcome))

@@ -10,9 +10,11 @@ extension State {
   /// A pass comes after all that write to what it reads. The order is part of the log's meaning, so changing it needs a
   /// feature level. No pass writes to a part that stays the same, so that the part keeps sharing its storage with earlier
   /// states and compares in constant time.
+  ///
+  /// - Parameter raise: nil unless the entry is a raise that was not refused.
   mutating func runPasses(
     after proposal: Proposal, _ outcome: Outcome, since oldObjects: Objects?, _ oldRoutes: Certificates?,
-    _ oldExport: ExportedParts?
+    _ oldExport: ExportedParts?, migrating raise: Raise?
   ) {
     let intent = proposal.intent
     let time = proposal.wallClockMilliseconds
@@ -21,6 +23,7 @@ extension State {
     if !outcome.isRefused, featureLevel >= .remembersWithheldSecrets { recordWithheldSecrets(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersRecoveredKeys { recordRecoveredKeys(after: intent) }
     if !outcome.isRefused, featureLevel >= .authorizesFailures { recordReservedImages(after: proposal) }
+    if let raise { migrateAccess(at: raise) }
     // Routes follow the declared services, and remove those that have handed theirs over.
     if case .accepted = outcome { followRoutes(after: oldRoutes, time: time) }
     // Jobs follow their services, and the gates of updates follow the jobs' runs.
@@ -28,6 +31,7 @@ extension State {
     workloads.recordUpdateCommands(after: proposal)
     // A rollout that has failed, also at its gate, fails its group. The routes and the jobs then follow once more.
     let routes = groups.isEmpty ? nil : tls
+    if let raise { migrateGroups(at: raise) }
     if settleGroups(after: proposal, outcome) {
       if routes != nil { followRoutes(after: routes, time: time) }
       workloads.recordJobs(after: proposal)
@@ -35,6 +39,7 @@ extension State {
     }
     // The services and tasks are final now, and give the volumes their homes.
     storage.recordVolumes(after: intent)
+    if let raise { migrateVolumes(at: raise) }
     if case .accepted = outcome { endOperations(after: proposal) }
     // Nothing changes tasks or revisions any more. These two passes keep only what those need.
     if intent.movesTasks { setServiceCaches() }

@@ -2,14 +2,12 @@
 /// serves both `State` and `StateExcerpt`.
 public protocol PlanningState {
   var cluster: String { get }
-  var featureLevel: FeatureLevel { get }
   var settings: ClusterSettings { get }
   var nodes: NodeMap { get }
   var services: ServiceMap { get }
   var tasks: TaskMap { get }
   var oneOffs: TaskMap { get }
   var localVolumes: LocalVolumeMap { get }
-  var volumeRecords: SortedMap<ServiceName, VolumeRecord> { get }
   var registryLogins: SortedMap<String, StackLogins> { get }
   var databases: DatabaseMap { get }
   var certificates: CertificateMap { get }
@@ -18,6 +16,7 @@ public protocol PlanningState {
   var ingresses: IngressMap { get }
   var network: ClusterNetwork? { get }
   var access: Access { get }
+  var pins: any VolumePins { get }
 }
 
 extension State: PlanningState {}
@@ -26,14 +25,12 @@ extension State: PlanningState {}
 /// as its excerpt is equal.
 package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package let cluster: String
-  package let featureLevel: FeatureLevel
   package let settings: ClusterSettings
   package let nodes: NodeMap
   package let services: ServiceMap
   package let tasks: TaskMap
   package let oneOffs: TaskMap
   package let localVolumes: LocalVolumeMap
-  package let volumeRecords: SortedMap<ServiceName, VolumeRecord>
   package let registryLogins: SortedMap<String, StackLogins>
   package let databases: DatabaseMap
   package let certificates: CertificateMap
@@ -45,14 +42,12 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
 
   package init(of state: borrowing State) {
     cluster = state.cluster
-    featureLevel = state.featureLevel
     settings = state.settings
     nodes = state.nodes
     services = state.services
     tasks = state.tasks
     oneOffs = state.oneOffs
     localVolumes = state.localVolumes
-    volumeRecords = state.volumeRecords
     registryLogins = state.registryLogins
     databases = state.databases
     certificates = state.certificates
@@ -61,5 +56,9 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
     ingresses = state.ingresses
     network = state.network
     access = state.access
+  }
+
+  package var pins: any VolumePins {
+    VolumeHomes(nodes: nodes, services: services, tasks: tasks, localVolumes: localVolumes)
   }
 }

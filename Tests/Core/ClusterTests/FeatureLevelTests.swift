@@ -1,32 +1,51 @@
 import Testing
-import Timing
 
 @testable import Cluster
 
 @Suite struct FeatureLevelTests {
   private static let released: [(level: UInt64, features: [FeatureLevel])] = [
     (1, [.first]),
-    (2, [.forgetsNodes, .boundsPurgeBytes, .skipsUnknownFields]),
-    (3, [.recordsCompletedTasks, .checksPortsOnRollback, .retriesRollouts, .prefetchesImages]),
-    (4, [.recordsFailedTasks, .forcesTakeovers]),
+    (2, [.boundsPurgeBytes]),
+    (3, [.checksPortsOnRollback, .retriesRollouts]),
     (5, [.abandonsManagerChanges, .recordsLostCopies, .compensatesLostEntries]),
     (6, [.countsRecoveries]),
-    (
-      7,
-      [
-        .clusterNetwork, .backsUpDatabases, .pinsVolumes, .pinsImages, .rollsBackServices, .restartsServices,
-        .labelsNodes, .databaseCommands, .validatesParameters, .recordsTransitions, .maintainsDatabases,
-        .storesSecrets, .encryptsLog, .assignsPorts, .fullStackFormat, .runsJobs, .controlsAccess,
-        .drainsAtShutdown,
-      ]
-    ),
+    (7, [.pinsVolumes, .validatesParameters, .recordsTransitions, .assignsPorts, .fullStackFormat]),
     (
       8,
       [
-        .authorizesEntries, .recordsStackVolumes, .limitsPlaceholders, .sealsExports, .cancelsReinits,
-        .abandonsPromotions, .recordsDatabaseFailures, .reportsDamagedCopies, .lowersDatabaseLimits,
-        .holdsRequests, .drillsTestCommit, .disablesWorkersInCopies, .runsIngresses, .obtainsCertificates,
-        .sharesHostPorts, .balancesUDP, .runsOneOffs, .editsObjects, .runsJobsOnEvents, .limitsJobTime,
+        .authorizesEntries, .recordsStackVolumes, .limitsPlaceholders, .lowersDatabaseLimits,
+        .disablesWorkersInCopies, .sharesHostPorts, .balancesUDP,
+      ]
+    ),
+    (
+      9,
+      [
+        .recordsCommitPositions, .recordsBackupOrigins, .mergesRevisions, .checksSwarmNames,
+        .remembersWithheldSecrets, .restrictsUptimeTargets, .recordsObjects, .sharesACMEAccounts,
+        .pacesIngresses, .changesMTU, .movesNodes, .probesAddresses, .managesVolumeData,
+      ]
+    ),
+    (
+      10,
+      [
+        .lendsSecrets, .assignsDatabasePorts, .holdsDependents, .adoptsNewData, .locatesVolumes,
+        .restoresJointly, .auditsBackups, .listsOperations, .authorizesEdits, .checksKeptData, .routesHosts,
+        .encryptsNewNetworks,
+      ]
+    ),
+    (
+      11,
+      [
+        .handsOverRoutes, .appliesRouteOptions, .rotatesPasswords, .watchesRoutes, .restartsFormerVersions,
+        .checksVolumesOnRollback,
+      ]
+    ),
+    (
+      12,
+      [
+        .remembersRecoveredKeys, .keepsEveryPath, .flushesStacks, .authorizesFailures, .endsRolesWithKeys,
+        .locatesWithdrawnVolumes, .checksUnwrittenVolumesOnRollback, .groupsUpdates,
+        .recordsUncountedFailures,
       ]
     ),
   ]
@@ -36,35 +55,44 @@ import Timing
     #expect(features.map(\.rawValue) == features.map { _ in level })
   }
 
-  @Test("a stack needs the highest level among its features, in every pair of them")
-  func stackLevel() {
-    let features: [(level: UInt64, use: (inout Stack) -> Void)] = [
-      (1, { _ in }),
-      (7, { $0.services[0].endpoint = ServiceEndpoint() }),
-      (7, { $0.services[0].template.ports = [Port(target: 80, published: 0)] }),
-      (7, { $0.secrets = [] }),
-      (7, { $0.services.append(Self.job { _ in }) }),
-      (8, { $0.ingress = Ingress() }),
-      (8, { $0.certificates = [] }),
-      (8, { $0.services.append(Self.job { $0.timeLimit = .seconds(5) }) }),
-      (8, { $0.services.append(Self.job { $0.runsAfterIngressMove = true }) }),
-      (8, { $0.services.append(Self.job { $0.runsAfterOutageOf = ["web"] }) }),
-    ]
-    for first in features {
-      for second in features {
-        var stack = shop()
-        first.use(&stack)
-        second.use(&stack)
-        #expect(Intent.deploy(stack).requiredLevel.rawValue == max(first.level, second.level))
-      }
-    }
+  @Test("only a raise needs more of a program than the minimum")
+  func understood() {
+    #expect(Intent.raise(.current).understoodFrom == .current)
+    #expect(Replica.populated(at: .minimum).log.allSatisfy { $0.intent.understoodFrom <= .minimum })
   }
 
-  private static func job(_ change: (inout Job) -> Void) -> Service {
-    var service = Service(name: "job", template: TaskTemplate(image: "job:1"))
-    var job = Job()
-    change(&job)
-    service.job = job
-    return service
+  @Test(
+    "a migration runs when its level is crossed, and is repeated only up to level 12",
+    arguments: [
+      (6, 9, false, false), (9, 10, true, true), (6, 12, true, true), (1, 13, true, true),
+      (10, 11, false, true),
+      (12, 12, false, true), (11, 13, false, false), (12, 13, false, false), (13, 13, false, false),
+    ] as [(UInt64, UInt64, Bool, Bool)])
+  func crossing(former: UInt64, new: UInt64, crosses: Bool, crossesOrRepeats: Bool) {
+    let raise = Raise(former: FeatureLevel(rawValue: former), new: FeatureLevel(rawValue: new))
+    #expect(raise.crosses(.locatesVolumes) == crosses)
+    #expect(raise.crossesOrRepeats(.locatesVolumes) == crossesOrRepeats)
+  }
+
+  @Test("the raise to level 13 changes only the level and the history")
+  func raiseTo13() {
+    var replica = Replica.populated(at: FeatureLevel(rawValue: 12))
+    // A deployer removes a privilege, so that only the record keeps the image's name reserved.
+    let plain = TaskTemplate(image: "tercet.internal/ops/web")
+    var privileged = plain
+    privileged.mounts = [Mount(kind: .bind, source: "/srv", target: "/srv")]
+    replica.accept(
+      .access(.grant(operator: "ci", Grant(.deployer, stacks: ["ops"]), key: nil)),
+      .deploy(Stack(name: "ops", services: [Service(name: "web", template: privileged)])))
+    let removal = Intent.deploy(Stack(name: "ops", services: [Service(name: "other", template: template())]))
+    #expect(replica.apply(removal, by: "ci") == .accepted)
+    #expect(replica.state.reservedImages.map(\.stack) == ["ops"])
+
+    var expected = replica.state
+    replica.accept(.raise(FeatureLevel(rawValue: 13)))
+    expected.featureLevel = FeatureLevel(rawValue: 13)
+    expected.appliedIndex += 1
+    expected.history = replica.state.history
+    #expect(replica.state == expected)
   }
 }

@@ -123,6 +123,7 @@ extension Golden {
     Golden(Outcome.accepted, "0a00"),
     Golden(Outcome.unchanged, "1200"),
     Golden(Outcome.refused(reason: "no"), "1a026e6f"),
+    Golden(Outcome.refused(.coded(.unroutableAddress(worker: "w", address: "::"))), "22090a070a017712023a3a"),
   ]
 
   private static let intents = [
@@ -145,7 +146,7 @@ extension Golden {
     Golden(Intent.drain(node: "a"), "320161"),
     Golden(Intent.activate(node: "a"), "3a0161"),
     Golden(Intent.forget(node: "a"), "92010161"),
-    Golden(Intent.raise(.forgetsNodes), "880102"),
+    Golden(Intent.raise(FeatureLevel(rawValue: 2)), "880102"),
     Golden(
       Intent.managers(
         ManagerChange(

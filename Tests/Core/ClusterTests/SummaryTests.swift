@@ -30,7 +30,7 @@ struct SummaryTests {
       (.drain(node: "a1"), "drain a1"),
       (.activate(node: "a1"), "activate a1"),
       (.forget(node: "a1"), "forget node a1"),
-      (.raise(.forgetsNodes), "all managers understand feature level 2"),
+      (.raise(FeatureLevel(rawValue: 2)), "all managers understand feature level 2"),
       (
         .register(NodeDescription(name: "a1", zone: "a", address: "10.0.0.1")),
         "register node a1 in zone a"

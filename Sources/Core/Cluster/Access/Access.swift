@@ -178,15 +178,6 @@ public enum AccessChange: Hashable, Sendable {
   case storeAuthority(key: SecretContent)
   case certificateLifetime(seconds: Int)
 
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .moveWorker: .movesNodes
-    case .listKey, .revokeKey: .listsKeys
-    case .addToken(let token) where token.keyExpiresMilliseconds != nil: .listsKeys
-    default: .controlsAccess
-    }
-  }
-
   var summary: String {
     switch self {
     case .grant(let name, let grant, _): "operator \(name) is \(grant.summary)"

@@ -84,9 +84,12 @@ extension State {
   /// certificate's, so the present uses alone would not protect the secret.
   mutating func recordWithheldSecrets(after intent: Intent) {
     switch intent {
-    case .deploy, .edit, .secret, .remove, .rollBack, .rollBackStack, .raise: break
-    default: return
+    case .deploy, .edit, .secret, .remove, .rollBack, .rollBackStack: recordWithheldSecrets()
+    default: break
     }
+  }
+
+  mutating func recordWithheldSecrets() {
     let candidates = secrets.values.filter { $0.stack == nil && $0.current != nil && !$0.isWithheld }
     guard !candidates.isEmpty else { return }
     let uses = stacks.map { (stack: $0, effects: Set(Reach(of: $0, in: self).uses)) }

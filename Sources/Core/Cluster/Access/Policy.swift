@@ -5,7 +5,7 @@ public struct Policy {
     case allowed
     case forbidden(reason: String)
     /// The state refuses the intent for any author, so there is no result to authorise.
-    case invalid(reason: String)
+    case invalid(reason: RefusalReason)
   }
 
   private let name: String
@@ -292,7 +292,7 @@ public struct Policy {
     case .readsSecret(let id) where !ownership.mayRead(id) && holds(.lendsSecret(id)):
       return "\(id) is only for the job that follows the ingress; changing that job or its configs needs a "
         + "privileged deployer, and any other use an admin"
-    // The history stores the reason, which must be the same on managers of an earlier release.
+    // The history stores the reason, so an earlier release's entry must get the same words.
     case .readsSecret(let id)
     where ownership.isWithheld(id) && before.featureLevel < .remembersWithheldSecrets:
       return "\(id) is only for a backup or a heartbeat; an admin has to deploy any other use"
@@ -382,13 +382,14 @@ extension Proposal {
 extension State {
   /// Why the entry's author is no longer authorised; nil if authorised, or if the author is not an operator.
   /// The operator's rights, or the stack, may have changed since a manager accepted the request.
-  func refusal(ofAuthorOf proposal: Proposal) -> String? {
+  func refusal(ofAuthorOf proposal: Proposal) -> RefusalReason? {
     guard featureLevel >= .authorizesEntries, let name = proposal.operatorName else { return nil }
     let record = access.operators[name]
-    guard record?.isRevoked != true else { return "operator \(name) was revoked meanwhile" }
+    guard record?.isRevoked != true else { return .text("operator \(name) was revoked meanwhile") }
     switch Policy(forOperator: name, record?.grant ?? .admin, in: self).verdict(on: proposal.intent) {
     case .allowed: return nil
-    case .forbidden(let reason), .invalid(let reason): return reason
+    case .forbidden(let reason): return .text(reason)
+    case .invalid(let reason): return reason
     }
   }
 }

@@ -26,10 +26,13 @@ extension State {
     case .deploy(let stack): changed = [stack.name]
     case .remove(let stack): changed = [stack]
     case .edit(let edit): changed = edit.deployedStack.map { [$0] } ?? []
-    case .raise: changed = stacks
     default: return
     }
     let grant = proposal.operatorName.flatMap { access.operators[$0]?.grant } ?? .admin
+    recordReservedImages(of: changed, by: grant)
+  }
+
+  mutating func recordReservedImages(of changed: [String], by grant: Grant) {
     let kept = reservedImages.filter { !grant.mayUseHostPrivileges || !changed.contains($0.stack) }
     let declared = changed.flatMap { reservedImages(inStack: $0) { $0.cause == .declared } }
     let images = Set(kept + declared).sorted()

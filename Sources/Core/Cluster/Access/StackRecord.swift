@@ -43,17 +43,22 @@ extension State {
   /// The deployed stacks, and the removed ones that still have records.
   var knownStacks: [String] { Set(stacks + stackRecords.keys + volumeRecords.keys.map(\.stack)).sorted() }
 
+  func record(ofStack stack: String) -> StackRecord { stackRecords[stack] ?? StackRecord() }
+
   /// Updates the records after an intent that was not refused.
   mutating func recordStacks(after intent: Intent) {
     switch intent {
     case .deploy(let stack): add(services.mountedVolumes(of: stack.name), toRecordOf: stack.name)
     case .edit(let edit):
       if let stack = edit.deployedStack { add(services.mountedVolumes(of: stack), toRecordOf: stack) }
-    case .raise:
-      for stack in knownStacks {
-        add(volumeRecords.pinnedVolumes(of: stack) + services.mountedVolumes(of: stack), toRecordOf: stack)
-      }
     default: break
+    }
+  }
+
+  /// Records the volumes of every known stack, also those that only the pin of a removed service names.
+  mutating func recordAllStacks() {
+    for stack in knownStacks {
+      add(volumeRecords.pinnedVolumes(of: stack) + services.mountedVolumes(of: stack), toRecordOf: stack)
     }
   }
 

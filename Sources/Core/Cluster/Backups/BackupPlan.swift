@@ -99,13 +99,9 @@ public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var ownsRepository = false
   /// In a rehearsal, a salvage repairs nothing in the repository.
   public var isReadOnly = false
-  /// A drill must find the primary's test commit in the restored data.
-  public var awaitsTestCommit = false
   /// `Backups.owners`: this cluster is the first.
   public var owners: [BackupOwner] = []
   public var restoredFrom: RestoreOrigin?
-  /// A restore's outcome has its `origin`, which managers of earlier releases cannot read.
-  public var reportsOrigin = false
   /// The backup of the last drill that passed. The repository may lack its record of that.
   public var provenLabel: String?
   public var hasFailedDrill = false
@@ -117,8 +113,6 @@ public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var neededPoints: [RestorePoint] = []
   /// `DatabaseBackups.newestPoints(of:)`.
   public var volumePoints: [VolumePoint] = []
-  /// The cluster's, for `BackupOutcome.limited(to:)`.
-  public var featureLevel = FeatureLevel.current
 
   public init(token: String, request: BackupRequest, specification: Specification) {
     self.token = token
@@ -152,10 +146,6 @@ extension Backups {
     work.ownsRepository = ownsRepository
     work.owners = owners(in: state.cluster)
     work.restoredFrom = restoredFrom
-    // The primary's manager may be of a release that makes none.
-    work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .drillsTestCommit
-    work.reportsOrigin = state.featureLevel >= .recordsBackupOrigins
-    work.featureLevel = state.featureLevel
     work.isReadOnly = state.isRehearsal
     work.provenLabel = lastGoodDrill?.label
     if let verdict = lastDrill?.outcome.verdict, verdict != .succeeded {

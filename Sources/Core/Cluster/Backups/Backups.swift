@@ -201,24 +201,6 @@ public struct BackupOutcome: Hashable, Sendable {
     self.verdict = verdict
     self.message = message.prefix(800)
   }
-
-  /// Without the fields that a manager of this level cannot read.
-  public func limited(to level: FeatureLevel) -> BackupOutcome {
-    var outcome = self
-    if level < .restoresJointly { outcome.restorePoint = nil }
-    guard level < .auditsBackups else { return outcome }
-    if !isIntermediate { outcome.message = ([message] + warnings).joined(separator: "; ") }
-    outcome.warnings = []
-    outcome.label = nil
-    return outcome
-  }
-
-  /// That of its newest fields.
-  var requiredLevel: FeatureLevel {
-    if restorePoint != nil { return .restoresJointly }
-    if !warnings.isEmpty || label != nil { return .auditsBackups }
-    return origin == nil ? .backsUpDatabases : .recordsBackupOrigins
-  }
 }
 
 /// A run that has ended.
@@ -268,19 +250,6 @@ public enum BackupChange: Hashable, Sendable {
   case replace(run: Index)
   /// No more WAL may go into the stanza.
   case diverge(ArchiveConflict)
-
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .inherit, .diverge: .recordsBackupOrigins
-    case .begin(let request) where request.abandonsData: .locatesVolumes
-    case .begin(let request) where request.isJoint || request.point != nil: .restoresJointly
-    case .begin(let request) where request.salvages: .auditsBackups
-    case .begin(let request) where request.source != nil: .copiesDatabases
-    case .begin(let request) where request.history != nil: .recordsBackupOrigins
-    case .finish(_, let outcome): outcome.requiredLevel
-    case .begin, .cancel, .replace: .backsUpDatabases
-    }
-  }
 
   var summary: String {
     switch self {

@@ -23,7 +23,7 @@ public struct DatabaseBackups {
     case .inherit(let owners):
       var outcome = Outcome.accepted
       databases.update(name) { outcome = $0.backups.inherit(owners) }
-      guard case .refused(let reason) = outcome else { return outcome }
+      guard let reason = outcome.refusalText else { return outcome }
       refusal = reason
     case .diverge(let conflict):
       refusal = leaveStanza(after: conflict, of: database, time: time)

@@ -24,7 +24,7 @@ extension State {
       }
     case .finish, .replace, .diverge: outcome = .refused(reason: "this is only for databases")
     }
-    guard case .refused(let reason) = outcome else { return outcome }
+    guard let reason = outcome.refusalText else { return outcome }
     return .refused(reason: "volume \(name): \(reason)")
   }
 

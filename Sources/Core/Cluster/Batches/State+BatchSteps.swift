@@ -39,7 +39,8 @@ extension State {
     switch trial.perform(intent, for: batch, time: 0) {
     case .accepted: return next
     case .unchanged: return .fail("\(subject) has no data that could move")
-    case .refused(let reason):
+    case .refused(let refusal):
+      let reason = refusal.description
       if awaitsNode(batch) { return .blocked(reason) }
       return obstacle(to: intent) == nil ? .fail(reason) : .wait(reason)
     }

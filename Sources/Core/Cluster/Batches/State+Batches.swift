@@ -44,7 +44,7 @@ extension State {
       batch.outcome = finalOutcome(of: batch)
       for stack in batch.heldStacks { _ = hold(stack: stack, false, by: .recovery, time: time) }
       if case .evacuate(let node) = batch.goal,
-        case .refused(let reason) = perform(.drain(node: node), for: batch, time: time)
+        let reason = perform(.drain(node: node), for: batch, time: time).refusalText
       {
         batch.outcome = BackupOutcome(.failed, FailureText(reason))
       }

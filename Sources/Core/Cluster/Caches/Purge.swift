@@ -54,14 +54,6 @@ public enum Purge: Hashable, Codable, Sendable {
     }
   }
 
-  public var requiredLevel: FeatureLevel {
-    switch self {
-    case .address, .ban, .key: .first
-    case .request: .forwardsPurgeHeaders
-    case .flush: .flushesStacks
-    }
-  }
-
   /// The longest host in bytes: a DNS name and a port.
   public static let maximumHostBytes = 260
   /// The longest path with its query that the zone endpoint accepts, in bytes.
@@ -76,15 +68,6 @@ public enum Purge: Hashable, Codable, Sendable {
     case .request(let request): request.address.byteCount + request.headers.byteCount
     case .flush(let stack): stack.utf8.count
     }
-  }
-}
-
-extension [Purge] {
-  var requiredLevel: FeatureLevel { reduce(.first) { Swift.max($0, $1.requiredLevel) } }
-
-  /// A client's purges without those that the cluster's feature level lacks.
-  package func understood(at level: FeatureLevel) -> [Purge] {
-    requiredLevel <= level ? self : filter { $0.requiredLevel <= level }
   }
 }
 

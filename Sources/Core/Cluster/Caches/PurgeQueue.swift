@@ -41,9 +41,6 @@ public struct PurgeQueue: Hashable, Sendable {
   static var roomyCount: Int { capacity * 3 / 4 }
   static var roomyBytes: Int { maximumBytes * 3 / 4 }
 
-  /// Whether the queue should be trimmed soon: all of it is in every snapshot.
-  public var isLong: Bool { count > Self.capacity / 10 || byteCount > Self.maximumBytes / 10 }
-
   /// Whether the queue is over half full. When it overflows, a lagging cache has to be flushed.
   public var isHalfFull: Bool { count > Self.capacity / 2 || byteCount > Self.maximumBytes / 2 }
 
@@ -51,7 +48,7 @@ public struct PurgeQueue: Hashable, Sendable {
 
   /// Appends a batch. Returns the batches that were dropped to make room, in order.
   ///
-  /// - Parameter boundsBytes: whether `maximumBytes` applies. Older programs do not know that limit.
+  /// - Parameter boundsBytes: whether `maximumBytes` applies. The first entries of a released log had no such limit.
   mutating func append(_ batch: Batch, boundsBytes: Bool = false) -> [Batch] {
     take(batch)
     let isFull = count > Self.capacity || boundsBytes && byteCount > Self.maximumBytes

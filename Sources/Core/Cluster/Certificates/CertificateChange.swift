@@ -14,18 +14,9 @@ public enum CertificateChange: Hashable, Sendable {
   /// The leader's daemon has reached the cluster under the domains that failed validation.
   case arrive
 
-  /// A failed order, with the details that the cluster's level can store.
-  public static func failure(of order: UInt64, _ rejection: OrderRejection, at level: FeatureLevel) -> Self {
-    level >= .followsIssuers
-      ? .reject(order: order, rejection) : .fail(order: order, reason: rejection.reason)
-  }
-
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .renew, .prepare, .begin, .issue, .fail: .obtainsCertificates
-    case .reject, .advise: .followsIssuers
-    case .arrive: .awaitsDomains
-    }
+  /// A failed order.
+  public static func failure(of order: UInt64, _ rejection: OrderRejection) -> Self {
+    .reject(order: order, rejection)
   }
 
   var summary: String {

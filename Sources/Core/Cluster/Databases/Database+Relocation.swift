@@ -26,10 +26,9 @@ extension Database {
   }
 
   /// Nil if its copies are where they belong, and while it has no primary.
-  public func relocation(among nodes: NodeMap, at level: FeatureLevel) -> Relocation? {
+  public func relocation(among nodes: NodeMap) -> Relocation? {
     func stays(_ node: String) -> Bool { nodes[node].map(belongs(on:)) != false }
     guard let primary, !members.allSatisfy(stays) else { return nil }
-    guard level >= .relocatesDatabases else { return .blocked("upgrade all managers first") }
     let secondary = members.dropFirst().first
     if let secondary, nodes[secondary]?.isRemovedManager == true { return .release }
     if let reason = refusalWhilePaused { return .blocked(reason) }

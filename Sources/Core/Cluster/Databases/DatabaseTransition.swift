@@ -35,18 +35,6 @@ public struct DatabaseTransition: Hashable, Sendable {
       case .upgradeRolledBack: "the upgrade was rolled back"
       }
     }
-
-    /// The level from which a step may carry this reason.
-    public var requiredLevel: FeatureLevel {
-      switch self {
-      case .zonesChanged, .nodeRemoved: .relocatesDatabases
-      case .zonesCut: .gathersSites
-      case .primaryBehind: .recordsCommitPositions
-      case .primaryDamaged, .secondaryDamaged: .reportsDamagedCopies
-      case .promotionAbandoned: .abandonsPromotions
-      default: .recordsTransitions
-      }
-    }
   }
 
   /// Transitions kept for each database.

@@ -58,19 +58,6 @@ public struct Edit: Hashable, Sendable {
     }
   }
 
-  var requiredLevel: FeatureLevel {
-    let service: Service? = if case .service(let service, _, _, _) = change { service } else { nil }
-    if let service, service.hasWrittenOrder { return .recordsWrittenOrder }
-    if service?.job?.isAwaited != nil { return .awaitsJobs }
-    if service?.routeOptions != nil { return .appliesRouteOptions }
-    if service?.hasRouteFields == true { return .routesHosts }
-    if deployment != nil || service?.dependencies != nil { return .holdsDependents }
-    if case .secret(let secret, _, _) = change, secret.isTemplate { return .rendersSecrets }
-    if service?.updateCommands != nil { return .runsUpdateCommands }
-    if isInternal || service?.internalNetworks.isEmpty == false { return .isolatesNetworks }
-    return document != nil || isRollback ? .recordsObjects : .editsObjects
-  }
-
   var object: ObjectName {
     switch change {
     case .service(let service, let stack, _, _): .service(ServiceName(stack: stack, service: service.name))

@@ -15,15 +15,6 @@ public enum IngressChange: Hashable, Sendable {
   /// The holder has been fit for long enough to end the damping.
   case steady(generation: UInt64)
 
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .probed: .probesAddresses
-    case .rerouted, .steady: .pacesIngresses
-    case .assign(_, _, _, let handover): handover?.isRerouting == true ? .pacesIngresses : .runsIngresses
-    case .move, .decline, .endHandover: .runsIngresses
-    }
-  }
-
   var isRequest: Bool { if case .move = self { true } else { false } }
 
   var summary: String {

@@ -49,8 +49,6 @@ public struct IngressPlan: Hashable, Sendable {
   /// All nodes, this one included.
   public var peers: [Peer]
   public var entries: [Entry]
-  /// The kernel removes the addresses after `Tolerance.addressLifetime`, unless that is extended.
-  public var addressesExpire: Bool
 
   /// Whether the node's guard keeps an address without asking another.
   public var holdsAlone: Bool {
@@ -61,7 +59,6 @@ public struct IngressPlan: Hashable, Sendable {
   public init(for node: String, in state: some PlanningState, mayTake: Bool, votesAlone: Bool = false) {
     cluster = state.cluster
     self.node = node
-    addressesExpire = state.featureLevel >= .expiresAddresses
     entries = state.ingresses.map { stack, ingress in
       let role: Role =
         ingress.holder == node ? .holder : ingress.handover?.node == node ? .formerHolder : .standby

@@ -31,7 +31,7 @@ extension State {
   /// For how long visitors may reach a former holder after the jobs have succeeded. Nil if they follow the
   /// announcement of the address at once.
   public func propagationDelay(ofStack stack: String) -> Duration? {
-    guard featureLevel >= .pacesIngresses, let ingress = ingresses[stack]?.specification else { return nil }
+    guard let ingress = ingresses[stack]?.specification else { return nil }
     let isIndirect = ingress.addresses.isEmpty || !reroutingJobs(ofStack: stack).isEmpty
     return ingress.propagationDelay ?? (isIndirect ? Self.usualPropagationDelay : nil)
   }

@@ -18,7 +18,13 @@ extension State {
     let old = Baseline(self)
     let applied = apply(proposal, at: index)
     let isIgnored = applied.isRepeated || applied.outcome.isRefused
-    return (applied, Self.violations { checkInvariants(after: old, isIgnored: isIgnored, $0) })
+    let violations = Self.violations { check in
+      checkInvariants(after: old, isIgnored: isIgnored, check)
+      if case .refused(.coded) = applied.outcome {
+        check(featureLevel >= .codesRefusals, "a refusal has a code only where every manager can read it")
+      }
+    }
+    return (applied, violations)
   }
 
   /// The state before an entry.

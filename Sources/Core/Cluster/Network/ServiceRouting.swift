@@ -96,8 +96,6 @@ public struct ServiceRouting: Hashable, Sendable {
   public var probe: ProbeRoute?
   /// Sessions and requests wait this long for a silent peer.
   public var tolerance: Tolerance
-  /// Some managers may run a release whose load balancer does not report all its databases at once.
-  public var hasEarlierPeers = false
 
   public init(
     gateway: String, peers: [Peer] = [], services: [ServiceRoute] = [], databases: [DatabaseRoute] = [],

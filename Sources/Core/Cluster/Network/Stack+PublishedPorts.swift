@@ -1,6 +1,4 @@
 extension Stack {
-  public var hasPortAddresses: Bool { services.contains { $0.template.ports.contains { $0.address != nil } } }
-
   /// The stack for a cluster that cannot balance UDP: those ports are published on their tasks' nodes.
   public var withUDPOnHosts: Stack {
     var stack = self

@@ -116,9 +116,7 @@ extension PlanningState {
   }
 
   /// Whether database connections and forwarded requests take the tunnel, and fail without it.
-  public var confinesTraffic: Bool {
-    featureLevel >= .tunnelsDatabases && network?.encryption ?? .off != .off
-  }
+  public var confinesTraffic: Bool { network?.encryption ?? .off != .off }
 
   /// The address at which a node's load balancer reaches the database servers of `host`. A host without Docker and
   /// HAProxy has no tunnel.

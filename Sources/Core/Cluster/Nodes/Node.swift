@@ -23,7 +23,7 @@ public struct NodeDescription: Hashable, Sendable {
   /// The program's version.
   public var version = ""
   /// The public key of its ingress guard, which the leader adds from `Report.guardKey`. Empty until then, and
-  /// in reports, which older programs must be able to read.
+  /// in reports.
   public var guardKey: [UInt8] = []
 
   public init(name: String, zone: String, address: String) {

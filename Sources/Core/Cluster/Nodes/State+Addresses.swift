@@ -45,6 +45,10 @@ extension State {
     guard let new = IPAddress(address), new.isIPv6 == IPAddress(worker.address)?.isIPv6 else {
       return .refused(reason: "the new address must be of the same IP version as \(worker.address)")
     }
+    // A cluster on one machine may use loopback addresses throughout.
+    if featureLevel >= .refusesUnroutableWorkers, Self.isRoutable(worker.address), !Self.isRoutable(address) {
+      return .refused(.coded(.unroutableAddress(worker: worker.name, address: new.description)))
+    }
     let members = (access.workers.values + managers.joined.values.map(\.member)).map { ($0.name, $0.address) }
     for (name, taken) in members + nodes.map({ ($0, $1.description.address) })
     where name != worker.name && IPAddress(taken) == new {
@@ -63,4 +67,6 @@ extension State {
     if let node = nodes[worker.name]?.description { replaceTasks(on: node, thatName: worker.address) }
     return .accepted
   }
+
+  private static func isRoutable(_ address: String) -> Bool { IPPrefix(address)?.isRoutableHost ?? false }
 }

@@ -4,7 +4,7 @@ extension State {
   /// The description to record for a reporting node. Its guard's key stays until it reports another.
   public func description(from report: Report) -> NodeDescription {
     var description = report.description
-    let isUsable = featureLevel >= .authenticatesGuards && report.guardKey.count == IngressPlan.guardKeyBytes
+    let isUsable = report.guardKey.count == IngressPlan.guardKeyBytes
     description.guardKey = isUsable ? report.guardKey : nodes[description.name]?.description.guardKey ?? []
     return description
   }
@@ -129,11 +129,8 @@ extension NodeMap {
 }
 
 extension State {
-  /// The drained nodes whose work may be down with them. Below the level that records the operator's choice, those are
-  /// all drained nodes, so that an upgrade with `tercet maintain --allow-downtime` opens no alert.
+  /// The drained nodes whose work may be down with them.
   package var nodesAllowingDowntime: Set<String> {
-    let isRecorded = featureLevel >= .recordsAcceptedDowntime
-    let drained = nodes.values.filter { $0.availability == .drained }
-    return Set(drained.filter { !isRecorded || $0.allowsDowntime != nil }.map(\.name))
+    Set(nodes.values.filter { $0.availability == .drained && $0.allowsDowntime != nil }.map(\.name))
   }
 }

@@ -16,9 +16,6 @@ public struct Problem: Hashable, Sendable {
     self.subject = subject
     self.node = node
   }
-
-  /// As an older program reports it.
-  public var withoutCode: Problem { Problem(.other, message) }
 }
 
 /// A problem apart from its message, which a report carries in the field that older programs read.
@@ -47,7 +44,7 @@ struct ProblemTag: WireRecord, Equatable {
 
 extension [Problem] {
   /// One for each problem, or none if no problem has a code.
-  var tags: [ProblemTag] { allSatisfy { $0 == $0.withoutCode } ? [] : map(ProblemTag.init) }
+  var tags: [ProblemTag] { allSatisfy { $0 == Problem(.other, $0.message) } ? [] : map(ProblemTag.init) }
 
   init(messages: [FailureText], tags: [ProblemTag]) {
     self =

@@ -1,5 +1,5 @@
 extension Database {
-  /// Refuses a lower limit: older managers do not raise a standby's limits to its primary's.
+  /// Below `FeatureLevel.lowersDatabaseLimits` a lower limit is refused.
   func releasedRefusal(of new: DatabaseSpecification, at level: FeatureLevel) -> String? {
     for limit in DatabaseParameters.standbyLimits where level < .lowersDatabaseLimits {
       func value(_ specification: DatabaseSpecification) -> Int {
@@ -18,29 +18,5 @@ extension Database {
     let abandoned = completeCopies.contains(node) ? [] : completeCopies
     guard level < .recordsLostCopies else { return lineage.giveUp(abandoned, for: node) }
     lineage.completeness = abandoned.isEmpty ? .complete : .inDoubt
-  }
-}
-
-extension DatabaseObservation {
-  /// Without the fields that a manager at `FeatureLevel.first` cannot read.
-  public var atFirstLevel: DatabaseObservation {
-    var plain = DatabaseObservation(
-      database: database, data: data, server: isBusy ? .busy(.unknown) : server, epoch: epoch)
-    if let contents {
-      plain.data = .present(
-        systemIdentifier: contents.systemIdentifier, timeline: contents.timeline, standby: isMarkedAsStandby,
-        shutdown: contents.shutdown)
-    }
-    if var primary {
-      for index in primary.standbys.indices { primary.standbys[index].replayed = nil }
-      plain.server = .primary(
-        position: primary.position, synchronousStandby: primary.synchronousStandby, standbys: primary.standbys
-      )
-    }
-    if reachesPrimary { plain.follower?.link = .unconfirmed }
-    plain.follower?.isReplayPaused = false
-    plain.follower?.replayDelay = nil
-    plain.follower?.isBlockedByReaders = false
-    return plain
   }
 }

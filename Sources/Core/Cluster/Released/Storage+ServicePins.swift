@@ -1,4 +1,4 @@
-// The rules that kept the records of `ServicePins`. The entry that raises the level converts the records.
+// The rules that kept the records of `ServicePins`. The raise to `FeatureLevel.locatesVolumes` converts them.
 
 extension Storage {
   /// How many removed services the state remembers the nodes of; the oldest are forgotten first.
@@ -77,9 +77,14 @@ extension Storage {
     recordUpdateCommands()
     switch intent {
     case .forget(let node) where !nodes.has(node): forgetVolumes(on: node)
-    case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .raise, .rollBack: break
+    case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .rollBack: break
     default: return
     }
+    recordServicePins()
+  }
+
+  /// Brings the records in line with the services and their tasks.
+  mutating func recordServicePins() {
     var users = SortedMap<ServiceName, [DesiredTask]>()
     for (name, service) in services where service.hasLocalVolumes { users[name] = [] }
     for (name, record) in volumeRecords where record.unusedSince == nil && !users.has(name) {

@@ -23,13 +23,6 @@ public struct PlaceholderCheck {
     if !isTooLarge { unknown += failures }
   }
 
-  /// Why a stack's placeholders are too large; nil if they are not. The operator API asks at every feature level,
-  /// before anything fills them in. Entries in the log have the limit only from `FeatureLevel.limitsPlaceholders`.
-  public static func sizeRefusal(of stack: Stack) -> String? {
-    let service = stack.services.first { $0.template.checkPlaceholders(serviceLabels: $0.labels).isTooLarge }
-    return service.map { tooLarge($0) }
-  }
-
   fileprivate static func tooLarge(_ service: Service) -> String {
     "service \(service.name.prefix(63)): its placeholders expand to more than \(maximumBytes >> 10) KiB"
   }

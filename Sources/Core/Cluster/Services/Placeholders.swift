@@ -17,7 +17,7 @@ enum Placeholder: String, CaseIterable, Sendable {
   case taskName = ".Task.Name"
   case taskID = ".Task.ID"
 
-  /// Whether programs below `FeatureLevel.fullStackFormat` know it.
+  /// Whether entries below `FeatureLevel.fullStackFormat` may use it.
   fileprivate var isBasic: Bool { self != .nodeOperatingSystem && self != .nodeArchitecture }
 
   /// Whether the text is filled in differently for every task.
@@ -139,7 +139,7 @@ extension TaskTemplate {
   /// The parts of a text that are the same for every task.
   public static func withoutPlaceholders(_ text: String) -> String { TextTemplate(text).fixedText }
 
-  /// Everything in braces that programs below `FeatureLevel.fullStackFormat` refuse.
+  /// Everything in braces that is refused below `FeatureLevel.fullStackFormat`.
   func placeholdersBeyondBasicSet() -> [String] {
     let braced = (templates + labels.map(\.value)).filter(TextTemplate.mayHaveActions).flatMap(pieces).filter(
       \.isBraced)

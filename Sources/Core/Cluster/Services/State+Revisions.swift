@@ -18,21 +18,15 @@ extension ServiceState {
 
 extension State {
   /// Why a service cannot run an earlier revision again; nil if it can. It applies to every rollback, and to a `Fallback`.
-  ///
-  /// - Parameter level: whose rules apply. Only `apply` has to keep to those of the cluster's level.
-  public func obstacle(toReturning name: ServiceName, to revision: UInt64, at level: FeatureLevel = .current)
-    -> String?
-  {
+  public func obstacle(toReturning name: ServiceName, to revision: UInt64) -> String? {
     // Two services on one port would block every update of the load balancers.
     if let holder = ports.holder(ofPortsOf: revision, of: name) { return holder }
     if let reason = passwordObstacle(toReturning: name, to: revision) { return reason }
-    return level >= .checksVolumesOnRollback ? separatedVolume(returning: name, to: revision, at: level) : nil
+    return featureLevel >= .checksVolumesOnRollback ? separatedVolume(returning: name, to: revision) : nil
   }
 
   /// A rollback joins the old mounts with the new constraints, which no stack file has asked for.
-  private func separatedVolume(returning name: ServiceName, to revision: UInt64, at level: FeatureLevel)
-    -> String?
-  {
+  private func separatedVolume(returning name: ServiceName, to revision: UInt64) -> String? {
     guard let template = services[name]?.template(of: revision),
       template.mounts != services[name]?.specification.template.mounts
     else { return nil }
@@ -47,7 +41,7 @@ extension State {
           + "which has the data; deploy the earlier version with constraints that fit"
       }
     }
-    guard level >= .checksUnwrittenVolumesOnRollback else { return nil }
+    guard featureLevel >= .checksUnwrittenVolumesOnRollback else { return nil }
     for volume in template.volumeNames(for: name) {
       let known = before.usersKeptApart(from: name, volume: volume)
       let apart = after.usersKeptApart(from: name, volume: volume)
@@ -66,7 +60,7 @@ extension State {
     guard let target = service.rollbackTarget, let template = service.template(of: target) else {
       return .refused(reason: "\(name) has no earlier version to roll back to; deploy the one that you want")
     }
-    if let obstacle = obstacle(toReturning: name, to: target, at: featureLevel) {
+    if let obstacle = obstacle(toReturning: name, to: target) {
       return .refused(reason: "\(name) cannot roll back: \(obstacle)")
     }
     // As in Docker, a second rollback undoes the first; but never to a version that did not finish rolling out.

@@ -253,7 +253,7 @@ extension State {
         return .refused(reason: "\(name) has no revision to roll back to")
       }
       if featureLevel >= .checksPortsOnRollback,
-        let obstacle = obstacle(toReturning: name, to: rollout.from, at: featureLevel)
+        let obstacle = obstacle(toReturning: name, to: rollout.from)
       {
         return .refused(reason: obstacle)
       }

@@ -15,15 +15,6 @@ public enum SettingsChange: Hashable, Sendable {
   /// From `tercet cluster recover --from` with the exported cluster, and from `tercet cluster confirm`.
   case recovery(RecoveryStage, of: String = "")
 
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .initialize: .first
-    case .recovery: .rehearsesRecoveries
-    case .values(let changes) where changes[setting: .webhookFormat] != nil: .choosesWebhookFormats
-    case .tolerance, .values, .endFormerTolerance: .storesSettings
-    }
-  }
-
   var summary: String {
     switch self {
     case .tolerance(let tolerance): "set tolerance=\(tolerance)"

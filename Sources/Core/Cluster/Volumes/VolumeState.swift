@@ -117,17 +117,6 @@ public enum VolumeChange: Hashable, Sendable {
   /// The state decides how it goes on; the summary is only for the history.
   case advanceBatch(Index, summary: String)
 
-  var requiredLevel: FeatureLevel {
-    switch self {
-    case .accept, .confirm: .locatesVolumes
-    case .beginBatch, .cancelBatch, .advanceBatch: .carriesBatches
-    case .backup(_, let change): max(change.requiredLevel, .managesVolumeData)
-    case .endStep(_, let outcome): max(outcome.requiredLevel, .managesVolumeData)
-    case .hold(_, _, let owner): owner == .unnamed ? .managesVolumeData : .listsOperations
-    case .move, .cancelMove: .managesVolumeData
-    }
-  }
-
   var summary: String {
     switch self {
     case .accept(let source, let node):

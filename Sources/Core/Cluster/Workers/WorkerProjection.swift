@@ -24,7 +24,6 @@ public struct WorkerProjection: Sendable {
     shared.stacks = state.stacks
     shared.tasks = state.tasks
     shared.jobs = state.jobs
-    shared.volumeRecords = state.volumeRecords
     shared.oneOffs = state.oneOffs
     shared.localVolumes = state.localVolumes
     shared.localVolumes.updateAll { $0.formerBackups = nil }
@@ -34,7 +33,7 @@ public struct WorkerProjection: Sendable {
     shared.network = state.network
     shared.ingresses = state.ingresses
     shared.settings = state.settings.sharedWithWorkers
-    if state.featureLevel >= .authorizesFailures { shared.reservedImages = state.allReservedImages }
+    shared.reservedImages = state.allReservedImages
     for (name, service) in state.services {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
     }
@@ -52,12 +51,10 @@ public struct WorkerProjection: Sendable {
   }
 
   /// Without purges and without the applied index, which `StateDelta` adds.
-  ///
-  /// - Parameter copiesImages: see `Report.copiesImages`. Other workers would try to pull private images without a login.
-  public func state(for node: String, copiesImages: Bool = false) -> State {
+  public func state(for node: String) -> State {
     var result = shared
-    if copiesImages { addPrivateImages(for: node, to: &result) }
-    // A worker without a key has no use for the others', and may be too old to read them.
+    addPrivateImages(for: node, to: &result)
+    // A worker without a key has no use for the others'.
     if full.nodes[node]?.description.guardKey.isEmpty != false {
       for (name, other) in shared.nodes where !other.description.guardKey.isEmpty {
         result.nodes.update(name) { $0.description.guardKey = [] }
@@ -176,6 +173,7 @@ extension State {
   /// The state of a worker that was removed: it has the node, and nothing for it to run.
   public init(cluster: String, emptying node: NodeDescription) {
     self.init(cluster: cluster)
+    featureLevel = .minimum
     nodes[node.name] = Node(description: node, availability: .drained)
   }
 

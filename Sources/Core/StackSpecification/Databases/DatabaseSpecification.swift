@@ -42,8 +42,6 @@ extension DatabaseSpecification {
   /// Whether it has keys that the superuser carries out inside the server.
   public var hasSetup: Bool { extensions != nil || roles != nil || locale != nil }
 
-  public var hasSecondLogin: Bool { roles?.contains { $0.access == .owner } == true }
-
   public init(
     name: String, zones: [String], port: Int = 5432, owner: String, password: String = "",
     parameters: [Setting] = [], clientNetworks: [String] = [], relaxAfter: Duration? = .seconds(5)

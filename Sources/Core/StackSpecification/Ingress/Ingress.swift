@@ -24,9 +24,6 @@ public struct Ingress: Hashable, Codable, Sendable {
 
   public var interfaceAddresses: [IPPrefix] { addresses.compactMap { IPPrefix($0) } }
 
-  /// Whether it has fields that programs below feature level 9 cannot read.
-  public var hasMoveSettings: Bool { propagationDelay != nil || rateLimit != nil || constraints != nil }
-
   /// Describes the first invalid value; nil if there is none.
   public var error: String? {
     guard addresses.count <= Self.maximumAddresses else {

@@ -60,8 +60,6 @@ extension Service {
 }
 
 extension Stack {
-  public var hasJobs: Bool { services.contains { $0.job != nil } }
-
   /// Whether a job has the field `isAwaited`.
   public var hasAwaitedJobs: Bool { services.contains { $0.job?.isAwaited != nil } }
 
@@ -75,13 +73,6 @@ extension Stack {
     let dependencies = allDependencies(of: name)
     return services.filter { $0.isAwaitedJob && $0.name != name && dependencies.contains($0.name) }.map(
       \.name)
-  }
-
-  /// Whether a job has fields that programs below feature level 8 cannot read.
-  public var hasJobEventsOrLimits: Bool {
-    services.compactMap(\.job).contains {
-      $0.timeLimit != nil || $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil
-    }
   }
 
   /// The names that `Job.runsAfterOutageOf` may contain: services that keep running, and databases' services.

@@ -48,10 +48,6 @@ extension UpdateCommands: WireRecord {
   }
 }
 
-extension Stack {
-  public var hasUpdateCommands: Bool { services.contains { $0.updateCommands != nil } }
-}
-
 extension TaskTemplate {
   /// For a container that runs beside the service's tasks. Each omitted setting could bring it their traffic.
   public var withoutTraffic: TaskTemplate {

@@ -71,7 +71,3 @@ extension Service {
   /// The secrets and configs that the labels below `tercet.route` name.
   public var routeSecrets: [SecretID] { (routeTLS?.usedSecrets ?? []) + (routeOptions?.usedSecrets ?? []) }
 }
-
-extension Stack {
-  public var hasRouteOptions: Bool { services.contains { $0.routeOptions != nil } }
-}

@@ -4,8 +4,8 @@ import Testing
 import Timing
 import WireFormat
 
-/// The last release's level has the rules by which its log must still replay.
-private let ruleLevels = [FeatureLevel.listsKeys, .current]
+/// Level 11 has the rules by which the log of 0.5.0 must still replay.
+private let ruleLevels = [FeatureLevel(rawValue: 11), .current]
 private let redeem = Intent.access(.redeem(Redemption(tokenHash: "t", request: "r", key: "new", node: nil)))
 private let deployer = Grant(.deployer, stacks: ["shop", "blog"])
 
@@ -136,16 +136,5 @@ struct OperatorKeyTests {
     }
     #expect(outcomes.firstIndex(where: \.isRefused) == Access.maximumKeys)
     #expect(!state.access.lists(key("one")) && state.access.isRevoked(key("one")))
-  }
-
-  @Test("older managers get no entry that they would misread")
-  func levels() {
-    var token = JoinToken(
-      hash: "t", purpose: .operator(name: "ben", .admin), expiresMilliseconds: 1, creator: "ana")
-    #expect(Intent.access(.addToken(token)).requiredLevel == .controlsAccess)
-    token.keyExpiresMilliseconds = 2
-    for intent in [.access(.addToken(token)), .access(.listKey(key("one"))), revoke("one")] {
-      #expect(intent.requiredLevel == .listsKeys)
-    }
   }
 }

@@ -1,7 +1,8 @@
-import Cluster
 import Testing
 import Timing
 import WireFormat
+
+@testable import Cluster
 
 extension Replica {
   /// `ci` is a plain deployer of `shop`, and `root` a privileged one. `ana` and `ben` are admins.
@@ -72,8 +73,8 @@ private func database(secrets: [SecretDefinition]? = nil, _ change: (inout Datab
 
 private let bind = [Setting("device", "/etc"), Setting("o", "bind")]
 private let withCapability = deploy { $0.template.addedCapabilities = ["SYS_ADMIN"] }
-/// Level 7 records nothing, and the policy has to hold while managers are upgraded.
-private let levels = [FeatureLevel.controlsAccess, .authorizesEntries]
+/// Replay asks the policy from the first of these.
+private let levels = [FeatureLevel.authorizesEntries, .current]
 
 @Suite("What roles may do")
 struct PolicyTests {
@@ -168,12 +169,14 @@ struct PolicyTests {
     #expect(replica.refusal(of: volume("shop_{{slice .Task.Name 0 0}}v")).contains("not the stack's own"))
   }
 
-  @Test("a removed stack's volumes and options are remembered, also in a snapshot", arguments: levels)
+  @Test(
+    "a removed stack's volumes and options are remembered, also in a snapshot and after an upgrade",
+    arguments: [FeatureLevel.pinsVolumes] + levels)
   func removedStacks(level: FeatureLevel) throws {
     var replica = Replica(withRolesAt: level)
     replica.accept(volume("shop_prod_data", of: "shop_prod"), volume("shop_v", options: bind))
     replica.accept(.remove(stack: "shop_prod"))
-    #expect(replica.refusal(of: volume("shop_prod_data")) != "")
+    if level >= .authorizesEntries { #expect(replica.refusal(of: volume("shop_prod_data")) != "") }
     replica.apply(.raise(.current))
     replica.accept(.remove(stack: "shop"))
     #expect(
@@ -240,7 +243,7 @@ struct PolicyTests {
         ]
       }
     }
-    var replica = Replica(withRolesAt: .controlsAccess)
+    var replica = Replica(withRolesAt: FeatureLevel(rawValue: 7))
     let outcome = replica.apply(named(bytes: 1_000), by: "ana")
     try #require(outcome == .accepted)
     let size = replica.state.encoded().count
@@ -348,7 +351,7 @@ struct PolicyTests {
 
   @Test("entries from before feature level 8 apply unchecked, and leave no record")
   func earlierEntries() throws {
-    var replica = Replica(withRolesAt: .controlsAccess)
+    var replica = Replica(withRolesAt: FeatureLevel(rawValue: 7))
     #expect(replica.apply(withCapability, by: "ci") == .accepted)
     #expect(replica.apply(volume("blog_data"), by: "ci") == .accepted)
     #expect(replica.apply(.access(.revoke(operator: "ana")), by: "ana") == .accepted)

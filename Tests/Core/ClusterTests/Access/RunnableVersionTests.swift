@@ -3,7 +3,7 @@ import Testing
 import Timing
 import WireFormat
 
-/// The last release's rules, by which its log must still replay.
+/// The rules of 0.5.0, by which its log must still replay.
 private let released = FeatureLevel(rawValue: 11)
 private let levels = [released, .current]
 private let built = "tercet.internal/shop/web"
@@ -44,7 +44,7 @@ extension Replica {
   /// Empty if the log would accept the intent.
   fileprivate func refusal(_ intent: Intent, by name: String = "ci") -> String {
     var copy = self
-    return if case .refused(let reason) = copy.apply(intent, by: name) { reason } else { "" }
+    return copy.apply(intent, by: name).refusalText ?? ""
   }
 }
 
@@ -223,6 +223,35 @@ struct PushPolicyTests {
     #expect(replica.apply(removal, by: "ci") == .accepted)
     #expect(try !State(decoding: replica.state.encoded()).allowsPush())
     _ = replica.apply(deploy(), by: "ana")
+    #expect(replica.state.allowsPush())
+  }
+
+  /// Only the record keeps the name now: the pinned version with the privilege cannot be replaced by a push.
+  private func withRemovedPrivilege() -> Replica {
+    var replica = Replica(withRolesAt: FeatureLevel(rawValue: 12))
+    replica.accept(
+      deploy {
+        $0.template.imagePin = pin("a")
+        mountHost(&$0)
+      })
+    #expect(replica.apply(deploy(), by: "ci") == .accepted)
+    #expect(!replica.state.allowsPush())
+    return replica
+  }
+
+  @Test("a name that was reserved before the raise to level 13 is still reserved after it")
+  func laterRaise() {
+    var replica = withRemovedPrivilege()
+    replica.accept(.raise(FeatureLevel(rawValue: 13)))
+    #expect(!replica.state.allowsPush())
+    #expect(replica.apply(.raise(FeatureLevel(rawValue: 12))) == .unchanged)
+    #expect(!replica.state.allowsPush())
+  }
+
+  @Test("a second raise to level 12 frees that name, as it does in the log of 0.6.0")
+  func repeatedRaise() {
+    var replica = withRemovedPrivilege()
+    #expect(replica.apply(.raise(FeatureLevel(rawValue: 12))) == .unchanged)
     #expect(replica.state.allowsPush())
   }
 

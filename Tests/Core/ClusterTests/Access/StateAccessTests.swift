@@ -1,4 +1,5 @@
 import Cluster
+import DequeModule
 import Raft
 import Testing
 import WireFormat
@@ -9,10 +10,12 @@ struct StateAccessTests {
     id: NodeID.firstWorker + 1, name: "w", zone: "a", address: "10.0.0.9")
 
   /// The log's clock stands at 1,000.
-  private func replica(with purpose: JoinToken.Purpose, expires: Int64 = 2_000) -> Replica {
+  private func replica(
+    with purpose: JoinToken.Purpose, expires: Int64 = 2_000, at level: FeatureLevel = .current
+  ) -> Replica {
     var replica = Replica()
     replica.accept(
-      .raise(.current), .register(described("a")), .access(.storeAuthority(key: SecretContent([1]))),
+      .raise(level), .register(described("a")), .access(.storeAuthority(key: SecretContent([1]))),
       .access(.addToken(JoinToken(hash: "t", purpose: purpose, expiresMilliseconds: expires, creator: "ana")))
     )
     return replica
@@ -33,6 +36,33 @@ struct StateAccessTests {
     replica.accept(.access(.moveWorker(Self.worker.node, address: "10.0.0.10")))
     #expect(replica.state.access.worker(named: "w")?.address == "10.0.0.10")
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
+  }
+
+  @Test(
+    "a move to an unroutable address is refused with a code, which a snapshot keeps without its words",
+    arguments: ["127.0.0.1", "0.0.0.0", "169.254.0.9", "224.0.0.1"])
+  func unroutableAddress(address: String) throws {
+    var replica = replica(with: .worker)
+    replica.accept(redeem(Self.worker))
+    let request = RequestID(high: 1, low: 1)
+    let outcome = replica.apply(.access(.moveWorker(Self.worker.node, address: address)), request: request)
+    #expect(outcome == .refused(.coded(.unroutableAddress(worker: "w", address: address))))
+    #expect(outcome.refusalText?.hasPrefix("worker w cannot move to \(address),") == true)
+    let snapshot = replica.state.encoded()
+    let restored = try State(decoding: snapshot)
+    #expect(restored.history.intents.last?.outcome == outcome)
+    #expect(restored.requests[request]?.outcome == outcome)
+    #expect(restored.access.worker(named: "w") == Self.worker)
+    #expect(!String(decoding: snapshot, as: UTF8.self).contains("cannot move"))
+  }
+
+  @Test("the log of 0.6.0 accepts that move, and a worker on a loopback address can still move to another")
+  func unroutableAddressAsReleased() {
+    var replica = replica(with: .worker, at: FeatureLevel(rawValue: 12))
+    replica.accept(redeem(Self.worker))
+    #expect(replica.apply(.access(.moveWorker(Self.worker.node, address: "127.0.0.2"))) == .accepted)
+    replica.accept(.raise(.current))
+    #expect(replica.apply(.access(.moveWorker(Self.worker.node, address: "127.0.0.3"))) == .accepted)
   }
 
   @Test(

@@ -1,6 +1,7 @@
-import Cluster
 import Testing
 import WireFormat
+
+@testable import Cluster
 
 @Suite("Secrets and addresses that a plain deployer does not get")
 struct WithholdingTests {
@@ -97,7 +98,7 @@ struct WithholdingTests {
 
   @Test("a use from an earlier release counts from the upgrade on")
   func upgrade() {
-    var replica = Replica(withRolesAt: .editsObjects)
+    var replica = Replica(withRolesAt: FeatureLevel(rawValue: 8))
     replica.accept(Self.create, .deploy(Self.uses[0]), .raise(.current), .remove(stack: "shop"))
     let mount = replica.apply(.deploy(Self.deploy(mounts: true)), by: "ci")
     #expect(mount.isRefused)

@@ -70,15 +70,11 @@ struct CacheScopeTests {
     }
   }
 
-  @Test("below its feature level a restore flushes all caches, and a purge loses its headers")
+  @Test("below its feature level a restore flushes all caches")
   func released() {
-    var state = cluster([Site(name: "staging"), Site(name: "live")], level: .storesSettings).state
+    var state = cluster([Site(name: "staging"), Site(name: "live")], level: FeatureLevel(rawValue: 11)).state
     state.flushCaches(afterRestoring: "staging")
     #expect(owners(in: state, where: \.isNew) == ["live", "own", "staging"])
-    let request = Purge.request(ForwardedPurge(host: nil, path: "/", headers: [Setting("x-a", "1")]))
-    let purge = Purge.address(host: nil, path: "/")
-    #expect([purge, request].understood(at: state.featureLevel) == [purge])
-    #expect(Intent.purge([.flush(stack: "live")]).requiredLevel > state.featureLevel)
   }
 
   @Test("the flush of an unknown stack is refused")

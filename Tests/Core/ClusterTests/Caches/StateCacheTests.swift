@@ -1,8 +1,9 @@
-import Cluster
 import Raft
 import TestTraits
 import Testing
 import WireFormat
+
+@testable import Cluster
 
 @Suite("State: caches and purges")
 struct StateCacheTests {

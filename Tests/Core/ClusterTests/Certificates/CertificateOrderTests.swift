@@ -99,7 +99,7 @@ struct CertificateOrderTests {
 
   @Test("accounts from before stay, and a new certificate joins one that the issuer knows")
   func earlierAccounts() {
-    var story = Story(at: .obtainsCertificates)
+    var story = Story(at: FeatureLevel(rawValue: 8))
     story.deploy("blog")
     story.deploy()
     story.order()
@@ -107,16 +107,6 @@ struct CertificateOrderTests {
     story.prepare("blog")
     story.deploy("wiki")
     #expect(["blog", "shop", "wiki"].map { story[$0]?.thumbprint } == ["t1", "t2", "t2"])
-  }
-
-  @Test("managers of an earlier version get no change that they cannot read")
-  func levels() {
-    for level in [FeatureLevel.obtainsCertificates, .current] {
-      let failure = CertificateChange.failure(of: 1, OrderRejection(reason: "no"), at: level)
-      #expect(Intent.certificate("shop/site", failure).requiredLevel == min(level, .followsIssuers))
-    }
-    let advice = CertificateChange.advise(serial: "1", renewalMilliseconds: 0)
-    #expect(Intent.certificate("shop/site", advice).requiredLevel == .followsIssuers)
   }
 
   @Test("a closed account is replaced for all of its certificates, once")

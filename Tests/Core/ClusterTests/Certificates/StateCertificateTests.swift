@@ -58,7 +58,7 @@ struct StateCertificateTests {
   }
 
   private func reason(_ outcome: Outcome) -> String {
-    if case .refused(let reason) = outcome { reason } else { "" }
+    outcome.refusalText ?? ""
   }
 
   @Test("tasks wait for the self-signed pair, which never replaces an issued one")

@@ -88,7 +88,6 @@ struct DatabaseChangeTests {
     replica.accept(step(promoting))
     #expect(replica.apply(abandon(back, epoch: database!.epoch)).isRefused)
     let abandoning = Database.Mode.abandoning(primary: "b", from: "a")
-    #expect(abandon(abandoning, epoch: 1).requiredLevel == .abandonsPromotions)
     #expect(abandon(abandoning, epoch: 1).encoded() == abandon(promoting, epoch: 1).encoded())
     #expect(replica.apply(step(abandoning)).isRefused)
     replica.accept(abandon(abandoning, epoch: database?.epoch))

@@ -1,6 +1,7 @@
-import Cluster
 import Testing
 import Timing
+
+@testable import Cluster
 
 @Suite("A database's extensions, roles, locale and assigned port")
 struct DatabaseSetupTests {
@@ -16,7 +17,6 @@ struct DatabaseSetupTests {
 
   @Test("a plain deployer may only keep extensions and roles")
   mutating func policy() {
-    #expect(deploy().requiredLevel == .setsUpDatabases)
     #expect(replica.apply(deploy(), by: "ci").isRefused)
     #expect(replica.apply(deploy(), by: "root") == .accepted)
     #expect(replica.apply(deploy { $0.password = "new" }, by: "ci") == .accepted)

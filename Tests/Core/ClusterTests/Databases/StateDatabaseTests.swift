@@ -1,6 +1,7 @@
-import Cluster
 import Raft
 import Testing
+
+@testable import Cluster
 
 @Suite("State: databases")
 struct StateDatabaseTests {

@@ -51,7 +51,7 @@ struct IngressGuardTests {
     #expect(fence.restores("shop", at: now) == (generation == 7))
   }
 
-  @Test("a key is recorded from its feature level on, stays, and goes only to workers that have one")
+  @Test("a key is recorded, stays, and goes only to workers that have one")
   func keys() {
     var replica = Replica()
     var report = Report(
@@ -59,14 +59,8 @@ struct IngressGuardTests {
       appliedIndex: 0)
     let key = [UInt8](repeating: 7, count: 32)
     report.guardKey = key
-    replica.accept(.raise(.runsIngresses))
-    #expect(replica.state.description(from: report).guardKey == [])
-    #expect(!IngressPlan(for: "a", in: replica.state, mayTake: true).addressesExpire)
     replica.accept(.raise(.current))
-    let keyed = Intent.register(
-      replica.state.description(from: report))
-    #expect(keyed.requiredLevel == .authenticatesGuards)
-    replica.accept(keyed)
+    replica.accept(.register(replica.state.description(from: report)))
     for unusable: [UInt8] in [[], [1, 2, 3]] {
       report.guardKey = unusable
       #expect(replica.state.description(from: report).guardKey == key)

@@ -86,12 +86,11 @@ struct IngressTests {
     #expect(replica.state.ingresses.isEmpty)
   }
 
-  @Test("constraints limit the holders, and need the level that has them")
+  @Test("constraints limit the holders")
   func constraints() {
     var replica = Self.cluster()
     var stack = Self.site("10.0.0.9/24")
     stack.ingress?.constraints = [Constraint(attribute: .zone, isEqual: true, value: "b")]
-    #expect(Intent.deploy(stack).requiredLevel == .pacesIngresses)
     replica.accept(.deploy(stack))
     #expect(replica.state.ingressNodes(ofStack: "shop").map(\.name) == ["b"])
     #expect(replica.apply(.ingress("shop", .move(to: "a"))).isRefused)
@@ -114,7 +113,6 @@ struct IngressTests {
     }
     let deploy = Intent.deploy(Self.site("10.0.0.9"))
     let move = Intent.ingress("shop", .move(to: "b"))
-    #expect(deploy.requiredLevel == .runsIngresses)
     #expect(!allows(deploy) && allows(deploy, isPrivileged: true))
     replica.accept(deploy)
     #expect(allows(deploy) && !allows(.deploy(Self.site("10.0.0.8"))))

@@ -13,7 +13,7 @@ struct StateJobTests {
   }
 
   init() throws {
-    replica.accept(.raise(.runsJobs), .register(described("a")), .deploy(try Self.stack()))
+    replica.accept(.raise(FeatureLevel(rawValue: 7)), .register(described("a")), .deploy(try Self.stack()))
     advance(1_001)
   }
 
@@ -90,7 +90,7 @@ struct StateJobTests {
     stack.services[0].job?.runsAfterOutageOf = ["zope"]
     stack.services[0].job?.timeLimit = .seconds(5)
     stack.services.append(Service(name: "zope", template: TaskTemplate(image: "zope:1")))
-    replica.accept(.raise(.runsJobsOnEvents), .deploy(stack))
+    replica.accept(.raise(FeatureLevel(rawValue: 8)), .deploy(stack))
     for servers in [["1"], ["2"]] {
       replica.accept(.job(shopWeb, .observe(service: "zope", servers: servers)))
     }
@@ -108,7 +108,7 @@ struct StateJobTests {
     proxy.ports = [Port(target: 80, published: 8_099)]
     stack.services.append(Service(name: "www", template: proxy))
     stack.ingress = Ingress()
-    replica.accept(.raise(.runsJobsOnEvents), .register(described("b")), .deploy(stack))
+    replica.accept(.raise(FeatureLevel(rawValue: 8)), .register(described("b")), .deploy(stack))
     replica.accept(.label(LabelChange(node: "b", set: [Setting("public-ip", "192.0.2.2")])))
     #expect(runs.isEmpty)
     for node in ["a", "b"] {
@@ -136,11 +136,5 @@ struct StateJobTests {
     replica.accept(.deploy(shop()))
     #expect(replica.state.jobs.isEmpty && replica.state.tasks.isEmpty)
     #expect(replica.apply(.job(shopWeb, .run)) == .refused(reason: "shop/web is a service, not a job"))
-  }
-
-  @Test("jobs wait for their feature level")
-  func level() throws {
-    #expect(Intent.deploy(try Self.stack()).requiredLevel == .runsJobs)
-    #expect(Intent.job(shopWeb, .run).requiredLevel == .runsJobs)
   }
 }

@@ -22,11 +22,4 @@ struct InternalNetworkTests {
     #expect(
       "\(shared)".contains("public, as an internal network, is not the stack") && own == .accepted)
   }
-
-  @Test("a cluster with an earlier manager gets the stack without them")
-  func earlierLevel() {
-    let intent = deploy(on: "back", isInternal: true)
-    #expect(intent.requiredLevel == .isolatesNetworks && intent.adapted(to: .current) == intent)
-    #expect(intent.adapted(to: .editsObjects) == deploy(on: "back", isInternal: false))
-  }
 }

@@ -1,13 +1,16 @@
-import Cluster
 import Testing
 import WireFormat
+
+@testable import Cluster
 
 @Suite("State: cluster network")
 final class StateNetworkTests {
   private static let small = NetworkSettings(range: "172.16.0.0/18")
   private var replica = Replica()
 
-  init() { replica.accept(.raise(.clusterNetwork), .register(described("a")), .register(described("b"))) }
+  init() {
+    replica.accept(.raise(FeatureLevel(rawValue: 7)), .register(described("a")), .register(described("b")))
+  }
 
   private var network: ClusterNetwork { replica.state.network! }
 
@@ -33,13 +36,12 @@ final class StateNetworkTests {
     #expect(network.encryption == .on && replica.state.confinesTraffic)
   }
 
-  @Test("database connections take the tunnel only once every manager expects them there")
+  @Test("database connections take the tunnel once the network is encrypted")
   func tunnelledDatabases() throws {
     activate()
-    replica.accept(.network(.encrypt(true)), .network(.startEncryption))
     let b = try #require(replica.state.nodes["b"])
     #expect(replica.state.databaseAddress(of: b, from: "a") == b.description.address)
-    replica.accept(.raise(.tunnelsDatabases))
+    replica.accept(.network(.encrypt(true)), .network(.startEncryption))
     #expect(replica.state.databaseAddress(of: b, from: "a") == "172.16.2.1")
     #expect(replica.state.databaseAddress(of: b, from: "b") == b.description.address)
   }
@@ -178,7 +180,7 @@ final class StateNetworkTests {
     }
   }
 
-  @Test("new fields need feature level 7, and survive the log and a snapshot")
+  @Test("the network's fields survive the log and a snapshot")
   func coding() throws {
     var stack = withDatabase(shop())
     var endpoint = ServiceEndpoint()
@@ -189,13 +191,6 @@ final class StateNetworkTests {
     stack.services[0].endpoint = endpoint
     stack.purger = Purger(
       service: .init(name: "purger", networks: ["n"]), cache: "web", port: 80, sites: ["example.org"])
-    #expect(Intent.deploy(stack).requiredLevel == .clusterNetwork)
-    #expect(Intent.deploy(stack).adapted(to: .countsRecoveries) == .deploy(stack))
-    var plain = shop()
-    plain.services[0].endpoint = endpoint
-    plain.services[0].endpoint?.aliases = []
-    #expect(Intent.deploy(plain).adapted(to: .countsRecoveries) == .deploy(shop()))
-    #expect(Intent.deploy(shop()).requiredLevel == .first)
     activate()
     replica.accept(.deploy(stack), .network(.release([TaskID(9)])))
     #expect(run(2) == .accepted)

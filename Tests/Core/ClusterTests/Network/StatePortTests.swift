@@ -27,14 +27,13 @@ final class StatePortTests {
     #expect(replica.apply(.deploy(stack("wiki", Port(target: 80, published: 80)))) == refusal)
 
     var old = Replica()
-    old.accept(.raise(.clusterNetwork), .deploy(stack("blog", host)))
+    old.accept(.raise(FeatureLevel(rawValue: 7)), .deploy(stack("blog", host)))
     #expect(old.apply(.deploy(stack("wiki", host))) == refusal)
   }
 
   @Test("a UDP port is balanced with the cluster network and feature level 8, and otherwise a host port")
   func datagrams() throws {
     let desired = stack("shop", Port(target: 53, published: 5353, transport: .udp))
-    #expect(Intent.deploy(desired).adapted(to: .clusterNetwork) == .deploy(desired.withUDPOnHosts))
     replica.accept(.deploy(desired))
     #expect(mode == .host)
     activate()

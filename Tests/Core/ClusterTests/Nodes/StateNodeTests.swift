@@ -21,13 +21,11 @@ struct StateNodeTests {
     }
   }
 
-  @Test("downtime is accepted until the node is active, and for every drain below the level that records it")
+  @Test("downtime is accepted until the node is active")
   func acceptedDowntime() {
     var replica = Replica()
     let accepting = Intent.drain(node: "a", allowsDowntime: true)
     replica.accept(.register(described("a")), .drain(node: "a"))
-    #expect(accepting.requiredLevel == .recordsAcceptedDowntime)
-    #expect(replica.state.nodesAllowingDowntime == ["a"])
     replica.accept(.raise(.current))
     #expect(replica.state.nodesAllowingDowntime.isEmpty)
     replica.accept(accepting)

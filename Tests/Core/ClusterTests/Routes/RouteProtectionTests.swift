@@ -51,7 +51,7 @@ struct RouteProtectionTests {
     var copy = replica
     let proposal = Proposal(
       request: nil, origin: "operator/\(name)", wallClockMilliseconds: 1, intent: intent)
-    guard case .refused(let reason) = copy.apply(proposal).outcome else { return "" }
+    guard let reason = copy.apply(proposal).outcome.refusalText else { return "" }
     #expect(copy.state.services == state.services && copy.state.secrets == state.secrets)
     return reason
   }
@@ -129,7 +129,6 @@ struct RouteProtectionTests {
   @Test("a password's secret must exist and stay usable, and a deployer cannot mount an admin's")
   mutating func external() {
     var web = service("web", "", locked: true)
-    #expect([deploy(web), edit(web)].allSatisfy { $0.requiredLevel == .appliesRouteOptions })
     #expect(refusal(deploy(web, logins: nil)).contains("does not exist"))
     #expect(refusal(deploy(web, logins: "word")).contains("line 1"))
     replica.accept(.secret(.create(secret("user:first"), replaces: false)), deploy(web, logins: nil))

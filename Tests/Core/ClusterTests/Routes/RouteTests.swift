@@ -80,7 +80,7 @@ struct RouteTests {
     var copy = replica
     let proposal = Proposal(
       request: nil, origin: "operator/\(name)", wallClockMilliseconds: 1, intent: intent)
-    guard case .refused(let reason) = copy.apply(proposal).outcome else { return "" }
+    guard let reason = copy.apply(proposal).outcome.refusalText else { return "" }
     #expect(copy.state.services == state.services && copy.state.certificates == state.certificates)
     return reason
   }
@@ -304,6 +304,5 @@ struct RouteTests {
         "the unknown label tercet.route needs a privileged deployer"))
     replica.accept(.deploy(stack), .raise(.current))
     #expect(state.certificates.routedHosts(of: state.services).isEmpty && state.certificates.isEmpty)
-    #expect([Intent.deploy(site()), edit(site())].allSatisfy { $0.requiredLevel == .routesHosts })
   }
 }

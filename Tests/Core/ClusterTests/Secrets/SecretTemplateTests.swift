@@ -86,6 +86,5 @@ struct SecretTemplateTests {
       Self.create(Self.page, Array("{{ .Colour }}".utf8), isTemplate: true),
     ].map { replica.apply($0) }
     #expect(first == .accepted && outcomes.allSatisfy { $0.isRefused })
-    #expect(Self.create(Self.page, [120], isTemplate: true).requiredLevel == .rendersSecrets)
   }
 }

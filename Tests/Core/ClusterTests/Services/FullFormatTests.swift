@@ -1,5 +1,6 @@
-import Cluster
 import Testing
+
+@testable import Cluster
 
 @Suite("State: assigned ports and the rest of Docker's format")
 struct FullFormatTests {
@@ -44,18 +45,9 @@ struct FullFormatTests {
     platform.hostname = "{{.Node.Platform.OS}}"
     for stack in [shop(platform), stack("shop", [(0, 80)])] {
       var replica = Replica()
-      #expect(Intent.deploy(stack).requiredLevel == .fullStackFormat)
       #expect(replica.apply(.deploy(stack)) != .accepted)
       replica.accept(.raise(.fullStackFormat), .deploy(stack))
     }
-  }
-
-  @Test("keys that older programs ignore do not block a deployment during an upgrade")
-  func formerlyIgnored() {
-    var terminal = template()
-    terminal.options = ContainerOptions()
-    terminal.options?.hasTerminal = true
-    #expect(Intent.deploy(shop(terminal)).adapted(to: .countsRecoveries) == .deploy(shop()))
   }
 
   @Test(

@@ -1,5 +1,6 @@
-import Cluster
 import Testing
+
+@testable import Cluster
 
 @Suite("The limit on placeholders")
 struct PlaceholderLimitTests {

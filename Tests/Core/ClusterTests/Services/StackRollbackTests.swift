@@ -27,7 +27,7 @@ struct StackRollbackTests {
 
   private mutating func rollBack(by author: String = "ci") -> String {
     let before = replica.state.services
-    guard case .refused(let reason) = replica.apply(.rollBackStack("shop"), by: author) else { return "" }
+    guard let reason = replica.apply(.rollBackStack("shop"), by: author).refusalText else { return "" }
     #expect(replica.state.services == before)
     return reason
   }

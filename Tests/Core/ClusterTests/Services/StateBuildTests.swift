@@ -62,12 +62,10 @@ struct StateBuildTests {
     #expect(replica.state.builds(ofStack: "shop").isEmpty)
   }
 
-  @Test("the history names the commit, and an older cluster gets the deployment without the record")
+  @Test("the history names the commit")
   func intent() {
     let intent = Intent.deploy(Self.stack(image: "1", commit: "3f1c07a9e2b4"))
     #expect(intent.summary.contains(" from 3f1c07a9"))
-    #expect(intent.requiredLevel == .recordsBuilds)
-    #expect(intent.adapted(to: .copiesImages) == .deploy(Self.stack(image: "1", commit: nil)))
   }
 
   @Test("an oversized record is refused")

@@ -226,7 +226,7 @@ struct StateDeployTests {
 func expect(
   _ outcome: Outcome, refusedWith words: String, sourceLocation: SourceLocation = #_sourceLocation
 ) {
-  guard case .refused(let reason) = outcome else {
+  guard let reason = outcome.refusalText else {
     Issue.record("\(outcome) instead of a refusal with “\(words)”", sourceLocation: sourceLocation)
     return
   }

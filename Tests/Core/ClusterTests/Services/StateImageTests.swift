@@ -52,8 +52,6 @@ struct StateImageTests {
     release("2")
     #expect(web.rollout?.from == first)
     #expect(replica.apply(.deploy(Self.build("x"))).isRefused)
-    #expect(Intent.deploy(Self.build("1")).requiredLevel == .pinsImages)
-    #expect(Intent.deploy(Self.build(nil)).requiredLevel == .first)
   }
 
   @Test("an adopted pin starts no rollout, unless the revision has changed meanwhile")

@@ -1,7 +1,8 @@
-import Cluster
 import Raft
 import Testing
 import WireFormat
+
+@testable import Cluster
 
 @Suite("State: tasks and rollouts")
 struct StateTaskTests {

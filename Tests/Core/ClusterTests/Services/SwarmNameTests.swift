@@ -64,7 +64,7 @@ struct SwarmNameTests {
 
   @Test("names from an earlier release stay deployable")
   func earlier() {
-    var replica = Replica(withRolesAt: .editsObjects)
+    var replica = Replica(withRolesAt: FeatureLevel(rawValue: 8))
     let intents = [Self.deploy("shop_old", "web"), Self.deploy("shop", "old_web", network: "a b")]
     replica.accept(intents[0], intents[1], .raise(.current))
     let outcomes = intents.map { replica.apply($0) }

@@ -55,10 +55,9 @@ struct SettingValueTests {
     #expect(SettingName.mail.allSatisfy { replica.state.settings[$0] == nil })
   }
 
-  @Test("the webhook's format needs its feature level, and is removed with the webhook")
+  @Test("the webhook's format is removed with the webhook")
   mutating func webhookFormat() {
     let intent = Intent.settings(.values([Setting("webhookFormat", "teams")]))
-    #expect(intent.requiredLevel == .choosesWebhookFormats)
     replica.accept(intent)
     #expect(replica.state.settings[.webhookFormat] == "teams")
     replica.accept(.settings(.values([Setting("webhook", "")])))

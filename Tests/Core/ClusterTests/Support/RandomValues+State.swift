@@ -184,9 +184,10 @@ extension RandomValues {
   }
 
   mutating func outcome() -> Outcome {
-    switch below(3) {
+    switch below(4) {
     case 0: .accepted
     case 1: .unchanged
+    case 2: .refused(.coded(.unroutableAddress(worker: text(), address: text())))
     default: .refused(reason: text())
     }
   }

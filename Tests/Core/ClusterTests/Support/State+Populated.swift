@@ -7,10 +7,18 @@ extension State {
   static let token = SecretID(.secret, "token")
 
   /// A state with something in every part, made by accepted intents alone.
-  static let populated: State = {
+  static let populated = Replica.populated(at: .current).state
+
+  /// The one task of `shopWeb`. It is a cache, and pinned to node `a`.
+  var webTask: DesiredTask { tasks(of: shopWeb)[0] }
+}
+
+extension Replica {
+  /// The log that makes `State.populated`, at a level from `FeatureLevel.minimum`.
+  static func populated(at level: FeatureLevel) -> Replica {
     var replica = Replica()
     replica.accept(
-      .raise(.current), .recovery(Recovery(survivor: NodeID(1), excluded: [], reason: "")),
+      .raise(level), .recovery(Recovery(survivor: NodeID(1), excluded: [], reason: "")),
       .register(described("a", cache: "varnish")), .register(described("b")),
       .network(.enable(NetworkSettings())), .network(.activate(NetworkSettings())))
     replica.addServices()
@@ -21,14 +29,9 @@ extension State {
       replica.apply(
         .purge([.address(host: nil, path: "/\(number)")]), request: RequestID(high: 1, low: UInt64(number)))
     }
-    return replica.state
-  }()
+    return replica
+  }
 
-  /// The one task of `shopWeb`. It is a cache, and pinned to node `a`.
-  var webTask: DesiredTask { tasks(of: shopWeb)[0] }
-}
-
-extension Replica {
   fileprivate mutating func addServices() {
     var web = Service(name: "web", template: template(published: 80), mode: .replicated(1))
     web.labels = [Setting(Service.cacheLabel, "true")]

@@ -176,14 +176,6 @@ struct JointRestoreTests {
     #expect(database.run?.request.targetMilliseconds == 500 && database.run?.warnings.count == 1)
   }
 
-  @Test("a manager of level 9 gets warnings as text")
-  func olderManagers() {
-    var outcome = BackupOutcome(.succeeded, "done")
-    outcome.warnings = ["flaw"]
-    outcome.restorePoint = Self.point(1)
-    #expect(outcome.limited(to: .managesVolumeData) == BackupOutcome(.succeeded, "done; flaw"))
-  }
-
   @Test("a backup is overdue an hour after its time, also the first; one that copies has longer")
   mutating func overdue() throws {
     let daily = try Schedule("@daily")

@@ -1,6 +1,7 @@
-import Cluster
 import Testing
 import WireFormat
+
+@testable import Cluster
 
 @Suite("The state's record of local volumes")
 struct StateVolumeTests {

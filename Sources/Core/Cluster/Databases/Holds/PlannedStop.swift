@@ -98,8 +98,3 @@ extension [HoldReport.Hold] {
     return names.isEmpty ? "" : "; not held: open TCP connections or direct traffic to \(names)"
   }
 }
-
-extension State {
-  /// Whether planned stops are announced.
-  public var holdsRequests: Bool { featureLevel >= .holdsRequests && hasActiveNetwork }
-}

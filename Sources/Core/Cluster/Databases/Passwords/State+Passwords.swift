@@ -125,7 +125,7 @@ extension State {
   /// Whether the former passwords and all members may return without an operator's word.
   func mayReturn(_ group: DeployGroup) -> Bool {
     group.firstRevisions.allSatisfy {
-      !isMigrated($0.0) && obstacle(toReturning: $0.0, to: $0.1, at: featureLevel) == nil
+      !isMigrated($0.0) && obstacle(toReturning: $0.0, to: $0.1) == nil
     }
   }
 
@@ -174,7 +174,7 @@ extension State {
       default: .requested
       }
     for (name, number) in group.firstRevisions
-    where obstacle(toReturning: name, to: number, at: featureLevel) == nil {
+    where obstacle(toReturning: name, to: number) == nil {
       // A stack's rollback has asked for all of them.
       let isRequested =
         featureLevel >= .groupsUpdates && services[name]?.rollout?.phase == .rollingBack(.requested)

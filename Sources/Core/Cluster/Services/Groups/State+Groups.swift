@@ -9,16 +9,12 @@ extension State {
   }
 
   /// The event that a failure means for a service's rollout, by its `failure_action`; nil if the rollout goes on.
-  ///
-  /// - Parameter level: see `obstacle(toReturning:to:at:)`.
-  public func event(
-    onFailureOf name: ServiceName, because reason: FailureText, at level: FeatureLevel = .current
-  ) -> RolloutEvent? {
+  public func event(onFailureOf name: ServiceName, because reason: FailureText) -> RolloutEvent? {
     guard let service = services[name], let rollout = service.rollout else { return nil }
     switch (service.replacement.failureAction, rollout.phase) {
     case (.proceed, _): return nil
     case (.rollBack, .updating):
-      guard let obstacle = obstacle(toReturning: name, to: rollout.from, at: level) else {
+      guard let obstacle = obstacle(toReturning: name, to: rollout.from) else {
         return .rollBack(reason: reason)
       }
       return .paused(reason: "\(reason); it does not go back, because \(obstacle)")
@@ -90,7 +86,6 @@ extension State {
   mutating func settleGroups(after proposal: Proposal, _ outcome: Outcome) -> Bool {
     guard featureLevel >= .groupsUpdates else { return settleReleasedTrials(after: proposal) }
     guard !outcome.isRefused else { return false }
-    if case .raise = proposal.intent { adoptReleasedTrials() }
     forgetUnusedLogins()
     guard proposal.intent.mayChangeObjects else { return false }
     forgetFormerMembers()
@@ -134,7 +129,7 @@ extension State {
       guard let failed = failedMember(of: group) else { continue }
       let reason: FailureText = "the update of \(failed) to the same image has failed"
       for name in openMembers(of: group).filter(mayFailWithGroup) {
-        guard let event = event(onFailureOf: name, because: reason, at: featureLevel),
+        guard let event = event(onFailureOf: name, because: reason),
           let revision = services[name]?.revision
         else { continue }
         if advance(name, revision: revision, event) == .accepted { hasSpread = true }

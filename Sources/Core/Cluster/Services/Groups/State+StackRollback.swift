@@ -31,7 +31,7 @@ extension State {
     while !remaining.isEmpty {
       var refusals: [(name: ServiceName, reason: String)] = []
       for name in remaining {
-        if case .refused(let reason) = next.rollBack(name) { refusals.append((name, reason)) }
+        if let reason = next.rollBack(name).refusalText { refusals.append((name, reason)) }
       }
       guard refusals.count < remaining.count else { return Self.nothingRolledBack(refusals[0].reason) }
       remaining = refusals.map(\.name)

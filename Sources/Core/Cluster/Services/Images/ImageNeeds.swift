@@ -69,7 +69,7 @@ extension PlanningState {
   )
     -> Bool
   {
-    guard featureLevel >= .copiesImages, node.takesTasks, node.description.isManager else { return false }
+    guard node.takesTasks, node.description.isManager else { return false }
     let isPrivate = image.digest != nil && login(forImage: image.name, ofStack: stack) != nil
     guard isPrivate || image.pin?.isPushed == true else { return false }
     let served = nodes.values.filter {
@@ -83,7 +83,7 @@ extension PlanningState {
   }
 
   private func runsOnSource(_ name: ServiceName, for node: Node) -> Bool {
-    guard featureLevel >= .copiesImages, let revision = services[name]?.revision else { return false }
+    guard let revision = services[name]?.revision else { return false }
     return tasks.values.contains {
       $0.revision == revision && $0.service == name && !$0.isDone
         && nodes[$0.node]?.sendsImages(to: node) == true

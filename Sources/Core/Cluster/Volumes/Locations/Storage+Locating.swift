@@ -15,7 +15,6 @@ extension Storage {
   mutating func recordVolumes(after intent: Intent) {
     guard log.level >= .locatesVolumes else { return recordServicePins(after: intent) }
     switch intent {
-    case .raise: adoptServicePins()
     case .forget(let node) where !nodes.has(node): localVolumes.updateAll { $0.forget(node: node) }
     case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .rollBack, .rollBackStack,
       .volume, .oneOff,

@@ -19,14 +19,4 @@ extension State {
     }
     return fnv1a(writer.bytes) >> 11
   }
-
-  /// Below `FeatureLevel.recordsStackVolumes` nothing is recorded, so the record is derived from the rest of the
-  /// state.
-  func record(ofStack stack: String) -> StackRecord {
-    var record = stackRecords[stack] ?? StackRecord()
-    if featureLevel < .recordsStackVolumes {
-      record.add(volumeRecords.pinnedVolumes(of: stack) + services.mountedVolumes(of: stack))
-    }
-    return record
-  }
 }

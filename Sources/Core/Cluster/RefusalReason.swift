@@ -1,0 +1,41 @@
+public import WireFormat
+
+/// Why `State.apply` has refused an intent. The history and the request ledger store it.
+///
+/// A new refusal gets a `Code`. Only the code and its values are stored, so its wording can change in any version. It
+/// needs a feature level, like every new rule of `apply`, and earlier programs could not read it in a snapshot.
+public enum RefusalReason: Hashable, Sendable {
+  /// A released refusal. Its words are part of the state: a release's log replays to that release's snapshot only while
+  /// they stay.
+  case text(String)
+  case coded(Code)
+
+  /// A refusal's kind, with the values that its message shows. Every operator can read them, so they hold no secret.
+  public enum Code: Hashable, Sendable {
+    /// A worker would move to an address at which no other machine reaches it.
+    case unroutableAddress(worker: String, address: String)
+  }
+}
+
+extension RefusalReason: CustomStringConvertible {
+  public var description: String {
+    switch self {
+    case .text(let text): text
+    case .coded(.unroutableAddress(let worker, let address)):
+      "worker \(worker) cannot move to \(address), which other nodes cannot reach; connect to the managers directly, "
+        + "from an address such as 10.0.1.21"
+    }
+  }
+}
+
+extension RefusalReason.Code: WireRecord {
+  public static let blank = unroutableAddress(worker: "", address: "")
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a refusal's code") {
+      $0.add(1, at: 1, 2, Self.unroutableAddress) {
+        if case .unroutableAddress(let worker, let address) = $0 { (worker, address) } else { nil }
+      }
+    }
+  }
+}

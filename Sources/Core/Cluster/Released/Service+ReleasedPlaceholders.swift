@@ -1,0 +1,7 @@
+extension Service {
+  /// Below `FeatureLevel.limitsPlaceholders` they may expand to any size.
+  func releasedUnknownPlaceholders(at level: FeatureLevel) -> [String] {
+    guard level >= .fullStackFormat else { return template.placeholdersBeyondBasicSet() }
+    return template.checkPlaceholders(serviceLabels: labels, limit: .max).unknown
+  }
+}
