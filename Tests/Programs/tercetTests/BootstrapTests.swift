@@ -80,16 +80,16 @@ struct BootstrapTests {
       dataDirectory: "/srv/tercet"
     ).text
     let root = try #require(try YAML.parse(text))
-    let values = ["cluster", "node", "zone", "id", "address", "dataFolder"].compactMap { root[$0]?.text }
+    let values = ["cluster", "node", "zone", "id", "address", "dataDirectory"].compactMap { root[$0]?.text }
     #expect(values == ["shop-1", "b", "west", "2", "fd00::2", "/srv/tercet"])
     let listen = try #require(root["listen"])
-    let endpoints = ["operators", "peers", "door"].compactMap { listen[$0]?.text }
+    let endpoints = ["operators", "peers", "zoneEndpoint"].compactMap { listen[$0]?.text }
     #expect(
       listen.entries?.count == 3 && endpoints == ["[fd00::2]:7443", "[fd00::2]:7444", "[fd00::2]:7480"])
     let entries = try #require(root["managers"]?.items)
     #expect(entries.map { $0["id"]?.text } == ["1", "2", "3"])
     #expect(entries.map { $0["operators"]?.text } == ["7443", "7443", "7443"])
-    let allowed = try #require(root["door"]?["allow"]?.items).map(\.text)
+    let allowed = try #require(root["zoneEndpoint"]?["allow"]?.items).map(\.text)
     #expect(allowed == ["127.0.0.0/8", "::1/128", "10.0.0.1/32", "fd00::2/128", "10.0.0.3/32"])
   }
 

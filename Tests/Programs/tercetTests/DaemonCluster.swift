@@ -57,7 +57,7 @@ actor DaemonCluster {
     }
     let made = try await CommandLineTool.run(
       [
-        "bootstrap", "--output", "\(directory)/cluster", "--cluster", "shop", "--data-folder",
+        "bootstrap", "--output", "\(directory)/cluster", "--cluster", "shop", "--data-directory",
         "\(directory)/data",
       ]
         + managers)
@@ -66,8 +66,10 @@ actor DaemonCluster {
       // On their machines all of them have the same one.
       let file = "\(home(name))/tercetd.yaml"
       let text = try String(contentsOfFile: file, encoding: .utf8)
-      try text.replacing("dataFolder: \"\(directory)/data\"", with: "dataFolder: \"\(dataDirectory(name))\"")
-        .write(toFile: file, atomically: false, encoding: .utf8)
+      try text.replacing(
+        "dataDirectory: \"\(directory)/data\"", with: "dataDirectory: \"\(dataDirectory(name))\""
+      )
+      .write(toFile: file, atomically: false, encoding: .utf8)
       try start(name)
     }
     try await untilManagers { $0.count == 3 && $0.allSatisfy { $0.isHealthy && $0.part == .voter } }

@@ -48,7 +48,7 @@ struct SetupTests {
           configuration: "/srv/proxy.cfg"
           masterSocket: "/srv/master.sock"
           adminSocket: "/srv/admin.sock"
-        postgres: {binaries: /usr/lib/postgresql/15/bin, dataFolder: "/data-postgres", user: postgres}
+        postgres: {binaries: /usr/lib/postgresql/15/bin, dataDirectory: "/data-postgres", user: postgres}
         varnish: {name: "a", cli: "127.0.0.1:6082", secret: "/etc/varnish/secret", http: "127.0.0.1:6083"}
         """)
     let empty = LocalPrograms(processes: [], environment: [:], root: root + "/none").detect(
@@ -71,7 +71,7 @@ struct SetupTests {
     let found = LocalPrograms(processes: [], environment: [:], root: root).detect(
       node: "a", dataDirectory: "/d")
     let expected = chosen.map {
-      "postgres: {binaries: /usr/lib/postgresql/\($0)/bin, dataFolder: \"/d-postgres\", user: postgres}"
+      "postgres: {binaries: /usr/lib/postgresql/\($0)/bin, dataDirectory: \"/d-postgres\", user: postgres}"
     }
     #expect(found.first { $0.program == "Postgres" }?.section == expected)
   }

@@ -3,8 +3,7 @@ import APIDocuments
 import Cluster
 import Foundation
 
-/// Generates `tercetd.yaml`: the known settings, and commented examples of the others. It writes the released
-/// keys `dataFolder` and `door`, not their synonyms, because a manager may be downgraded.
+/// Generates `tercetd.yaml`: the known settings, and commented examples of the others.
 struct DaemonConfigurationText {
   enum Membership { case foundingManager, joiningManager, worker }
 
@@ -41,10 +40,10 @@ struct DaemonConfigurationText {
     # Where other nodes, and this node's containers, reach it.
     address: "\(node.address)"\(translation)
     # The Raft log and its snapshots. They belong to this manager: never copy them to another machine.
-    dataFolder: \(JSON.text(dataDirectory))
+    dataDirectory: \(JSON.text(dataDirectory))
 
     listen: {operators: "\(endpoint(Self.operatorsPort))", peers: "\(endpoint(Self.peersPort))", \
-    door: "\(endpoint(Self.zoneEndpointPort))"}
+    zoneEndpoint: "\(endpoint(Self.zoneEndpointPort))"}
     certificates: {authority: authority.pem, certificate: \(role).pem, key: \(role).key\(authorityKey.map { ", authorityKey: \($0)" } ?? "")}
 
     \(network)\
@@ -54,7 +53,7 @@ struct DaemonConfigurationText {
 
     # The zone endpoint. `allow` lists the networks that may purge and read health checks and metrics: add
     # those of the web servers and of this node's containers.
-    door: {allow: [\(allowed)]}
+    zoneEndpoint: {allow: [\(allowed)]}
 
     # `sites` are the hosts that Varnish caches. A PURGE whose Host is the zone endpoint, as Plone's is,
     # applies to all of them; `hosts` maps other Host values to sites. If a purge is pending for longer than
@@ -67,7 +66,7 @@ struct DaemonConfigurationText {
     # docker: {socket: /var/run/docker.sock}
     # Postgres' data directory must be outside the manager's, which only tercetd may enter.
     # Its certificate and key are postgres.pem and postgres.key beside the manager's, unless named here.
-    # postgres: {dataFolder: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
+    # postgres: {dataDirectory: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
     # varnish: {name: \(node.zone), cli: "127.0.0.1:6082", secret: /etc/varnish/secret, http: "127.0.0.1:6083"}
     # The secret of Varnish in containers, whose services have the label tercet.cache.
     # caches: {secret: /etc/varnish/secret}

@@ -94,7 +94,7 @@ struct LocalPrograms {
     let data = dataDirectory + "-postgres"
     return Found(
       program: "Postgres",
-      section: "postgres: {binaries: \(binaries), dataFolder: \(JSON.text(data)), user: postgres}",
+      section: "postgres: {binaries: \(binaries), dataDirectory: \(JSON.text(data)), user: postgres}",
       remark: "version \(version), with its data in \(data)")
   }
 
