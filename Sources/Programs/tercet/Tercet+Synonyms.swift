@@ -7,9 +7,7 @@ extension Tercet {
     "list": ["ls"], "rm": ["remove"], "promote": ["db", "promote"], "drain": ["node", "drain"],
     "activate": ["node", "activate"], "forget": ["node", "forget"],
   ]
-  private static let optionSynonyms = [
-    "--on": "--node", "--ls": "--list", "--rm": "--remove", "--data-folder": "--data-directory",
-  ]
+  private static let optionSynonyms = ["--on": "--node"]
   /// Docker's flags take a value, and the parser's do not.
   private static let flagValues = [
     "--detach=true": ["--detach"], "-d=true": ["--detach"], "--detach=false": [], "-d=false": [],
@@ -43,9 +41,7 @@ extension Tercet {
   /// Nil if the command lacks the option, so that the error quotes what was typed.
   private static func option(for word: String, of command: any ParsableCommand.Type) -> [String]? {
     let name = word.prefix { $0 != "=" }
-    guard let own = optionSynonyms[String(name)],
-      ["\(own) <", "  \(own)  "].contains(where: { helpMessage(for: command).contains($0) })
-    else {
+    guard let own = optionSynonyms[String(name)], helpMessage(for: command).contains("\(own) <") else {
       return nil
     }
     return [own + word[name.endIndex...]]

@@ -32,7 +32,7 @@ struct SynonymTests {
 
   /// By the spelling that help shows.
   private static let commands = ["ls": "list", "remove": "rm"]
-  private static let options = ["node": "on", "remove": "rm", "list": "ls", "data-directory": "data-folder"]
+  private static let options = ["node": "on"]
 
   @Test("help shows one spelling, and the other works too", arguments: ["tercet", "tercetd", "tercet-sim"])
   func everywhere(program: String) async throws {
@@ -72,7 +72,6 @@ struct SynonymTests {
       ("image list --on a --node b --on=c", "image ls --node a --node b --node=c"),
       ("exec -iu root --on a shop/web rm --on b", "exec -iu root --node a shop/web rm --on b"),
       ("run --on=a shop/web tool --on=b -d=true", "run --node=a shop/web tool --on=b -d=true"),
-      ("init --cluster shop --data-folder /srv", "init --cluster shop --data-directory /srv"),
     ])
   func resolves(given: String, declared: String) throws {
     let words = Tercet.resolvingSynonyms(in: given.components(separatedBy: " "))
