@@ -1,4 +1,5 @@
 public import APIDocuments
+public import Cluster
 
 /// Why the cluster did not do what an operator asked.
 public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -13,6 +14,8 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
   case rejected(FailureCode, message: String)
   /// The operator's certificate or key cannot be used.
   case badCredentials(reason: String)
+  /// The cluster is below `FeatureLevel.minimum`. The level is nil if the managers are too old to tell it.
+  case belowMinimumLevel(FeatureLevel?)
 
   /// The result of a request to one manager.
   public struct Attempt: Hashable, Sendable {
@@ -36,7 +39,7 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
   var attempts: [Attempt]? {
     switch self {
     case .noQuorum(let attempts), .unable(_, let attempts): attempts
-    case .refused, .rejected, .badCredentials: nil
+    case .refused, .rejected, .badCredentials, .belowMinimumLevel: nil
     }
   }
 
@@ -54,6 +57,11 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     case .rejected(_, let message): message
     case .badCredentials(let reason):
       "the operator's certificate cannot be used: \(reason); use the operator's directory from `tercet init`, `join` or `bootstrap`"
+    case .belowMinimumLevel(let level):
+      "nothing was changed: the cluster has feature level \(level.map { "\($0.rawValue)" } ?? "6 or lower"), and this "
+        + "version needs level \(FeatureLevel.minimum.rawValue), that of Tercet 0.6.0. Either upgrade to 0.6.0 first, "
+        + "with that version's `tercet`, or restart all nodes together with "
+        + "`tercet machine upgrade --packages DIRECTORY --all-at-once`"
     }
   }
 

@@ -17,7 +17,7 @@ public final class DatabaseTunnel: Sendable {
 
   public var isInUse: Bool { connections.load(ordering: .relaxed) > 0 }
 
-  /// - Throws: `NodeFailure`, with the code `notFound` if the node's release relays no connections.
+  /// - Throws: `NodeFailure`.
   public init(to database: String, at node: NodeEndpoint, client: OperatorClient) async throws {
     let path = "/v1/databases/\(OperatorClient.escaped(database))/connection"
     let _: [String: String] = try await client.document(path, nil, at: node, within: .seconds(10))

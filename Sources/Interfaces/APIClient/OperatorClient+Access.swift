@@ -4,11 +4,12 @@ import NIOCore
 
 extension OperatorClient {
   public func access() async throws(ClientError) -> AccessList {
-    try await recent(AccessList.self, Question("/v1/access"))
+    try await document(AccessList.self, Question("/v1/access"))
   }
 
   public func createToken(_ request: TokenRequest) async throws(ClientError) -> TokenReply {
-    try await recent(TokenReply.self, Self.post("/v1/tokens", request))
+    try await requireMinimumLevel()
+    return try await document(TokenReply.self, Self.post("/v1/tokens", request))
   }
 
   /// Do not trust the answer until it matches a token's pin.
@@ -35,7 +36,7 @@ extension OperatorClient {
   /// For admins: renews a node's certificate, which may have expired.
   public func renew(certificate: String, address: String?) async throws(ClientError) -> RenewedCertificate {
     let request = RenewalRequest(certificate: certificate, address: address)
-    return try await recent(RenewedCertificate.self, Self.post("/v1/authority/renew", request))
+    return try await document(RenewedCertificate.self, Self.post("/v1/authority/renew", request))
   }
 
   /// - Parameters:
@@ -68,13 +69,5 @@ extension OperatorClient {
     // A failure must not refer the operator to `tercet log`.
     question.isReadOnly = true
     return question
-  }
-
-  private func recent<Document: Decodable>(_ type: Document.Type, _ question: Question)
-    async throws(ClientError)
-    -> Document
-  {
-    if let document = try await documentIfFound(type, question) { return document }
-    throw .rejected(.notFound, message: "the managers are too old for this command; upgrade them")
   }
 }

@@ -39,27 +39,17 @@ extension OperatorClient {
     try await document("/v1/images/prune", .bytes(ByteBuffer()), at: manager, within: .minutes(30))
   }
 
-  /// Nil if the node's release takes only whole images.
   public func heldLayers(among layers: [String], of name: String, at manager: Manager) async throws
-    -> LayerList?
+    -> LayerList
   {
-    do {
-      return try await document(
-        "/v1/images/layers" + Self.query([("name", name)]), Self.json(LayerList(layers)), at: manager,
-        within: .seconds(layers.isEmpty ? 10 : 90)) as LayerList
-    } catch let failure as NodeFailure where failure.code == .notFound {
-      return nil
-    }
+    try await document(
+      "/v1/images/layers" + Self.query([("name", name)]), Self.json(LayerList(layers)), at: manager,
+      within: .seconds(layers.isEmpty ? 10 : 90))
   }
 
-  /// A node of an earlier release records no claim.
   public func claim(_ claim: ImageClaim, of name: String, at manager: Manager) async throws {
-    do {
-      _ =
-        try await document(
-          "/v1/images/claim" + Self.query([("name", name)]), Self.json(claim), at: manager,
-          within: .seconds(90)) as ImageClaim
-    } catch let failure as NodeFailure where failure.code == .notFound {}
+    let _: ImageClaim = try await document(
+      "/v1/images/claim" + Self.query([("name", name)]), Self.json(claim), at: manager, within: .seconds(90))
   }
 
   /// Streams the output of `docker save` to a node. The archive is read no faster than the node takes it. The caller
@@ -109,12 +99,8 @@ extension OperatorClient {
 
   /// - Parameter seconds: how long the node may measure sizes.
   public func volumeCopies(at manager: Manager, measuringFor seconds: Int) async throws -> VolumeCopyList {
-    do {
-      return try await document(
-        "/v1/volume-copies?seconds=\(seconds)", nil, at: manager, within: .seconds(Int64(seconds) + 10))
-    } catch let failure as NodeFailure where failure.code == .notFound {
-      throw NodeFailure("it is too old for this; upgrade it", code: .notFound)
-    }
+    try await document(
+      "/v1/volume-copies?seconds=\(seconds)", nil, at: manager, within: .seconds(Int64(seconds) + 10))
   }
 
   public func delete(_ order: CopyDeletion, at manager: Manager) async throws {
@@ -153,7 +139,7 @@ extension OperatorClient {
     do { try await reading } catch { throw NodeFailure(Self.reason(error, at: manager)) }
   }
 
-  /// None on a node without Docker, or of a release that keeps none.
+  /// None on a node without Docker.
   public func endedTasks(
     ofStack stack: String?, sinceMilliseconds: Int64? = nil, at manager: Manager,
     withinSeconds limit: Int64 = 10
@@ -255,7 +241,9 @@ extension OperatorClient {
       learn(from: response.headers, of: manager)
       if response.status == .ok { return response.body }
       let failure = (try? await response.body.collect(upTo: 1 << 20)).flatMap(Self.failure(in:))
-      throw NodeFailure(failure?.message ?? "it answers \(response.status.code)", code: failure?.code)
+      let refusal = failure?.code == .notFound ? await levelRefusal()?.description : nil
+      throw NodeFailure(
+        refusal ?? failure?.message ?? "it answers \(response.status.code)", code: failure?.code)
     }
     throw NodeFailure(reason)
   }

@@ -83,9 +83,7 @@ extension OperatorClient {
       for (index, result) in results.sorted(by: { $0.0 < $1.0 }) {
         switch result {
         case .success(let document): answers.documents.append(document)
-        case .failure(let error):
-          let isOld = (error as? NodeFailure)?.code == .notFound
-          answers.failures[managers[index].name] = isOld ? "it is too old for this; upgrade it" : "\(error)"
+        case .failure(let error): answers.failures[managers[index].name] = "\(error)"
         }
       }
       return answers

@@ -20,8 +20,6 @@ extension OperatorClient {
   }
 
   /// Records a one-off container of a service, for `exec(_:isOneOff:at:take:)`.
-  ///
-  /// - Throws: `ClientError.rejected` with `notFound` if the manager is too old.
   public func addOneOff(of service: ServiceName, on node: String?) async throws(ClientError) -> RunReply {
     let order = RunRequest(
       requestID: RequestID.random().hexadecimal, service: service.description, node: node)
@@ -41,27 +39,31 @@ extension OperatorClient {
     try await view(ServiceList.self, at: "/v1/services" + Self.query([("stack", stack)]))
   }
 
-  /// All nodes; nil when the manager is too old to list them.
-  public func nodes() async throws(ClientError) -> NodeList? {
-    try await documentIfFound(NodeList.self, Question("/v1/nodes", mayBeStale: true))
+  public func nodes() async throws(ClientError) -> NodeList {
+    try await view(NodeList.self, at: "/v1/nodes")
   }
 
-  /// All volumes, without their copies; nil when the manager is too old to list them.
-  public func volumes() async throws(ClientError) -> VolumeList? {
-    try await documentIfFound(VolumeList.self, Question("/v1/volumes", mayBeStale: true))
+  /// All volumes, without their copies.
+  public func volumes() async throws(ClientError) -> VolumeList {
+    try await view(VolumeList.self, at: "/v1/volumes")
   }
 
   /// The stack as it is deployed; nil when there is none of the name.
   public func stack(named name: String) async throws(ClientError) -> Stack? {
-    try await documentIfFound(Stack.self, Question("/v1/stacks/" + Self.escaped(name)))
+    do throws(ClientError) {
+      return try await document(Stack.self, Question("/v1/stacks/" + Self.escaped(name)))
+    } catch {
+      if case .rejected(.notFound, _) = error { return nil }
+      throw error
+    }
   }
 
-  /// The placement forecast for a stack; nil if the manager is too old for it.
-  public func forecast(for stack: Stack) async throws(ClientError) -> PlacementForecast? {
+  /// The placement forecast for a stack.
+  public func forecast(for stack: Stack) async throws(ClientError) -> PlacementForecast {
     var question = Question("/v1/plan", body: ByteBuffer(string: JSON.text(stack)))
     question.isReadOnly = true
     do throws(ClientError) {
-      return try await documentIfFound(PlacementForecast.self, question)
+      return try await document(PlacementForecast.self, question)
     } catch {
       if case .rejected(.tooLarge, let message) = error {
         return PlacementForecast(refusal: message, unplaceable: [], zoneLoss: [])
@@ -97,7 +99,7 @@ extension OperatorClient {
 
   /// The latest changes of a database's mode.
   ///
-  /// - Throws: `ClientError.rejected` with `notFound` if there is no such database, or the manager is too old.
+  /// - Throws: `ClientError.rejected` with `notFound` if there is no such database.
   public func history(ofDatabase name: String) async throws(ClientError) -> DatabaseHistory {
     try await view(DatabaseHistory.self, at: "/v1/databases/\(Self.escaped(name))/history")
   }
@@ -114,7 +116,7 @@ extension OperatorClient {
 
   /// A job's recent runs.
   ///
-  /// - Throws: `ClientError.rejected` with `notFound` if there is no such job, or the manager is too old.
+  /// - Throws: `ClientError.rejected` with `notFound` if there is no such job.
   public func history(ofJob name: ServiceName) async throws(ClientError) -> JobHistory {
     try await view(JobHistory.self, at: "/v1/jobs/\(name)/history")
   }
@@ -126,18 +128,6 @@ extension OperatorClient {
     try await document(type, Question(path, mayBeStale: true))
   }
 
-  /// Nil if the manager answers `notFound`.
-  func documentIfFound<Document: Decodable>(
-    _ type: Document.Type, _ question: Question
-  ) async throws(ClientError) -> Document? {
-    do throws(ClientError) {
-      return try await document(type, question)
-    } catch {
-      if case .rejected(.notFound, _) = error { return nil }
-      throw error
-    }
-  }
-
   func document<Document: Decodable>(
     _ type: Document.Type, _ question: Question
   ) async throws(ClientError) -> Document {
@@ -145,7 +135,7 @@ extension OperatorClient {
     do {
       return try JSON.decode(type, from: bytes.readableBytesView)
     } catch {
-      throw .unreadable(error)
+      throw await levelRefusal() ?? .unreadable(error)
     }
   }
 

@@ -61,10 +61,7 @@ extension OperatorClient {
             failures = 0
             guard !text.isEmpty else { return }
             let line = try JSON.decode(LogLine.self, from: text.utf8)
-            // An earlier release ignores `until`.
-            if line.wallClockMilliseconds <= untilMilliseconds ?? .max, !follows || place.take(line) {
-              try await yield(line)
-            }
+            if !follows || place.take(line) { try await yield(line) }
           }
           guard follows else { return }
         } catch let error as DecodingError {
@@ -79,7 +76,7 @@ extension OperatorClient {
     }
   }
 
-  /// A page of the requests to a service that have failed at one node. A release that records none has an empty one.
+  /// A page of the requests to a service that have failed at one node.
   public func failedRequests(of service: ServiceName, _ query: FailedRequestPage.Query, at manager: Manager)
     async throws -> FailedRequestPage
   {
@@ -87,12 +84,8 @@ extension OperatorClient {
       ("tail", query.tail.map { "\($0)" }), ("since", query.sinceMilliseconds.map { "\($0)" }),
       ("from", query.from.map { "\($0)" }),
     ])
-    do {
-      return try await document(
-        "/v1/logs/\(service)/failed-requests" + parameters, nil, at: manager, within: .seconds(10))
-    } catch let failure as NodeFailure where failure.code == .notFound {
-      return FailedRequestPage()
-    }
+    return try await document(
+      "/v1/logs/\(service)/failed-requests" + parameters, nil, at: manager, within: .seconds(10))
   }
 
   /// Decodes server-sent events, and reconnects when the stream breaks or another manager has a complete view.

@@ -34,6 +34,8 @@ public final class OperatorClient: Sendable {
     /// For nodes that cannot be reached directly.
     public var gateways: (any Gateways)?
     public var expiry: Expiry?
+    /// Makes the client refuse to change a cluster below `FeatureLevel.minimum`: see `requireMinimumLevel`.
+    public var requiresMinimumLevel = false
     fileprivate var isJoining = false
 
     /// For a machine without a certificate.
@@ -81,6 +83,8 @@ public final class OperatorClient: Sendable {
   /// Nil without gateways.
   private let routes: Routes?
   let silence: TimeAmount
+  /// False once the cluster was seen at the minimum level.
+  let needsLevelCheck: Atomic<Bool>
   /// Guards the manager that answered last, tried first next time.
   private let lastResponder: Mutex<String?>
   /// The manager that the operator has named. Its own view is accepted even when stale.
@@ -113,6 +117,7 @@ public final class OperatorClient: Sendable {
     chosen = manager
     onManagers = configuration.onManagers
     silence = configuration.silence
+    needsLevelCheck = Atomic(configuration.requiresMinimumLevel)
     connectTimeouts = configuration.connectTimeouts
     do {
       let tls = try Self.tls(configuration)
@@ -256,8 +261,18 @@ extension OperatorClient {
     return [managers[place]] + managers[..<place] + managers[(place + 1)...]
   }
 
-  /// Returns the first final answer: one that no other manager could improve on.
+  /// Asks the managers. A change is only sent to a cluster that has the minimum level.
   func ask(_ question: Question) async throws(ClientError) -> ByteBuffer {
+    if question.changes { try await requireMinimumLevel() }
+    do throws(ClientError) {
+      return try await askInTurn(question)
+    } catch {
+      throw await explaining(error)
+    }
+  }
+
+  /// Returns the first final answer: one that no other manager could improve on.
+  func askInTurn(_ question: Question) async throws(ClientError) -> ByteBuffer {
     try expiry?.check()
     var attempts: [ClientError.Attempt] = []
     var left = inOrder
@@ -437,7 +452,7 @@ extension OperatorClient {
         }
         let body = try await response.body.collect(upTo: Self.maximumAnswerBytes)
         switch Self.answer(response.status, body) {
-        case .rejected(let error): throw error
+        case .rejected(let error): throw await explaining(error)
         case .unable(let reason, let code): throw ClientError.allFailed([.init(manager, reason, code)])
         case .settled, .silent, .unreached:
           throw ClientError.noQuorum([.init(manager, "\(response.status)", nil)])

@@ -40,7 +40,7 @@ struct CertificateCommandTests {
       let tool = try await run()
       #expect(tool.code == 0, "\(tool.errors)")
       for words in [
-        "(127.0.0.9)", "after all managers are upgraded", "restart tercetd", "readable by the user postgres",
+        "(127.0.0.9)", "restart tercetd", "readable by the user postgres",
         "`tercet manager replace a`",
       ] {
         #expect(tool.output.contains(words), "\(tool.output)")

@@ -163,7 +163,7 @@ struct CommandTests {
     }
   }
 
-  @Test("rollback takes a service or a stack, and --stack needs upgraded managers")
+  @Test("rollback takes either a service or a stack")
   func stackRollback() async throws {
     try await Operator.withManager(Self.scene()) { ana async throws in
       let neither = try await ana.tercet("rollback")
@@ -171,15 +171,12 @@ struct CommandTests {
       for tool in [neither, both] {
         #expect(tool.code != 0 && tool.errors.contains("either a service"), "\(tool.errors)")
       }
-      let early = try await ana.tercet("rollback", "--stack", "shop")
-      #expect(early.code == 1 && early.errors.contains("needs all managers upgraded"), "\(early.errors)")
     }
   }
 
   @Test("rollback --stack waits until the last deploy's services have returned")
   func stackRollbackWaits() async throws {
     let manager = Self.scene()
-    manager.decide(.raise(.current))
     try await Operator.withManager(manager) { ana async throws in
       try await Self.obliging(manager) {
         for image in ["web:1", "web:2"] {
@@ -213,7 +210,7 @@ struct CommandTests {
     } _: { ana async throws in
       let blind = try await ana.tercet("deploy", try ana.stackFile(), "--json")
       #expect(
-        blind.code == 4 && blind.errors.contains("accepted at index 4; the cluster continues"),
+        blind.code == 4 && blind.errors.contains("accepted at index 5; the cluster continues"),
         "\(blind.errors)")
       #expect(blind.output.contains(#""result":"unfinished""#))
     }
@@ -521,7 +518,7 @@ struct CommandTests {
       #expect(
         lines[0] == ["CACHE", "NODE", "STATE", "POSITION", "PENDING", "OLDEST", "BANS", "HITS", "OBJECTS"])
       #expect(lines[1] == ["cache-a", "a", "reachable", "1000", "0", "-", "7", "93.4%", "42"])
-      #expect(lines[2] == ["cache-b", "b", "unreachable", "2", "1", "65s", "0", "-", "-"], "\(list.output)")
+      #expect(lines[2] == ["cache-b", "b", "unreachable", "3", "1", "65s", "0", "-", "-"], "\(list.output)")
       #expect(list.output.hasSuffix("\n! node a: cache cache-a: it was emptied in the place of a purge\n"))
       let json = try await ana.tercet("cache", "ls", "--json")
       let caches = try JSONDecoder().decode([CacheStatus].self, from: Data(json.output.utf8))
@@ -544,7 +541,7 @@ struct CommandTests {
       #expect(tool.code == 0)
       let lines = tool.output.split(separator: "\n", omittingEmptySubsequences: false)
       try #require(lines.count > 2, "\(tool)")
-      #expect(lines[0] == "lab-1f2e3d4c, led by c (zone zone-c), term 3, index 9")
+      #expect(lines[0] == "lab-1f2e3d4c, led by c (zone zone-c), term 3, index 10")
       #expect(lines[1] == "! service shop/web: 0 of 2 tasks ready [service_degraded]")
       #expect(lines.allSatisfy { $0.count <= 80 })
       for word in ["MANAGER", "AVAILABILITY", "PENDING", "shop/web", "0/2", "plone", "sync", "cache-a"] {

@@ -231,7 +231,6 @@ struct DatabaseCommandTests {
   func rejected(isNew: Bool) async throws {
     let manager = FakeManager()
     manager.registerNodes()
-    manager.decide(.raise(.current))
     if !isNew { manager.replicateDatabase() }
     try await Operator.withManager(manager) { ana async throws in
       let file = "\(ana.home)/stack.yml"

@@ -32,7 +32,8 @@ struct ExportTests {
       }
 
       try await DaemonCluster.run { cluster in
-        try await eventuallySucceeds(cluster, ["secret", "create", "other", "\(directory)/token"])
+        let created = try await cluster.tercet("secret", "create", "other", "\(directory)/token")
+        #expect(created.code == 0, "\(created.errors)")
         let plan = try await cluster.tercet("plan", stack)
         #expect(plan.code == 2 && plan.errors.contains("warning: the external secret token does not exist"))
         let refused = try await cluster.tercet("deploy", stack)
@@ -60,7 +61,8 @@ struct ExportTests {
           "cluster", "import", export + ".damaged", "--authority", authority)
         #expect(damaged.code == 1 && damaged.errors.contains("damaged"), "\(damaged.errors)")
         let command = ["cluster", "import", export, "--authority", authority]
-        try await eventuallySucceeds(cluster, command)
+        let imported = try await cluster.tercet(command)
+        #expect(imported.code == 0, "\(imported.errors)")
         #expect(try await cluster.tercet(command).code == 0)
         let plan = try await cluster.tercet("plan", stack)
         #expect(plan.code == 0, "\(plan.output) \(plan.errors)")
@@ -72,17 +74,6 @@ struct ExportTests {
         #expect(try await cluster.tercet("secret", "rm", "token").errors.contains("used by shop/web"))
         #expect(try await cluster.tercet("secret", "rm", "other").code == 0)
       }
-    }
-  }
-
-  /// A new cluster takes secrets once its leader has raised the feature level.
-  private func eventuallySucceeds(_ cluster: DaemonCluster, _ command: [String]) async throws {
-    try await eventually {
-      let tool = try await cluster.tercet(command)
-      guard tool.code == 0 || tool.errors.contains("all managers") else {
-        throw DaemonFailure(description: tool.errors)
-      }
-      return tool.code == 0
     }
   }
 }

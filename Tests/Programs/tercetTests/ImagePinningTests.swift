@@ -58,7 +58,7 @@ struct ImagePinningTests {
     Case(
       testDescription: "a rebuild on one node replaces the other nodes' copies", deployed: ids(a: "1"),
       nodes: [node("a", has: two, runs: one), node("b", has: copy(one), runs: one)], pin: ids(a: "2"),
-      rollsOut: true, warning: "b lacks"),
+      rollsOut: true),
     Case(
       testDescription: "a copy outlives its original's node", deployed: ids(a: "1"),
       nodes: [node("b", has: copy(two), runs: two)], pin: ids(a: "1", b: "2")),
@@ -66,8 +66,7 @@ struct ImagePinningTests {
       testDescription: "a rebuild rolls out although only a copy of the former build runs",
       deployed: ids(a: "1"),
       nodes: [node("a", has: two), node("b", has: copy(one), runs: copy(one))], pin: ids(a: "2"),
-      rollsOut: true,
-      warning: "b lacks"),
+      rollsOut: true),
     Case(
       testDescription: "imports from before pinning are adopted",
       nodes: [node("a", has: one, runs: one), node("b", has: two, runs: two)], pin: ids(a: "1", b: "2"),
@@ -86,8 +85,7 @@ struct ImagePinningTests {
       nodes: [node("a", has: one, runs: one), node("b", has: one)], pin: ids(a: "1", b: "1")),
     Case(
       testDescription: "a rebuild of a service without tasks is a new revision", deployed: ids(a: "1"),
-      nodes: [node("a", has: three), node("b", has: nil)], pin: ids(a: "3"), rollsOut: true,
-      warning: "b lacks"),
+      nodes: [node("a", has: three), node("b", has: nil)], pin: ids(a: "3"), rollsOut: true),
     Case(
       testDescription: "a pulled image from before pinning is adopted",
       nodes: [node("a", has: pulled, runs: pulled)], registry: DigestReply(digest: "d4"),

@@ -51,7 +51,6 @@ struct JobGoalTests {
     service.updateCommands = UpdateCommands(before: ["migrate"], after: ["upgrade"])
     let stack = Stack(name: "shop", services: [service])
     manager.registerNodes()
-    manager.decide(.raise(.current))
     manager.decide(.deploy(stack))
     let goal = DeployGoal(
       services: ServicesGoal(index: manager.decide(.deploy(stack)).index, names: ["shop/web"]), databases: [],

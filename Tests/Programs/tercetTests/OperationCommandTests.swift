@@ -16,7 +16,6 @@ struct OperationCommandTests {
 
   init() async {
     manager.registerNodes()
-    manager.decide(.raise(.current))
     var stack = FakeManager.webStack(replicas: 1)
     stack.services[0].template.mounts = [Mount(kind: .bind, source: "/srv/files", target: "/data")]
     manager.decide(.deploy(stack))
@@ -71,43 +70,6 @@ struct OperationCommandTests {
       let run = try await ana.tercet("maintain", "--node", "b", "--run", "true", "--timeout", "2s")
       #expect(run.code == 4 && run.errors.contains("the move of shop/web is under way"), "\(run.errors)")
       #expect(await manager.view().state.nodes["b"]?.availability == .active)
-    }
-  }
-}
-
-@Suite("Commands with several steps, before all managers are upgraded", .timed(.clients))
-struct StepwiseCommandTests {
-  @Test(
-    "the command takes the steps itself",
-    arguments: ["drain a --move-volumes", "release shop/web --restore -y"])
-  func steps(command: String) async throws {
-    let manager = FakeManager()
-    let web = ServiceName(stack: "shop", service: "web")
-    manager.registerNodes()
-    manager.decide(.raise(FeatureLevel(rawValue: 9)))
-    var stack = FakeManager.webStack(replicas: 1)
-    let settings = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
-    let names = ["files", "images"]
-    stack.services[0].template.mounts = names.map {
-      Mount(kind: .volume(driverOptions: []), source: $0, target: "/\($0)")
-    }
-    stack.volumes = names.map { VolumeSpecification(name: $0, source: $0, backup: settings) }
-    manager.decide(.deploy(stack))
-    await manager.place(web)
-    if command.hasPrefix("release") { manager.decide(.health(node: "a", .lost)) }
-    try await Operator.withManager(manager) { ana async throws in
-      let arguments = command.split(separator: " ").map(String.init) + ["--timeout", "5s"]
-      async let run = CommandLineTool.run(arguments, environment: ["TERCET_HOME": ana.home])
-      try await eventually("all data is on b", within: .seconds(60)) {
-        let state = await manager.view().state
-        let moves = state.volumeMoves.values.filter(\.isTransferring).map(\.stepID)
-        for step in moves + state.volumes.values.compactMap(\.backups.run?.stepID) {
-          manager.decide(.volume(.endStep(step, BackupOutcome(.succeeded, ""))))
-        }
-        return state.pins.pinnedNode(of: web) == "b" && state.storage.volumeHold(on: web) == nil
-      }
-      // No task starts here.
-      #expect(try await run.code == 4)
     }
   }
 }

@@ -81,7 +81,6 @@ struct RemoteAccessTests {
     let directory = "/tmp/tercet-invitation-\(UUID())"
     try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
     defer { try? FileManager.default.removeItem(atPath: directory) }
-    manager.decide(.raise(.current))
     manager.decide(.access(.storeAuthority(key: SecretContent(Array(cluster.authority.keyPEM.utf8)))))
     manager.decide(.access(.grant(operator: "ci", Grant(.viewer), key: nil)))
     for name in ["ben", "ci", "old", "open"] {

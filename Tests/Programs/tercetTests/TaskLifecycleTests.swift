@@ -121,29 +121,10 @@ struct TaskLifecycleTests {
     #expect(Plan(from: stack.withoutWrittenOrder, to: stack).isEmpty)
   }
 
-  @Test("for older managers an awaited job becomes a one-off job that is retried")
-  func awaitedJobAndReleases() {
-    var job = Service(
-      name: "migrate", template: TaskTemplate(image: "app:1"), restart: RestartPolicy(condition: .none))
-    job.job = Job(runsOnDeploy: true)
-    job.job?.isAwaited = true
-    let fitted = Stack(name: "shop", services: [job]).withoutAwaitedJobs
-    #expect(!fitted.hasAwaitedJobs && fitted.services[0].restart.condition == .onFailure)
-  }
-
-  @Test("below its feature level the written order is dropped, and JSON has the key only if it is true")
-  func writtenOrderAndReleases() throws {
+  @Test("JSON has the key of the written order only if it is true")
+  func writtenOrderInJSON() throws {
     var service = Self.scheduler
     service.update.isStopFirstWritten = true
-    let intents: [(Service) -> Intent] = [
-      { .deploy(Stack(name: "shop", services: [$0])) },
-      { .edit(Edit(.service($0, stack: "shop", login: nil, restarts: false))) },
-    ]
-    for intent in intents {
-      #expect(intent(service).requiredLevel == .recordsWrittenOrder)
-      #expect(intent(service).adapted(to: .recordsWrittenOrder) == intent(service))
-      #expect(intent(service).adapted(to: FeatureLevel(rawValue: 11)) == intent(Self.scheduler))
-    }
     for policy in [service.update, .update] {
       let json = try JSONEncoder().encode(policy)
       #expect(try JSONDecoder().decode(UpdatePolicy.self, from: json) == policy)

@@ -1,4 +1,3 @@
-import APIClient
 import APIDocuments
 import Cluster
 import ClusterAuthority
@@ -37,11 +36,9 @@ struct UntrustedInputTests {
     let cluster = try TestCluster()
     func file(by name: String, needsRecord: Bool) throws -> ExportFile {
       let credentials = try cluster.authority.issueOperator(name: name, needsRecord: needsRecord)
-      return try ExportFile(
-        ClusterExport(appliedIndex: 1, network: nil, stacks: [], secrets: [], earlierSecrets: []),
-        by: OperatorClient.Configuration(
-          cluster: cluster.identity, managers: [], authorityPEM: credentials.authorityPEM,
-          certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM))
+      return ExportFile(
+        tercetExport: 1, cluster: cluster.identity, created: "",
+        sealed: try SealedMessage(Data("{}".utf8), from: credentials))
     }
     func operators(_ grant: Grant, key: String? = nil) -> [AccessList.Operator] {
       let proposal = Proposal(

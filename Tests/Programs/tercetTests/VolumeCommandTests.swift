@@ -14,7 +14,6 @@ struct VolumeCommandTests {
   private static func scene() async -> FakeManager {
     let manager = FakeManager()
     manager.registerNodes()
-    manager.decide(.raise(.current))
     var stack = FakeManager.webStack(replicas: 1)
     stack.services[0].template.mounts = [Mount(kind: .bind, source: "/srv/files", target: "/data")]
     manager.decide(.deploy(stack))
@@ -107,7 +106,6 @@ struct VolumeCommandTests {
   func releaseOfSplit(lost: String, healthy: String) async throws {
     let manager = FakeManager()
     manager.registerNodes()
-    manager.decide(.raise(.current))
     func service(_ name: String, _ volumes: String...) -> Service {
       var service = Service(name: name, template: TaskTemplate(image: "web:1"))
       service.template.mounts = volumes.map {

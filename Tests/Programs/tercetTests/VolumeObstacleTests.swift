@@ -21,7 +21,6 @@ struct VolumeObstacleTests {
     var spare = NodeDescription(name: "d", zone: "zone-a", address: "10.0.0.4")
     spare.runsContainers = true
     manager.decide(.register(spare))
-    manager.decide(.raise(.current))
     var shop = FakeManager.webStack(replicas: 1)
     for node in nodes {
       var stack = FakeManager.webStack(node, replicas: 1)

@@ -78,11 +78,6 @@ struct CacheCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      if stack != nil {
-        try await client.require(
-          .stackFlushes,
-          refusal: "nothing was flushed: the flush of one stack needs newer managers; upgrade all of them")
-      }
       let caches = stack.map { "the caches of \($0) and the nodes' own caches" } ?? "all caches"
       if !isConfirmed { try Question.confirm("Flush all pages from \(caches)?") }
       try await waiting.purge([stack.map { .flush(stack: $0) } ?? .everything], with: client, cluster)

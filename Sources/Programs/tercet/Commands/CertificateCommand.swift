@@ -97,7 +97,6 @@ struct CertificateCommand: AsyncParsableCommand {
       """
       Wrote \(certificate) and \(key) for node \(node) (\(addresses.joined(separator: ", "))).
 
-      Install them only after all managers are upgraded: older managers refuse replication with this certificate.
       On \(node):
         copy both files to /etc/tercet/, beside manager.pem, and keep the key's mode 0600;
         run `tercetd --check`;

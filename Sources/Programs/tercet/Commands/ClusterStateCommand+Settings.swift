@@ -79,21 +79,6 @@ extension ClusterStateCommand {
     }
 
     private func apply(_ request: SettingsRequest, _ client: OperatorClient) async throws {
-      // A cluster that was just created or upgraded raises its level within a moment.
-      let isSupported = try await waitUntil(
-        every: .milliseconds(200), within: min(timeout.duration, .seconds(10))
-      ) {
-        try await client.supports(.settings)
-      }
-      guard isSupported else {
-        throw CommandFailure(
-          .error, "settings can be changed once all managers run version 0.5.0 or later; see `tercet status`")
-      }
-      if request.values[SettingName.webhookFormat.rawValue] != nil {
-        try await client.require(
-          .webhookFormats,
-          refusal: "webhookFormat can be set once all managers are upgraded; see `tercet status`")
-      }
       Interrupt.announce("the change may still be applied; see `tercet cluster settings`")
       // These come first, because the cluster can still refuse them.
       if !request.values.isEmpty { _ = try await client.submit(.setSettings(request.values)) }

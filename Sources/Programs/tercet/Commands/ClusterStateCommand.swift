@@ -66,9 +66,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      _ = try await client.status(isCurrent: true).supportedVolumes()
-      let hasOwners = try await client.supports(.holdOwners)
-      let reply = try await client.submit(.hold(HoldOrder(stack: stack, held: false, forRecovery: hasOwners)))
+      let reply = try await client.submit(.hold(HoldOrder(stack: stack, held: false, forRecovery: true)))
       let text =
         reply.outcome == .unchanged
         ? "stack \(stack) was not stopped" : "stack \(stack) starts; see `tercet ps`"

@@ -39,11 +39,12 @@ struct Deploy: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let contents = try file.read(withBuilds: images.build)
-    let preflight = Preflight(client)
-    let stack = try await contents.stack.fitted(to: preflight)
+    try await client.requireMinimumLevel()
+    let network = NetworkLookup(client)
+    let stack = try await contents.stack.fitted(to: network)
     try await DeployCheck(
       stack: stack, inactiveServices: contents.inactiveServices, directory: file.directory, prunes: prune,
-      preflight: preflight
+      network: network, client: client
     ).run()
     let upload = try await upload(stack, from: contents, client)
     try await submit(upload, of: stack, client)

@@ -90,15 +90,12 @@ struct Drain: ClusterCommand {
   private func begin(_ client: OperatorClient, _ report: inout Report) async throws -> UInt64 {
     let interrupted = "\(node) is still draining; `tercet node activate \(node)` takes it back"
     if moveVolumes, try await hasData(client) {
-      if try await client.supports(.batches) {
-        let watch = BatchWatch(client: client, isSilent: cluster.json, timeout: waiting.timeout)
-        let end = try await watch.run(.evacuate(node: node), interrupted: interrupted)
-        report.index = end.index
-        report.outcome = .accepted
-        if let failure = end.failure { throw failure }
-        return end.index
-      }
-      try await moveOneByOne(client)
+      let watch = BatchWatch(client: client, isSilent: cluster.json, timeout: waiting.timeout)
+      let end = try await watch.run(.evacuate(node: node), interrupted: interrupted)
+      report.index = end.index
+      report.outcome = .accepted
+      if let failure = end.failure { throw failure }
+      return end.index
     }
     let change = Change(client: client, cluster: cluster, waiting: waiting)
     let reply = try await change.submit(.drain(node: node), interrupted: interrupted)

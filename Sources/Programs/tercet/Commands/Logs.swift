@@ -57,6 +57,7 @@ struct Logs: ClusterCommand {
   }
 
   func run(with client: OperatorClient) async throws {
+    if until != nil { try await client.requireMinimumLevel() }
     let name = try await service.name(in: client)
     let known = try await client.services(ofStack: name.stack).services
     if !known.contains(where: { $0.name == name.description }) {

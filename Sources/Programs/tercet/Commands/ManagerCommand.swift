@@ -151,9 +151,9 @@ struct JoiningOptions: ParsableArguments {
     _ manager: ManagerArgument, replacing old: UInt64? = nil, to status: ClusterStatus,
     with client: OperatorClient, cluster: ClusterOptions
   ) async throws {
+    try await client.requireMinimumLevel()
     guard let id = status.nextManagerID else {
-      throw CommandFailure(
-        .error, "\(status.answeredBy) runs a version that cannot change managers: upgrade it first")
+      throw CommandFailure(.error, "nothing was changed: the cluster has no unused manager ID")
     }
     let member = manager.member(id: id)
     let managers = (try status.members(without: old) + [member]).sorted { $0.id < $1.id }
@@ -182,8 +182,6 @@ struct JoiningOptions: ParsableArguments {
       copy \(output)/ to /etc/tercet/, and copy the managed programs' sections from the old tercetd.yaml;
       start tercetd.
     `tercet manager ls` shows its progress.
-    If some managers are not upgraded yet, leave out postgres.pem and postgres.key until they are: older managers
-    refuse replication with that certificate.
     """
   }
 }

@@ -35,7 +35,6 @@ struct MoveCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let name = try await service.name(in: client).description
     let status = try await client.status(isCurrent: true)
-    _ = try status.supportedVolumes()
     let change = Change(client: client, cluster: cluster, waiting: waiting.options, followUp: "tercet status")
     guard !cancel else {
       try await change.make(.move(MoveOrder(service: name, cancel: true)), interrupted: "it is cancelled") {

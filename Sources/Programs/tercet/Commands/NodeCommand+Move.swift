@@ -110,14 +110,11 @@ extension NodeCommand {
     /// A manager also moves while no other answers: the quorum may depend on it.
     private func checkCluster(_ new: String, _ node: NodeFiles, _ clients: [OperatorClient]) async throws {
       for client in clients {
-        guard let status = try? await client.status(), status.isCurrent, let list = try? await client.nodes()
-        else { continue }
+        guard let status = try? await client.status(), status.isCurrent else { continue }
         if let other = status.nodes.first(where: { $0.address == new && $0.name != node.name }) {
           throw refusal("node \(other.name) has the address \(new); move it first")
         }
-        guard list.supports(.nodeMoves) else {
-          throw refusal("the cluster cannot follow a move yet; upgrade all managers first")
-        }
+        if let refusal = await client.levelRefusal() { throw refusal }
         guard status.managers.allSatisfy({ !$0.isJoining }) else {
           throw refusal("a manager is joining; wait for that or cancel it: see `tercet manager ls`")
         }

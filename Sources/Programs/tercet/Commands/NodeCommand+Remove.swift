@@ -56,7 +56,7 @@ extension NodeCommand {
 
     /// Nil while the node is not lost yet, or still has tasks. Refusals would fill the log.
     private func forget(_ client: OperatorClient, isLast: Bool) async throws(ClientError) -> IntentReply? {
-      let seen = try await client.nodes()?.nodes.first { $0.name == node }
+      let seen = try await client.nodes().nodes.first { $0.name == node }
       let services = try await client.services().services
       let isBusy = services.contains {
         $0.job == nil && !$0.converged && $0.tasks.contains { $0.node == node }

@@ -16,7 +16,7 @@ struct NodeCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let list = try await client.requiredNodes()
+      let list = try await client.nodes()
       AgeWarning.show(list.freshness)
       guard !cluster.json else {
         return Terminal.standardOutput.line(JSON.text(await addingPrograms(to: list, client)))

@@ -23,9 +23,10 @@ struct OperationCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
+      try await client.requireMinimumLevel()
       let status = try await client.status()
       AgeWarning.show(status.freshness)
-      let operations = try status.supportedOperations()
+      let operations = status.operations ?? []
       let terminal = Terminal.standardOutput
       guard !cluster.json else { return terminal.line(JSON.text(operations)) }
       terminal.write(operations.isEmpty ? "No operation is under way.\n" : operations.table(withOwners: true))
@@ -52,8 +53,9 @@ struct OperationCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
+      try await client.requireMinimumLevel()
       let status = try await client.status(isCurrent: true)
-      let ids = try awaited(among: status.supportedOperations())
+      let ids = try awaited(among: status.operations ?? [])
       Interrupt.announce("the cluster continues; see `tercet operation ls`")
       let goal = OperationsGoal(index: status.appliedIndex, ids: ids, managers: status.managers.map(\.name))
       _ = try await Waiting(
@@ -103,7 +105,8 @@ struct OperationCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let found = try await client.status(isCurrent: true).supportedOperations().matching(operation)
+      try await client.requireMinimumLevel()
+      let found = try await client.status(isCurrent: true).operations?.matching(operation) ?? []
       guard let chosen = found.first else { throw CommandFailure.noOperation(operation) }
       guard found.count == 1 else {
         throw CommandFailure(
@@ -135,9 +138,7 @@ private struct OperationsGoal: Goal {
 
   func progress(in report: ProgressReport) -> Progress {
     if isTooLate { return .failed("it was too late to cancel; see `tercet operation wait \(ids.joined())`") }
-    guard let listed = report.operations else {
-      return .stuck("manager \(report.answeredBy) lists no operations; upgrade it")
-    }
+    let listed = report.operations ?? []
     // The list knows nothing of a drained node's containers or leadership.
     for id in ids.compactMap({ ClusterOperation.ID($0) })
     where id.kind == .drain && report.drainedNodes.contains(id.subject) {

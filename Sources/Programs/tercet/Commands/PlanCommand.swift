@@ -30,7 +30,8 @@ struct PlanCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
     let contents = try file.read(variables: variables, withBuilds: images.build)
-    let stack = try await contents.stack.fitted(to: Preflight(client))
+    try await client.requireMinimumLevel()
+    let stack = try await contents.stack.fitted(to: NetworkLookup(client))
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).planned()
     let pinned = try await images.resolve(built, buildable: contents.buildableServices, client)
@@ -46,7 +47,6 @@ struct PlanCommand: ClusterCommand {
     plan.placement = try await client.forecast(for: secrets.planned)
     // The forecast has then seen placeholders for the passwords.
     if !secrets.obstacles.isEmpty { plan.placement?.passwordWarnings = nil }
-    if plan.placement == nil { StandardError.line("warning: upgrade the managers to have placement checked") }
     let terminal = Terminal.standardOutput
     terminal.write(cluster.json ? JSON.text(plan) + "\n" : plan.text(terminal, showsDefaults: verbose))
     if !plan.isEmpty { throw CommandFailure(.changes, nil) }

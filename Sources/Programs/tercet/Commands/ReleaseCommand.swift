@@ -72,7 +72,8 @@ struct ReleaseCommand: ClusterCommand {
   private func restore(
     _ service: String, _ pin: PinStatus, in status: ClusterStatus, _ client: OperatorClient
   ) async throws {
-    let all = try status.supportedVolumes()
+    try await client.requireMinimumLevel()
+    let all = status.volumes ?? []
     func stored(on node: String) -> [VolumeStatus] {
       let sources = status.group(of: service, on: node).volumes
       return all.filter { sources.contains($0.source) }
@@ -86,7 +87,7 @@ struct ReleaseCommand: ClusterCommand {
     let isResumed = awaiting != nil
     let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
     // A repeated command asks nothing, so it gives nothing up.
-    let abandonsData = try await client.supports(.volumeLocations) && !isResumed
+    let abandonsData = !isResumed
     var restored = volumes.filter { $0.backup != nil && (!isResumed || $0.awaitsRestore) }
     let backedUp = restored.filter { $0.backup?.lastGoodBackup != nil || $0.backup?.restoredFrom != nil }
     if abandonsData, !backedUp.isEmpty { restored = backedUp }

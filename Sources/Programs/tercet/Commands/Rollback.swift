@@ -38,10 +38,6 @@ struct Rollback: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     if let stack {
-      try await client.require(
-        .stackRollbacks,
-        refusal:
-          "nothing was changed: --stack needs all managers upgraded; roll each service back by its name")
       try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack).make(
         .rollBackStack(stack), interrupted: "the rollback of \(stack) continues; see `tercet ps \(stack)`"
       ) { StackRollbackGoal(index: $0.index, stack: stack) }

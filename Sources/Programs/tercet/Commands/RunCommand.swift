@@ -68,13 +68,7 @@ struct RunCommand: ClusterCommand {
     guard !(tty && interactive) || isatty(STDIN_FILENO) == 1 else {
       throw CommandFailure(.error, "standard input is not a terminal; leave out -t")
     }
-    let reply: RunReply
-    do throws(ClientError) {
-      reply = try await client.addOneOff(of: service, on: node)
-    } catch {
-      guard case .rejected(.notFound, _) = error else { throw error }
-      throw CommandFailure(.error, "the managers are too old for `tercet run`; upgrade them")
-    }
+    let reply = try await client.addOneOff(of: service, on: node)
     let isOnTerminal = !noTty && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
     var request = process.request(for: command, in: reply.task)
     request.hasInput = interactive || isOnTerminal

@@ -96,7 +96,7 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let secret = SecretDefinition(id, content: try content(), isTemplate: templateDriver != nil)
-    let known = try await client.secrets().required()[id]
+    let known = try await client.secrets()[id]
     let users = known?.services ?? []
     if replace, let known, known.version != secret.version {
       await warnOfPasswords(in: known.databases, client)
@@ -152,7 +152,6 @@ struct RemoveSecrets<Namespace: SecretNamespace>: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    _ = try await client.secrets().required()
     for id in names.map({ SecretID(Namespace.kind, $0) }) {
       try await cluster.submit(.removeSecret(id), with: client, saying: "removed \(id)")
     }

@@ -27,8 +27,9 @@ struct StackCertificateCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
+      try await client.requireMinimumLevel()
       let status = try await client.status()
-      let report = CertificateReport(certificates: try status.supportedCertificates())
+      let report = CertificateReport(certificates: status.certificates ?? [])
       AgeWarning.show(status.freshness)
       cluster.show(report, or: report.text)
     }
@@ -56,7 +57,6 @@ struct StackCertificateCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      _ = try await client.status().supportedCertificates()
       try await Change(client: client, cluster: cluster, waiting: waiting, followUp: "tercet certificate ls")
         .make(
           .renewCertificate(certificate), interrupted: "the order continues; see `tercet certificate ls`"

@@ -15,8 +15,6 @@ extension BackupList {
       ])
       if !stanzas.contains(backup.stanza) { stanzas.append(backup.stanza) }
     }
-    // A manager before version 0.3 does not tell.
-    guard backups.contains(where: { $0.own != nil }) else { return table.lines }
     return table.lines
       + stanzas.flatMap { stanza in Self.history(of: backups.filter { $0.stanza == stanza }) }
   }

@@ -10,7 +10,7 @@ struct ProblemText {
     guard !status.problems.isEmpty || status.problemDetails?.contains(where: \.code.isAdvisory) == true else {
       return [terminal.paint("No problems.", .green)] + (status.visitors?.state == .ready ? [] : visitors)
     }
-    // Older managers send only sentences.
+    // The status must also work before an upgrade, and the first release sends only sentences.
     guard let details = status.problemDetails else {
       return status.problems.map { terminal.paint("! \($0)", .red) }
     }

@@ -46,7 +46,6 @@ extension ClusterBackupCommand {
 
     func run(with client: OperatorClient) async throws {
       var settings = try settings(environment: ProcessInfo.processInfo.environment)
-      try await ClusterBackupCommand.requireSupport(client)
       settings.passphrase = try passphrase.read(confirming: true)
       var order = ClusterBackupOrder(.enable, settings: settings)
       order.startOver = startOver

@@ -21,13 +21,6 @@ struct ClusterBackupCommand: ParsableCommand {
     "Go on although the repository has another cluster's exports, which are kept, or has lost this one's."
   }
 
-  /// - Throws: `CommandFailure` if a manager is too old.
-  static func requireSupport(_ client: OperatorClient) async throws {
-    try await client.require(
-      .clusterBackups,
-      refusal: "nothing was changed: the cluster can back itself up once all managers are upgraded")
-  }
-
   /// - Throws: `CommandFailure` if the old cluster has stored an export since this one was recovered.
   static func requireNoLaterExport(_ status: ClusterStatus, _ client: OperatorClient) async throws {
     // An unreadable repository must not hold a recovery back. The first export makes the same check.
@@ -133,7 +126,6 @@ struct ClusterBackupCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      try await ClusterBackupCommand.requireSupport(client)
       let former = try await client.status(isCurrent: true).clusterBackup?.repository
       try await Change(client: client, cluster: cluster, waiting: waiting, followUp: "tercet status")
         .make(.clusterBackup(ClusterBackupOrder(.disable)), interrupted: "it is disabled") {

@@ -6,15 +6,10 @@ extension ClusterImport {
   /// Without `replaces`, the cluster keeps the settings that an operator has given it. A group, such as mail, counts as one.
   func importSettings(progress: (String) -> Void) async throws {
     guard let exported = export.settings else { return }
-    guard try await client.supports(.settings) else {
-      return StandardError.line(
-        "tercet: warning: the export's settings are left out, because a manager is too old")
-    }
     let own = try await client.settings()
     var changes = [Setting]()
     var kept = [String]()
-    let hasFormats = try await client.supports(.webhookFormats)
-    for name in SettingName.allCases where hasFormats || name != .webhookFormat {
+    for name in SettingName.allCases {
       let key = [SettingName.mailServer, .webhook].first { $0.group.contains(name) } ?? name
       guard exported.values[key.rawValue] != nil else { continue }
       if replaces || own[key] == nil {

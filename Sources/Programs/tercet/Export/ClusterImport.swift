@@ -45,13 +45,9 @@ struct ClusterImport {
     self.client = client
   }
 
-  /// Refuses an export that the managers are too old for, or that would overwrite something. It changes nothing.
+  /// Refuses an export that would overwrite something. It changes nothing.
   func check() async throws {
-    let preflight = Preflight(client)
-    if export.stacks.contains(where: { $0.volumes != nil }) {
-      _ = try await preflight.status().supportedVolumes()
-    }
-    for stack in export.stacks { try await stack.checkRouteOptions(preflight) }
+    try await client.requireMinimumLevel()
     if !replaces { try await checkNothingIsOverwritten() }
   }
 
@@ -83,7 +79,7 @@ struct ClusterImport {
       _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))
       for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
-    if let copies = export.soleCopies, try await client.supports(.dataAdoption) {
+    if let copies = export.soleCopies {
       _ = try await client.submit(.expectData(copies))
     }
   }
@@ -137,13 +133,13 @@ struct ClusterImport {
   }
 
   private func checkNothingIsOverwritten() async throws {
-    let known = try await client.secrets().required()
+    let known = try await client.secrets()
     var conflicts = export.allSecrets.filter { (known[$0.id]?.version ?? $0.version) != $0.version }.map(
       \.id.description)
     for var stack in export.stacks {
       stack.certificates?.removeAll { $0.isForRoute == true }
       guard let deployed = try await client.stack(named: stack.name) else { continue }
-      // An older cluster has dropped the written order from an earlier run of this import.
+      // A stack that 0.5.0 or earlier has stored or exported lacks the written order.
       let plan = Plan(from: deployed.withoutLocalPins.withoutWrittenOrder, to: stack.withoutWrittenOrder)
       if !plan.isEmpty { conflicts.append("stack \(stack.name)") }
     }

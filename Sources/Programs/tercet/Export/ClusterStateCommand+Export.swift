@@ -30,9 +30,14 @@ extension ClusterStateCommand {
       let home = try directory.read()
       let key = passphrase.path == nil ? nil : try passphrase.read(confirming: true)
       let export = try await client.export(sealed: key == nil)
-      let text =
-        try key.map { JSON.text(try PassphraseExportFile(export, of: home.cluster, passphrase: $0)) }
-        ?? JSON.text(try ExportFile(export, by: home))
+      let text: String
+      if let key {
+        text = JSON.text(try PassphraseExportFile(export, of: home.cluster, passphrase: key))
+      } else if let sealed = export.sealed {
+        text = JSON.text(try ExportFile(sealed: sealed, of: home.cluster))
+      } else {
+        throw CommandFailure(.error, "these managers cannot seal an export; add --passphrase-file")
+      }
       if file == "-" {
         for omission in export.omissions ?? [] { StandardError.line("tercet: not recoverable: \(omission)") }
         Terminal.standardOutput.line(text)

@@ -68,9 +68,7 @@ extension ClusterStateCommand {
     }
 
     func run(with client: OperatorClient) async throws {
-      try await client.require(
-        .batches,
-        refusal: "nothing was changed: upgrade all managers first, or use the `tercet` of their version")
+      try await client.requireMinimumLevel()
       let reader = try await RepositoryReader(client)
       if let file {
         try await recover(try await source.open(file, client, cluster), continuing: nil, reader, client)

@@ -25,8 +25,7 @@ extension ClusterStateCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      try await client.require(
-        .rehearsals, refusal: "there is no recovery to confirm: a manager is too old for `--from`")
+      try await client.requireMinimumLevel()
       let status = try await client.status(isCurrent: true)
       let isRehearsal = status.rehearsal == true
       if isRehearsal { try await ClusterBackupCommand.requireNoLaterExport(status, client) }

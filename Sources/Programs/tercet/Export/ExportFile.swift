@@ -1,4 +1,3 @@
-import APIClient
 import APIDocuments
 import Cluster
 import ClusterAuthority
@@ -6,28 +5,13 @@ import Foundation
 
 /// The file of `tercet cluster export`: JSON with a readable header and a `ClusterExport` sealed for the authority.
 struct ExportFile: Codable {
-  /// A manager seals format 2. An operator sealed format 1.
+  /// A manager seals format 2. Format 1, which an operator sealed, is only read.
   private static let currentFormat = 2
 
   let tercetExport: Int
   let cluster: String
   let created: String
   let sealed: SealedMessage
-
-  init(_ export: ClusterExport, by home: OperatorClient.Configuration) throws {
-    let credentials = Credentials(
-      authorityPEM: home.authorityPEM, certificatePEM: home.certificatePEM, keyPEM: home.keyPEM)
-    cluster = home.cluster
-    created = Date().ISO8601Format()
-    if let text = export.sealed {
-      tercetExport = Self.currentFormat
-      sealed = try JSONDecoder().decode(SealedMessage.self, from: Data(text.utf8))
-      return
-    }
-    // Managers seal it only from `FeatureLevel.sealsExports`.
-    tercetExport = 1
-    sealed = try SealedMessage(Data(JSON.text(export).utf8), from: credentials)
-  }
 
   var isFromOperator: Bool {
     if case .operator? = try? PeerIdentity(certificatePEM: sealed.sender) { true } else { false }
@@ -48,7 +32,7 @@ struct ExportFile: Codable {
         "operator \(name) wrote this file, and this cluster has no record of that operator's role; an import "
         + "runs it with an admin's rights"
     }
-    // The rule by which managers accept a certificate. An older manager lists no keys.
+    // The rule by which managers accept a certificate.
     let certificate = try CertificateDetails(pem: sealed.sender)
     let needsKey = certificate.needsRecord || record.wasRevoked == true
     let isAccepted = !needsKey || (record.keys?.contains(certificate.key) ?? true)
@@ -75,5 +59,14 @@ struct ExportFile: Codable {
     } catch {
       throw CommandFailure(.error, "nothing was changed: the export is of a newer version; upgrade `tercet`")
     }
+  }
+}
+
+extension ExportFile {
+  /// - Parameter sealed: `ClusterExport.sealed`.
+  init(sealed: String, of cluster: String) throws {
+    self.init(
+      tercetExport: Self.currentFormat, cluster: cluster, created: Date().ISO8601Format(),
+      sealed: try JSONDecoder().decode(SealedMessage.self, from: Data(sealed.utf8)))
   }
 }

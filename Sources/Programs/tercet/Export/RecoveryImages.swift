@@ -15,7 +15,7 @@ struct RecoveryImages {
     stacks = export.stacks
     local = export.localImages
     self.client = client
-    let engines = EngineNodes(try await client.requiredNodes(), client)
+    let engines = EngineNodes(try await client.nodes(), client)
     for (place, stack) in stacks.enumerated() where !missing(in: stack).isEmpty {
       let deployed = try await client.stack(named: stack.name)
       let query = ImageQuery(images: missing(in: stack), stack: stack.name)

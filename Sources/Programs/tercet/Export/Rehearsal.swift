@@ -8,7 +8,6 @@ enum Rehearsal {
   ///
   /// - Parameter source: the exported cluster. A running cluster that takes a stack from its own export stays live.
   static func begin(_ client: OperatorClient, from source: String?) async throws {
-    try await client.require(.rehearsals, refusal: "nothing was changed: upgrade all managers first")
     let status = try await client.status(isCurrent: true)
     guard status.cluster != source || status.stacks.isEmpty || status.rehearsal == true else {
       let remedy =

@@ -10,7 +10,7 @@ struct RepositoryReader {
 
   init(_ client: OperatorClient) async throws {
     self.client = client
-    let nodes = try await client.requiredNodes().nodes.filter { $0.isWorker != true && $0.health == .ready }
+    let nodes = try await client.nodes().nodes.filter { $0.isWorker != true && $0.health == .ready }
     managers = (nodes.filter(\.runsContainers) + nodes.filter { !$0.runsContainers })
       .compactMap { try? client.manager(on: $0.name) }
   }
@@ -51,8 +51,7 @@ struct RepositoryReader {
         return .success(try await question(manager))
       } catch {
         let code = (error as? NodeFailure)?.code
-        let reason = code == .notFound ? "it is too old to read the repository; upgrade it" : "\(error)"
-        failures.append(NodeFailure("node \(manager.name): \(reason)", code: code))
+        failures.append(NodeFailure("node \(manager.name): \(error)", code: code))
       }
     }
     return .failure(failures.first ?? NodeFailure("no manager is ready; see `tercet status`"))

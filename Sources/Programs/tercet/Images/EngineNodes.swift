@@ -14,7 +14,7 @@ struct EngineNodes {
   /// - Parameter names: none for all.
   /// - Throws: `CommandFailure` for a name that is not a node with an engine, and if there is none.
   init(named names: [String], _ client: OperatorClient) async throws {
-    let all = try await client.requiredNodes().nodes.filter(\.runsContainers)
+    let all = try await client.nodes().nodes.filter(\.runsContainers)
     guard !all.isEmpty else { throw CommandFailure(.error, "no node has a Docker engine") }
     if let unknown = names.first(where: { name in !all.contains { $0.name == name } }) {
       let known = all.map(\.name).joined(separator: ", ")
@@ -71,14 +71,6 @@ struct EngineNodes {
 }
 
 extension OperatorClient {
-  /// - Throws: `CommandFailure` if the managers are too old to list them.
-  func requiredNodes() async throws -> NodeList {
-    guard let list = try await nodes() else {
-      throw CommandFailure(.error, "the managers are too old for this command; upgrade them")
-    }
-    return list
-  }
-
   func manager(on node: String) throws(NodeFailure) -> Manager {
     guard let manager = nodes.first(where: { $0.name == node }) else {
       throw NodeFailure("it is lost, or your operator.yaml does not list its manager")

@@ -47,12 +47,7 @@ struct ImageOptions: ParsableArguments {
   /// - Parameter buildable: the services that have `build` and `image`, and were not built.
   func resolve(_ stack: Stack, buildable: [String], _ client: OperatorClient) async throws -> Resolved {
     let deployed = try await client.stack(named: stack.name)
-    guard let nodes = try await client.nodes(), nodes.supports(.pinnedImages) else {
-      guard !withRegistryAuth else {
-        throw CommandFailure(.error, "nothing was changed: upgrade all managers to use --with-registry-auth")
-      }
-      return Resolved(stack: stack, deployed: deployed)
-    }
+    let nodes = try await client.nodes()
     let logins = withRegistryAuth ? try await logins(for: stack) : []
     var pinning = ImagePinning(
       stack: stack, deployed: deployed, resolution: resolveImage, buildable: buildable)
@@ -76,7 +71,7 @@ struct ImageOptions: ParsableArguments {
       images: pinning.images + pinning.immutableImages, stack: stack, constraints: constraints)
     let (answers, failures) = await engines.ask { try await client.images(query, at: $0) }
     pinning.nodes = answers.map(\.value)
-    pinning.silentNodes = failures.filter { $0.failure.code != .notFound }.map(\.node)
+    pinning.silentNodes = failures.map(\.node)
     // A second node may reach a registry that the first does not.
     let askers = answers.prefix(2).map(\.manager)
     let deadline = ContinuousClock.now + Self.registryPatience

@@ -165,15 +165,11 @@ struct ImagePinning {
   private mutating func announced(_ pin: ImagePin, of service: Service) -> ImagePin {
     guard pin.digest == nil else { return pin }
     let image = service.template.image
-    // A node of an earlier release names no platforms, and copies no image.
-    let lacking = nodes.filter { $0.platforms == nil && pin.ids[$0.node] == nil }.map(\.node)
     let held = copies(of: image).map(\.image)
     if held.contains(where: { copy in held.contains { !$0.isSameBuild(as: copy) } }) {
       warn(
         "the nodes have different builds of \(image), and each runs its own; `tercet image push` sends one to all"
       )
-    } else if !lacking.isEmpty, service.placement.constraints.isEmpty {
-      warn("node \(lacking.joined(separator: ", ")) lacks \(image); run `tercet image push \(image)`")
     }
     return pin
   }

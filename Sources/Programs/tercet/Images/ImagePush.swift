@@ -75,12 +75,10 @@ final class ImagePush: Sendable {
     try await client.claim(ImageClaim(id: copy.id, stack: builder), of: image.name, at: manager)
   }
 
-  private func transfer(to manager: OperatorClient.Manager, held: [String]?) async throws -> NodeImage {
-    // The whole archive goes to an earlier release, and to another architecture, for which it may have a variant.
+  private func transfer(to manager: OperatorClient.Manager, held: [String]) async throws -> NodeImage {
+    // The whole archive goes to a node of another architecture, for which it may have a variant.
     let architecture = engines.nodes.first { $0.name == manager.name }?.imageArchitecture
-    guard architecture ?? image.architecture == image.architecture,
-      let held
-    else {
+    guard architecture ?? image.architecture == image.architecture else {
       return try await watching(image.bytes, to: manager) { [self] count in
         try await LocalImage.withArchive(of: image.name) {
           try await client.push($0.map(count), named: image.name, to: manager)

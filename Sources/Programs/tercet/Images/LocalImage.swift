@@ -59,16 +59,11 @@ struct LocalImage: Sendable {
   }
 
   /// Asks a node for its copy of this build under the same name, and for the layers that it need not be sent.
-  /// An earlier release cannot name the layers.
   func find(at manager: OperatorClient.Manager, _ client: OperatorClient) async throws -> (
-    copy: NodeImage?, layers: [String]?
+    copy: NodeImage?, layers: [String]
   ) {
     let reply = try await client.heldLayers(among: layers, of: name, at: manager)
-    let named =
-      if let reply { reply.image } else {
-        try await client.images(ImageQuery(images: [name]), at: manager).named[name]
-      }
-    return (named?.isSameBuild(as: build) == true ? named : nil, reply?.layers)
+    return (reply.image?.isSameBuild(as: build) == true ? reply.image : nil, reply.layers)
   }
 
   /// Runs `docker save` while `body` reads its output.

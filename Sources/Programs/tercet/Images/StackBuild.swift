@@ -25,7 +25,7 @@ struct StackBuild {
     guard !files.builds.isEmpty || !files.unbuiltServices.isEmpty else { return }
     deployed = try await client.stack(named: stack.name)
     try keepDeployedBuilds(of: files.unbuiltServices)
-    let nodes = try await client.requiredNodes()
+    let nodes = try await client.nodes()
     let order = try BuildOrder(files)
     let desired = images ?? Set(files.builds.values.map(\.image))
     var receivers: [String: [String: EngineNodes]] = [:]
@@ -135,9 +135,6 @@ struct StackBuild {
 
   /// The nodes that get the image, by architecture. They are asked first, so that a refusal costs no build.
   private func targets(of docker: DockerBuild, among all: EngineNodes) async throws -> [String: EngineNodes] {
-    guard all.nodes.allSatisfy({ $0.architecture != nil }) else {
-      throw docker.failure("this manager's version lacks --build; upgrade the managers")
-    }
     let image = docker.build.image
     let engines = all.holders(for: stack.services.filter { $0.runs(image) })
     guard !engines.nodes.isEmpty else {

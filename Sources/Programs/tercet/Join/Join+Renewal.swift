@@ -30,7 +30,7 @@ extension Join {
     } catch ClientError.rejected(_, let message) {
       throw refusal(message)
     }
-    // An older manager does not compare the names.
+    // A join does not check the level, and an older manager does not compare the names.
     guard reply.name == old.name else { throw refusal("the token was for \(reply.name), and is used up") }
     try replace([(files.key, credentials.keyPEM), (files.certificate, credentials.certificatePEM)])
     StandardError.line(

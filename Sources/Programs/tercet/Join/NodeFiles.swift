@@ -79,10 +79,11 @@ struct NodeFiles {
       let endpoints = managers.map {
         $0.name == name ? NodeEndpoint(name: name, zone: $0.zone, address: new, port: $0.port) : $0
       }
-      return try OperatorClient(
-        .init(
-          cluster: cluster, managers: endpoints, authorityPEM: try text(file.certificates.authority),
-          certificatePEM: try text(file.certificates.certificate), keyPEM: try text(file.certificates.key)))
+      var configuration = OperatorClient.Configuration(
+        cluster: cluster, managers: endpoints, authorityPEM: try text(file.certificates.authority),
+        certificatePEM: try text(file.certificates.certificate), keyPEM: try text(file.certificates.key))
+      configuration.requiresMinimumLevel = true
+      return try OperatorClient(configuration)
     }
   }
 

@@ -5,13 +5,9 @@ import Support
 // Restarts of the programs that still run files which the node's command has replaced.
 
 extension OperatorClient {
-  /// Empty for a node of an earlier release. The client must have read the status, which says where the workers are.
+  /// The client must have read the status, which says where the workers are.
   func dueRestarts(on name: String) async throws -> [DueRestart] {
-    do {
-      return try await inspect(endpoint(of: name), probes: false, programs: true).restartsDue ?? []
-    } catch let failure as NodeFailure where failure.code == .notFound {
-      return []
-    }
+    try await inspect(endpoint(of: name), probes: false, programs: true).restartsDue ?? []
   }
 
   func endpoint(of name: String) throws -> NodeEndpoint {

@@ -88,9 +88,8 @@ struct MaintenanceRun {
   }
 
   /// The cluster holds back the alerts of an outage only if it knows that the operator accepts it.
-  private func drainIntent(for node: String) async throws -> OperatorIntent {
-    guard record.allowsDowntime else { return .drain(node: node) }
-    return .drain(node: node, allowsDowntime: try await client.supports(.acceptedDowntime))
+  private func drainIntent(for node: String) -> OperatorIntent {
+    .drain(node: node, allowsDowntime: record.allowsDowntime)
   }
 
   private func checkOthers(besides node: String) async throws {

@@ -69,6 +69,7 @@ struct OperatorHome {
     }
     configuration.gateways = SSHGateways.known(in: self)
     configuration.expiry = OwnKey(configuration)?.expiry
+    configuration.requiresMinimumLevel = true
     return configuration
   }
 

@@ -12,27 +12,17 @@ struct DeployCheck {
   let directory: String?
   /// Whether the operator has passed `--prune`.
   let prunes: Bool
-  let preflight: Preflight
+  let network: NetworkLookup
+  let client: OperatorClient
 
   /// Prints the warnings.
   ///
   /// - Throws: `CommandFailure` with the first refusal.
   func run() async throws {
-    try await checkFormat()
-    let deployed = try await preflight.client.stack(named: stack.name)
+    let deployed = try await client.stack(named: stack.name)
     if !prunes { try checkNothingIsRemoved(from: deployed) }
-    try await ChangeCheck.run(from: deployed, to: stack, directory: directory, preflight.client)
+    try await ChangeCheck.run(from: deployed, to: stack, directory: directory, client)
     try await checkNetwork()
-    try await checkCapabilities()
-  }
-
-  /// An older manager would drop the keys that it does not know.
-  private func checkFormat() async throws {
-    guard stack.withoutFormerlyIgnoredKeys.needsFullFormat else { return }
-    try await preflight.require(
-      .fullStackFormat,
-      refusal:
-        "nothing was changed: the stack uses keys that this manager's version lacks; upgrade the managers")
   }
 
   /// Refuses to remove services or volumes' backups without `--prune`: the file may be the wrong one, or incomplete.
@@ -64,48 +54,14 @@ struct DeployCheck {
     }
   }
 
-  /// Refuses a stack that needs the cluster network while that network is not active. The command cannot leave this
-  /// to the managers: a manager from before the cluster network would deploy the stack without the parts that need it.
+  /// Refuses a stack that needs the cluster network while that network is not active. The managers would refuse it
+  /// too, but only after its images are built.
   private func checkNetwork() async throws {
     let refusal = stack.refusalWithoutNetwork
     guard refusal != nil || stack.services.count > 1 else { return }
-    if try await preflight.hasActiveNetwork() { return }
+    if try await network.isActive() { return }
     if let refusal { throw CommandFailure(.error, "nothing was changed: \(refusal)") }
     StandardError.line(
       "tercet: warning: services find each other by name on the same node only; run `tercet network enable`")
-  }
-
-  /// An older manager would deploy the stack without the parts that it does not know. For example, it would run a job
-  /// as an ordinary service, or start a new version without running the update commands first.
-  private func checkCapabilities() async throws {
-    if stack.hasJobs { _ = try await preflight.status().supportedJobs() }
-    if let ingress = stack.ingress {
-      try await preflight.require(
-        .ingresses,
-        refusal: "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
-      if ingress.hasMoveSettings {
-        try await preflight.require(
-          .ingressMoveSettings,
-          refusal:
-            "nothing was changed: propagation_delay, rate_limit and placement in x-ingress need newer managers; "
-            + "upgrade all of them")
-      }
-    }
-    if stack.hasJobEventsOrLimits {
-      try await preflight.require(
-        .jobEventsAndTimeLimits,
-        refusal: "nothing was changed: this manager's version lacks jobs' events and time limits; upgrade it")
-    }
-    if stack.hasUpdateCommands {
-      try await preflight.require(
-        .updateCommands,
-        refusal: "nothing was changed: this manager's version lacks commands around updates; upgrade it")
-    }
-    if stack.hasRoutes {
-      try await preflight.require(
-        .routes, refusal: "nothing was changed: this manager's version lacks routes; upgrade the managers")
-    }
-    if stack.certificates != nil { _ = try await preflight.status().supportedCertificates() }
-    if stack.volumes != nil { _ = try await preflight.status().supportedVolumes() }
   }
 }

@@ -37,7 +37,7 @@ struct Plan: Encodable, Equatable {
   let stack: String
   /// In the order of names, services first.
   var changes: [Change]
-  /// Missing when the manager is too old to tell.
+  /// The cluster's forecast, which only `tercet plan` asks for.
   var placement: PlacementForecast?
   /// The volumes and host paths that services write to, without `x-backup` or `x-disposable`; missing if there are none.
   var withoutBackup: [String]?

@@ -19,12 +19,11 @@ struct StackSecrets {
   init(of stack: Stack, deployed: Stack? = nil, _ client: OperatorClient) async throws {
     let isNeeded = stack.hasSecrets || deployed?.hasSecrets == true
     self.init(
-      of: stack, known: isNeeded ? try await client.secrets() : SecretList(available: true, secrets: []))
+      of: stack, known: isNeeded ? try await client.secrets() : SecretList(secrets: []))
   }
 
   /// The reasons why the stack cannot be deployed now: warnings for `plan`, errors for `deploy`.
   var obstacles: [String] {
-    guard known.available else { return [SecretList.unavailable] }
     let missing = stack.externalSecrets.filter { id in
       known[id] == nil && !mounts.contains { $0.id == id && $0.version != nil }
     }.map {
@@ -142,17 +141,6 @@ struct StackSecrets {
       }
     }
     return result
-  }
-}
-
-extension SecretList {
-  fileprivate static let unavailable =
-    "secrets and configs need all managers upgraded; `tercet status` names those that are not"
-
-  /// - Throws: `CommandFailure` on a cluster that cannot store secrets yet.
-  func required() throws -> SecretList {
-    guard available else { throw CommandFailure(.error, Self.unavailable) }
-    return self
   }
 }
 

@@ -2,7 +2,7 @@ import APIDocuments
 import Cluster
 
 extension ProgressReport {
-  /// The input of a node's `DrainStatus`. Older managers do not report orphans.
+  /// The input of a node's `DrainStatus`.
   func drainInput(of node: String, managers: [String]) -> DrainInput {
     var input = DrainInput(
       node: node, isDrained: drainedNodes.contains(node), leader: leader,

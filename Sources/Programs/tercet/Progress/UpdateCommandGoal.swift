@@ -62,7 +62,7 @@ struct UpdateCommandGoal: Equatable {
     printer.nodes = run.tasks.map(\.node)
     printer.shows = { own.contains($0.description) }
     try? await printer.run()
-    // A node sends no lines that it cannot mask, and an older one none at all.
+    // A node sends no lines that it cannot mask.
     StandardError.line("tercet: `tercet job logs \(job)` shows all of it, without masks")
   }
 }

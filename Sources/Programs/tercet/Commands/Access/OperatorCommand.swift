@@ -67,12 +67,7 @@ struct OperatorCommand: ParsableCommand {
       if let authority, let output { return try await write(grant, from: authority, to: output) }
       var request = TokenRequest(.operator, seconds: lifetime.seconds, name: name, grant: grant)
       request.keySeconds = keySeconds
-      let client = try cluster.client()
-      let reply = try await client.createToken(request)
-      guard keySeconds == nil || reply.keyExpiresMilliseconds != nil else {
-        _ = try await client.submit(.removeToken(id: reply.id))
-        throw CommandFailure(.error, "the managers are too old for --expires; upgrade them")
-      }
+      let reply = try await cluster.client().createToken(request)
       lifetime.show(reply, command: "tercet join TOKEN", json: cluster.json)
     }
 

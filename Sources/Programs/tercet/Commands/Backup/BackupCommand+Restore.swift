@@ -123,7 +123,7 @@ extension BackupCommand {
     /// The other volumes with backups that have to be on the same node; none without --in-place and --node.
     private func connectedVolumes(_ client: OperatorClient) async throws -> [VolumeStatus] {
       guard inPlace, node != nil else { return [] }
-      let all = try await client.status(isCurrent: true).supportedVolumes()
+      let all = try await client.status(isCurrent: true).volumes ?? []
       guard let own = all.first(where: { $0.name == database }) else { return [] }
       // The cluster names only those that have data on a node.
       return all.filter {
@@ -158,7 +158,6 @@ extension BackupCommand {
       order.joint = joined == nil ? nil : true
       order.salvage = salvage ? true : nil
       let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
-      try await restoration.check(order)
       let others = try await connectedVolumes(client).filter {
         $0.awaitsRestore || $0.nodes.contains { $0 != node && volume.nodes.contains($0) }
       }

@@ -61,8 +61,9 @@ struct BackupCommand: ParsableCommand {
       return Subject(stack: "", backup: backup, index: status.appliedIndex)
     }
     guard !name.namesVolume else {
+      try await client.requireMinimumLevel()
       let status = try await client.status(isCurrent: true)
-      guard let volume = try status.supportedVolumes().first(where: { $0.name == name }) else {
+      guard let volume = status.volumes?.first(where: { $0.name == name }) else {
         throw CommandFailure(.error, "there is no volume \(name); `tercet status` lists those with backups")
       }
       guard let backup = volume.backup else {
@@ -90,7 +91,7 @@ struct BackupCommand: ParsableCommand {
     do throws(ClientError) {
       return try await client.backups(ofDatabase: name)
     } catch {
-      // The status tells whether the database, its backups or the route are unknown.
+      // The status tells whether the database or its backups are unknown.
       if case .rejected(.notFound, _) = error { _ = try await status(of: name, client) }
       throw error
     }
@@ -104,13 +105,6 @@ struct BackupCommand: ParsableCommand {
   {
     let name = order.database
     let change = Change(client: client, cluster: cluster, waiting: wait.options, followUp: "tercet status")
-    // A manager before version 0.3 would ignore the key, and read another history.
-    if order.history != nil, !name.namesVolume,
-      try await client.backups(ofDatabase: name).backups.contains(where: { $0.own == nil })
-    {
-      throw CommandFailure(
-        .error, "--history needs managers of version 0.3; choose with --backup LABEL instead")
-    }
     let queues = !wait.detach && [.create, .verify].contains(order.action)
     while true {
       let subject = try await status(of: name, client)

@@ -21,10 +21,9 @@ final class Restoration {
   /// - Returns: why one of `others` was not restored; nil if all were.
   func restore(_ volume: VolumeStatus, _ order: BackupOrder, andThen others: [String]) async throws -> String?
   {
-    try await check(order)
-    guard !others.isEmpty, try await client.supports(.batches) else {
+    guard !others.isEmpty else {
       try await restore(order, database: volume.database)
-      return try await restoreOneByOne(others, after: order)
+      return nil
     }
     let watch = BatchWatch(client: client, isSilent: cluster.json, timeout: timeout)
     let end = try await watch.run(
@@ -42,23 +41,6 @@ final class Restoration {
     for warning in goal.warnings(in: try await wait(for: goal)) { warn(warning) }
     if let database, order.joint != true {
       warn(Backups.warning(ofUnmatched: database, volume: order.database))
-    }
-  }
-
-  /// Refuses a salvaging or joint restore on older managers, which would carry it out as an ordinary restore.
-  func check(_ order: BackupOrder) async throws {
-    let preflight = Preflight(client)
-    if order.salvage ?? false {
-      try await preflight.require(
-        .salvagingRestores, refusal: "nothing was changed: --salvage needs all managers upgraded")
-    }
-    if order.joint ?? false {
-      try await preflight.require(
-        .jointRestores,
-        refusal:
-          "\(order.database) was not restored: matching a volume and its database needs all managers upgraded. "
-          + "Until then, restore the volume with --volume-only, and the database with --to the time when that "
-          + "backup began")
     }
   }
 

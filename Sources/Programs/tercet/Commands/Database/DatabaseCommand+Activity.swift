@@ -79,9 +79,7 @@ extension DatabaseCommand {
           .sessions
       } catch let failure as NodeFailure {
         if failure.code == .forbidden { throw CommandFailure(.error, failure.description) }
-        // An upgraded node answers before the whole cluster has the capability.
-        let isTooOld = failure.code == .notFound ? try await !client.supports(.databaseActivity) : false
-        server.error = isTooOld ? "it is too old for this; upgrade it" : failure.description
+        server.error = failure.description
       }
       return server
     }

@@ -23,7 +23,6 @@ extension DatabaseCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      try await client.require(.dataAdoption, refusal: "nothing was changed: upgrade all managers first")
       try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(
         .adoptDatabase(database), interrupted: "\(database) adopts its data; see `tercet status`"
       ) { AdoptionGoal(index: $0.index, database: database) }

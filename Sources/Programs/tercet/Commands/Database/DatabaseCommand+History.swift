@@ -24,7 +24,7 @@ extension DatabaseCommand {
       do throws(ClientError) {
         history = try await client.history(ofDatabase: database)
       } catch {
-        // Either the database or the route is unknown; the status tells which.
+        // The status names the databases that exist.
         if case .rejected(.notFound, _) = error { _ = try await client.operableDatabase(named: database) }
         throw error
       }

@@ -35,8 +35,7 @@ extension DatabaseCommand {
         result = try await client.extensionUpdates(
           of: database, applying: !check, at: client.manager(on: node))
       } catch let failure as NodeFailure {
-        let reason = failure.code == .notFound ? "it is too old for this; upgrade it" : failure.description
-        throw CommandFailure(.error, "node \(node): \(reason)")
+        throw CommandFailure(.error, "node \(node): \(failure)")
       }
       let lines = result.extensions.map {
         let outcome = $0.failure.map { "failed: \($0)" } ?? (check ? "available" : "updated")

@@ -91,7 +91,7 @@ extension DatabaseCommand {
             "\(node) lacks the programs of Postgres \(version); it has \(installed.map(String.init).joined(separator: ", ")). "
             + "Install them there, and name their directory in postgres.otherBinaries unless they are Debian's"
         } else {
-          reason = "\(node) does not report its versions of Postgres; its manager is down or too old"
+          reason = "\(node) does not report its versions of Postgres; its manager is down"
         }
         throw CommandFailure(.error, "nothing was changed: \(reason)")
       }

@@ -31,14 +31,10 @@ extension ClusterStatus {
 extension OperatorClient {
   /// The current status of a database that a command is about to change.
   ///
-  /// - Throws: `ClientError`; `CommandFailure` if there is no such database, or the manager predates `tercet db`.
+  /// - Throws: `ClientError`; `CommandFailure` if there is no such database.
   func operableDatabase(named name: String) async throws -> (database: DatabaseStatus, index: UInt64) {
     let status = try await status(isCurrent: true)
-    let database = try status.database(named: name)
-    try status.require(
-      .databaseCommands,
-      refusal: "\(status.answeredBy) runs a version without this command: upgrade the managers")
-    return (database, status.appliedIndex)
+    return (try status.database(named: name), status.appliedIndex)
   }
 }
 

@@ -48,7 +48,7 @@ struct DatabaseRoute: Sendable {
     rmdir(host)
   }
 
-  /// Nil for a node of an earlier release, or one whose manager is away: its server may still be reachable.
+  /// Nil for a node whose manager is away: its server may still be reachable.
   private static func makeTunnel(to database: String, on node: String, _ client: OperatorClient) async throws
     -> DatabaseTunnel?
   {
@@ -56,10 +56,8 @@ struct DatabaseRoute: Sendable {
       return try await DatabaseTunnel(to: database, at: try client.manager(on: node), client: client)
     } catch let failure as NodeFailure {
       if failure.code == .forbidden { throw CommandFailure(.error, "node \(node): \(failure)") }
-      if failure.code != .notFound {
-        StandardError.line(
-          "tercet: trying the database's own port, because node \(node) cannot relay: \(failure)")
-      }
+      StandardError.line(
+        "tercet: trying the database's own port, because node \(node) cannot relay: \(failure)")
       return nil
     }
   }

@@ -30,11 +30,12 @@ struct JobCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
+      try await client.requireMinimumLevel()
       let status = try await client.status()
       if let stack, !status.stacks.contains(stack) {
         throw CommandFailure(.error, "there is no stack \(stack)")
       }
-      let jobs = try status.supportedJobs().filter { job in stack.map { job.name.hasPrefix("\($0)/") } ?? true
+      let jobs = (status.jobs ?? []).filter { job in stack.map { job.name.hasPrefix("\($0)/") } ?? true
       }
       AgeWarning.show(status.freshness)
       for line in cluster.json ? jobs.map({ JSON.text($0) }) : JobText.table(jobs).lines {
@@ -61,7 +62,6 @@ struct JobCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      _ = try await client.status().supportedJobs()
       let name = try await job.name(in: client)
       try await Change(
         client: client, cluster: cluster, waiting: waiting, stack: name.stack,
@@ -88,7 +88,6 @@ struct JobCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      _ = try await client.status().supportedJobs()
       let name = try await job.name(in: client)
       let reply = try await client.submit(.stopJob(name))
       let sentence =
@@ -124,14 +123,8 @@ struct JobCommand: ParsableCommand {
 extension OperatorClient {
   /// A job's history, after a warning if it may be stale.
   func runs(of job: ServiceName) async throws -> [JobRunStatus] {
-    do throws(ClientError) {
-      let history = try await history(ofJob: job)
-      AgeWarning.show(history.freshness)
-      return history.runs
-    } catch {
-      // Either the job or the route is unknown; the status tells which.
-      if case .rejected(.notFound, _) = error { _ = try await status().supportedJobs() }
-      throw error
-    }
+    let history = try await history(ofJob: job)
+    AgeWarning.show(history.freshness)
+    return history.runs
   }
 }

@@ -5,12 +5,10 @@ import Cluster
 extension OperatorClient {
   /// The named volumes, or else all, with the copies of every node that answers.
   func survey(volumes names: [String], measuringFor seconds: Int) async throws -> VolumeList {
-    guard var list = try await volumes() else {
-      throw CommandFailure(.error, "the managers are too old for this command; upgrade them")
-    }
+    var list = try await volumes()
     let chosen = try names.map { try list.volume(named: $0).source }
     if !chosen.isEmpty { list.volumes.removeAll { !chosen.contains($0.source) } }
-    let (answers, failures) = await EngineNodes(try await requiredNodes(), self).ask {
+    let (answers, failures) = await EngineNodes(try await nodes(), self).ask {
       try await self.volumeCopies(at: $0, measuringFor: seconds)
     }
     list.add(

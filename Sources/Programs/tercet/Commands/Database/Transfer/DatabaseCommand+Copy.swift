@@ -67,9 +67,6 @@ extension DatabaseCommand {
       order.toMilliseconds = to?.time?.milliseconds
       order.repository = try foreign.settings(environment: ProcessInfo.processInfo.environment)
       let status = try await client.status(isCurrent: true)
-      try status.require(
-        .databaseCopies,
-        refusal: "\(status.answeredBy) runs a version without this command: upgrade the managers")
       let stack = try status.database(named: target).stack
       if order.repository == nil { _ = try status.database(named: source) }
       try Question.confirm(
