@@ -20,33 +20,26 @@ struct MachineTests {
   @Test("each script's file has its function", arguments: MachineScript.allCases)
   func functions(script: MachineScript) { #expect(script.text.contains("\n\(script.function)() {\n")) }
 
-  @Test("a machine with tercetd 0.4 loses its keys, and uses a newer package", arguments: [false, true])
-  func cleaningOldMachine(hasPackage: Bool) async throws {
+  @Test("a machine loses its keys, also if its tercetd cannot clean", arguments: [false, true])
+  func cleaning(canClean: Bool) async throws {
     // Every step that would change this machine is a stand-in.
     let story = #"""
-      root=$(mktemp -d)
-      trap 'rm -r "$root"' EXIT
-      unpacked=$root/cleaner
       cd() { :; }
       end_processes() { echo step=processes; }
       restore_haproxy() { echo step=haproxy; }
       delete_keys() { echo "step=delete $*"; }
-      tercetd() { echo 'USAGE: tercetd <subcommand>'; [ "$2" = --help ]; }
-      mkdir -p "$root/new/DEBIAN" "$root/new/usr/bin"
-      printf 'Package: tercetd\nVersion: 0.5.0\nArchitecture: all\n' >"$root/new/DEBIAN/control"
-      printf '#!/bin/sh\necho "step=tercetd $*"\n' >"$root/new/usr/bin/tercetd"
-      chmod +x "$root/new/usr/bin/tercetd"
-      dpkg-deb --build "$root/new" "$root/new.deb"
-      facts=$(find_cleaner ${1:+"$root/new.deb"})
-      clean "${facts#*cleaner=}" shop "$root" '' '' '' node.key
+      usage=$1
+      tercetd() { if [ "$2" = --help ]; then echo "USAGE: $usage"; else echo "step=tercetd $*"; fi; }
+      clean shop /nonexistent '' '' '' node.key
       """#
     let functions = MachineScript.clean.text.split(separator: "\n").dropLast().joined(separator: "\n")
     let output = try await MachineShell.local.run(
-      .clean, "cleaning", hasPackage ? ["yes"] : [], asRoot: false,
+      .clean, "cleaning", [canClean ? "tercetd clean" : "tercetd <subcommand>"], asRoot: false,
       under: Self.standIn(functions + "\n" + story))
-    let drivers = hasPackage ? ["tercetd clean --cluster=shop"] : []
+    let drivers = canClean ? ["tercetd clean --cluster=shop"] : []
     let steps = ["processes"] + drivers + ["haproxy", "delete node.key"]
     #expect(Facts(output).all("step") == steps)
+    #expect(Facts(output)["containers"] == (canClean ? nil : "remain"))
   }
 
   @Test("a script gets its arguments")

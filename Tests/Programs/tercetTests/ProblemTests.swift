@@ -36,7 +36,7 @@ struct ProblemTests {
     ].map {
       ProblemDetail($0, cause: nil, nextStep: "")
     }
-    let obstacles = after.obstacles(afterUpgrading: "a", to: version, since: before)
+    let obstacles = after.obstacles(afterUpgrading: ["a"], to: version, since: before)
     #expect(obstacles.contains("errors") == (version == "0.5.0") && !obstacles.contains("advice"))
     #expect(!obstacles.contains("arm64"))
   }

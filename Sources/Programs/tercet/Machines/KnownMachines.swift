@@ -39,25 +39,25 @@ struct KnownMachines: Codable, Equatable {
   ///
   /// - Parameter options: they take precedence over the recorded ones.
   /// - Throws: `CommandFailure`, also if the machine is not that node.
-  func connect(to node: ClusterStatus.Node, of cluster: String, user: String, options: [String]) async throws
-    -> (shell: MachineShell, survey: MachineSurvey)
+  func connect(to node: String, at address: String, of cluster: String, user: String, options: [String])
+    async throws -> (shell: MachineShell, survey: MachineSurvey)
   {
-    let shell = try await shell(to: node, user: user, options: options)
+    let shell = try await shell(to: node, at: address, user: user, options: options)
     let survey = try await MachineSurvey.take(on: shell, toward: nil)
-    guard survey.facts["cluster"] == cluster, survey.facts["node"] == node.name else {
+    guard survey.facts["cluster"] == cluster, survey.facts["node"] == node else {
       throw CommandFailure(
         .error,
-        "\(shell.name) is not node \(node.name) of this cluster; correct machines.json in the operator's directory"
+        "\(shell.name) is not node \(node) of this cluster; correct machines.json in the operator's directory"
       )
     }
     return (shell, survey)
   }
 
-  private func shell(to node: ClusterStatus.Node, user: String, options: [String]) async throws
+  private func shell(to node: String, at address: String, user: String, options: [String]) async throws
     -> MachineShell
   {
-    if geteuid() == 0, LocalAddress.isOwn(node.address), !node.address.hasPrefix("127.") { return .local }
-    let login = nodes[node.name] ?? Login(destination: "\(user)@\(node.address)", options: [])
+    if geteuid() == 0, LocalAddress.isOwn(address), !address.hasPrefix("127.") { return .local }
+    let login = nodes[node] ?? Login(destination: "\(user)@\(address)", options: [])
     return try await .connect(to: login.destination, options: options + login.options)
   }
 }

@@ -14,7 +14,8 @@ extension MachineAddition {
     for node in status?.nodes ?? [] where node.isWorker != true && node.health == .ready {
       // This command's options are for its own machine, and for others only in the absence of better ones.
       let fallback = known.nodes[node.name] == nil ? sshOptions : []
-      let login = try? await known.connect(to: node, of: status?.cluster ?? "", user: user, options: fallback)
+      let login = try? await known.connect(
+        to: node.name, at: node.address, of: status?.cluster ?? "", user: user, options: fallback)
       managers.append((node, login?.shell))
     }
     return managers

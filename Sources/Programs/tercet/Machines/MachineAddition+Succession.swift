@@ -33,7 +33,7 @@ extension MachineAddition {
       return
         "\(name) is running; add the new machine without --replace, then run `tercet machine remove \(name)`"
     }
-    let hadTasks = try await client?.nodes()?.nodes.first { $0.name == name }?.runsContainers ?? true
+    let hadTasks = try await client?.nodes().nodes.first { $0.name == name }?.runsContainers ?? true
     let former = node.isWorker == true ? "worker" : hadTasks ? "manager" : "witness"
     guard former != role || node.zone != options.zone else { return nil }
     return "\(name) is a \(former); replace it with --zone \(node.zone)"

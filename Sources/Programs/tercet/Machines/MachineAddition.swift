@@ -61,6 +61,7 @@ struct MachineAddition {
     let client = hasCluster ? try options.cluster.client() : nil
     // Only an admin gets the token, which is the last step.
     _ = try await client?.access()
+    try await client?.requireMinimumLevel()
     let status = try await client?.status(isCurrent: true)
     self.client = client
     Interrupt.announce("the machine finishes its present step; run the same command again to continue")
@@ -128,10 +129,10 @@ struct MachineAddition {
   /// A removed node's identity is never valid again.
   private mutating func startOver() async throws {
     say("it was removed from the cluster, and joins as a new node")
-    let cleaning = MachineCleaning(machine: machine, survey: survey, home: home, options: options.cluster)
-    guard
-      try await cleaning.run(in: status, ssh: options.common.sshOption, packages: options.packages.source())
-    else { throw CommandFailure(.error, "\(machine.name): remove the old containers, and add it again") }
+    let cleaning = MachineCleaning(machine: machine, home: home, options: options.cluster)
+    guard try await cleaning.run() else {
+      throw CommandFailure(.error, "\(machine.name): remove the old containers, and add it again")
+    }
     survey = try await MachineSurvey.take(
       on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
     if let reason = survey.obstacle(toRunningTasks: runsTasks) {
@@ -257,7 +258,7 @@ struct MachineAddition {
     let before = try await client.status(isCurrent: true)
     // A witness has founded the cluster, and had no servers for a network.
     if runsTasks, before.network == nil, before.stacks.isEmpty,
-      try await client.nodes()?.nodes.allSatisfy({ $0.name == name || !$0.runsContainers }) == true
+      try await client.nodes().nodes.allSatisfy({ $0.name == name || !$0.runsContainers }) == true
     {
       let settings = NetworkSettings(
         besides: before.nodes.map(\.address) + survey.addresses, node: "", linkMTU: nil)

@@ -25,12 +25,11 @@ struct MachineCleaning {
   }
 
   let machine: MachineShell
-  let survey: MachineSurvey
   let home: OperatorHome
   let options: ClusterOptions
 
   /// Returns false, after a warning, if the containers and the network setup remain.
-  func run(in status: ClusterStatus?, ssh: [String], packages: PackageSource? = nil) async throws -> Bool {
+  func run() async throws -> Bool {
     options.say("\(machine.name): stopping the node's programs, and deleting its keys")
     let facts = Facts(try await machine.change(.readSetup, "reading /etc/tercet"))
     func bytes(_ name: String) -> [UInt8]? {
@@ -51,22 +50,10 @@ struct MachineCleaning {
       data, file.postgres?.dataDirectory ?? file.postgres?.dataFolder, file.haproxy?.configuration,
       file.docker.map { $0.socket ?? "/var/run/docker.sock" }, file.certificates?.key, file.postgres?.key,
     ]
-    var cleaner = Facts(try await machine.change(.findCleaner, "checking tercetd"))["cleaner"]
-    if cleaner == nil {
-      let managers = try await MachineAddition.managers(of: status, .read(in: home), like: machine.name, ssh)
-      var sources = [packages]
-      for shell in managers.compactMap(\.shell) + [.local] { sources.append(await .installed(on: shell)) }
-      // A source that fails is skipped, because the keys must be deleted in any case.
-      for case let source? in sources where cleaner == nil {
-        let other = try? await source.versions(for: machine, survey).first { $0 != survey.version }
-        guard let other, let files = try? await source.deliver(other, to: machine, survey) else { continue }
-        cleaner = try? Facts(await machine.change(.findCleaner, "unpacking tercetd", files))["cleaner"]
-      }
-    }
-    try await machine.change(.clean, "cleaning", ([cleaner, file.cluster] + paths).map { $0 ?? "" })
-    if cleaner != nil { return true }
+    let output = try await machine.change(.clean, "cleaning", ([file.cluster] + paths).map { $0 ?? "" })
+    guard Facts(output)["containers"] == "remain" else { return true }
     StandardError.line(
-      "tercet: warning: \(machine.name): no tercetd 0.5 or later was found for it, so the old node's containers, networks, "
+      "tercet: warning: \(machine.name): it has no tercetd 0.5 or later, so the old node's containers, networks, "
         + "addresses and packet rules remain. To remove them, run as root there:\n"
         + "  for l in tercet.cluster=\(file.cluster) tercet.holds; do docker ps -aqf label=$l | xargs -r docker stop | "
         + "xargs -r docker rm; docker network prune -f --filter label=$l; done; reboot")

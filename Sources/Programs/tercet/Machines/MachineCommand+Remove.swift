@@ -47,6 +47,7 @@ extension MachineCommand {
       let home = OperatorHome.find(cluster.home)
       var known = try KnownMachines.read(in: home)
       _ = try await first.access()
+      try await first.requireMinimumLevel()
       let (found, machine) = try await find(known, in: try await first.status(isCurrent: true))
       let status = try await first.status(isCurrent: true)
       let name = found ?? target
@@ -71,8 +72,7 @@ extension MachineCommand {
       }
       var cleaned = machine != nil
       if let (shell, survey) = machine, survey.isConfigured {
-        cleaned = try await MachineCleaning(machine: shell, survey: survey, home: home, options: cluster)
-          .run(in: status, ssh: sshOption)
+        cleaned = try await MachineCleaning(machine: shell, home: home, options: cluster).run()
       }
       let dropsRecord = machine != nil && !hasSuccessor
       if dropsRecord, known.nodes.removeValue(forKey: name) != nil { try known.save(in: home) }

@@ -123,7 +123,7 @@ struct MachineCommand: ParsableCommand {
 
   struct Upgrade: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Upgrades Tercet on every node, one at a time.",
+      abstract: "Upgrades Tercet on every node, one at a time or all at once.",
       discussion: """
         The order is workers, witnesses, the databases' secondaries, and their primaries. Containers and databases \
         keep running. It needs a healthy cluster, and stops at the first problem; run it again to continue. Read the \
@@ -132,11 +132,16 @@ struct MachineCommand: ParsableCommand {
         The last manager's upgrade raises the cluster's feature level if the new version has a higher one. After that, \
         no node can be downgraded. The command announces this step, and --stop-before-last-manager leaves it out.
 
+        A cluster of 0.5.0 or earlier is refused: upgrade it to 0.6.0 first, or use --all-at-once. That copies and \
+        checks the packages on all nodes, and then restarts all daemons together. The sites keep serving, but nothing \
+        fails over meanwhile, and there is no way back. If it stops, run it again to finish.
+
         Without --packages, the nodes get those that are installed on this machine.
 
         Examples:
           tercet machine upgrade --packages packages
           tercet machine upgrade --packages packages --stop-before-last-manager
+          tercet machine upgrade --packages packages --all-at-once
           tercet machine upgrade --packages https://apt.example.org/tercet --key tercet.asc
         """)
 
@@ -146,12 +151,22 @@ struct MachineCommand: ParsableCommand {
     @Flag(help: "Upgrade all nodes but the last manager, so that they can still be downgraded.")
     var stopBeforeLastManager = false
 
+    @Flag(help: "Restart all nodes' daemons together, as an upgrade from 0.5.0 or earlier needs.")
+    var allAtOnce = false
+
     @OptionGroup var packages: PackageOptions
     @OptionGroup var common: Common
     @OptionGroup var cluster: ClusterOptions
 
+    func validate() throws {
+      if allAtOnce, stopBeforeLastManager {
+        throw ValidationError("--all-at-once cannot be combined with --stop-before-last-manager")
+      }
+    }
+
     func run(with client: OperatorClient) async throws {
-      let report = try await MachineUpgrade(options: self, client: client).finish()
+      let upgrade = MachineUpgrade(options: self, client: client)
+      let report = try await allAtOnce ? upgrade.allAtOnce() : upgrade.oneAtATime()
       cluster.show(report, or: report.text)
     }
   }

@@ -4,8 +4,9 @@ enum MachineScript: String, CaseIterable {
   case identify, resolve, survey, version, awaitApt, sections
   case listen, stopListening, probe
   case repack, receive, addRepository, download, installMissing, excludeServers, upgrade
+  case checkPackages, unpack, stopAndInstall
   case setUp, start, invite, inviteAsRoot
-  case readSetup, findCleaner, clean
+  case readSetup, clean
 
   /// The case's name in snake case.
   var function: String { rawValue.replacing(#/[A-Z]/#) { "_" + $0.output.lowercased() } }
@@ -19,10 +20,11 @@ enum MachineScript: String, CaseIterable {
     switch self {
     case .identify, .resolve, .survey, .version, .awaitApt, .sections: PackageResources.facts_sh
     case .listen, .stopListening, .probe: PackageResources.ports_sh
-    case .repack, .receive, .addRepository, .download, .installMissing, .excludeServers, .upgrade:
+    case .repack, .receive, .addRepository, .download, .installMissing, .excludeServers, .upgrade,
+      .checkPackages, .unpack, .stopAndInstall:
       PackageResources.packages_sh
     case .setUp, .start, .invite, .inviteAsRoot: PackageResources.joining_sh
-    case .readSetup, .findCleaner, .clean: PackageResources.cleaning_sh
+    case .readSetup, .clean: PackageResources.cleaning_sh
     }
   }
 }

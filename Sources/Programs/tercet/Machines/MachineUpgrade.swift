@@ -35,7 +35,7 @@ struct MachineUpgrade {
     }
   }
 
-  private struct Target {
+  struct Target: Sendable {
     var name: String
     var shell: MachineShell
     var survey: MachineSurvey
@@ -45,16 +45,18 @@ struct MachineUpgrade {
   let client: OperatorClient
 
   /// A daemon that fails soon after its start must not be followed by the next.
-  private static let settle = Duration.seconds(5)
+  static let settle = Duration.seconds(5)
 
-  func finish() async throws -> Report {
-    var source = try options.packages.source()
-    if source == nil { source = await .installed(on: .local) }
-    try await options.cluster.wait("the cluster is healthy", within: options.common.timeout) {
-      try await client.status().obstaclesToMaintenance
-    }
+  func oneAtATime() async throws -> Report {
+    let source = try await source()
+    // A cluster that is too old is refused at once, even if it is not healthy.
+    if let refusal = await client.levelRefusal() { throw refusal }
+    try await awaitHealth()
+    try await client.requireMinimumLevel()
     let before = try await client.status(isCurrent: true)
-    let targets = try await connect(before)
+    let witnesses = try await client.nodes().nodes.filter { !$0.runsContainers }.map(\.name)
+    let order = before.upgradeOrder(witnesses: witnesses)
+    let targets = try await connect(to: order.map { ($0.name, $0.address) }, of: before.cluster)
     var report = Report(version: try await version(from: source, for: targets))
     if source == nil { options.cluster.say("without --packages, only missing programs are installed") }
     let packages = targets.map { (node: $0.name, version: $0.survey.version) }
@@ -91,23 +93,35 @@ struct MachineUpgrade {
         report.incomplete.isEmpty
           ? "no node lacks a program; name the new packages with --packages" : report.text)
     }
-    if PackageSource.release(of: report.version) != Release.version {
-      StandardError.line(
-        "tercet: this client is \(Release.version); upgrade the operators' package tercet too")
-    }
+    adviseOnClient(after: report)
     return report
   }
 
+  /// Nil without `--packages`, if this machine has none installed either.
+  func source() async throws -> PackageSource? {
+    if let named = try options.packages.source() { return named }
+    return await .installed(on: .local)
+  }
+
+  func awaitHealth() async throws {
+    try await options.cluster.wait("the cluster is healthy", within: options.common.timeout) {
+      try await client.status().obstaclesToMaintenance
+    }
+  }
+
+  func adviseOnClient(after report: Report) {
+    guard PackageSource.release(of: report.version) != Release.version else { return }
+    StandardError.line("tercet: this client is \(Release.version); upgrade the operators' package tercet too")
+  }
+
   /// Every node is checked before the first is changed.
-  private func connect(_ status: ClusterStatus) async throws -> [Target] {
-    let home = OperatorHome.find(options.cluster.home)
-    let known = try KnownMachines.read(in: home)
-    let witnesses = try await client.nodes()?.nodes.filter { !$0.runsContainers }.map(\.name) ?? []
+  func connect(to nodes: [(name: String, address: String)], of cluster: String) async throws -> [Target] {
+    let known = try KnownMachines.read(in: OperatorHome.find(options.cluster.home))
     var targets: [Target] = []
-    for node in status.upgradeOrder(witnesses: witnesses) {
+    for node in nodes {
       options.cluster.say("\(node.name): checking the machine")
       let (shell, survey) = try await known.connect(
-        to: node, of: status.cluster, user: options.user, options: options.common.sshOption)
+        to: node.name, at: node.address, of: cluster, user: options.user, options: options.common.sshOption)
       try await survey.awaitApt(on: shell, within: options.common.timeout) {
         options.cluster.say("\(node.name): \($0)")
       }
@@ -117,7 +131,7 @@ struct MachineUpgrade {
   }
 
   /// A node that cannot reach a mirror is upgraded all the same: it has worked without these programs.
-  private func installPrograms(on target: Target, _ report: inout Report) async throws {
+  func installPrograms(on target: Target, _ report: inout Report) async throws {
     let output = try await target.shell.change(.sections, "reading tercetd.yaml")
     let sections = Facts(output).all("section")
     let programs = HostProgram.all(
@@ -137,7 +151,7 @@ struct MachineUpgrade {
   }
 
   /// The newest that every node can get; without a source, the one that they all have.
-  private func version(from source: PackageSource?, for targets: [Target]) async throws -> String {
+  func version(from source: PackageSource?, for targets: [Target]) async throws -> String {
     guard let source else {
       guard let version = targets.first?.survey.version, targets.allSatisfy({ $0.survey.version == version })
       else { throw CommandFailure(.error, "name the new packages with --packages") }
@@ -159,23 +173,30 @@ struct MachineUpgrade {
     return version
   }
 
+  /// Returns apt's arguments for the version; none if the node has it.
+  func deliver(_ version: String, from source: PackageSource, to target: Target) async throws -> [String] {
+    guard target.survey.version != version else {
+      options.cluster.say("\(target.name): has \(version)")
+      return []
+    }
+    options.cluster.say(
+      "\(target.name): upgrading from \(target.survey.version ?? "no package") to \(version)")
+    return try await source.deliver(version, to: target.shell, target.survey)
+  }
+
   private func upgrade(
     _ target: Target, to version: String, from source: PackageSource, _ before: ClusterStatus
   )
     async throws
   {
     let isCurrent = target.survey.version == version
-    options.cluster.say(
-      "\(target.name): "
-        + (isCurrent
-          ? "has \(version)" : "upgrading from \(target.survey.version ?? "no package") to \(version)"))
-    let packages = isCurrent ? [] : try await source.deliver(version, to: target.shell, target.survey)
+    let packages = try await deliver(version, from: source, to: target)
     try await target.shell.change(.upgrade, "upgrading", packages)
     try await options.cluster.wait(
       "\(target.name) is back", within: options.common.timeout, for: isCurrent ? .zero : Self.settle
     ) {
       try await client.status().obstacles(
-        afterUpgrading: target.name, to: PackageSource.release(of: version), since: before)
+        afterUpgrading: [target.name], to: PackageSource.release(of: version), since: before)
     }
   }
 }
@@ -204,17 +225,20 @@ extension ClusterStatus {
     return outdated.map { $0.node }.last { name in managers.contains { $0.name == name } }
   }
 
-  /// Why the next node must wait. Problems that the cluster had before do not count.
-  func obstacles(afterUpgrading name: String, to release: String, since before: ClusterStatus) -> [String] {
-    let version = nodes.first { $0.name == name }?.version ?? "none"
+  /// Why the upgrade of these nodes is not over. Problems that the cluster had before do not count.
+  func obstacles(afterUpgrading names: [String], to release: String, since before: ClusterStatus) -> [String]
+  {
+    let outdated = names.compactMap { name -> String? in
+      let version = nodes.first { $0.name == name }?.version ?? "none"
+      return version == release ? nil : "\(name) reports version \(version)"
+    }
     // Expected between the first node and the last; until an operator restarts a guard; unknown to older managers; and
     // outside the cluster.
     var ignored: [ProblemCode] = [
       .featureLevelHeld, .restartDue, .backupMissing, .databaseMachineDiffers, .receiverFailing,
     ]
     // Nodes before 0.5 did not watch responses, so such a problem may be an old one.
-    let versions = before.nodes.map { $0.version.split(separator: ".").compactMap { Int($0) } }
-    if versions.contains(where: { $0.lexicographicallyPrecedes([0, 5]) }) {
+    if before.nodes.contains(where: { PackageSource.release($0.version, precedes: "0.5") }) {
       ignored += [.hostDown, .serviceErrors]
     }
     let new = (problemDetails ?? []).filter { problem in
@@ -222,7 +246,6 @@ extension ClusterStatus {
         && before.problemDetails?.contains { $0.code == problem.code && $0.subject == problem.subject }
           == false
     }
-    return obstaclesToMaintenance + (version == release ? [] : ["\(name) reports version \(version)"])
-      + new.map(\.message)
+    return obstaclesToMaintenance + outdated + new.map(\.message)
   }
 }

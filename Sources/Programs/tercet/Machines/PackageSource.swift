@@ -45,6 +45,12 @@ enum PackageSource {
   /// A package's version without its build, as programs report it.
   static func release(of version: String) -> String { String(version.prefix { $0 != "+" }) }
 
+  /// Compares two releases, such as 0.6.0 and 0.10.0, number by number.
+  static func release(_ first: String, precedes second: String) -> Bool {
+    func numbers(_ release: String) -> [Int] { release.split(separator: ".").compactMap { Int($0) } }
+    return numbers(first).lexicographicallyPrecedes(numbers(second))
+  }
+
   /// The versions that a machine can get, the newest first. A signed repository becomes one of its sources.
   func versions(for machine: MachineShell, _ survey: MachineSurvey) async throws -> [String] {
     func pick(from versions: [String: String], of packages: String) throws -> [String] {

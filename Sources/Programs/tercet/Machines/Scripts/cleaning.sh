@@ -9,23 +9,19 @@ read_setup() {
   done
 }
 
-# Prints a tercetd that has `clean`. The arguments are delivered packages. Installing them would restart the old node.
-unpacked=/var/cache/tercet/cleaner
-find_cleaner() {
-  for package; do dpkg-deb --extract "$package" "$unpacked" && rm "$package"; done
-  for program in "$unpacked/usr/bin/tercetd" tercetd; do
-    if "$program" clean --help 2>/dev/null | grep -q 'tercetd clean'; then printf '\ncleaner=%s\n' "$program"; fi
-  done
-}
-
-# The arguments are that tercetd, the cluster and paths from `tercetd.yaml`. Only the cluster and the first path cannot
-# be empty. That file goes last, so an interrupted run can be repeated.
+# The arguments are the cluster and paths from `tercetd.yaml`. Only the cluster and the first path cannot be empty. That
+# file goes last, so an interrupted run can be repeated.
 clean() {
-  cleaner=$1 cluster=$2 data=$3 postgres=$4 haproxy=$5 docker=$6
-  shift 6
+  cluster=$1 data=$2 postgres=$3 haproxy=$4 docker=$5
+  shift 5
   cd /etc/tercet || exit
   end_processes
-  [ -z "$cleaner" ] || "$cleaner" clean --cluster="$cluster" ${docker:+"--docker=$docker"}
+  # The keys must go in any case, also if the package was removed or the machine has missed upgrades.
+  if tercetd clean --help 2>/dev/null | grep -q 'tercetd clean'; then
+    tercetd clean --cluster="$cluster" ${docker:+"--docker=$docker"}
+  else
+    printf '\ncontainers=remain\n'
+  fi
   restore_haproxy
   # `tercet maintain` no longer patches the servers here.
   rm -f /etc/apt/apt.conf.d/52tercet
@@ -67,7 +63,7 @@ restore_haproxy() {
 
 # The log holds the cluster's secrets, and is unreadable without the manager's key.
 delete_keys() {
-  rm -rf --one-file-system /run/tercet /run/tercet-*/ /etc/unbound/tercet.conf "$unpacked" \
+  rm -rf --one-file-system /run/tercet /run/tercet-*/ /etc/unbound/tercet.conf \
     "$data"/raft.* "$data"/invitation-* \
     "$data/wireguard.key" "$data/access" "$data/managers.json" "$data/tasks-$cluster" "$data/requests-$cluster" \
     "$data/volumes/work" "$data/export-$cluster"

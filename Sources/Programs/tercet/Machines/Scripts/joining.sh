@@ -33,7 +33,6 @@ invite() {
 
 # The same on any manager. The argument is the admin's name.
 invite_as_root() {
-  tercetd --help | grep -qw invite || { echo "it needs Tercet 0.4; ask an admin for \`tercet operator add\`" >&2; exit 1; }
   token=$(tercetd invite -- "$1")
   printf '\ntoken=%s\n' "$token"
 }

@@ -130,7 +130,7 @@ install_missing() {
   # shellcheck disable=SC2086 # A list of packages.
   install_packages --allow-downgrades $missing "$@"
   for package in $missing; do echo "installed=$package"; done
-  rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
+  [ $# = 0 ] || rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
 }
 
 # Keeps unattended upgrades from restarting the servers. An operator's own file stays.
@@ -139,14 +139,45 @@ exclude_servers() {
   [ -e "$2" ] || [ ! -e "$1" ] || install -m 644 "$1" "$2"
 }
 
+# Whether the installed daemon runs.
+# shellcheck disable=SC3013 # dash has -ef.
+is_current() { [ "/proc/$(systemctl show --value --property MainPID tercetd)/exe" -ef /usr/bin/tercetd ]; }
+cancel_start() { systemctl stop tercet-start.timer 2>/dev/null || true; }
+
+# The first three steps of an upgrade of all nodes at once; `upgrade` is the last. The arguments of each are Tercet's
+# packages for apt.
+
+# Fails unless the packages are whole and apt can install them. It fetches their dependencies.
+check_packages() {
+  for package; do dpkg-deb --fsys-tarfile "$package" >/dev/null; done
+  # Configuring an unpacked tercetd restarts the daemon, so that is done only if apt would refuse to work.
+  [ -z "$(ls -A /var/lib/dpkg/updates)" ] || finish_interrupted
+  install_packages --download-only "$@"
+}
+
+# Replaces the files. The old daemon keeps running.
+unpack() { logged dpkg --unpack "$@"; }
+
+# The package's script restarts only a running daemon, so a stopped one awaits `upgrade`.
+stop_and_install() {
+  if ! is_current; then
+    systemctl stop tercetd
+    # The node must not stay down if the command is interrupted or loses its connection.
+    cancel_start
+    systemd-run --quiet --collect --unit tercet-start --on-active 30 --timer-property AccuracySec=1 \
+      systemctl start tercetd
+  fi
+  finish_interrupted
+  [ $# = 0 ] || install_packages "$@"
+}
+
 # The arguments are Tercet's packages for apt. It ends when the installed daemon runs.
 upgrade() {
   finish_interrupted
   [ $# = 0 ] || install_packages "$@"
   rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
-  # shellcheck disable=SC3013 # dash has -ef.
-  is_current() { [ "/proc/$(systemctl show --value --property MainPID tercetd)/exe" -ef /usr/bin/tercetd ]; }
   is_current || systemctl restart tercetd || true
+  cancel_start
   is_current || {
     echo 'tercetd does not start:' >&2
     # The unit's own log ends with a line for each server that has outlived the daemon.
