@@ -1,6 +1,6 @@
 internal import Cluster
-internal import Raft
 import Spelling
+internal import Timing
 
 /// Typed scalars. Each reader returns nil after reporting an error at the element.
 extension Element {

@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// Reads `x-ingress`.
 enum IngressReader {

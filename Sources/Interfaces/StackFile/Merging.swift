@@ -1,4 +1,4 @@
-internal import Raft
+internal import Timing
 internal import YAMLReader
 
 /// Merges an override file into a base file as `docker stack deploy -c base.yml -c override.yml` does. The result

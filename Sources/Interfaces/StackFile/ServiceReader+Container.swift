@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 extension ServiceReader {
   /// Everything but the image.

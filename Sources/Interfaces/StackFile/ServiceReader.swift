@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// Reads one service. Container settings are read in `ServiceReader+Container`.
 struct ServiceReader {

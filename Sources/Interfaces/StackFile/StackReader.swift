@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// Reads the top level of a stack file.
 struct StackReader {

@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// Reads the labels `tercet.before-update` and `tercet.after-update`.
 enum UpdateCommandReader {

@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// The `x-backup` and `x-disposable` of the top-level volumes.
 enum VolumeBackupReader {

@@ -3,7 +3,7 @@ import ClusterAuthority
 import Foundation
 import NodeNetwork
 import ProgramRunner
-import Timing
+import Raft
 
 // Checks across keys, and checks against this machine.
 

@@ -6,9 +6,9 @@ import Manager
 import ManagerRuntime
 import NIOCore
 import NIOPosix
+import Raft
 import StandardStreams
 import Support
-import Timing
 
 /// `tercetd recover`: rewrites a stopped manager's log after a majority of the managers is permanently lost.
 struct Recover: AsyncParsableCommand {

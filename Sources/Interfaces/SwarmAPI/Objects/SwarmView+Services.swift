@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Manager
 internal import NIOHTTP1
-internal import Raft
+internal import Timing
 
 extension SwarmView {
   typealias NamedService = (name: ServiceName, state: ServiceState)

@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 extension SwarmView {
   /// Swarm's `TaskSpec` from the model, as `docker stack deploy` would write it.
