@@ -70,7 +70,7 @@ public struct IntentReply: Hashable, Codable, Sendable {
     case .unchanged: outcome = .unchanged
     case .refused(let why):
       outcome = .refused
-      reason = why
+      reason = why.description
     }
   }
 }

@@ -2,12 +2,11 @@ public import Cluster
 
 /// `GET /v1/secrets`: the secrets and configs, without their content. Property names are the JSON keys.
 public struct SecretList: Hashable, Codable, Sendable {
-  /// False until all managers are upgraded to a version with secrets.
-  public var available: Bool
+  /// Always true. Scripts and the command of 0.6.0 read the key.
+  public var available = true
   public var secrets: [Entry]
 
-  package init(available: Bool, secrets: [Entry]) {
-    self.available = available
+  package init(secrets: [Entry]) {
     self.secrets = secrets
   }
 

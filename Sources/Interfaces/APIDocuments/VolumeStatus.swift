@@ -108,7 +108,7 @@ public struct MoveOrder: Hashable, Codable, Sendable {
 public struct HoldOrder: Hashable, Codable, Sendable {
   public var stack: String
   public var held: Bool
-  /// See `HoldOwner.recovery`, which needs feature level 10.
+  /// See `HoldOwner.recovery`.
   public var forRecovery: Bool?
 
   public init(stack: String, held: Bool, forRecovery: Bool? = nil) {

@@ -45,18 +45,18 @@ struct Caller: Hashable {
   /// The caller's name in the history.
   var origin: String { identity.origin }
 
-  /// - Returns: the reason why the state would refuse the intent, if the policy's trial run found one.
+  /// An intent that the state would refuse passes: the log checks it again, and records the refusal.
+  ///
   /// - Throws: `APIFailure` if the caller may not submit it.
-  func authorize(_ intent: Intent, in state: State) throws -> String? {
+  func authorize(_ intent: Intent, in state: State) throws {
     guard let grant else { throw APIFailure.forbidden("this is for operators only") }
     if case .access(.revokeKey(identity.name, certificate.key)) = intent {
       throw APIFailure.forbidden(
         "nothing was changed: that key is in use for this command; revoke it with another")
     }
-    switch Policy(forOperator: identity.name, grant, in: state).verdict(on: intent) {
-    case .allowed: return nil
-    case .invalid(let reason): return reason
-    case .forbidden(let reason): throw APIFailure.forbidden("nothing was changed: \(reason)")
+    if case .forbidden(let reason) = Policy(forOperator: identity.name, grant, in: state).verdict(on: intent)
+    {
+      throw APIFailure.forbidden("nothing was changed: \(reason)")
     }
   }
 }

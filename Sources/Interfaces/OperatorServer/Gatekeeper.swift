@@ -142,7 +142,7 @@ final class Gatekeeper: Sendable {
       let lost = lostOperators(in: view)
       if lost.isEmpty { remember(view.state.access.withoutSecrets, notice) }
       // A failed request is repeated in the next round, unless the name has a record by then.
-      for (name, record) in lost where view.isConfirmed && view.state.featureLevel >= .controlsAccess {
+      for (name, record) in lost where view.isConfirmed {
         try? await restore(record, of: name, in: view)
       }
     } while await nextTick(of: .milliseconds(500))

@@ -58,6 +58,6 @@ extension OperatorRoutes {
     let applied = try await gateway.submit(
       .access(.addToken(token)), request: .random(), origin: "manager/\(view.node)")
     invitation.remove()
-    if case .refused(let reason) = applied.outcome { throw GatewayError.refused(reason: reason) }
+    if let reason = applied.outcome.refusalText { throw GatewayError.refused(reason: reason) }
   }
 }

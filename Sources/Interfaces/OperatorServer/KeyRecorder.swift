@@ -37,7 +37,7 @@ public final class KeyRecorder: ServiceLifecycle.Service {
       "an operator's key is new to this node", metadata: ["operator": "\(name)", "key": "\(key.id)"])
     guard !view.isWorker else { return }
     queue.continuation.yield(key)
-    guard Self.canList(in: view) else { return }
+    guard view.isConfirmed else { return }
     _ = try? await waitUntil(every: .milliseconds(10), within: .seconds(1)) {
       await gateway.view().state.access.lists(key)
     }
@@ -48,10 +48,6 @@ public final class KeyRecorder: ServiceLifecycle.Service {
       if noted.count >= Access.maximumKeys { noted = [] }
       return noted.insert(key).inserted
     }
-  }
-
-  private static func canList(in view: ClusterView) -> Bool {
-    view.isConfirmed && view.state.featureLevel >= .listsKeys
   }
 
   public func run() async throws {
@@ -68,7 +64,7 @@ public final class KeyRecorder: ServiceLifecycle.Service {
   private func submit(_ key: OperatorKey) async -> Bool {
     let view = await gateway.view()
     guard !view.state.access.lists(key) else { return true }
-    guard Self.canList(in: view) else { return false }
+    guard view.isConfirmed else { return false }
     return
       (try? await gateway.submit(.access(.listKey(key)), request: .random(), origin: "manager/\(view.node)"))
       != nil

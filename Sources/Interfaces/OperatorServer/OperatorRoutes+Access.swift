@@ -76,7 +76,7 @@ extension OperatorRoutes {
       }
       return .manager(replacing: found[0].id)
     case (.operator, let name?, let grant?):
-      _ = try caller.authorize(.access(.grant(operator: name, grant, key: nil)), in: reader.state)
+      try caller.authorize(.access(.grant(operator: name, grant, key: nil)), in: reader.state)
       try refusing { try PeerIdentity.operator(cluster: configuration.cluster, name: name).checkName() }
       return .operator(name: name, grant)
     default:
@@ -287,7 +287,7 @@ extension OperatorRoutes {
 
   private func submit(_ change: AccessChange, origin: String) async throws {
     let applied = try await gateway.submit(.access(change), request: .random(), origin: origin)
-    if case .refused(let reason) = applied.outcome { throw GatewayError.refused(reason: reason) }
+    if let reason = applied.outcome.refusalText { throw GatewayError.refused(reason: reason) }
   }
 
   func refusing<Value>(_ body: () throws -> Value) throws -> Value {

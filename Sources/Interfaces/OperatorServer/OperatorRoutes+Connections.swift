@@ -15,7 +15,7 @@ extension OperatorRoutes {
     route(router, .post, "/v1/databases/{name}/connection", for: .deployer, needsQuorum: true, connect)
   }
 
-  /// Tells a client that this release relays connections, and that the caller may have one.
+  /// Tells a client that the caller may have a connection.
   @Sendable private func checkConnection(_ request: Request, _ context: OperatorContext) async throws
     -> Response
   {

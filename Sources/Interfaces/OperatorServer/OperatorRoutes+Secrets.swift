@@ -26,12 +26,9 @@ extension OperatorRoutes {
     let caller = try context.requireCaller()
     try await gateway.barrier()
     context.logger.notice("the cluster's state was exported", metadata: ["origin": "\(caller.origin)"])
-    let reader = await reader()
-    var export = reader.export
+    var export = await reader().export
     export.receipt = ExportReceipt(of: export)
-    // Below this level the cluster may be downgraded to a release that reads only files sealed by an
-    // operator.
-    guard request.flag("sealed"), reader.state.featureLevel >= .sealsExports else { return .json(export) }
+    guard request.flag("sealed") else { return .json(export) }
     // Only admins get here, so the manager's seal tells `cluster import` that no other operator wrote the file.
     let credentials = configuration.credentials.current
     let sealed = try refusing { try SealedMessage(Data(JSON.text(export).utf8), from: credentials) }

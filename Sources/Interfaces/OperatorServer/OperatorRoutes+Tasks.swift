@@ -37,7 +37,7 @@ extension OperatorRoutes {
     let node = try Self.node(for: name, chosen: order.node, in: await gateway.view())
     let applied = try await gateway.submit(
       .oneOff(.run(name, node: node)), request: id, origin: context.origin)
-    if case .refused(let reason) = applied.outcome { throw APIFailure(.badRequest, .badRequest, reason) }
+    if let reason = applied.outcome.refusalText { throw APIFailure(.badRequest, .badRequest, reason) }
     guard let task = await gateway.view().state.oneOff(placedAt: applied.index) else {
       throw APIFailure(.badRequest, .badRequest, "the container of this request has ended")
     }

@@ -94,15 +94,10 @@ struct OperatorRoutes {
     if readsState, let answer = state.requests[request.requestID] {
       return IntentReply(Applied(index: answer.index, outcome: answer.outcome, isRepeated: true))
     }
-    if case .deploy(let stack) = intent,
-      let reason = PlaceholderCheck.sizeRefusal(of: stack) ?? stack.unreadCommand ?? stack.unreadRoute
-    {
+    if case .deploy(let stack) = intent, let reason = stack.unreadCommand ?? stack.unreadRoute {
       return refuse(reason)
     }
-    // Until entries are checked when they are applied, one whose result is unknown must not reach the log.
-    if let reason = try caller.authorize(intent, in: state), state.featureLevel < .authorizesEntries {
-      return refuse(reason)
-    }
+    try caller.authorize(intent, in: state)
     if let cancelled, let reason = state.refusal(toCancel: cancelled) {
       return refuse(reason)
     }
@@ -190,9 +185,6 @@ struct OperatorRoutes {
   @Sendable private func postPlan(_ request: Request, _ context: OperatorContext) async throws -> Response {
     var stack = try await body(Stack.self, of: request)
     try context.require(stack: stack.name)
-    if let reason = PlaceholderCheck.sizeRefusal(of: stack) {
-      return .json(PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: []))
-    }
     try await gateway.barrier()
     let reader = await reader()
     // Clients may send placeholders for a backup's secrets, which is no change of the backup.
@@ -213,7 +205,7 @@ struct OperatorRoutes {
       masked.replaceSecretsByPlaceholders()
       if masked.backup == volume.backup { stack.volumes?[place].backup = deployed.backup }
     }
-    _ = try context.requireCaller().authorize(.deploy(stack), in: reader.state)
+    try context.requireCaller().authorize(.deploy(stack), in: reader.state)
     let review = RouteReview(of: .deploy(stack), origin: "plan", in: reader.view)
     if let reason = review.refusal {
       return .json(PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: []))

@@ -23,9 +23,6 @@ extension SwarmView {
   func author(forUser name: String) -> Result<String, APIError> {
     guard state.access.operators.has(name) else { return .failure(.readOnly) }
     if let end = endOfRole(of: name) { return .failure(APIError(.forbidden, "operator \(name) is \(end)")) }
-    guard state.featureLevel >= .authorizesEdits else {
-      return .failure(APIError(.forbidden, "\(name) may only read until all managers are upgraded"))
-    }
     return .success("operator/\(name)")
   }
 

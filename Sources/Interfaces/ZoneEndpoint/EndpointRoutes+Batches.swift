@@ -37,7 +37,7 @@ extension EndpointRoutes {
       return .json(.ok, PurgeReply(purges: purges.count))
     }
     let applied = try await gateway.submit(.purge(purges), request: request, origin: origin)
-    if case .refused(let reason) = applied.outcome { return .text(.conflict, reason) }
+    if let reason = applied.outcome.refusalText { return .text(.conflict, reason) }
     return .json(
       .ok, PurgeReply(purges: purges.count, index: applied.index, repeated: applied.isRepeated))
   }

@@ -24,7 +24,7 @@ struct CertificateAdvice: Sendable {
     while await nextTick(of: .seconds(5)) {
       let view = await runtime.view()
       let state = view.state
-      guard view.isCurrent, view.leadership.isLeader, state.featureLevel >= .followsIssuers else { continue }
+      guard view.isCurrent, view.leadership.isLeader else { continue }
       let serials = Set(state.certificates.values.compactMap { $0.issued?.serial })
       schedule = schedule.filter { serials.contains($0.key) }
       for certificate in state.certificates.values {

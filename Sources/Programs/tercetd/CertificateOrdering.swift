@@ -78,7 +78,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
         "a certificate was issued", metadata: ["certificate": "\(name)", "serial": "\(bundle.leaf.serial)"])
     } catch {
       guard !Task.isCancelled else { return }
-      result = .failure(of: work.order, error.rejection, at: state.featureLevel)
+      result = .failure(of: work.order, error.rejection)
       logger.warning(
         "a certificate's order failed", metadata: ["certificate": "\(name)", "reason": "\(error)"])
     }

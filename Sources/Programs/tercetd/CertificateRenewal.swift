@@ -63,7 +63,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
   /// once, whenever this process ends.
   private func foundCluster(_ view: ClusterView) async throws {
     guard let file = configuration.certificateFiles.authorityKey, view.state.access.authorityKey == nil,
-      view.state.featureLevel >= .controlsAccess, view.leadership.leader != nil
+      view.leadership.leader != nil
     else { return }
     let text = try String(contentsOfFile: file, encoding: .utf8)
     let key = try Authority(bundle: store.current.authorityPEM, keyPEM: text).keyPEM

@@ -18,9 +18,7 @@ struct DomainWatch: Sendable {
     var last = ""
     while await nextTick(of: .seconds(15)) {
       let view = await runtime.view()
-      guard view.isCurrent, view.leadership.isLeader, view.state.featureLevel >= .awaitsDomains else {
-        continue
-      }
+      guard view.isCurrent, view.leadership.isLeader else { continue }
       let waiting = view.state.certificates.values.filter { $0.awaitedChallenge != nil }
       let start = waiting.firstIndex { $0.name > last } ?? 0
       let round = (waiting[start...] + waiting[..<start]).prefix(Self.certificatesPerRound)

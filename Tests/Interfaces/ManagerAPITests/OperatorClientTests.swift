@@ -295,9 +295,9 @@ struct OperatorClientTests {
         try await Self.using(try cluster.client([("b", port), ("a", others[0].port)])) {
           client async throws in
           var records = client.followHistory(after: 0).makeAsyncIterator()
-          for index in 1...3 { #expect(try await records.next()?.index == UInt64(index)) }
+          for index in 1...4 { #expect(try await records.next()?.index == UInt64(index)) }
           await shutDown()
-          #expect(try await records.next()?.index == 4)
+          #expect(try await records.next()?.index == 5)
         }
       }
     }
@@ -317,8 +317,8 @@ struct OperatorClientTests {
         cut.see { $0.unconfirmedFor = .seconds(6) }
         #expect(try await reports.next()?.answeredBy == "b")
         // A new stream does not start there either.
-        var records = client.followHistory(after: 3).makeAsyncIterator()
-        #expect(try await records.next()?.index == 4)
+        var records = client.followHistory(after: 4).makeAsyncIterator()
+        #expect(try await records.next()?.index == 5)
       }
     }
   }

@@ -145,9 +145,9 @@ struct OperatorServerTests {
       let body = #"{"requestID": "\#(Self.id)", "intent": {"drain": {"node": "a"}}}"#
       let first = try await client.ask("/v1/intents", post: body)
       #expect(first.status == 200)
-      #expect(first.text == #"{"index":4,"outcome":"accepted","repeated":false}"# + "\n")
+      #expect(first.text == #"{"index":5,"outcome":"accepted","repeated":false}"# + "\n")
       let second = try await client.ask("/v1/intents", post: body)
-      #expect(second.text == #"{"index":4,"outcome":"accepted","repeated":true}"# + "\n")
+      #expect(second.text == #"{"index":5,"outcome":"accepted","repeated":true}"# + "\n")
       #expect(manager.origins == ["operator/ana", "operator/ana"])
       let other =
         #"{"requestID": "\#(Self.id.replacing("00", with: "11"))", "intent": {"drain": {"node": "a"}}}"#
@@ -364,11 +364,11 @@ struct OperatorServerTests {
       let leader = try #require(root["leader"] as? [String: String])
       #expect(leader == ["name": "c", "zone": "zone-c"])
       #expect(root["term"] as? Int == 3)
-      #expect(root["commitIndex"] as? Int == 9)
+      #expect(root["commitIndex"] as? Int == 10)
       let managers = try #require(root["managers"] as? [[String: Any]])
       #expect(managers.map { $0["name"] as? String } == ["a", "b", "c"])
       #expect(managers.map { $0["reachable"] as? Bool } == [true, false, true])
-      #expect(managers[0]["appliedIndex"] as? Int == 9)
+      #expect(managers[0]["appliedIndex"] as? Int == 10)
       let problems = try #require(root["problems"] as? [String])
       #expect(
         problems == [
@@ -413,7 +413,7 @@ struct OperatorServerTests {
       let answer = try await client.ask("/v1/services?stack=shop")
       for part in [
         #""name":"shop/web""#, #""slot":2"#, #""node":"b""#, #""zone":"zone-b""#, #""image":"web:1""#,
-        #""phase":"failed""#, #""message":"exit code 3""#, #""placedMilliseconds":1700000000004"#,
+        #""phase":"failed""#, #""message":"exit code 3""#, #""placedMilliseconds":1700000000005"#,
         #""wanted":true"#,
       ] {
         #expect(answer.text.contains(part), "\(part)")
@@ -432,7 +432,7 @@ struct OperatorServerTests {
       for part in [#""origin":"operator/ana""#, #""outcome":"refused""#, #""reason":"there is no node z""#] {
         #expect(answer.text.contains(part))
       }
-      #expect(try await client.ask("/v1/history?after=1").text.contains(#""records":[]"#))
+      #expect(try await client.ask("/v1/history?after=2").text.contains(#""records":[]"#))
     }
   }
 

@@ -11,7 +11,6 @@ struct PurgeHeaderTests {
   private let manager = FakeManager()
 
   private func purge(_ headers: String..., times: Int = 1) async throws {
-    manager.decide(.raise(.current))
     try await Endpoint.withEndpoint(manager) { port, _ async throws in
       for _ in 0..<times {
         let answer = try await Endpoint.ask(

@@ -20,7 +20,6 @@ struct PurgerServerTests {
     let purger = Purger(
       service: ProvidedService(name: "purger"), cache: "varnish", port: 80, sites: ["a", "b"])
     let varnish = Cluster.Service(name: "varnish", template: TaskTemplate(image: "v"))
-    manager.decide(.raise(.current))
     manager.decide(.network(.enable(NetworkSettings())))
     manager.decide(.network(.activate(NetworkSettings())))
     try #require(

@@ -13,10 +13,9 @@ struct RoleTests {
   private static let web = ServiceName(stack: "shop", service: "web")
   private static let deployer = Grant(.deployer, stacks: ["shop"])
 
-  private static func manager(_ grant: Grant, level: FeatureLevel = .current) -> FakeManager {
+  private static func manager(_ grant: Grant) -> FakeManager {
     let manager = FakeManager()
     manager.registerNodes()
-    manager.decide(.raise(level))
     manager.decide(.access(.grant(operator: "ana", grant, key: nil)))
     manager.decide(.deploy(FakeManager.webStack()))
     return manager
@@ -174,9 +173,9 @@ struct RoleTests {
     }
   }
 
-  @Test("large placeholders are refused below feature level 8 too", arguments: [Grant.admin, deployer])
+  @Test("large placeholders are refused", arguments: [Grant.admin, deployer])
   func largePlaceholders(grant: Grant) async throws {
-    let manager = Self.manager(grant, level: .controlsAccess)
+    let manager = Self.manager(grant)
     var stack = FakeManager.webStack()
     stack.services[0].labels = [Setting("big", String(repeating: "x", count: 50_000))]
     stack.services[0].template.hostname = String(repeating: "{{.Service.Labels}}", count: 10)
@@ -185,15 +184,15 @@ struct RoleTests {
       for (path, body) in requests {
         #expect(try await client.ask(path, post: body).text.contains("more than 256 KiB"), "\(path)")
       }
-      #expect(manager.origins.isEmpty)
+      #expect(await manager.view().state.services[Self.web]?.specification.labels == [])
     }
   }
 
-  @Test("a manager seals an export from level 8", arguments: [FeatureLevel.controlsAccess, .sealsExports])
-  func sealedExport(level: FeatureLevel) async throws {
-    try await OperatorServerTests.withOperator(Self.manager(.admin, level: level)) { client async throws in
-      let answer = try await client.ask("/v1/export?sealed=true")
-      #expect(answer.status == 200 && answer.text.contains("ciphertext") == (level == .sealsExports))
+  @Test("a manager seals an export if it is asked to", arguments: [false, true])
+  func sealedExport(isSealed: Bool) async throws {
+    try await OperatorServerTests.withOperator(Self.manager(.admin)) { client async throws in
+      let answer = try await client.ask("/v1/export?sealed=\(isSealed)")
+      #expect(answer.status == 200 && answer.text.contains("ciphertext") == isSealed)
     }
   }
 
@@ -219,13 +218,12 @@ struct RoleTests {
     }
   }
 
-  @Test("below feature level 8, a deployer's intent that could not be judged does not reach the log")
-  func unjudged() async throws {
-    let manager = Self.manager(Self.deployer, level: .controlsAccess)
+  @Test("a deployer's intent that the state refuses is answered with the reason")
+  func refusedByState() async throws {
+    let manager = Self.manager(Self.deployer)
     try await OperatorServerTests.withOperator(manager) { client async throws in
       let answer = try await client.ask("/v1/intents", post: Self.request(.rollBack(Self.web)))
       #expect(answer.status == 409 && answer.text.contains("no earlier version"))
-      #expect(manager.origins.isEmpty)
     }
   }
 }

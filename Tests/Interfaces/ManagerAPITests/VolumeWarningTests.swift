@@ -32,7 +32,6 @@ struct VolumeWarningTests {
     if isDisposable { stack.volumes = [VolumeSpecification(name: "files", source: source, backup: nil)] }
     let manager = FakeManager()
     manager.registerNodes()
-    manager.decide(.raise(.current))
     let forecast = ViewReader(await manager.view()).forecast(for: stack)
     #expect(forecast.refusal == nil)
     return forecast.volumeWarnings?.count ?? 0

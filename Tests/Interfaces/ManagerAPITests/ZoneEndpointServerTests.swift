@@ -145,8 +145,8 @@ struct ZoneEndpointServerTests {
     try await Self.withEndpoint(manager) { port, _ async throws in
       let body = #"{"requestID": "0123456789abcdef0123456789ABCDEF", "urls": ["/x"]}"#
       let first = try await Self.post(port, body)
-      #expect(first.contains(#"{"index":4,"purges":1,"repeated":false}"#), "\(first)")
-      #expect(try await Self.post(port, body).contains(#"{"index":4,"purges":1,"repeated":true}"#))
+      #expect(first.contains(#"{"index":5,"purges":1,"repeated":false}"#), "\(first)")
+      #expect(try await Self.post(port, body).contains(#"{"index":5,"purges":1,"repeated":true}"#))
       #expect(await manager.view().state.purges.count == 1)
     }
   }

@@ -9,8 +9,8 @@ struct SenderRoleTests {
   private var roles = Self.names.map { SenderRole(receiver: "webhook", manager: $0) }
   private var now = ContinuousClock.now
   private var leader = "a"
-  /// The managers of a release without turns, and those that do not answer.
-  private var older: Set<String> = []
+  /// The nodes that take no turns, and those that do not answer.
+  private var workers: Set<String> = []
   private var silent: Set<String> = []
   /// How often the leader has learnt that another manager has sent everything.
   private var deliveries = 0
@@ -19,7 +19,7 @@ struct SenderRoleTests {
     zip(Self.names, roles).map { name, role in
       var node = NodeMonitoring(node: name, zone: name)
       node.hasQuorum = !silent.contains(name)
-      if !older.contains(name) { node.sendingTurns = role.turn.map { [$0] } ?? [] }
+      if !workers.contains(name) { node.sendingTurns = role.turn.map { [$0] } ?? [] }
       return node
     }
   }
@@ -80,9 +80,9 @@ struct SenderRoleTests {
     expect(["a"])
   }
 
-  @Test("an older manager gets no turn", arguments: [(["b"], "c"), (["b", "c"], "a")])
-  mutating func upgrade(older: [String], sender: String) {
-    self.older = Set(older)
+  @Test("a worker gets no turn", arguments: [(["b"], "c"), (["b", "c"], "a")])
+  mutating func worker(workers: [String], sender: String) {
+    self.workers = Set(workers)
     expect(["a"])
     fail(0)
     expect([sender])

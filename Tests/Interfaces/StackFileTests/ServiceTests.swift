@@ -23,7 +23,8 @@ struct ServiceTests {
       "update_config: {order: start-first}", "update_config: {delay: 1s}",
       "rollback_config: {order: stop-first}",
     ] {
-      #expect(try !service("deploy: {\(keys)}").hasWrittenOrder)
+      let read = try service("deploy: {\(keys)}")
+      #expect(!read.update.isStopFirstWritten && !read.rollback.isStopFirstWritten)
     }
   }
 

@@ -66,7 +66,7 @@ struct DeploymentTests {
     "in any order of their requests, one succeeds and the stack ends as its file has it", .slow,
     arguments: 1...8 as ClosedRange<UInt64>, [false, true])
   func interleaved(seed: UInt64, exists: Bool) throws {
-    var scene = Scene.writable
+    var scene = Scene()
     var generator = SplitMix64(seed: seed)
     var first = Client(tag: "AAAA", services: exists ? Self.names : [])
     while !first.isDone { first.step(in: &scene) }
@@ -85,7 +85,7 @@ struct DeploymentTests {
 
   @Test("a run does not overwrite another kind of change that it has not read")
   func otherChange() throws {
-    var scene = Scene.writable
+    var scene = Scene()
     var first = Client(tag: "AAAA", services: ["a"])
     var second = Client(tag: "AAAA", services: ["a"])
     while !first.isDone { first.step(in: &scene) }

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("A write that succeeds has Swarm's effect")
 struct EffectTests {
-  private var scene = Scene.writable
+  private var scene = Scene()
 
   private static let jobs = """
     services:

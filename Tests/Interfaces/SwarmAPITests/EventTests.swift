@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Events of the cluster", .timed(.proxies))
 struct EventTests {
-  private var scene = Scene.writable
+  private var scene = Scene()
 
   private mutating func events(after change: (inout Scene) throws -> Void) rethrows -> [SwarmEvent] {
     let before = EventSubjects(SwarmView(scene.view))

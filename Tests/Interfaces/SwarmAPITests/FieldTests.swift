@@ -17,7 +17,7 @@ struct FieldTests {
     var name: String { path.replacing(#/\[\d?\]/#, with: "") }
   }
 
-  private var scene = Scene.writable
+  private var scene = Scene()
 
   init() throws {
     for collection in ["secrets", "configs"] {

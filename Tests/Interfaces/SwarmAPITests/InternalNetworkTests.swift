@@ -7,7 +7,7 @@ import WireFormat
 
 @Suite("Internal networks, from a stack file and from Docker's clients")
 struct InternalNetworkTests {
-  private var scene = Scene.writable
+  private var scene = Scene()
 
   private func file(_ back: String = "{name: back, internal: true}") -> String {
     """
@@ -90,10 +90,9 @@ struct InternalNetworkTests {
     #expect(try scene.read("/networks/back")["Internal"] == .bool(false))
   }
 
-  @Test("a cluster that cannot isolate refuses the network", arguments: [false, true])
-  func refused(hasNetwork: Bool) throws {
-    var scene = Scene(hasNetwork: hasNetwork)
-    scene.apply(.raise(hasNetwork ? .editsObjects : .current))
+  @Test("without the cluster network, an internal network is refused")
+  func refused() throws {
+    let scene = Scene(hasNetwork: false)
     let error = #expect(throws: APIError.self) {
       try scene.write("POST", "/networks/create", #"{"Name":"back","Driver":"overlay","Internal":true}"#)
     }

@@ -39,7 +39,6 @@ import Testing
     var scene = Scene()
     var service = Service(name: "web", template: TaskTemplate(image: "web:1"))
     service.updateCommands = UpdateCommands(before: ["migrate"])
-    scene.apply(.raise(.current))
     scene.apply(.deploy(Stack(name: "hooks", services: [service])))
     let path = #"/services?filters={"name":["hooks_"]}"#
     #expect(try scene.get(path).values("Spec/Name") == ["hooks_web"])

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("A client reads what it wrote")
 struct ReadBackTests {
-  private var scene = Scene.writable
+  private var scene = Scene()
   private var ids: [String: String] = [:]
 
   init() throws {
@@ -204,19 +204,5 @@ struct ReadBackTests {
     #expect(read["Options"]?.members.count == 1 && read.values("IPAM/Config/Subnet") == ["10.9.0.0/24"])
     try scene.send("POST", "/configs/create", #"{"Name":"c","Data":"cwo=","Templating":{"name":"golang"}}"#)
     #expect(try scene.read("/configs/c").values("Spec/Templating/Name") == ["golang"])
-  }
-
-  @Test("while a manager of an earlier release remains, edits have the form that it reads")
-  func earlierLevel() throws {
-    var scene = Scene()
-    scene.apply(.raise(.editsObjects))
-    try scene.update("/services/shop_web") { $0.replacing("web:1", with: "web:2") }
-    let document = try scene.read("/services/shop_web")
-    #expect(document["PreviousSpec"]?.container?["Image"]?.text == "web:1")
-    let target = "/services/shop_web/update?version=\(document.values("Version/Index")[0])"
-    for query in ["", "&rollback=previous"] {
-      let edit = try #require(try scene.write("POST", target + query, document["Spec"]?.source ?? "").edit)
-      #expect(Intent.edit(edit).requiredLevel == .editsObjects)
-    }
   }
 }

@@ -8,7 +8,7 @@ import Testing
 struct RouteLabelTests {
   @Test("a client changes routes by their labels, and a scale keeps them")
   func labels() throws {
-    var scene = Scene.writable
+    var scene = Scene()
     let file = """
       services: {web: {image: web, deploy: {labels: {tercet.route: "a.test:80", note: "crt,key"}}}}
       secrets: {crt: {content: chain}, key: {content: key, name: key}}
@@ -28,7 +28,7 @@ struct RouteLabelTests {
 
   @Test("a password stays with its secret when another secret gets the name that its key suggests")
   func password() throws {
-    var scene = Scene.writable
+    var scene = Scene()
     let file = """
       services:
         web: {image: web, deploy: {labels: {tercet.route: "a.test:80", tercet.route.password: staff, note: "true"}}}

@@ -9,12 +9,6 @@ import Testing
 
 /// The scene as root on a manager uses it.
 extension Scene {
-  static var writable: Scene {
-    var scene = Scene()
-    scene.apply(.raise(.current))
-    return scene
-  }
-
   var root: SwarmView {
     var swarm = SwarmView(view)
     swarm.author = .success("docker/a")

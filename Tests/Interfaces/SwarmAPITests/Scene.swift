@@ -7,6 +7,9 @@ import Testing
 @testable import SwarmAPI
 
 /// Nodes a and b. `shop/web` has a serving task on a and a starting one on b; `ops/agent` is global and dnsrr.
+///
+/// The cluster is at the current level, but was set up at level 7. So its network is not encrypted, and Docker's
+/// clients must be able to change services that have no `ObjectRecord` from their creation.
 struct Scene {
   static let web = ServiceName(stack: "shop", service: "web")
 
@@ -19,7 +22,7 @@ struct Scene {
   var registryDigest: String?
 
   init(hasNetwork: Bool = true, hasBalancer: Bool = true) {
-    apply(.raise(.clusterNetwork))
+    apply(.raise(FeatureLevel(rawValue: 7)))
     for (name, address) in [("a", "10.0.0.1"), ("b", "10.0.0.2")] {
       var node = NodeDescription(name: name, zone: name, address: address)
       node.runsContainers = true
@@ -31,6 +34,7 @@ struct Scene {
     deploy()
     report(.serving, on: "a")
     report(.starting, on: "b")
+    apply(.raise(.current))
   }
 
   private mutating func deploy() {

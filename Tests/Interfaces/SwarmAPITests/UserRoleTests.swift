@@ -7,16 +7,16 @@ import Testing
 
 extension Scene {
   /// `ci` is a plain deployer of `shop`, `root-ci` a privileged one, and `ops-ci` a deployer of `ops`.
-  fileprivate init(withUsersAt level: FeatureLevel) {
-    self.init(hasNetwork: true)
-    apply(.raise(level))
+  fileprivate static var withUsers: Scene {
+    var scene = Scene()
     let grants = [
       "ci": Grant(.deployer, stacks: ["shop"]), "ops-ci": Grant(.deployer, stacks: ["ops"]),
       "root-ci": Grant(.deployer, stacks: ["shop"], isPrivileged: true), "eye": Grant(.viewer),
       "gone": .admin,
     ]
-    for (name, grant) in grants { apply(.access(.grant(operator: name, grant, key: nil))) }
-    apply(.access(.revoke(operator: "gone")))
+    for (name, grant) in grants { scene.apply(.access(.grant(operator: name, grant, key: nil))) }
+    scene.apply(.access(.revoke(operator: "gone")))
+    return scene
   }
 
   /// The response's text, or that of the error.
@@ -74,7 +74,7 @@ private let writes: [(String, String, String, String?)] = [
 struct UserRoleTests {
   @Test("the socket and the log both hold a user's write to the operator's role", arguments: writes)
   func write(user: String, line: String, body: String, refusal: String?) throws {
-    var scene = Scene(withUsersAt: .current)
+    var scene = Scene.withUsers
     // Its logging driver would close the whole stack to a plain deployer.
     try scene.send("DELETE", "/services/shop_web")
     try scene.send("POST", "/services/create", object("shop_web", container()))
@@ -91,7 +91,7 @@ struct UserRoleTests {
 
   @Test("a role ends at the socket with the operator's last key", arguments: [false, true])
   func lastKey(isRevoked: Bool) throws {
-    var scene = Scene(withUsersAt: .current)
+    var scene = Scene.withUsers
     func addKey(_ fingerprint: String, until end: Int64) {
       let grant = Grant(.deployer, stacks: ["shop"], isPrivileged: true)
       let key = OperatorKey(
@@ -112,22 +112,21 @@ struct UserRoleTests {
 
   @Test("no deployer changes a node")
   func node() throws {
-    let scene = Scene(withUsersAt: .current)
+    let scene = Scene.withUsers
     let line = "POST /nodes/a/update?version=\(try scene.get("/nodes/a").values("Version/Index")[0])"
     #expect(try scene.reply(to: "root-ci", line, #"{"Availability":"drain"}"#).contains("needs an admin"))
   }
 
-  @Test("a user only reads without a role, or while a manager would refuse the entry")
+  @Test("a user only reads without a role")
   func readers() throws {
     let line = "DELETE /services/shop_web"
-    #expect(try Scene(withUsersAt: .current).reply(to: "ben", line).contains("tercet operator role"))
-    #expect(try Scene(withUsersAt: .managesVolumeData).reply(to: "ci", line).contains("upgraded"))
+    #expect(try Scene.withUsers.reply(to: "ben", line).contains("tercet operator role"))
   }
 
   @Test(
     "only a stack's deployer reads its values and logs", arguments: ["ci", "ops-ci", "eye", "gone", "ben"])
   func reads(user: String) throws {
-    var scene = Scene(withUsersAt: .current)
+    var scene = Scene.withUsers
     try scene.send("POST", "/configs/create", object("shop_page", content))
     let parts = [
       "/services": "hunter2", "/tasks": "hunter2", "/configs": "eA==",
@@ -142,7 +141,7 @@ struct UserRoleTests {
     "a role without host privileges closes the engine",
     arguments: [("ci", false), ("eye", false), ("gone", false), ("root-ci", true), ("ben", true)])
   func engine(user: String, isOpen: Bool) throws {
-    var scene = Scene(withUsersAt: .current)
+    var scene = Scene.withUsers
     for line in ["GET /containers/x/json", "POST /networks/prune", "DELETE /networks/bridge"] {
       #expect(try (scene.reply(to: user, line) == "allowed") == isOpen, "\(line)")
     }

@@ -9,7 +9,7 @@ import Timing
 @testable import SwarmAPI
 
 @Suite struct WriteTests {
-  private var scene = Scene.writable
+  private var scene = Scene()
 
   /// Every key of a service, those that Swarm lacks included.
   private static let full = """

@@ -20,7 +20,7 @@ struct WrittenOrderTests {
 
   @Test("`docker stack deploy` records it as the file has it")
   func stackDeploy() throws {
-    var scene = Scene.writable
+    var scene = Scene()
     scene.deployment = StackDeployment(stack: "t", start: 1)
     try scene.send("POST", "/services/create", Self.body(#"{"Order":"stop-first"}"#))
     #expect(try Self.isWritten(scene))
@@ -32,7 +32,7 @@ struct WrittenOrderTests {
 
   @Test("an echo neither sets nor clears it", arguments: [false, true], [nil, "null", defaults])
   func echo(isWritten: Bool, created policy: String?) throws {
-    var scene = Scene.writable
+    var scene = Scene()
     if let policy { try scene.send("POST", "/services/create", Self.body(policy)) }
     let keys = isWritten ? "order: stop-first" : "parallelism: 1"
     try scene.deploy(file: "services: {web: {image: 'web:2', deploy: {update_config: {\(keys)}}}}", as: "t")
@@ -46,7 +46,7 @@ struct WrittenOrderTests {
     "`docker service update --update-order stop-first` sets it, unless the order was shown already",
     arguments: [("null", true), (#"{"Order":"start-first"}"#, true), (defaults, false)])
   func serviceUpdate(created policy: String, expected: Bool) throws {
-    var scene = Scene.writable
+    var scene = Scene()
     try scene.send("POST", "/services/create", Self.body(policy))
     #expect(try !Self.isWritten(scene))
     try scene.update("/services/t_web") { _ in Self.body(#"{"Order":"stop-first"}"#) }

@@ -96,11 +96,10 @@ extension FakeManager {
       ])
   }
 
-  /// A manager at the current feature level, with `plone` replicating from a to b.
+  /// A manager with `plone` replicating from a to b.
   public static func withDatabase(node: String = "a") -> FakeManager {
     let manager = FakeManager(node: node)
     manager.registerNodes()
-    manager.decide(.raise(.current))
     manager.replicateDatabase()
     return manager
   }

@@ -28,7 +28,8 @@ public final class FakeManager: ManagerGateway {
     var atBarrier: (@Sendable () -> Void)?
   }
 
-  public init(node: String = "a", cluster: String = "lab-1f2e3d4c") {
+  /// The log begins with the entry that raises the cluster to `level`.
+  public init(node: String = "a", cluster: String = "lab-1f2e3d4c", level: FeatureLevel = .current) {
     let names = ["a", "b", "c"]
     let managers = names.enumerated().map { ordinal, name in
       ClusterView.ManagerStatus(
@@ -40,6 +41,7 @@ public final class FakeManager: ManagerGateway {
           node: node, leadership: Leadership(term: 3, leader: NodeID(3), isLeader: node == "c"),
           commitIndex: 0,
           managers: managers, state: State(cluster: cluster), reports: [], isCurrent: true)))
+    decide(.raise(level))
   }
 
   // MARK: For tests

@@ -80,9 +80,7 @@ function verdict(className, text, groups, visitors) {
 }
 
 function drawProblems(moving) {
-  const { problems, problemDetails } = cluster.status;
-  // Older managers send only sentences.
-  const details = problemDetails ?? problems.map((message) => ({ message }));
+  const details = cluster.status.problemDetails;
   const causes = details.flatMap((problem, index) =>
     problem.cause == null ? { ...problem, effects: details.filter((each) => each.cause === index) } : []);
   const sites = measured.uptime.filter((site) => site.state !== "up").map((site) => ({ message: `${site.url} is ${site.summary}` }));
@@ -138,7 +136,7 @@ function databaseChips(node) {
 function links(node) {
   const { status } = cluster;
   const onNetwork = (name) => status.network?.nodes.find((each) => each.name === name);
-  const cuts = (status.problemDetails ?? []).filter((problem) => problem.code === "link_cut");
+  const cuts = status.problemDetails.filter((problem) => problem.code === "link_cut");
   const isHeard = (name) => status.unheard?.includes(name) || status.managers.find((each) => each.name === name)?.reachable !== false;
   return status.nodes.filter((other) => other !== node).map((other) => {
     const isTested = onNetwork(node.name) && onNetwork(other.name) && node.reportAgeMilliseconds < 2000;

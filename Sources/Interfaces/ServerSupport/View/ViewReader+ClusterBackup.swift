@@ -53,11 +53,9 @@ extension ViewReader {
 
   // MARK: Advice
 
-  /// Nil for an empty cluster without a backup, and until all managers could make one.
+  /// Nil for an empty cluster without a backup.
   func recoverability(_ status: ClusterStatus) -> Recoverability? {
-    guard state.featureLevel >= .storesExports, status.clusterBackup != nil || !state.stacks.isEmpty else {
-      return nil
-    }
+    guard status.clusterBackup != nil || !state.stacks.isEmpty else { return nil }
     let databases = status.databases.compactMap { database in database.backup.map { (database.name, $0) } }
     let volumes = (status.volumes ?? []).compactMap { volume in volume.backup.map { (volume.name, $0) } }
     var missing = [status.clusterBackup.map(Self.gap(inExports:)) ?? Self.noBackup].compactMap(\.self)

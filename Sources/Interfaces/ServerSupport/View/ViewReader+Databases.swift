@@ -65,7 +65,7 @@ extension ViewReader {
 
   private func relocation(of database: Database) -> DatabaseStatus.Relocation? {
     let leaving = database.members.filter { state.nodes[$0].map(database.belongs(on:)) == false }
-    if case .blocked(let reason) = database.relocation(among: state.nodes, at: state.featureLevel) {
+    if case .blocked(let reason) = database.relocation(among: state.nodes) {
       return .init(nodes: leaving, obstacle: reason)
     }
     guard leaving.isEmpty else { return .init(nodes: leaving) }
@@ -108,11 +108,12 @@ extension ViewReader {
   /// clients' requests.
   package func servingPrimary(of database: Database) -> String? {
     guard case .switching(let from, let to) = database.mode else { return database.primary }
-    if !state.holdsRequests, observation(of: database.specification.name, on: to)?.delaysSwitchover == true {
+    if !state.hasActiveNetwork, observation(of: database.specification.name, on: to)?.delaysSwitchover == true
+    {
       return from
     }
     // The announcement follows the log entry by a moment, in which the server has not begun to stop.
-    guard state.holdsRequests, let stops = freshReport(of: from)?.holds.stops else { return nil }
+    guard state.hasActiveNetwork, let stops = freshReport(of: from)?.holds.stops else { return nil }
     let isStopping = stops.contains { $0.id.database == database.specification.name && $0.phase == .stopping }
     return isStopping ? nil : from
   }

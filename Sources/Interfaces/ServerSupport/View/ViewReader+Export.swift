@@ -37,7 +37,7 @@ extension ViewReader {
       appliedIndex: state.appliedIndex, network: state.network?.settings, stacks: stacks, secrets: created,
       earlierSecrets: Set(earlier).sorted { ($0.id, $0.version) < ($1.id, $1.version) })
     if let network = state.network, network.encryption != .off { export.encrypted = true }
-    if state.featureLevel >= .storesSettings { export.settings = ClusterExport.Settings(state.settings) }
+    export.settings = ClusterExport.Settings(state.settings)
     let withheld = created.map(\.id).filter { state.secrets[$0]?.isWithheld == true }
     if !withheld.isEmpty { export.withheldSecrets = withheld }
     export.labels = state.nodes.values.compactMap { node in

@@ -9,7 +9,7 @@ extension ViewReader {
   package func forecast(for stack: Stack) -> PlacementForecast {
     var trial = state
     let proposal = Proposal(request: nil, origin: "plan", wallClockMilliseconds: 0, intent: .deploy(stack))
-    if case .refused(let reason) = trial.apply(proposal, at: trial.appliedIndex + 1).outcome {
+    if let reason = trial.apply(proposal, at: trial.appliedIndex + 1).outcome.refusalText {
       return PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: [])
     }
     let forecast = Forecast(stack: stack.name, in: trial)

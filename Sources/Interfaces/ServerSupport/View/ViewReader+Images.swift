@@ -14,8 +14,8 @@ extension ViewReader {
         let key = image.key
         guard urgency >= .standby || urgency == .former && key != current else { return nil }
         let result = report.images.first { $0.image == key }
-        // An earlier release does not try to get every image.
-        guard result.map({ !$0.isThere }) ?? report.copiesImages else { return nil }
+        // A node that has not begun to reconcile sends an empty report, which tells nothing of its images.
+        guard result.map({ !$0.isThere }) ?? (report.pullingImages != nil) else { return nil }
         return MissingImage(
           node: node.name, image: key, isFormer: urgency == .former,
           failure: result?.failure.map { disclose($0, ofStack: name.stack) })

@@ -16,10 +16,7 @@ extension ViewReader {
       let keeping = own.filter { trial.keeps(login, $0) }
       if !moving.isEmpty {
         text += " Requests to \(list(moving)) can fail until the tasks are replaced."
-        text +=
-          trial.featureLevel >= .rotatesPasswords
-          ? " A failed update is rolled back with the password; a finished one cannot be rolled back."
-          : " A rollback does not restore the password."
+        text += " A failed update is rolled back with the password; a finished one cannot be rolled back."
       }
       if !keeping.isEmpty { text += " The former password is still in the settings of \(list(keeping))." }
       let added = moving.isEmpty ? [] : own.filter { !state.services.has($0) }

@@ -5,7 +5,6 @@ extension ViewReader {
   /// `GET /v1/secrets`.
   package var secretList: SecretList {
     SecretList(
-      available: state.featureLevel >= .storesSecrets,
       secrets: state.secrets.values.filter { $0.current != nil }.map { SecretList.Entry($0, in: state) })
   }
 

@@ -1,6 +1,6 @@
 internal import Cluster
 internal import Manager
-internal import Raft
+internal import Timing
 
 // A service's `Spec` is the document that a client wrote, with whatever has changed in the model since. Without a
 // document it is rendered from the model, with its empty fields too, which scripts have read since the first release.
@@ -29,8 +29,7 @@ extension SwarmView {
     return result
   }
 
-  /// The service before its last change. For one that has not changed since `FeatureLevel.recordsObjects`, only the
-  /// template is known.
+  /// The service before its last change. If a release before 0.3.0 made that change, only the template is known.
   func previousVersion(of service: NamedService) -> (Service, ObjectRecord.Document?)? {
     if let record = state.record(of: .service(service.name)), let previous = record.previous {
       return (previous, record.previousDocument)

@@ -63,7 +63,7 @@ extension ClientSession {
     var attemptsLeft = swarm.deployment == nil ? 0 : 5
     while let edit = write.edit {
       let (outcome, warnings) = try await submit(.edit(edit), by: swarm.author.get())
-      guard case .refused(let reason) = outcome else {
+      guard let reason = outcome.refusalText else {
         write.add(warnings)
         break
       }
@@ -75,7 +75,7 @@ extension ClientSession {
       guard write.edit != edit else { throw APIError(.conflict, reason) }
     }
     let origin = try swarm.author.get()
-    if let intent = write.followUp, case .refused(let reason) = try await submit(intent, by: origin).outcome {
+    if let intent = write.followUp, let reason = try await submit(intent, by: origin).outcome.refusalText {
       throw APIError(.conflict, reason)
     }
     for warning in write.warnings {

@@ -207,7 +207,7 @@ struct ServiceTranslation {
       }
       let network = known ?? target
       let definition =
-        view.state.featureLevel >= .isolatesNetworks && view.isInternal(network: network)
+        view.isInternal(network: network)
         ? field.mapping(["name": field.scalar(network), "internal": field.scalar("true")])
         : Self.external(network, at: field)
       let key = define(definition, in: "networks", as: network)

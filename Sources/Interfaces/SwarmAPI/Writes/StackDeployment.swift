@@ -40,11 +40,6 @@ extension SwarmView {
   /// The client's run of `docker stack deploy`, if it is one of this stack.
   func deployment(of stack: String?) -> StackDeployment? { deployment?.stack == stack ? deployment : nil }
 
-  /// The value of `Edit.deployment` for a service of the stack.
-  func deploymentID(of stack: String) -> UInt64? {
-    state.featureLevel >= .holdsDependents ? deployment(of: stack)?.id : nil
-  }
-
   /// Whether the object's last change is by an earlier run than the client's, so that its version does not matter.
   ///
   /// - Throws: a conflict if a later run has written it.

@@ -30,26 +30,22 @@ extension SwarmView {
       warnings.removeAll { $0.hasPrefix("Options") }
     }
     let isInternal = network["Internal"] == .bool(true)
-    if isInternal, let obstacle = obstacleToIsolation {
+    if isInternal, !state.hasActiveNetwork {
+      let remedy = "run `tercet network enable`"
       guard isOfStack else {
-        throw APIError(at: "Internal", "containers would reach the outside; \(obstacle)")
+        throw APIError(at: "Internal", "containers would reach the outside; \(remedy)")
       }
-      warnings.append("Internal has no effect: containers reach the outside; \(obstacle)")
+      warnings.append("Internal has no effect: containers reach the outside; \(remedy)")
     }
     for key in ["Name", "Labels", "Scope", "CheckDuplicate"] { network[key] = nil }
     warnings = warnings.map { "network \(name.prefix(127)): \($0)" }
-    let document = stored(WrittenDocument(specification: network))
+    let document = WrittenDocument(specification: network).text
     var edit = Edit(.network(name, labels: labels.settings), document: document)
     // The services of a stack declare it, so that a later `tercet deploy` of the stack decides.
     edit.isInternal = isInternal && !isOfStack
     return Write(
       edit: edit, status: .created,
       reply: ["Id": id(.networks, name), "Warning": warnings.joined(separator: "\n")], warnings: warnings)
-  }
-
-  private var obstacleToIsolation: String? {
-    if state.featureLevel < .isolatesNetworks { return "upgrade the managers" }
-    return state.network?.isActive == true ? nil : "run `tercet network enable`"
   }
 
   func removeNetwork(_ text: String) throws(APIError) -> Write {

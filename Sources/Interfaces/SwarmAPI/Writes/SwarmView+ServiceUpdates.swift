@@ -47,10 +47,6 @@ extension SwarmView {
     guard let (previous, document) = previousVersion(of: known) else {
       throw APIError(.badRequest, "service \(name.swarmName) does not have a previous spec")
     }
-    guard state.featureLevel >= .recordsObjects else {
-      write.edit = Edit(.rollBack(name), version: state.version(ofService: name))
-      return
-    }
     var service = previous
     // The content of a secret is kept only for the revisions that `tercet rollback` needs.
     for (place, mount) in (previous.template.secrets ?? []).enumerated()
@@ -90,7 +86,7 @@ extension SwarmView {
     var restarts = update.isForced
     if let job = service.job, job.runsOnDeploy {
       // Every update is an iteration, and ends the one before it.
-      restarts = restarts || state.featureLevel >= .recordsObjects
+      restarts = true
       if service.mode == .replicated(0), state.isJob(name) { write.followUp = .job(name, .stop) }
     } else if service.job != nil, known.state.specification.job != nil, run == nil, !update.isRollback,
       let replicas = update.replicas
@@ -108,9 +104,9 @@ extension SwarmView {
     let document = WrittenDocument(specification: update.new, deployment: run, isRollback: update.isRollback)
     write.edit = Edit(
       .service(service, stack: name.stack, login: login, restarts: restarts),
-      version: state.version(ofService: name), document: stored(document))
+      version: state.version(ofService: name), document: document.text)
     write.edit?.isRollback = update.isRollback
-    write.edit?.deployment = deploymentID(of: name.stack)
+    write.edit?.deployment = run?.id
   }
 
   /// Swarm's nodes pull a tag whenever they start a task, and Tercet's keep a pin. So the tag is resolved again if the

@@ -24,11 +24,11 @@ extension SwarmView {
     } else if var service = try translate(&specification, as: name, in: &write) {
       service.update.isStopFirstWritten = order.isStopFirst
       let login = try Self.login(request, for: service)
+      let run = deployment(of: name.stack)
       write.edit = Edit(
         .service(service, stack: name.stack, login: login, restarts: false),
-        document: stored(
-          WrittenDocument(specification: specification, deployment: deployment(of: name.stack))))
-      write.edit?.deployment = deploymentID(of: name.stack)
+        document: WrittenDocument(specification: specification, deployment: run).text)
+      write.edit?.deployment = run?.id
     } else {
       identifier = schedulerID
     }

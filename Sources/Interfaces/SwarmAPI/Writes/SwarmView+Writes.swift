@@ -64,11 +64,6 @@ extension SwarmView {
     }
   }
 
-  /// Nil while the cluster has managers that cannot store it.
-  func stored(_ document: WrittenDocument) -> String? {
-    state.featureLevel >= .recordsObjects ? document.text : nil
-  }
-
   // MARK: Secrets and configs
 
   private func put(_ kind: SecretID.Kind, over stored: StoredSecret?, _ request: APIRequest, _ body: JSON)
@@ -98,7 +93,7 @@ extension SwarmView {
     }
     let edit = Edit(
       .secret(definition, stack: stack, labels: labels.settings), version: version,
-      document: run.flatMap { self.stored(WrittenDocument(deployment: $0)) })
+      document: run.map { WrittenDocument(deployment: $0).text })
     return stored == nil ? Write(edit: edit, status: .created, reply: ["ID": self.id(id)]) : Write(edit: edit)
   }
 

@@ -9,7 +9,7 @@ extension ManagerRuntime {
   /// Gives a Docker client's container on this node an address.
   func attachOneOff(_ change: OneOffChange) async throws -> (id: TaskID, interface: TaskInterface) {
     let applied = try await submit(.oneOff(change), request: .random(), origin: "docker/\(node)")
-    if case .refused(let reason) = applied.outcome { throw DaemonFailure(reason) }
+    if let reason = applied.outcome.refusalText { throw DaemonFailure(reason) }
     let state = await view().state
     guard let id = state.oneOff(placedAt: applied.index)?.id, let interface = state.network?.interface(of: id)
     else {
