@@ -194,8 +194,10 @@ package final class Monitor: MonitoringGateway {
       let reader = ViewReader(await gateway.view())
       let isLeader = reader.isCurrent && reader.view.leadership.isLeader
       telemetry.learnSecrets(of: reader.state)
-      await prober.update(from: reader.state)
-      await routes?.update(from: reader.state)
+      if reader.view.isCurrent {
+        await prober.update(from: reader.state)
+        await routes?.update(from: reader.state)
+      }
       forgetRefusedStores(in: reader.view)
       if receivers.collector != nil, reader.isCurrent {
         for trace in recorder.observe(reader, at: wallClock()) where isLeader { telemetry.add(trace) }

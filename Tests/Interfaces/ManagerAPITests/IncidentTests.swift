@@ -2,10 +2,10 @@ import APIDocuments
 import Cluster
 import FakeManager
 import Manager
+import Raft
 import ServerSupport
 import TestTraits
 import Testing
-import Timing
 
 @Suite("From a manager's view to its alerts", .timed(.clients))
 struct IncidentTests {
@@ -192,18 +192,6 @@ struct IncidentTests {
     await expect(["disk_filling"], within: 5)
     lose("b")
     await expect(["node_lost"], within: 10)
-  }
-
-  @Test("during an upgrade, measured problems alert but stay out of the status")
-  mutating func duringUpgrade() async {
-    nodes[0].disks = [.init(use: "manager", freeBytes: 1, sizeBytes: 100)]
-    let older = FakeManager()
-    older.decide(.raise(.routesHosts))
-    let reader = ViewReader(await older.view())
-    for isForAlerts in [true, false] {
-      let codes = reader.status(measuredBy: nodes, isForAlerts: isForAlerts).problemDetails?.map(\.code)
-      #expect(codes?.contains(.diskFilling) == isForAlerts)
-    }
   }
 
   @Test("a refused log store is the cause of its node's loss", arguments: [true, false])

@@ -99,19 +99,6 @@ struct ProblemCauseTests {
     #expect(visitors?.state == .ready && visitors?.nodes == ["a", "b"])
   }
 
-  @Test("a released leader's notes about a lost zone are not listed again, and do not count against its node")
-  func releasedLeader() async throws {
-    try await loseB()
-    manager.updateReport(of: "a") {
-      $0.problems = [
-        "node b in zone b is lost", "database plone has no secondary: it runs alone",
-        "cache cache-b does not answer; its pages may be stale",
-      ].map { Problem(.other, FailureText($0)) }
-    }
-    #expect(try await groups() == [Self.lossOfB])
-    #expect(await status().visitors?.nodes == ["a"])
-  }
-
   @Test("a lost zone is one cause with four effects, and the other zone serves")
   func lostZone() async throws {
     try await loseB()

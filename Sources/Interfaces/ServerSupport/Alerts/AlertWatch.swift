@@ -40,8 +40,12 @@ package struct AlertWatch: Sendable {
       ledger.merge(peer.alerts, at: now)
       if peer.hasQuorum, let age = peer.outageMilliseconds { ledger.hear(outageMilliseconds: age, at: now) }
     }
+    // A manager can follow a leader without a current view, as it does below `FeatureLevel.minimum`.
+    let hearsLeader =
+      reader.view.leadership.leader != nil && reader.view.unconfirmedFor <= reader.view.maximumReportAge
     let speaksForMinority =
-      !reader.isCurrent && !nodes.contains(where: \.hasQuorum) && answering.allSatisfy { $0 > node }
+      !reader.isCurrent && !hearsLeader && !nodes.contains(where: \.hasQuorum)
+      && answering.allSatisfy { $0 > node }
     let zone = nodes.first { $0.node == node }?.zone ?? ""
     let lostQuorum = ledger.update(
       quorum: speaksForMinority ? Self.lostQuorum(reader, zone: zone, answering: answering) : nil, at: now)

@@ -38,6 +38,15 @@ struct Diagnosis {
       + reader.slowness + reader.imageAdvice
   }
 
+  /// The problems below `FeatureLevel.minimum`. Reports are empty there, so none is derived from them.
+  var problemsWhileHeld: [Problem] {
+    let own = reported(by: status.answeredBy, beyond: [])
+    let held = own.filter { $0.code == .featureLevelHeld }
+    // Without a leader the level may be low only because the manager has not applied its log yet.
+    return (held.isEmpty || status.leader == nil ? leadership : held) + managers + measured
+      + own.filter { $0.code != .featureLevelHeld }
+  }
+
   /// A doubt about visitors is a problem, also if no part has one that explains it. Uptime checks are left out:
   /// a failure may lie outside the cluster.
   private var visitors: [Problem] {
@@ -201,8 +210,7 @@ struct Diagnosis {
     guard !reader.isUnheard(node) else { return [] }
     let report = reader.view.reports.first { $0.report.description.name == node }?.report
     // A silent node's view of its links is outdated.
-    let problems = (report?.problems ?? []).map { $0.code == .other ? Problem(releasedNote: $0.message) : $0 }
-      .filter { !$0.code.isSlowness }
+    let problems = (report?.problems ?? []).filter { !$0.code.isSlowness }
       .filter { !$0.isAboutRejection || reader.freshReport(of: node) != nil }
     return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0

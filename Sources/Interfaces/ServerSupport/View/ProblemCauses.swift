@@ -9,8 +9,11 @@ struct ProblemCauses {
   private let status: ClusterStatus
   private let reader: ViewReader
 
-  init(_ problems: [Problem], _ status: ClusterStatus, _ reader: ViewReader) {
-    self.problems = Self.summaries(of: status) + problems + Self.outages(of: status, reader)
+  /// - Parameter isHeld: the cluster is below `FeatureLevel.minimum`, where the status tells nothing of zones and tasks.
+  init(_ problems: [Problem], _ status: ClusterStatus, _ reader: ViewReader, isHeld: Bool = false) {
+    self.problems =
+      Self.lostQuorum(in: status)
+      + (isHeld ? problems : Self.lostZones(in: status) + problems + Self.outages(of: status, reader))
     self.status = status
     self.reader = reader
   }
@@ -37,22 +40,25 @@ struct ProblemCauses {
     return details
   }
 
-  /// The causes that stand for several problems, and are not among `ClusterStatus.problems`.
-  private static func summaries(of status: ClusterStatus) -> [Problem] {
-    var summaries: [Problem] = []
+  /// It stands for several problems, and is not among `ClusterStatus.problems`.
+  private static func lostQuorum(in status: ClusterStatus) -> [Problem] {
     let voters = status.managers.filter { $0.part == .voter }
     let reached = voters.count { $0.reachable && $0.diagnostic == nil }
-    if reached * 2 <= voters.count, !voters.isEmpty, status.leader == nil || !status.isCurrent {
-      let message: FailureText =
-        "no quorum: \(status.answeredBy) reaches \(reached) of \(voters.count) voting managers"
-      summaries.append(Problem(.noQuorum, message))
+    guard reached * 2 <= voters.count, !voters.isEmpty, status.leader == nil || !status.isCurrent else {
+      return []
     }
-    for (zone, nodes) in Dictionary(grouping: status.nodes, by: \.zone).sorted(by: { $0.key < $1.key })
-    where nodes.count > 1 && nodes.allSatisfy({ $0.health == .lost }) {
-      summaries.append(
-        Problem(.zoneLost, "zone \(zone) is lost, with all its \(nodes.count) nodes", subject: zone))
-    }
-    return summaries
+    let message: FailureText =
+      "no quorum: \(status.answeredBy) reaches \(reached) of \(voters.count) voting managers"
+    return [Problem(.noQuorum, message)]
+  }
+
+  /// Each stands for the loss of its nodes, and is not among `ClusterStatus.problems`.
+  private static func lostZones(in status: ClusterStatus) -> [Problem] {
+    Dictionary(grouping: status.nodes, by: \.zone).sorted { $0.key < $1.key }
+      .filter { _, nodes in nodes.count > 1 && nodes.allSatisfy { $0.health == .lost } }
+      .map { zone, nodes in
+        Problem(.zoneLost, "zone \(zone) is lost, with all its \(nodes.count) nodes", subject: zone)
+      }
   }
 
   /// The services that should have a task, and have none left. These are not among `ClusterStatus.problems` either.

@@ -14,8 +14,7 @@ extension ViewReader {
   ///
   /// - Parameters:
   ///   - nodes: the measurements of this manager and its peers.
-  ///   - isForAlerts: includes their problems at any feature level. Operators get those only once all managers are
-  ///     upgraded, because an earlier `tercet machine upgrade` stops at every new code.
+  ///   - isForAlerts: leaves out `recoverability`, which opens no alert.
   package func status(measuredBy nodes: [NodeMonitoring], isForAlerts: Bool = false) -> ClusterStatus {
     var status = ClusterStatus(
       cluster: state.cluster, answeredBy: view.node, isCurrent: isCurrent, takesPart: view.isCurrent,
@@ -40,14 +39,25 @@ extension ViewReader {
     status.clusterBackup = clusterBackup
     if !isForAlerts { status.recoverability = recoverability(status) }
     let measurements = Measurements(nodes, status: status, now: view.wallClockMilliseconds)
-    let showsAll = isForAlerts || state.featureLevel >= .watchesRoutes
-    let problems = Diagnosis(
-      status, self, measured: showsAll ? measurements.problems : measurements.logStores
-    ).problems
+    guard state.isOperable else { return heldStatus(from: status, logStores: measurements.logStores) }
+    let problems = Diagnosis(status, self, measured: measurements.problems).problems
     status.problems = problems.filter { !$0.code.isAdvisory }.map(\.message.encoded)
     status.problemDetails = ProblemCauses(problems, status, self).details
     let probes = nodes.filter { $0.node == view.node }.flatMap(\.probes).filter { $0.isRoute != true }
     status.visitors = VisitorOutlook(status: status, problems: problems, probes: probes, reader: self).verdict
+    return status
+  }
+
+  /// Completes the status below `FeatureLevel.minimum`, where nodes report nothing of what they still run.
+  private func heldStatus(from status: ClusterStatus, logStores: [Problem]) -> ClusterStatus {
+    var status = status
+    for (place, service) in status.services.enumerated() where service.serving < service.desired {
+      status.services[place].unknown = service.desired - service.serving
+    }
+    let problems = Diagnosis(status, self, measured: logStores).problemsWhileHeld
+    status.problems = problems.filter { !$0.code.isAdvisory }.map(\.message.encoded)
+    status.problemDetails = ProblemCauses(problems, status, self, isHeld: true).details
+    status.visitors = VisitorOutlook(status: status, problems: problems, probes: [], reader: self).verdict
     return status
   }
 

@@ -53,7 +53,10 @@ struct VisitorOutlook {
   }
 
   private var uncertainty: String? {
-    guard status.isCurrent, status.leader != nil else { return "no quorum confirms this status" }
+    guard status.isCurrent, status.leader != nil else {
+      let isHeld = problems.contains { $0.code == .featureLevelHeld } && status.takesPart == false
+      return isHeld ? "nodes report nothing until the upgrade is complete" : "no quorum confirms this status"
+    }
     return status.unheard?.first { reader.state.nodes[$0]?.description.isWitness == false }
       .map { "\(status.answeredBy) does not hear \($0)" }
   }
