@@ -38,6 +38,9 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   // MARK: The product
   /// The assertions in `Manager` and `Control` hold.
   case assertionsHold = "assertions-hold"
+  /// Below `FeatureLevel.minimum` a node takes no action, renews no lease and feeds no worker, and the log gets no
+  /// intent but the raise, a new cluster's settings and a recovery.
+  case noActionBelowMinimumLevel = "no-action-below-minimum-level"
   /// A request is answered once, and is applied at one log index.
   case appliedOnce = "applied-once"
   /// An acknowledged request was committed between the client's call and the response.

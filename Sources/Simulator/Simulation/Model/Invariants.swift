@@ -9,6 +9,7 @@ struct Invariants: Sendable {
   private var raft = RaftInvariants()
   private var requests = RequestRule()
   private var epochs = EpochRule()
+  private var levels = LevelRule()
   /// Nil unless the scenario has deployers.
   var teams: TeamRule?
   /// The entries that these rules have seen.
@@ -62,6 +63,7 @@ struct Invariants: Sendable {
     appliedAnywhere = min(appliedAnywhere, raft.committedIndex)
     requests.forget(after: raft.committedIndex)
     epochs.forget()
+    levels.forget(after: raft.committedIndex)
     teams?.loseEntries()
     states.forget(after: raft.committedIndex)
     return raft.committedIndex < before
@@ -87,6 +89,9 @@ struct Invariants: Sendable {
     }
     raft.stepped(manager.raft)
     if let broken = manager.brokenQueueBound { raft.fail(.queueBounds, "\(id) \(broken)", [id]) }
+    if let text = LevelRule.check(effects, in: manager.state) {
+      raft.fail(.noActionBelowMinimumLevel, "\(id) \(text)", [id])
+    }
     if bringsReport { checkReports(machine, manager) }
     let applied = manager.state.appliedIndex
     if applied != lastApplied[machine] {
@@ -110,6 +115,7 @@ struct Invariants: Sendable {
       }
       requests.wrote(proposal, at: entry.position)
       epochs.wrote(proposal, at: entry.position)
+      levels.wrote(proposal, at: entry.position)
       teams?.wrote(proposal, at: entry.position)
     }
   }
@@ -133,6 +139,9 @@ struct Invariants: Sendable {
     guard index < newest else { return }
     for index in index + 1...newest {
       let position = Position(index: index, term: raft.committed[Int(index) - 1])
+      if let text = levels.applied(position) {
+        raft.fail(.noActionBelowMinimumLevel, "\(node): \(text)", [node], index)
+      }
       if let text = epochs.applied(position, state) {
         raft.fail(.oneStepPerEpoch, "\(node): \(text)", [node], index)
       }

@@ -154,6 +154,11 @@ struct WorkerCluster: Sendable {
   }
 
   private mutating func carryOut(_ effects: [Manager.Effect], of place: Int) {
+    if let state = hosts[place].manager?.state ?? hosts[place].worker?.state,
+      let text = LevelRule.check(effects, in: state)
+    {
+      fail("\(hosts[place].name) \(text)")
+    }
     for effect in effects {
       switch effect {
       case .write(let write):
