@@ -18,8 +18,8 @@ struct PlantedBug: Sendable {
 
 extension PlantedBug {
   static let absence = """
-    this program has no planted bugs, and the PlantedBugs trait adds none. Run `Tests/run planted` in the \
-    repository; it builds .build-planted/tree/.build/debug/tercet-sim, which has them
+    this program has no planted bugs. Run `Tests/run planted` in the repository; it builds \
+    .build-planted/tree/.build/debug/tercet-sim, which has them
     """
 
   /// Whether the attack also fails with only the included bug, so that its failure says nothing about this one.

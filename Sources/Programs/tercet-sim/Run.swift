@@ -39,12 +39,9 @@ struct Run: AsyncParsableCommand {
   @Flag(help: "Only show which of the files can run on real zones, and why the others cannot.")
   var list = false
 
-  @Flag(help: .private) var ls = false
-
   @OptionGroup(title: "With --lab") var labArguments: LabArguments
 
   mutating func validate() throws {
-    list = list || ls
     guard seeds ?? 1 >= 1 else { throw ValidationError("--seeds must be at least 1") }
     try SeedRunner.check(seeds ?? 1, seedsFrom: seed)
     let mostJobs = lab ? 16 : 256

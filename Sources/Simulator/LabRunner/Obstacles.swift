@@ -95,7 +95,7 @@ extension LinkQuality {
 extension Scenario.ScenarioSetting {
   func isPossibleOnLab(isPlone: Bool) -> Bool {
     switch self {
-    case .network, .probe, .tolerance, .program(.newer): true
+    case .network, .probe, .tolerance, .program(.current): true
     case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .rebalanceAfter, .stacks, .ingress, .proxy:
       !isPlone
     default: false

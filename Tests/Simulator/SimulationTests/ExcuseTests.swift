@@ -23,15 +23,6 @@ struct ExcuseTests {
     #expect(tally.shareInForce(.noLostRow) == 1)
   }
 
-  @Test("busy tasks may be replaced only at the first feature level", arguments: ["older", "level-6"])
-  func spike(program: String) throws {
-    let tally = try simulation(
-      after: "begin settled\nset program \(program)\nat 0s spike all 6s\nat 12s purge /"
-    ).excused
-    let excuses = tally.suspensions(of: .tasksStayUntilReplaced).map(\.excuse)
-    #expect(excuses.contains(.earlierLevel) == (program == "older"))
-  }
-
   @Test("rows that are written after a recovery has lost a failover may not be lost", .slow)
   func laterWrites() throws {
     var recovered = try simulation(

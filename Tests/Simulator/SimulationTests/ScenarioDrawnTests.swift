@@ -62,14 +62,15 @@ struct ScenarioDrawnTests {
     #expect(Set(Self.scenarios.map(\.nodes.count)) == [1, 2, 3, 5])
   }
 
-  @Test("some runs never heal a minority, and each released feature level is upgraded")
+  @Test("some runs never heal a minority, and some upgrade the previous release and take it back")
   func lastingFaultsAndUpgrades() {
     #expect(Self.scenarios.count { $0.eventually == nil } >= 15)
-    var levels: Set<UInt64> = []
-    for case .program(let program) in Self.scenarios.flatMap(\.settings) {
-      levels.insert(program.featureLevel.rawValue)
-    }
-    #expect(levels.isSuperset(of: 6..<FeatureLevel.current.rawValue))
+    let upgrades = Self.scenarios.filter { $0.settings.contains(.program(.previous)) }
+    #expect(upgrades.count >= 15)
+    #expect(
+      upgrades.flatMap(\.steps).flatMap(\.incidents).contains {
+        if case .install(_, .previous) = $0 { true } else { false }
+      })
   }
 
   @Test("limits leave out an incident together with those that need it")

@@ -58,13 +58,13 @@ struct ScenarioTextTests {
   }
 
   @Test(
-    "`healthy` and `@witness` are read as `well` and `@decider`, and written as those",
+    "`well` and `@decider` are read as `healthy` and `@witness`, and written as those",
     arguments: ["docker", "postgres", "varnish", "haproxy", "firewall", "clients"])
   func synonyms(_ service: String) throws {
     let header = "scenario x v1\nnodes m1@a m2@b m3@c\nat 1s "
-    let original = "\(service) @decider well; image shop:2 well"
+    let original = "\(service) @witness healthy; image shop:2 healthy"
     let scenario = try Scenario(
-      parsing: header + "\(service) @witness healthy; image shop:2 healthy", file: "x.scn")
+      parsing: header + "\(service) @decider well; image shop:2 well", file: "x.scn")
     let expected = try Scenario(parsing: header + original, file: "x.scn")
     #expect(scenario == expected)
     #expect(scenario.text.contains(original))
@@ -125,6 +125,11 @@ struct ScenarioMistakeTests {
       Mistake("at 1s kill m1 m2", 3, 15, "expected the end of the line, found `m2`"),
       Mistake("at 1s kill m1;", 3, 15, "found the end of the line"),
       Mistake("at 1s kill m1; ; kill m2", 3, 16, "found `;`"),
+      // Programs
+      Mistake("set program older", 3, 13, "found `older`", "write `level-12` for the previous release"),
+      Mistake("set program level-11", 3, 13, "found `level-11`", "below feature level 12"),
+      Mistake("at 1s install m1 level-6", 3, 18, "found `level-6`", "or `newer` for this one"),
+      Mistake("at 1s install m1 newr", 3, 18, "did you mean `newer`?"),
       // Targets
       Mistake("at 1s kill m4", 3, 12, "found `m4`"),
       Mistake("at 1s kill @leadr", 3, 12, "did you mean `@leader`?"),

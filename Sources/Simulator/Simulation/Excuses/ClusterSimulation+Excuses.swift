@@ -7,7 +7,6 @@ import Timing
 extension ClusterSimulation {
   /// The excuse for which an invariant, or a part of it, is not checked now; nil while it is in force.
   func suspension(of invariant: Invariant) -> Excuse? {
-    func isBelow(_ level: FeatureLevel) -> Bool { operations.level < level }
     func first(_ candidates: KeyValuePairs<Excuse, Bool>) -> Excuse? { candidates.first(where: \.value)?.key }
     return switch invariant {
     case .siteIsServed: site.suspension
@@ -16,15 +15,10 @@ extension ClusterSimulation {
     case .tasksStayUntilReplaced: harm.excuse(for: .capacity)
     case .rolloutKeepsMinimum: first([.recentCrash: now - disturbedAt <= Self.crashNoticedWithin])
     case .stoppedServicesReturn: first([.cannotSchedule: !canSchedule])
-    case .databaseHasWayOut:
-      first([.earlierLevel: isBelow(.abandonsPromotions), .newLeader: leader.map(hasQuorum) != true])
-    case .plannedStopsAreHeld:
-      first([.earlierLevel: isBelow(.holdsRequests), .unheardNode: isDrawn && now < dataNodesHeardFrom])
+    case .databaseHasWayOut: first([.newLeader: leader.map(hasQuorum) != true])
+    case .plannedStopsAreHeld: first([.unheardNode: isDrawn && now < dataNodesHeardFrom])
     case .noLostRow, .oneWriter, .promoteOnce:
       first([.lostFailover: databaseNames.contains { losses[$0].awaitsRecoveredPrimary }])
-    case .noStalePage: first([.earlierLevel: isBelow(.skipsUnknownFields)])
-    case .dataStaysWithTask, .oneVolumeWriter:
-      first([.earlierLevel: volumes.isActive && !volumes.isChecked])
     case .oneIngressHolder, .ingressFollowsLog:
       first([.excludedManagers: recovery?.excluded.isEmpty == false])
     case .ingressHasHolder: first([.newLeader: leader.map(couldNameHolder) != true])

@@ -11,8 +11,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   // Harm
   case unsettledCluster, longFault, destructiveFault, requestedChange, overloadedTasks, deadGuard
   // Operators' choices
-  case stoppedOnPurpose, plannedOutage, noAutomaticFailover, awaitsOperator, forgottenNode, undoneAtOnce,
-    earlierLevel
+  case stoppedOnPurpose, plannedOutage, noAutomaticFailover, awaitsOperator, forgottenNode, undoneAtOnce
   // Databases
   case acceptedLoss, undetectableRevert, replacedData, abandonedPrimary, onlyCopy
   // Recoveries
@@ -212,16 +211,6 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.successHasEffect],
         reason: "An operator's request was applied in the same step as the end of a batch.",
         end: "With that batch.")
-    case .earlierLevel:
-      Terms(
-        scope: [
-          .siteIsServed, .databaseHasWayOut, .plannedStopsAreHeld, .successHasEffect, .updateCommandsRunOnce,
-          .stoppedServicesReturn, .groupsEndAsOne, .tasksStayUntilReplaced,
-          .noStalePage, .dataStaysWithTask,
-          .oneVolumeWriter,
-        ],
-        reason: "The cluster runs by the rules of a release that did not promise this.",
-        end: "The feature level is raised.", manual: "upgrading.md")
     case .acceptedLoss:
       Terms(
         scope: [.noLostRow, .oneWriter],

@@ -46,8 +46,7 @@ extension ClusterSimulation {
     if harm.fault != nil { lifecycle.troubledAt = now }
     noteUnreachedNodes()
     guard machines.indices.contains(where: { !machines[$0].containers.hung.isEmpty }) else { return }
-    // Earlier levels do not report a hang.
-    guard canSchedule, operations.level >= .current, taken.count == machines.count,
+    guard canSchedule, taken.count == machines.count,
       images.values.allSatisfy({ $0 == .healthy }), let state = newestState
     else {
       lifecycle.troubledAt = now
@@ -106,7 +105,7 @@ extension ClusterSimulation {
       forgottenNodes.contains(machines[host].name)
         || lifecycle.unreachedAt[host].map { now - $0 < Self.caughtUpWithin } == true
     }
-    guard operations.level >= .current, !machines[index].containers.has(task.id), !wasUnreached(index) else {
+    guard !machines[index].containers.has(task.id), !wasUnreached(index) else {
       return
     }
     for host in machines.indices where !wasUnreached(host) {
@@ -126,7 +125,7 @@ extension ClusterSimulation {
     let copies = machines[index].containers.running.filter { $0.isRunning && $0.isOf(task.service) }
     guard let old = copies.first, !machines[index].containers.has(task.id) else { return }
     machines[index].containers.kill(ExampleStack.neighbour)
-    guard operations.level >= .current, let hang = machines[index].containers.hang(of: old.task),
+    guard let hang = machines[index].containers.hang(of: old.task),
       lifecycle.isUntroubled(since: hang.since)
     else { return }
     violate(

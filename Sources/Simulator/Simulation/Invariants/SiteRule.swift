@@ -136,9 +136,6 @@ extension ClusterSimulation {
 
   private func reasonNotToServe(_ state: State) -> Excuse? {
     let databases = siteDatabases(in: state)
-    let hasCut = machines.indices.contains { one in !machines.indices.allSatisfy { network.connects(one, $0) }
-    }
-    if state.featureLevel < .gathersSites, hasCut { return .earlierLevel }
     for name in siteServices(in: state) {
       if let excuse = excuse(forImagesOf: name, in: state) { return excuse }
     }

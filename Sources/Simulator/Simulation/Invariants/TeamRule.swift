@@ -135,7 +135,7 @@ struct TeamRule: Sendable {
       func perform(_ intent: Intent) -> String? {
         let proposal = Proposal(request: nil, origin: "", wallClockMilliseconds: 0, intent: intent)
         let outcome = state.apply(proposal, at: state.appliedIndex + 1).outcome
-        return if case .refused(let reason) = outcome { reason } else { nil }
+        return outcome.refusalText
       }
       func failUpdate() -> String? {
         let revision = state.services[team.service]?.revision ?? 0

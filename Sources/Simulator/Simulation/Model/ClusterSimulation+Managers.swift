@@ -103,7 +103,6 @@ extension ClusterSimulation {
     if status.appliedIndex != before.appliedIndex { tellApplied(status.appliedIndex, by: index) }
     if !invariants.isSound, let broken = invariants.violation { violate(broken) }
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.read({ $0.state }) {
-      if state.featureLevel < .holdsDependents { updateCommands?.unheldThrough = state.appliedIndex }
       noteSwitchovers(in: state)
       if volumes.isActive { noteVolumes(in: state) }
       tolerances.note(state.settings.toleranceInForce, at: now)

@@ -25,7 +25,7 @@ extension ClusterSimulation {
         submit(
           .deploy(
             addingSecret(
-              to: addingExtras(to: keepingChoices(in: pinningImages(of: stack))), image: image, via: index)),
+              to: addingExtras(to: keepingChoices(in: pinningImages(of: stack))), image: image)),
           to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
@@ -96,12 +96,8 @@ extension ClusterSimulation {
     let edition = editions[path, default: 0]
     for machine in machines.indices { machines[machine].fetch(path, version: edition) }
     editions[path] = edition + 1
-    // Below its feature level a request loses its headers, and nothing is promised for the page.
-    let level = machines[index].process?.read { $0.state.featureLevel } ?? .first
     let token = request(purgeOf: path, by: way, at: index)
-    if way == nil || way == .flush || level >= .forwardsPurgeHeaders {
-      edits.append(Edit(path: path, edition: edition + 1, token: token, way: way))
-    }
+    edits.append(Edit(path: path, edition: edition + 1, token: token, way: way))
     return token
   }
 

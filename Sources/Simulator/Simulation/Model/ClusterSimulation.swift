@@ -202,8 +202,6 @@ public struct ClusterSimulation: Sendable {
       node.cache = hasData ? "varnish-\(peer.name)" : nil
       var configuration = Manager.Configuration(
         cluster: "simulated", id: peer.id, node: node, managers: peers)
-      // Short enough that the purge queue shrinks within a one-minute simulation.
-      configuration.control.secondPassWithin = .seconds(1)
       // Exercises the batching of appends under a light load too.
       configuration.streamAfter = .zero
       configuration.checksAssertions = true

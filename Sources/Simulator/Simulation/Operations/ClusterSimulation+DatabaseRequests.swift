@@ -6,9 +6,7 @@ import Timing
 extension ClusterSimulation {
   /// Returns the requests' tokens, or none if there is nothing to ask for.
   mutating func operate(_ operation: DatabaseOperation, onDatabase name: String, via index: Int) -> [UInt64] {
-    guard let state = newestState, state.featureLevel >= .databaseCommands,
-      let database = state.databases[name]
-    else { return [] }
+    guard let state = newestState, let database = state.databases[name] else { return [] }
     func ask(_ change: DatabaseChange) -> [UInt64] { [submit(.databaseChange(name, change), to: index)] }
     func deploy(_ change: (inout DatabaseSpecification) -> Void) -> [UInt64] {
       redeploy(database.stack, via: index) { $0.update(database: name, change) }

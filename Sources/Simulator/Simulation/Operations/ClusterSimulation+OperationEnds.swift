@@ -12,20 +12,15 @@ extension ClusterSimulation {
     state.backups.isStoppedForRestore(stack: service.stack) || state.storage.volumeStop(of: service) != nil
   }
 
-  /// A drain would have left the service running, so it excuses only a stop by an earlier release. The goals
-  /// check that the new task serves. A service has not stopped yet while its old container still runs.
+  /// A drain would have left the service running, so it excuses nothing. The goals check that the new task serves.
+  /// A service has not stopped yet while its old container still runs.
   mutating func checkStoppedServices() {
     let state = newestState
     for (name, since) in operations.stopped {
       guard let state, isInForce(.stoppedServicesReturn), let service = state.services[name],
         state.desiredTasks(of: service) > 0, !hasRunningContainer(of: name),
         !isExcused(.stoppedServicesReturn, by: [.stoppedOnPurpose: isStoppedOnPurpose(name, in: state)]),
-        !isExcused(
-          .stoppedServicesReturn,
-          by: [
-            .awaitsOperator: hasReasonToWait(name, in: state),
-            .earlierLevel: hasDrained && operations.stopLevels[name] ?? .current < .listsOperations,
-          ])
+        !isExcused(.stoppedServicesReturn, by: [.awaitsOperator: hasReasonToWait(name, in: state)])
       else {
         operations.stopped[name] = now
         continue

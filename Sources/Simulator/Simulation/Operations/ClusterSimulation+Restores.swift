@@ -26,7 +26,7 @@ extension ClusterSimulation {
       data = archived
       // The files come from a backup, which damaged data does not get.
       data.isDamaged = false
-      if work.reportsOrigin, work.request.kind == .restore {
+      if work.target == nil, work.request.kind == .restore {
         outcome.origin = RestoreOrigin(
           cluster: work.writer(of: stanza.history), stanza: stanza.history.stanza, label: work.token)
       }

@@ -98,8 +98,7 @@ extension ClusterSimulation {
       ? nil : "\(machines[index].name) does not have the old data"
   }
 
-  private mutating func lack(after move: VolumeMove, in state: State) -> String? {
-    if isExcused(.successHasEffect, by: [.earlierLevel: operations.level < .listsOperations]) { return nil }
+  private func lack(after move: VolumeMove, in state: State) -> String? {
     let served = operations.launched.filter {
       $0.node == move.to && $0.id.placedAt > move.id && operations.healthy.contains($0.id)
     }.map(\.service)

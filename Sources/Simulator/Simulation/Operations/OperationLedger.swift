@@ -34,17 +34,14 @@ struct OperationLedger: Sendable {
   var tasks = SortedMap<TaskID, DesiredTask>()
   /// The services that operations have stopped, and since when nothing has kept each from getting a task.
   var stopped = SmallMap<ServiceName, Instant>()
-  /// The feature level at each service's last stop. Looked up only.
-  var stopLevels: [ServiceName: FeatureLevel] = [:]
   /// By machine, the last entry at which the leader had no need to wait for its containers.
   var unobservedAt: [Int: Index] = [:]
   /// By machine, the last sample at which the leader knew of no fault of its engine.
   var engineSeenAt: [Int: Instant] = [:]
   /// The database of the cron job's `tercet.backup-first`, and the last entry proposed without that label.
   var backupFirst: (database: String, since: Index)?
-  /// The last entry that was read, and the feature level there.
+  /// The last entry that was read.
   var index: Index = 0
-  var level = FeatureLevel.first
   var nextSample = Instant.origin
 }
 
@@ -64,10 +61,6 @@ extension ClusterSimulation {
       operations.promises[operation.id] = nil
       noteForEventJob(endOf: operation, in: state)
     }
-    // Until `listsOperations`, the log does not record that a restart has passed over a lost node.
-    for operation in running where operation.kind == .databaseRestart && operations.level < .listsOperations {
-      operations.promises[operation.id] = nil
-    }
     for operation in running where operations.promises[operation.id] == nil {
       operations.promises[operation.id] = state.promises(of: operation)
       guard operation.kind == .switchover || operation.kind == .failover else { continue }
@@ -77,7 +70,6 @@ extension ClusterSimulation {
     if running.contains(where: \.stopsServices) { noteStops(in: state) }
     operations.tasks = state.tasks
     operations.index = state.appliedIndex
-    operations.level = state.featureLevel
     for name in operations.stopped.keys where !state.services.has(name) || !state.tasks(of: name).isEmpty {
       operations.stopped[name] = nil
     }
@@ -93,7 +85,6 @@ extension ClusterSimulation {
     for task in operations.tasks.values where !task.isDone && !state.isJob(task.service) {
       guard isStoppedOnPurpose(task.service, in: state) else { continue }
       operations.stopped[task.service] = now
-      operations.stopLevels[task.service] = operations.level
     }
     let isReplacing = state.databases.values.contains { $0.backups.seed?.isInPlace == true }
     for index in machines.indices {

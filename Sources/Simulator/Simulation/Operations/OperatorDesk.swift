@@ -107,9 +107,7 @@ extension ClusterSimulation {
 extension State {
   fileprivate func allows(_ intent: Intent) -> Bool {
     var state = self
-    let intent = intent.adapted(to: featureLevel)
     let proposal = Proposal(request: nil, origin: "operator/check", wallClockMilliseconds: 0, intent: intent)
-    return intent.requiredLevel <= featureLevel
-      && !state.apply(proposal, at: appliedIndex + 1).outcome.isRefused
+    return !state.apply(proposal, at: appliedIndex + 1).outcome.isRefused
   }
 }

@@ -54,7 +54,7 @@ extension ClusterSimulation {
 
   /// Three or more managers all vote. Of two only one does, and that has the most primaries unless a node is drained.
   private func hasRightVoters(_ leader: Int) -> Bool {
-    guard let state = newestState, state.featureLevel >= .avoidsTwoVoters,
+    guard let state = newestState,
       let membership = machines[leader].process?.read({ $0.raft.membership })
     else { return true }
     let members = taken.filter { membership.isMember(machines[$0].id) }

@@ -75,8 +75,7 @@ public struct Coverage: Sendable {
     case .stoppedServicesReturn: 61
     case .rolloutKeepsMinimum, .databaseHasWayOut, .ingressHasHolder: 87
     case .ingressReachesPrimary, .routedNodeServes: 95
-    case .dataStaysWithTask, .oneVolumeWriter: 96
-    case .noStalePage, .oneIngressHolder, .ingressFollowsLog: 97
+    case .oneIngressHolder, .ingressFollowsLog: 97
     case .noLostRow, .oneWriter, .promoteOnce, .providerRateLimit, .statusIsTruthful: 99
     default: 100
     }

@@ -112,7 +112,7 @@ struct LoadGenerator: Sendable {
     let token = tokens[Int(chance.below(UInt64(tokens.count), .client, 5 << 32, drawn))]
     // Only these are safe to repeat: a repeated drain could arrive after the node was activated.
     guard let call = simulation.calls[token], call.write?.register == .replicas else { return }
-    // A manager's own refusal, as for the feature level, is not in the log. The repetition would be a new request.
+    // A manager's own refusal is not in the log. The repetition would be a new request.
     if case .applied(let applied)? = call.answer, applied.outcome.isRefused,
       simulation.newestState?.requests[RequestID(high: 1, low: token)] == nil
     {

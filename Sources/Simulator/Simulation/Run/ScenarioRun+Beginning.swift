@@ -26,16 +26,11 @@ extension ScenarioRun {
 
   private mutating func settle() {
     let limit = Duration.seconds(60)
+    // Nodes are registered only after the first raise of the feature level.
     simulation.run(within: limit) { simulation in
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
     if scenario.settings.contains(.network) || simulation.hasRoutes { enableNetwork(within: limit) }
-    if simulation.eventJob != nil || simulation.updateCommands != nil {
-      // The first machine takes the deployment, and refuses it until it has the level itself.
-      simulation.run(within: limit) {
-        $0.machines[0].process?.read { $0.state.featureLevel } == $0.machines[0].configuration.featureLevel
-      }
-    }
     if scenario.settings.contains(.rehearsal) { beginRehearsal(within: limit) }
     deploy(jobs: 0)
     deploySiteStacks(within: limit)
@@ -50,9 +45,7 @@ extension ScenarioRun {
         for case .certificate(let lifetime) in scenario.settings {
           var issuer = IssuerModel(lifetime: lifetime)
           // The first order fails, and the faults meet the arrival.
-          if simulation.newestState?.featureLevel ?? .first >= .awaitsDomains {
-            issuer.domainsArriveAt = simulation.now + Duration.seconds(6)
-          }
+          issuer.domainsArriveAt = simulation.now + Duration.seconds(6)
           simulation.issuer = issuer
           simulation.submit(.deploy(ExampleStack.certificateStack), to: 0)
         }
@@ -90,7 +83,6 @@ extension ScenarioRun {
 
   private mutating func deploySiteStacks(within limit: Duration) {
     for further in scenario.stacks {
-      simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
       let stack = further.stack(
         dataZones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
         namesDatabase: simulation.hasActiveNetwork)
@@ -105,7 +97,6 @@ extension ScenarioRun {
 
   private mutating func deployBackground(within limit: Duration) {
     guard let stack = ExampleStack.backgroundStack(for: scenario.settings) else { return }
-    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
     simulation.submit(.deploy(stack), to: 0)
     let isDeployed = awaitSetup(within: limit) {
       $0.newestState?.services.keys.contains { $0.stack == stack.name } == true
@@ -114,7 +105,6 @@ extension ScenarioRun {
   }
 
   private mutating func deployTeams(within limit: Duration) {
-    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
     for team in Team.allCases {
       simulation.submit(.access(.grant(operator: team.deployer, team.grant, key: nil)), to: 0)
       simulation.submit(.deploy(team.firstStack), to: 0)
@@ -127,14 +117,12 @@ extension ScenarioRun {
   }
 
   private mutating func beginRehearsal(within limit: Duration) {
-    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
     simulation.submit(.settings(.recovery(.rehearsal)), to: 0)
     simulation.desk.isRehearsing = true
     _ = awaitSetup(within: limit) { $0.newestState?.isRehearsal == true }
   }
 
   private mutating func enableNetwork(within limit: Duration) {
-    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
     load.note(simulation.operate(.network(.enable), via: nil))
     if !awaitSetup(within: limit, until: \.hasActiveNetwork), simulation.isGoingOn {
       fail(.convergence, "the cluster network did not become active")
@@ -142,7 +130,6 @@ extension ScenarioRun {
   }
 
   private mutating func deployIngress(within limit: Duration) {
-    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
     for case .addressInUse(let duration) in scenario.settings {
       simulation.ingress.inUseUntil = simulation.now + duration
     }

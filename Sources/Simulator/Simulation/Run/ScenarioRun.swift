@@ -49,7 +49,6 @@ public struct ScenarioRun: Sendable {
       default: false
       }
     }
-    if hasLayout { simulation.volumes.checkedFrom = .locatesVolumes }
     let hasExports = scenario.steps.flatMap(\.incidents).contains {
       if case .operate(.exports, _) = $0 { true } else { false }
     }

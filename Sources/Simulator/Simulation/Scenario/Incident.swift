@@ -101,27 +101,14 @@ public enum Incident: Hashable, Sendable {
 
 /// A version of tercetd, known by what it understands of the log (`FeatureLevel`).
 public enum Program: String, Hashable, Sendable, CaseIterable {
-  /// The first program, as far as the log is concerned.
-  case older
-  /// The releases, by their feature levels.
-  case level6 = "level-6"
-  case level7 = "level-7"
-  case level8 = "level-8"
-  case level9 = "level-9"
-  case level10 = "level-10"
-  case level11 = "level-11"
-  case newer
+  /// The release before this one, from which a cluster is upgraded while it runs.
+  case previous = "level-12"
+  case current = "newer"
 
   var featureLevel: FeatureLevel {
     switch self {
-    case .older: .first
-    case .level6: FeatureLevel(rawValue: 6)
-    case .level7: FeatureLevel(rawValue: 7)
-    case .level8: FeatureLevel(rawValue: 8)
-    case .level9: FeatureLevel(rawValue: 9)
-    case .level10: FeatureLevel(rawValue: 10)
-    case .level11: FeatureLevel(rawValue: 11)
-    case .newer: .current
+    case .previous: .minimum
+    case .current: .current
     }
   }
 }
@@ -196,7 +183,7 @@ public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum ImageNature: String, Hashable, Sendable, CaseIterable {
-  case healthy = "well"
+  case healthy
   /// Ends at once with code 1.
   case broken
   /// Its health check never passes.
@@ -242,7 +229,7 @@ public enum ServerFault: String, Hashable, Sendable, CaseIterable {
   case failing
   /// Each action is carried out, and reported as failed.
   case halfDone = "half-done"
-  case healthy = "well"
+  case healthy
 }
 
 public enum CacheFault: String, Hashable, Sendable, CaseIterable {
@@ -258,7 +245,7 @@ public enum CacheFault: String, Hashable, Sendable, CaseIterable {
   /// Each action's end is reported twice.
   case answersTwice = "answers-twice"
   /// Ends slow, half-done and answers-twice.
-  case healthy = "well"
+  case healthy
 }
 
 public enum BalancerFault: String, Hashable, Sendable, CaseIterable {
@@ -272,7 +259,7 @@ public enum BalancerFault: String, Hashable, Sendable, CaseIterable {
   /// Each change is made, and reported as failed.
   case halfDone = "half-done"
   /// Ends slow, failing and half-done.
-  case healthy = "well"
+  case healthy
 }
 
 /// A fault of a node's part of the cluster network. Each but `reload` replaces the one before.
@@ -286,7 +273,7 @@ public enum FirewallFault: String, Hashable, Sendable, CaseIterable {
   case failing
   /// Each change is made, and reported as failed.
   case halfDone = "half-done"
-  case healthy = "well"
+  case healthy
 }
 
 public enum FileFault: String, Hashable, Sendable, CaseIterable {
@@ -356,7 +343,7 @@ public enum ClientFault: String, Hashable, Sendable, CaseIterable {
   case unheard
   /// Responses are dropped.
   case unanswered
-  case healthy = "well"
+  case healthy
 }
 
 public enum Operation: Hashable, Sendable {

@@ -124,6 +124,5 @@ extension Balancing {
       $0.name == $1.name && $0.routes == $1.routes && $0.elsewhere == $1.elsewhere
     }
       || routing?.peers != next.routing?.peers || routing?.services.count != next.routing?.services.count
-      || routing?.hasEarlierPeers != next.routing?.hasEarlierPeers
   }
 }

@@ -35,10 +35,8 @@ extension ClusterSimulation {
       return nil
     }
     if rollout.isPaused {
-      // An earlier release began the update, or the first version was failing by then.
-      guard let fallback = service.fallback else {
-        return state.featureLevel < .restartsFormerVersions ? .earlierLevel : .noWorkingVersion
-      }
+      // The first version was failing when the update began.
+      guard let fallback = service.fallback else { return .noWorkingVersion }
       return updateCommands != nil && fallback.predatesMigration ? .awaitsOperator : nil
     }
     let triesOnlyReplica =

@@ -100,7 +100,7 @@ extension ClusterSimulation {
     issuer?.daemons[index] = daemon
     for (_, intent) in daemon.results { submit(intent, to: index) }
     for certificate in view.state.certificates.values where view.leadership.isLeader {
-      if view.state.featureLevel >= .awaitsDomains, let awaited = certificate.awaitedChallenge,
+      if let awaited = certificate.awaitedChallenge,
         unanswered(awaited.domains, of: certificate).isEmpty
       {
         submit(.certificate(certificate.name, .arrive), to: index)
@@ -165,7 +165,7 @@ extension ClusterSimulation {
       model.unsuccessful[certificate.name] = nil
       return .issue(order: work.order, bundle(serial: model.lastSerial, for: certificate, on: index))
     }
-    return .failure(of: work.order, rejection, at: newestState?.featureLevel ?? .first)
+    return .failure(of: work.order, rejection)
   }
 
   /// The domains under which no load balancer answers the certificate's challenge.

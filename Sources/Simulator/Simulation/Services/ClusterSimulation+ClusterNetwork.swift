@@ -96,8 +96,7 @@ extension Machine {
   }
 
   fileprivate func clearTextRoute(_ state: State) -> String? {
-    guard let network = state.network, network.encryption == .on, state.featureLevel >= .tunnelsDatabases
-    else { return nil }
+    guard let network = state.network, network.encryption == .on else { return nil }
     let databases = balancer.balancing.routing?.databases ?? []
     let servers = balancer.balancing.frontends.flatMap(\.elsewhere) + databases.flatMap(\.servers)
     let outside = servers.first {

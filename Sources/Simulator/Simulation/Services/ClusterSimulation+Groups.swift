@@ -5,25 +5,12 @@ import Raft
 
 /// The state of `Invariant.groupsEndAsOne`. It finds the groups by the rollouts' revisions, not in `State.groups`.
 struct GroupModel: Sendable {
-  /// The last entry at a feature level without groups.
-  fileprivate var ungroupedThrough: Index = 0
   fileprivate var checkedThrough: Index = 0
   /// All three are looked up only. The updates that had no node to run on at some time.
   fileprivate var stranded: Set<ServiceRevision> = []
   /// The updates that an operator has rolled back.
   fileprivate var withdrawn: Set<ServiceRevision> = []
   fileprivate var watched: Set<ServiceRevision> = []
-}
-
-extension State {
-  /// The last entry below a feature level; nil if the level was in force at `checked` already. A manager may apply a
-  /// deploy and the raise of the level in one step.
-  fileprivate func lastIndex(below level: FeatureLevel, after checked: Index) -> Index? {
-    guard featureLevel >= level else { return appliedIndex }
-    let raise = Intent.raise(featureLevel).summary
-    return history.intents.reversed().prefix { $0.index > checked }
-      .last { $0.outcome == .accepted && $0.summary == raise }?.index
-  }
 }
 
 /// A service's last update, if that brought another image.
@@ -58,9 +45,6 @@ private struct ImageUpdate {
 extension ClusterSimulation {
   /// `Invariant.groupsEndAsOne`.
   mutating func checkGroups(in state: State) {
-    if let last = state.lastIndex(below: .groupsUpdates, after: groups.checkedThrough) {
-      groups.ungroupedThrough = last
-    }
     let updates = state.services.filter { $0.0.stack == ExampleStack.web.stack }.compactMap(ImageUpdate.init)
     let hosts = updates.isEmpty ? [] : steadyHosts(in: state)
     groups.checkedThrough = state.appliedIndex
@@ -108,7 +92,6 @@ extension ClusterSimulation {
     violate(
       .groupsEndAsOne, text,
       unless: [
-        .earlierLevel: one.id.number <= groups.ungroupedThrough,
         .strandedUpdate: hasSucceeded && groups.stranded.contains(one.id),
         .awaitsOperator: isMigrated && desk.passwordChanges > 0,
       ])

@@ -65,7 +65,7 @@ struct HandoverHistory: Sendable {
 
 extension ClusterSimulation {
   mutating func checkHandovers(in state: State) {
-    guard hasRoutes, state.featureLevel >= .keepsEveryPath, var history = issuer?.handovers else { return }
+    guard hasRoutes, var history = issuer?.handovers else { return }
     let table = RouteTable(state.services)
     for location in RouteRequest.locations {
       guard let target = table.activeTarget(of: location)?.service,

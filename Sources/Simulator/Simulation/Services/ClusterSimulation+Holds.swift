@@ -105,7 +105,7 @@ extension ClusterSimulation {
     let name = action.specification.name
     guard action.step == .stop, !action.isUrgent, action.specification.service != nil,
       let server = machines[index].databases[name], server.server == .primary, server.isServing,
-      let state = machines[index].manager?.state, state.featureLevel >= .holdsRequests,
+      let state = machines[index].manager?.state,
       state.network?.isActive == true, state.databases[name]?.mayServe(on: machines[index].name) == true
     else { return }
     let own = machines[index].process?.hold ?? HoldModel()
@@ -122,9 +122,7 @@ extension ClusterSimulation {
       violate(
         .plannedStopsAreHeld,
         "\(machines[index].name) stops the primary of \(name) while requests run on \(machines[busy].name)")
-    } else if state.featureLevel >= .holdsConnections,
-      let open = serving.first(where: { machines[$0].process?.hold.plan?.closed == [] })
-    {
+    } else if let open = serving.first(where: { machines[$0].process?.hold.plan?.closed == [] }) {
       violate(
         .plannedStopsAreHeld,
         "\(machines[index].name) stops the primary of \(name) while \(machines[open].name) still connects to it"

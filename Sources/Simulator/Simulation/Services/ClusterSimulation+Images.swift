@@ -22,7 +22,6 @@ extension ClusterSimulation {
   private static let imageReportedWithin = Duration.seconds(10)
 
   func pinningImages(of stack: Stack) -> Stack {
-    guard newestState?.featureLevel ?? .first >= .copiesImages else { return stack }
     var stack = stack
     for (place, service) in stack.services.enumerated() {
       guard let number = Self.pinnedReleases.firstIndex(of: service.template.image) else { continue }
@@ -77,7 +76,7 @@ extension ClusterSimulation {
     guard !machines[index].containers.images.requested.contains(image.key),
       let view = machines[index].manager?.view(at: machines[index].clock.local(at: now))
     else { return .failed(failure) }
-    for report in view.reports.map(\.report) where report.copiesImages && report.holds(image: image.key) {
+    for report in view.reports.map(\.report) where report.holds(image: image.key) {
       guard let sender = machine(named: report.description.name), canSend(image, from: sender, to: index),
         let since = machines[sender].containers.images.held[image.key],
         now - max(since, disturbedAt) >= Self.imageReportedWithin
@@ -91,7 +90,7 @@ extension ClusterSimulation {
 
   /// Whether every active node could take over a task of `web`, and roll it back, without the registry.
   func nodesHoldImages(_ state: State) -> Bool {
-    guard state.featureLevel >= .copiesImages, let web = state.services[ExampleStack.web] else { return true }
+    guard let web = state.services[ExampleStack.web] else { return true }
     let runs = state.tasks(of: ExampleStack.web).contains { $0.revision == web.revision }
     let needed = web.revisions.filter { revision in
       revision.template.imagePin == nil

@@ -8,7 +8,7 @@ struct IngressModel: Sendable {
   @Indirect var plan: IngressPlan? = nil
   /// The machine answers for the address on its link.
   var isHeld = false
-  /// When the kernel removes the address, if the plan gives it a lifetime.
+  /// When the kernel removes the address.
   var expiresAt = Instant.origin
   var fence: IngressFence?
   var renewedAt: Instant?
@@ -25,7 +25,7 @@ struct IngressModel: Sendable {
 
   /// Whether the guard adds an address again that expired while it was stalled.
   func isRestored(_ stack: String, at now: Instant) -> Bool {
-    guard !isHeld, let plan, plan.addressesExpire, let fence else { return false }
+    guard !isHeld, plan != nil, let fence else { return false }
     return fence.restores(stack, at: now)
   }
 }
@@ -155,7 +155,7 @@ extension ClusterSimulation {
     let isExtended =
       machines[index].process != nil && model.hasLease(at: now)
       || model.fence?.extends(ingressStack, at: now) == true
-    if model.plan?.addressesExpire != true || isExtended && !machines[index].isFrozen {
+    if model.plan == nil || isExtended && !machines[index].isFrozen {
       machines[index].ingress.expiresAt = now + model.tolerance.addressLifetime
     } else if now >= model.expiresAt {
       dropAddress(on: index)

@@ -18,9 +18,7 @@ extension Stack {
 
 extension ClusterSimulation {
   mutating func changePassword(of stack: String, via index: Int) -> [UInt64] {
-    guard stack == ExampleStack.web.stack, newestState?.featureLevel ?? .first >= .rotatesPasswords else {
-      return []
-    }
+    guard stack == ExampleStack.web.stack else { return [] }
     desk.passwordChanges += 1
     let password = "password-\(desk.passwordChanges)"
     return redeploy(stack, via: index) { $0.setPassword(password) }
@@ -38,8 +36,7 @@ extension ClusterSimulation {
 
   /// `Invariant.passwordsMatch`.
   mutating func checkPasswords(in state: State) {
-    guard desk.passwordChanges > 0, state.featureLevel >= .rotatesPasswords,
-      let database = state.databases[ExampleStack.database]
+    guard desk.passwordChanges > 0, let database = state.databases[ExampleStack.database]
     else { return }
     let services = state.services.filter { $0.0.stack == database.stack && !$0.1.isJob }
     // After a stop-first migration, a paused update leaves the choice of the version to the operator.

@@ -5,8 +5,8 @@ import Manager
 
 extension ClusterSimulation {
   /// Each release after the first gives the web service a secret whose content is the image's name.
-  func addingSecret(to stack: Stack, image: String, via index: Int) -> Stack {
-    guard image != "shop:1", machines[index].manager?.state.featureLevel ?? .first >= .storesSecrets,
+  func addingSecret(to stack: Stack, image: String) -> Stack {
+    guard image != "shop:1",
       let web = stack.services.firstIndex(where: { $0.name == ExampleStack.web.service })
     else { return stack }
     let id = SecretID(.secret, "example_release")

@@ -249,14 +249,7 @@ extension ClusterSimulation {
   private static let secondPassAfter = Duration.milliseconds(500)
 
   /// Models fetches that began before the edit and store their stale page after its purge.
-  ///
-  /// Only at feature levels whose reports have `settledThrough`. Below those there is a known gap: a second
-  /// pass that is delayed for longer than a cache's position is held back (65 s; here 1 s) is lost with its
-  /// manager.
   private mutating func overtakeFetches(_ action: CacheAction, of cache: CacheModel, on index: Int) {
-    guard machines[index].process?.read({ $0.state.featureLevel >= .skipsUnknownFields }) == true else {
-      return
-    }
     let (paths, through) = forgotten(by: action.step)
     for path in paths {
       guard let edition = cache.version(of: path) else { continue }

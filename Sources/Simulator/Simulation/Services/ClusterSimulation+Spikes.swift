@@ -49,8 +49,6 @@ extension ClusterSimulation {
     if failed > 0 {
       disturbedAt = max(disturbedAt, now)
       harm.wasOverloaded = true
-      // At the first level, a report cannot tell a busy task from one that was never healthy.
-      if operations.level < .skipsUnknownFields { excuse([.capacity], .earlierLevel) }
     }
     counters[.overloadedTasks] += UInt64(failed)
   }

@@ -12,8 +12,6 @@ struct UpdateCommandModel: Sendable {
 
   var hasDependent = false
   var hasAwaitedJob = false
-  /// The last entry at a feature level at which other services did not wait for the command.
-  var unheldThrough: Index = 0
   /// All four are looked up only.
   fileprivate var started: [TaskID: Work] = [:]
   fileprivate var succeeded: Set<Work> = []
@@ -128,11 +126,7 @@ extension ClusterSimulation {
       updateCommands?.succeeded.contains(.init(stage: .before, image: release)) == false
     {
       violate(
-        .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded",
-        unless: [
-          .earlierLevel: task.service != ExampleStack.web
-            && task.revision <= updateCommands?.unheldThrough ?? 0
-        ])
+        .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
     }
     noteForAwaitedJob(task, image: image, on: index)
     guard let stage = task.service.updateStage else { return }

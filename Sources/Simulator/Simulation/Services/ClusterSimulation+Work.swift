@@ -33,7 +33,7 @@ extension ClusterSimulation {
 
   /// Work may be repeated only if its success was lost with its node.
   mutating func noteRecordedWork(in state: State) {
-    let isAudible = canSchedule && state.featureLevel >= .recordsCompletedTasks
+    let isAudible = canSchedule
     work.successes = work.successes.compactMap { success in
       var success = success
       if let service = state.services[success.task.service], service.revision > success.task.revision {
@@ -93,15 +93,11 @@ extension ClusterSimulation {
     changed(index)
   }
 
-  /// Whether every task of the work has finished. Below `recordsCompletedTasks` the log does not record that, so
-  /// exited containers count instead.
+  /// Whether every task of the work has finished.
   func hasDoneWork(_ state: State) -> Bool {
     guard let work = state.services[ExampleStack.work] else { return true }
     let tasks = state.tasks(of: ExampleStack.work)
-    return tasks.count == state.desiredTasks(of: work)
-      && tasks.allSatisfy {
-        $0.isDone || state.featureLevel < .recordsCompletedTasks && finishedWork.contains($0.id)
-      }
+    return tasks.count == state.desiredTasks(of: work) && tasks.allSatisfy(\.isDone)
   }
 }
 

@@ -67,9 +67,7 @@ extension ClusterSimulation {
 
   /// Nil if the machine has the volume's newest data.
   func lackOfData(of volume: String, on index: Int) -> String? {
-    guard volumes.isChecked, !volumes[volume].allows(volumes.hosts[index].content(of: volume)) else {
-      return nil
-    }
+    if volumes[volume].allows(volumes.hosts[index].content(of: volume)) { return nil }
     let holder = volumes.holders(of: volume).first.map { machines[$0].name } ?? "no machine"
     return "on \(machines[index].name) without the newest data of \(volume), which is on \(holder)"
   }

@@ -56,7 +56,7 @@ extension ClusterSimulation {
     if state.services[name]?.rollout?.isMoving == true { return "is in a rollout" }
     for mount in volumes.hosts[index].users[tasks[0].id]?.mounts ?? [] {
       if let lack = lackOfData(of: mount.source, on: index) { return "runs \(lack)" }
-      if !mount.isReadOnly, volumes.isChecked, volumes[mount.source].confirmedAt == nil {
+      if !mount.isReadOnly, volumes[mount.source].confirmedAt == nil {
         return "writes to \(mount.source), which has no confirmed mark"
       }
     }

@@ -11,7 +11,6 @@ extension ClusterSimulation {
     if volumes.tasks.change(to: state.tasks) {
       for task in state.tasks.keys where volumes.placements[task] == nil { volumes.placements[task] = now }
     }
-    if !volumes.isChecked, state.featureLevel >= volumes.checkedFrom { beginChecks(in: state) }
     noteDecisions(in: state)
     noteRestores(in: state)
     for (name, volume) in state.localVolumes {
@@ -49,25 +48,6 @@ extension ClusterSimulation {
     history.deletedMark = nil
     history.deletedOn = []
     volumes[volume] = history
-  }
-
-  /// At the end of an upgrade, the data is where the volume's writers are.
-  private mutating func beginChecks(in state: State) {
-    volumes.isChecked = true
-    for volume in knownVolumes(in: state) {
-      // A release still holds if nothing has written since. The log may keep a job's ended task on the old node.
-      if volumes[volume].decision != nil, volumes[volume].newest == nil { continue }
-      let writers = state.tasks.values.filter {
-        state.services[$0.service]?.template(of: $0.revision)?.mounts(anyOf: [volume], writing: true) == true
-          && state.services.users(of: [volume], writing: true).contains($0.service)
-      }
-      // A stop-first update leaves a writer without a task for a moment.
-      let stopped = state.services.users(of: [volume], writing: true).filter { state.tasks(of: $0).isEmpty }
-      let nodes = Set(writers.map(\.node) + stopped.compactMap { state.pins.pinnedNode(of: $0) })
-      giveUp(
-        volume, for: nodes.count == 1 && !writers.isEmpty ? machine(named: writers[0].node) : nil,
-        because: .earlierLevel)
-    }
   }
 
   private func knownVolumes(in state: State) -> [String] {

@@ -107,9 +107,6 @@ struct VolumeModel: Sendable {
   var hosts: [VolumeHost] = []
   /// By Docker's name for the volume.
   var histories = SmallMap<String, VolumeHistory>()
-  /// Earlier releases pinned services, which protects a volume only while one service keeps it to itself.
-  var checkedFrom = FeatureLevel.pinsVolumes
-  var isChecked = false
   /// The log's tasks as last seen, and when each appeared.
   var tasks: SortedMap<TaskID, DesiredTask>?
   var placements: [TaskID: Instant] = [:]

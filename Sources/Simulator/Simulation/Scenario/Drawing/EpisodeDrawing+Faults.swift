@@ -35,7 +35,7 @@ extension EpisodeDrawing {
     case .freeze: return lasting(26, until: .thaw(.all))
     case .reboot: return once(16).adding(dice.isOne(in: 6, "rolling") ? rollingReboot : [])
     case .shutDown(let host):
-      guard hasLinks, site.supports(.drainsAtShutdown) else { return nil }
+      guard hasLinks else { return nil }
       return lasting(6, until: .reboot(host, down: .seconds(1)))
     case .powerOff: return lasting(12, until: .start(.all)).passing(failover, within: detection)
     case .wipe(let machine), .disk(let machine, .corrupt): return diskLoss(incident, on: machine)
@@ -65,7 +65,7 @@ extension EpisodeDrawing {
       return once(4).at(0, ask: deployment).at(5_000 + length, .docker(.all, .healthy))
     case .container(_, .rowLock), .container(_, .startLock):
       // The faults end long before the Plone example's check and grace period.
-      guard site.isCurrent, !site.has(.ploneCheck) else { return nil }
+      guard !site.has(.ploneCheck) else { return nil }
       return dice.isOne(in: 3, "update") ? once(6).at(length, ask: deployment) : once(6)
     case .container(_, .schedulerHangs):
       return site.has(.scheduler) ? Episode(.fault, weight: 20, .container(.all, .schedulerHangs)) : nil
@@ -121,8 +121,7 @@ extension EpisodeDrawing {
     case .unpromotable:
       return once(3).at(soon, ask: .database(.promote, of: database)).at(2_000 + 2 * length, healing)
     case .damage:
-      return site.supports(.reportsDamagedCopies) && site.nodes.count > 1
-        ? Episode(.loss, weight: 2, .postgres(server, fault)) : nil
+      return site.nodes.count > 1 ? Episode(.loss, weight: 2, .postgres(server, fault)) : nil
     case .thaw, .healthy, .unobserved: return nil
     }
   }

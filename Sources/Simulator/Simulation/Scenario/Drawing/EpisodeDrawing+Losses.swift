@@ -15,9 +15,9 @@ extension EpisodeDrawing {
       .at(start + 100 + dice.below(anyOf: [1_000, 10_000], "replacement"), ask: .replace(machine))
   }
 
-  /// An older program could not come back once all that are left have the newer one.
+  /// The previous release could not come back once all managers that are left have the current one.
   func removal(of machine: Target) -> Episode? {
-    guard outlivesAManager, site.isCurrent else { return nil }
+    guard outlivesAManager, !site.hasUpgrade else { return nil }
     return Episode(.loss, weight: 6, .operate(.remove(machine), via: nil))
       .at(100 + dice.below(anyOf: [3_000, 15_000], "addition"), ask: .add(machine))
   }
@@ -25,7 +25,9 @@ extension EpisodeDrawing {
   /// All managers but one are lost for good. For some seeds the survivor was cut off first, so entries that only the
   /// others had are lost too. A database that never relaxes could wait for a secondary whose WAL has diverged.
   func recovery(from survivor: Target) -> Episode? {
-    guard site.nodes.count > 1, site.isCurrent, !site.settings.contains(.relaxAfter(nil)) else { return nil }
+    guard site.nodes.count > 1, !site.hasUpgrade, !site.settings.contains(.relaxAfter(nil)) else {
+      return nil
+    }
     let lag = dice.pick([1, 1, 300, 3_000, 9_000], "lag")
     var episode = Episode(.loss, weight: 3, .kill(.all), .recover(survivor), .heal(survivor), .start(.all))
       .at(-lag, .isolate(survivor))
@@ -37,7 +39,7 @@ extension EpisodeDrawing {
 
   /// A machine returns from a snapshot, often while the other copy is off too, and they return in either order.
   func revert(of machine: Target, _ scope: RevertScope) -> Episode? {
-    guard site.supports(.recognizesReverts), scope == .database || outlivesAManager else { return nil }
+    guard scope == .database || outlivesAManager else { return nil }
     let absences = [500, 3_000, 12_000]
     let episode = Episode(.loss, weight: 4, .revert(machine, scope))
       .at(-100 - dice.below(anyOf: [100, 1_000, 4_000, 15_000], "age"), .snapshot(machine))
@@ -50,7 +52,7 @@ extension EpisodeDrawing {
 
   /// The primary is lost after it went on alone, and an operator chooses the older copy.
   func takeover(by successor: Target) -> Episode? {
-    guard outlivesAManager, site.supports(.recordsCommitPositions), !site.settings.contains(.relaxAfter(nil))
+    guard outlivesAManager, !site.settings.contains(.relaxAfter(nil))
     else { return nil }
     var episode = Episode(.loss, weight: 5, .operate(.takeOver(successor), via: nil))
       .at(-9_000 - 2 * site.extraMilliseconds, .isolate(successor)).at(

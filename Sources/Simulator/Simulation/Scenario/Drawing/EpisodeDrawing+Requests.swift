@@ -36,7 +36,6 @@ extension EpisodeDrawing {
       return ask(2).at(-100, .varnish(.all, .unreachable)).at(length, .varnish(.all, .reachable))
     case .rollBack: return ask(2).at(-50 - dice.below(8_000, "rollout"), ask: deployment)
     case .rollBackStack:
-      guard site.supports(.rollsBackStacks) else { return nil }
       let episode = ask(4).at(-1_000 - dice.below(15_000, "rollout"), ask: deployment)
       return dice.isOne(in: 3, "one service first") ? episode.at(-500, ask: .rollBack) : episode
     case .promote:
@@ -58,13 +57,13 @@ extension EpisodeDrawing {
     case .takeOver(let node): return takeover(by: node)
     case .release: return site.hasStore && hasTwoZones ? ask(6) : nil
     case .route(let request):
-      guard site.has(.routes), site.supports(.handsOverRoutes) else { return nil }
+      guard site.has(.routes) else { return nil }
       let others = RouteRequest.allCases.filter { $0 != request }
       // The last request often meets the handover.
       return ask(10).at(-2_000 - dice.below(6_000, "first routes"), ask: .route(dice.pick(others, "before")))
         .at(50 + dice.below(anyOf: [1_500, 8_000], "next routes"), ask: .route(dice.pick(others, "after")))
     case .team(let request): return episode(around: request)
-    case .exports(let request): return site.supports(.storesExports) ? episode(around: request) : nil
+    case .exports(let request): return episode(around: request)
     case .network(.enable):
       guard !site.has(.network) else { return nil }
       // The tasks join it in two rounds, and the next deployment gives the database its name.
@@ -75,8 +74,6 @@ extension EpisodeDrawing {
     case .volume(let operation, _, _): return episode(around: operation)
     case .stack where site.layout == nil: return nil
     case .stack(.deploy): return ask(12)
-    // An earlier level lets a rollback separate a service from its volume.
-    case .stack(.rollBack) where !site.supports(.checksUnwrittenVolumesOnRollback): return nil
     case .stack(.rollBack(let service)):
       var layout = site.layout ?? VolumeLayout()
       for place in layout.members.indices where layout.members[place].name == service {
@@ -88,8 +85,7 @@ extension EpisodeDrawing {
       return episode.at(3_000, ask: deployment(adding: apart)).at(6_000, ask: deployment(adding: [joined]))
         .at(8_000, ask: deployment(adding: apart)).at(9_000, ask: .stack(.rollBack(service: joined.name)))
     case .stack(.remove): return ask(8).at(dice.below(4_000, "absence"), ask: request(.deploy))
-    case .cluster(.recover, _): return ask(2)
-    case .cluster(.adopt, _): return site.supports(.adoptsSoleCopies) ? ask(2) : nil
+    case .cluster(.recover, _), .cluster(.adopt, _): return ask(2)
     case .cluster(.confirm, _):
       guard site.has(.rehearsal) else { return nil }
       return ask(30).at(-14_000, ask: .cluster(dice.pick([.recover, .adopt], "recovery")))
@@ -140,8 +136,6 @@ extension EpisodeDrawing {
     case .cancelReinit: return hasTwoZones ? ask(2).at(justBefore, ask: other(.reinit)) : nil
     case .firstZone, .secondZone: return hasTwoZones ? ask(2).at(length, ask: other(.bothZones)) : nil
     case .cancelUpgrade: return ask(2).at(5 * justBefore, ask: other(.upgrade))
-    // An earlier level returns to the primary's old data, even if a revert has just made that older.
-    case .rollBackUpgrade where !site.supports(.checksKeptData): return nil
     case .rollBackUpgrade:
       return ask(4).at(-18_000, ask: other(.upgrade)).passing(running(.upgradeRollback))
     case .finishUpgrade: return ask(3).at(-18_000, ask: other(.upgrade))
@@ -163,11 +157,11 @@ extension EpisodeDrawing {
   }
 
   /// A service with a volume in each data zone.
-  var apart: [VolumeLayout.Member] {
+  private var apart: [VolumeLayout.Member] {
     zip(["east", "west"], site.dataZones).map { .init(name: $0, uses: [.init(volume: $0)], zone: $1) }
   }
 
-  var joined: VolumeLayout.Member { .init(name: "east", uses: apart.flatMap(\.uses)) }
+  private var joined: VolumeLayout.Member { .init(name: "east", uses: apart.flatMap(\.uses)) }
 
   func deployment(adding members: [VolumeLayout.Member]) -> Operation {
     var layout = site.layout ?? VolumeLayout()

@@ -18,14 +18,12 @@ struct FeaturedRequest: Sendable {
       .filter { request in sites.contains { request.episode(on: $0) != nil } }
   }()
 
-  /// The seed's episode, and the first of its sites that allows it. Nil if the managers begin with an early release, or
-  /// the limits rule it out.
+  /// The seed's episode, and the first of its sites that allows it. Nil if the limits rule it out.
   static func drawn(seed: UInt64, limits: Scenario.Limits) -> (site: SiteDrawing, episode: Episode)? {
     let (round, turn) = seed.quotientAndRemainder(dividingBy: UInt64(all.count))
     for variant in variants {
       let site = SiteDrawing(seed: seed, variant: variant, limits: limits)
-      if variant == 0, !site.supports(.listsOperations) { return nil }
-      guard site.supports(.listsOperations), let plain = all[Int(turn)].episode(on: site) else { continue }
+      guard let plain = all[Int(turn)].episode(on: site) else { continue }
       let episode = killingLeaders(in: plain, atEveryRequest: round % 2 == 1)
       return episode.steps.flatMap(\.incidents).allSatisfy(limits.allowsIncident) ? (site, episode) : nil
     }

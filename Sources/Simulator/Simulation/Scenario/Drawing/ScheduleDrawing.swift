@@ -86,17 +86,7 @@ struct ScheduleDrawing: Sendable {
       timed += episode.steps(from: start + (episode.needsCalm ? earliest : time))
       if episode.needsCalm { calm = earliest }
     }
-    return ended(site.supports(.locatesVolumes) ? timed : withoutSecondCopies(timed))
-  }
-
-  /// Leaves out the deployments that give a volume back to a service in the other zone, after a joined service has
-  /// written to it. An earlier level answers them with a second copy, and then neither copy is the newest.
-  private func withoutSecondCopies(_ timed: [Episode.Step]) -> [Episode.Step] {
-    let drawing = EpisodeDrawing(site: site, dice: dice)
-    let joining = Incident.operate(drawing.deployment(adding: [drawing.joined]), via: nil)
-    let parting = Incident.operate(drawing.deployment(adding: drawing.apart), via: nil)
-    guard let joinedAt = timed.filter({ $0.incidents == [joining] }).map(\.time).min() else { return timed }
-    return timed.filter { $0.time < joinedAt || $0.incidents != [parting] }
+    return ended(timed)
   }
 
   /// An episode of an enabled kind, or of any if none of those fits.
@@ -175,20 +165,20 @@ struct ScheduleDrawing: Sendable {
     ]
   }
 
-  /// The managers get the newer program one after another. Before that, one may get it and be taken back.
+  /// The managers get the current program one after another. Before that, one may get it and be taken back.
   private var upgrades: [Episode.Step] {
-    guard !site.isCurrent else { return [] }
+    guard site.hasUpgrade else { return [] }
     var steps: [Episode.Step] = site.nodes.map {
       .init(
         time: start + 5_000 + dice.own($0.name).below(span - 5_000, "upgrade"),
-        incidents: [.install(.named($0.name), .newer)])
+        incidents: [.install(.named($0.name), .current)])
     }
     guard site.nodes.count > 1, dice.isOne(in: 3, "canary") else { return steps }
     let canary = Target.named(dice.pick(site.nodes, "canary's machine").name)
-    steps.append(.init(time: start + 500, incidents: [.install(canary, .newer)]))
+    steps.append(.init(time: start + 500, incidents: [.install(canary, .current)]))
     steps.append(
       .init(
-        time: start + 500 + dice.below(4_000, "canary's end"), incidents: [.install(canary, site.program)]))
+        time: start + 500 + dice.below(4_000, "canary's end"), incidents: [.install(canary, .previous)]))
     return steps
   }
 

@@ -9,9 +9,7 @@ extension SiteDrawing {
 
   var firstLayout: VolumeLayout {
     var layout = layout(after: nil, dice)
-    if !supports(.managesVolumeData) {
-      layout = VolumeLayout(members: layout.members.filter { !$0.isJob || supports(.runsJobs) })
-    } else if dice.isOne(in: 5, "imported volumes") {
+    if dice.isOne(in: 5, "imported volumes") {
       layout.imported = layout.backedUp
       layout.backedUp = []
     }

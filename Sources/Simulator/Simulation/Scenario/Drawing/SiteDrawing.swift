@@ -21,8 +21,8 @@ struct SiteDrawing: Sendable {
     let zones = ["abc", "ab", "a", "aabbc", "abccc"][dice.weighted([66, 17, 12, 3, 2], "nodes")]
     self.dice = dice
     nodes = limits.nodes ?? zones.enumerated().map { .init(name: "m\($0 + 1)", zone: String($1)) }
-    // A setting may depend on the program, and on those before it.
-    for key in [Key.program] + Key.allCases.filter({ $0 != .program }) {
+    // A setting may depend on those before it.
+    for key in Key.allCases {
       guard let (odds, values) = choices(for: key), dice.isOne(in: odds, key.rawValue) else { continue }
       let setting = dice.pick(values, key.rawValue, 1)
       if limits.allowsSetting(setting) { settings.append(setting) }
@@ -37,15 +37,8 @@ struct SiteDrawing: Sendable {
 
   func has(_ key: Key) -> Bool { settings.contains { $0.key == key } }
 
-  /// The program with which the managers begin.
-  var program: Program {
-    for case .program(let program) in settings { return program }
-    return .newer
-  }
-
-  var isCurrent: Bool { program == .newer }
-
-  func supports(_ feature: FeatureLevel) -> Bool { program.featureLevel >= feature }
+  /// Whether the managers begin with the previous release.
+  var hasUpgrade: Bool { has(.program) }
 
   var hasStore: Bool { has(.volume) || has(.events) }
   var zones: [String] { Set(nodes.map(\.zone)).sorted() }
@@ -69,7 +62,7 @@ struct SiteDrawing: Sendable {
   /// One run in `odds` has one of the values; nil if the site rules the setting out.
   private func choices(for key: Key) -> (odds: Int, values: [Scenario.ScenarioSetting])? {
     switch key {
-    case .program: (6, Program.allCases.filter { $0 != .newer }.map { .program($0) })
+    case .program: (6, [.program(.previous)])
     case .noWitness: nodes.count < 3 ? (1, [.noWitness]) : nil
     case .snapshotEntries: (2, [20, 50, 200].map { .snapshotEntries($0) })
     case .entriesKept: has(.snapshotEntries) ? (1, [0, 5, 20, 100].map { .entriesKept($0) }) : nil
@@ -84,30 +77,28 @@ struct SiteDrawing: Sendable {
     case .jobs: (6, (1...4).map { .jobs($0) })
     case .volume: (3, [.volume])
     case .probe: (4, [.probe])
-    case .network: supports(.clusterNetwork) ? (4, [.network]) : nil
-    case .cron: supports(.runsJobs) ? (6, CronOverlap.allCases.map { .cron($0) }) : nil
-    case .events: supports(.runsJobsOnEvents) ? (10, [.events]) : nil
-    case .commands: supports(.runsUpdateCommands) ? (10, [.commands]) : nil
-    case .dependent: supports(.holdsDependents) && has(.commands) ? (2, [.dependent]) : nil
-    case .awaited: isCurrent && has(.dependent) ? (2, [.awaited]) : nil
-    case .certificate: supports(.obtainsCertificates) ? (12, [.certificate(.seconds(30))]) : nil
+    case .network: (4, [.network])
+    case .cron: (6, CronOverlap.allCases.map { .cron($0) })
+    case .events: (10, [.events])
+    case .commands: (10, [.commands])
+    case .dependent: has(.commands) ? (2, [.dependent]) : nil
+    case .awaited: has(.dependent) ? (2, [.awaited]) : nil
+    case .certificate: (12, [.certificate(.seconds(30))])
     // The certificate's proxy publishes port 443.
-    case .routes: supports(.routesHosts) && has(.network) && !has(.certificate) ? (2, [.routes]) : nil
-    case .stacks: supports(.clusterNetwork) ? (4, [.stacks(stacks)]) : nil
-    case .ingress: supports(.runsIngresses) ? (4, [.ingress]) : nil
+    case .routes: has(.network) && !has(.certificate) ? (2, [.routes]) : nil
+    case .stacks: (4, [.stacks(stacks)])
+    case .ingress: (4, [.ingress])
     case .proxy: has(.ingress) ? (2, [.proxy]) : nil
-    case .provider:
-      supports(.pacesIngresses) && has(.proxy) ? (3, [.provider(.seconds(1)), .provider(.seconds(6))]) : nil
-    case .addressInUse: supports(.probesAddresses) && has(.ingress) ? (6, [.addressInUse(.seconds(2))]) : nil
-    case .mortalGuards: supports(.expiresAddresses) && has(.ingress) ? (5, [.mortalGuards]) : nil
-    case .tolerance:
-      supports(.storesSettings) ? (1, Self.tolerances.map { .tolerance(.milliseconds($0)) }) : nil
-    case .rehearsal: supports(.rehearsesRecoveries) ? (12, [.rehearsal]) : nil
+    case .provider: has(.proxy) ? (3, [.provider(.seconds(1)), .provider(.seconds(6))]) : nil
+    case .addressInUse: has(.ingress) ? (6, [.addressInUse(.seconds(2))]) : nil
+    case .mortalGuards: has(.ingress) ? (5, [.mortalGuards]) : nil
+    case .tolerance: (1, Self.tolerances.map { .tolerance(.milliseconds($0)) })
+    case .rehearsal: (12, [.rehearsal])
     case .ploneCheck: (12, [.ploneCheck])
     // Only a site with routes can protect one.
-    case .deployers: isCurrent ? (has(.routes) ? 2 : 6, [.deployers]) : nil
-    case .tightMemory: isCurrent ? (8, [.tightMemory]) : nil
-    case .scheduler: isCurrent ? (5, SchedulerKind.allCases.map { .scheduler($0) }) : nil
+    case .deployers: (has(.routes) ? 2 : 6, [.deployers])
+    case .tightMemory: (8, [.tightMemory])
+    case .scheduler: (5, SchedulerKind.allCases.map { .scheduler($0) })
     }
   }
 

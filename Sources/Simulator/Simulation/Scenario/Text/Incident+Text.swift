@@ -73,7 +73,7 @@ extension EngineFault {
     case .prune: "prune"
     case .noLogin: "no-login"
     case .stalledPulls: "stalled-pulls"
-    case .healthy: "well"
+    case .healthy: "healthy"
     }
   }
 }

@@ -24,7 +24,7 @@ enum ClockFault: String, CaseIterable {
 extension EngineFault {
   enum Word: String, CaseIterable {
     case down, up, slow, failing, full, prune
-    case healthy = "well"
+    case healthy
     case slowStart = "slow-start"
     case halfDone = "half-done"
     case answersTwice = "answers-twice"
@@ -86,7 +86,7 @@ extension ScenarioLine {
     case .snapshot: return .snapshot(try target())
     case .revert: return .revert(try target(), try choice("the part that is reverted"))
     case .recover: return .recover(try target())
-    case .install: return .install(try target(), try choice("a version of the program"))
+    case .install: return .install(try target(), try program())
     case .disk: return try diskIncident()
     case .clock: return try clockIncident()
     case .docker: return .docker(try target(), try engineFault())

@@ -91,7 +91,7 @@ extension ScenarioLine {
       case .mortalGuards: try flag(.mortalGuards, "mortal")
       case .rehearsal: try flag(.rehearsal, "unconfirmed")
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
-      case .program: .program(try choice("a version of the program"))
+      case .program: .program(try program())
       case .tolerance: .tolerance(try tolerance())
       case .ploneCheck: try flag(.ploneCheck, "plone")
       case .deployers: try flag(.deployers, "plain")

@@ -64,7 +64,7 @@ extension Target {
     case .primaryOf(let database): "@primary(\(database))"
     case .secondaryOf(let database): "@secondary(\(database))"
     case .lastKilled: "@last-killed"
-    case .witness: "@decider"
+    case .witness: "@witness"
     case .lost: "@lost"
     }
   }

@@ -1,3 +1,4 @@
+import Cluster
 import Spelling
 import Timing
 
@@ -115,9 +116,8 @@ struct ScenarioLine: Sendable {
     guard isAtEnd else { throw unexpected("the end of the line") }
   }
 
-  /// Words that are accepted in place of a raw value. Files are written with the raw value, which every release
-  /// reads.
-  private static let synonyms = ["healthy": "well"]
+  /// Words that are accepted in place of a raw value.
+  private static let synonyms = ["well": "healthy"]
 
   /// One of an enumeration's words.
   mutating func choice<Choice: CaseIterable & RawRepresentable<String>>(
@@ -130,11 +130,24 @@ struct ScenarioLine: Sendable {
     _ expected: String, of word: Word, in line: ScenarioLine
   ) throws(ScenarioError) -> Choice {
     guard let choice = Choice(rawValue: Self.synonyms[word.text] ?? word.text) else {
-      let words = Choice.allCases.map(\.rawValue)
-      let others = Self.synonyms.filter { words.contains($0.value) }.keys.sorted()
-      throw line.unknown(word, expected: expected, among: words + others)
+      throw line.unknown(word, expected: expected, among: Choice.allCases.map(\.rawValue))
     }
     return choice
+  }
+
+  /// `level-12` or `newer`.
+  mutating func program() throws(ScenarioError) -> Program {
+    let expected = "a version of the program"
+    let word = try word(expected)
+    let retired = ["older"] + (1..<FeatureLevel.minimum.rawValue).map { "level-\($0)" }
+    guard !retired.contains(word.text) else {
+      throw error(
+        at: word.column, expected: expected, found: "`\(word.text)`",
+        remedy: "no cluster runs below feature level \(FeatureLevel.minimum.rawValue): write "
+          + "`\(Program.previous.rawValue)` for the previous release, or `\(Program.current.rawValue)` for this one"
+      )
+    }
+    return try Self.choice(expected, of: word, in: self)
   }
 
   /// The rest of the line, each word one of an enumeration's, none of them twice; at least one.
