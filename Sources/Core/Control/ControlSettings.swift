@@ -43,9 +43,6 @@ public struct ControlSettings: Hashable, Sendable {
   public var progressWithin: Duration = .seconds(600)
   /// Caches' positions are committed at most so often.
   public var cachePositionInterval: Duration = .seconds(1)
-  /// A purge's second pass is complete once its manager has run for this long: a minute for the slowest fetch
-  /// in progress (`VarnishCache.Configuration`), plus a margin to notice.
-  public var secondPassWithin: Duration = .seconds(65)
 
   public init() {}
 

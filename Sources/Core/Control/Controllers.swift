@@ -19,8 +19,6 @@ public struct Controllers: Hashable, Sendable {
   /// The manager that should lead instead, because a site needs a zone that this one is cut off from.
   public private(set) var mediator: String?
   var timers = Timers()
-  /// Each cache's position when the wait for its second pass began.
-  var cacheMarks = SortedMap<String, CacheMark>()
   var setbacks = Setbacks()
   var failingPlacements = FailingPlacements()
   /// The `ControllerInput.leaderlessUntil` for which the log has an outage of every service that a job observes.

@@ -17,16 +17,14 @@ struct CacheTests {
     CacheReport(cache: "one", isReachable: isReachable, position: position, settled: settled, bans: 0)
   }
 
-  private let moved = Intent.cachePositions([CachePosition(cache: "one", position: 4)])
+  private let moved = Intent.cachePositions([CachePosition(cache: "one", position: 5)])
 
   @Test("a cache's progress is committed when its second pass is through, and not beyond the newest purge")
   func progress() {
     var scene = scene()
     begin(&scene)
-    scene.caches["a"] = report(at: 99)
+    scene.caches["a"] = report(at: 99, settled: 99)
     #expect(scene.reconcile() == [])
-    #expect(scene.reconcile(after: .milliseconds(64_999)) == [])
-    #expect(scene.reconcile(after: .milliseconds(1)) == [])
     #expect(scene.reconcile(after: .milliseconds(999)) == [], "several caches' share an entry")
     #expect(scene.act(after: .milliseconds(1)) == [moved])
     #expect(scene.reconcile(after: .seconds(100)) == [])
@@ -36,10 +34,10 @@ struct CacheTests {
   func settled() {
     var scene = scene()
     begin(&scene)
-    scene.caches["a"] = report(at: 4, settled: 1)
+    scene.caches["a"] = report(at: 5, settled: 1)
     #expect(scene.reconcile() == [])
     #expect(scene.reconcile(after: .seconds(100)) == [], "a slow page holds it up")
-    scene.caches["a"] = report(at: 4, settled: 4)
+    scene.caches["a"] = report(at: 5, settled: 5)
     #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(1)) == [moved])
   }
@@ -47,10 +45,10 @@ struct CacheTests {
   @Test("a new cache is one no longer when what it forgot first has settled")
   func newAndSettled() {
     var scene = scene()
-    scene.caches["a"] = report(at: 4, settled: 0)
+    scene.caches["a"] = report(at: 5, settled: 0)
     #expect(scene.reconcile() == [])
     #expect(scene.reconcile(after: .seconds(100)) == [])
-    scene.caches["a"] = report(at: 4, settled: 4)
+    scene.caches["a"] = report(at: 5, settled: 5)
     #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(1)) == [moved])
     #expect(scene.state.caches["one"]?.isNew == false)
@@ -80,71 +78,13 @@ struct CacheTests {
     #expect(scene.reconcile(after: .seconds(1)) == [moved])
   }
 
-  @Test("what comes while a place settles waits for its own turn")
-  func laterPurges() {
+  @Test("nothing is committed until the node tells how far its second passes are")
+  func untold() {
     var scene = scene()
     begin(&scene)
-    scene.caches["a"] = report(at: 4)
+    scene.caches["a"] = report(at: 5)
     #expect(scene.reconcile() == [])
-    scene.accept(.purge([.address(host: nil, path: "/2")]))
-    scene.caches["a"] = report(at: scene.state.appliedIndex)
-    #expect(scene.reconcile(after: .seconds(65)) == [])
-    #expect(scene.act(after: .seconds(1)) == [moved])
-    #expect(scene.reconcile() == [])
-    #expect(scene.reconcile(after: .seconds(64)) == [])
-    #expect(scene.reconcile(after: .seconds(1)) == [])
-    #expect(scene.act(after: .seconds(1)).count == 1)
-    #expect(scene.state.purges.batches.isEmpty)
-  }
-
-  @Test("what a killed manager was to purge a second time is purged anew: its place was not committed")
-  func killed() {
-    var scene = scene()
-    begin(&scene)
-    scene.caches["a"] = report(at: 4)
-    #expect(scene.reconcile() == [])
-    #expect(scene.reconcile(after: .seconds(60)) == [])
-    // Its last report lies there, whatever time goes by.
-    scene.silence("a")
-    _ = scene.act(after: .seconds(10))
-    #expect(scene.act(after: .seconds(200)) == [])
-    #expect(scene.state.caches["one"]?.position == 1)
-    scene.speak("a")
-    scene.processes["a"] = 2
-    scene.caches["a"] = report(at: 1)
-    _ = scene.act(after: .seconds(1))
-    scene.caches["a"] = report(at: 4)
-    _ = scene.act(after: .seconds(1))
-    #expect(scene.reconcile(after: .seconds(64)) == [], "the new process has its own second pass")
-    #expect(scene.reconcile(after: .seconds(1)) == [])
-    #expect(scene.act(after: .seconds(1)) == [moved])
-  }
-
-  @Test("a leader that was stopped for a while does not know who worked on meanwhile")
-  func stoppedLeader() {
-    var scene = scene()
-    begin(&scene)
-    scene.caches["a"] = report(at: 4)
-    #expect(scene.reconcile() == [])
-    scene.pass(.seconds(100))
-    scene.listeningSince = scene.now
-    #expect(scene.reconcile() == [])
-    #expect(scene.reconcile(after: .seconds(2)) == [])
-    #expect(scene.reconcile(after: .seconds(65)) == [])
-    #expect(scene.act(after: .seconds(1)) == [moved])
-  }
-
-  @Test("a queue that is long is not kept longer")
-  func longQueue() {
-    var scene = Scene(nodes: ["a"]) { $0.cache = "one" }
-    begin(&scene)
-    for batch in 0..<2 {
-      scene.accept(.purge((0..<10_000).map { .address(host: nil, path: "/\(batch)/\($0)") }))
-    }
-    scene.caches["a"] = report(at: scene.state.appliedIndex)
-    #expect(scene.reconcile() == [])
-    #expect(scene.act(after: .seconds(1)).count == 1)
-    #expect(scene.state.purges.count == 0)
+    #expect(scene.reconcile(after: .seconds(3_600)) == [])
   }
 
   /// The cache is known, and has forgotten what it held.

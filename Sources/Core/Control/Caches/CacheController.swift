@@ -38,62 +38,16 @@ extension Controllers {
         guard !cache.isNew || told >= cache.position else { continue }
         settled = max(cache.position, min(told, reached))
       } else {
-        settled =
-          input.state.purges.isLong && isLast
-          ? reached : settledPosition(of: cache, at: reached, node, input, &pass)
+        // The cache has not answered the node's present process.
+        settled = cache.position
       }
       if settled > cache.position || cache.isNew {
         moved.append(CachePosition(cache: name, position: settled))
       }
     }
-    cacheMarks.removeAll { name, _ in input.state.caches[name] == nil }
     guard !moved.isEmpty else { return }
     if timers.hasHeld(.cachesMoved, for: settings.cachePositionInterval, &pass) {
       pass.propose(.cachePositions(moved))
     }
-  }
-
-  /// Estimates the settled position when the node does not report one: the position that the cache had
-  /// `secondPassWithin` ago, if the same process has run ever since.
-  private mutating func settledPosition(
-    of cache: Cache, at reached: Index, _ report: Report, _ input: ControllerInput,
-    _ pass: inout ControllerPass
-  ) -> Index {
-    var mark = cacheMarks[cache.name]
-    // A new process has lost the pending passes, and a paused leader cannot tell whether the node kept
-    // running.
-    if let set = mark, set.process != report.process || set.since < input.listeningSince { mark = nil }
-    if mark?.sequence != report.sequence {
-      mark?.sequence = report.sequence
-      mark?.heard = input.now
-    }
-    // The mark's position has been committed.
-    if let set = mark, set.position <= cache.position { mark = nil }
-    if mark == nil, reached > cache.position { mark = CacheMark(at: reached, report, since: input.now) }
-    cacheMarks[cache.name] = mark
-    guard let mark else { return cache.position }
-    let due = mark.since + settings.secondPassWithin
-    if mark.heard >= due { return max(mark.position, cache.position) }
-    pass.wait(until: max(due, input.now + .milliseconds(500)))
-    return cache.position
-  }
-}
-
-/// A cache's position at some time, and how long its node's process is known to have run since.
-struct CacheMark: Hashable, Sendable {
-  var position: Index
-  var process: UInt64
-  /// The sequence number of the process's last report.
-  var sequence: UInt64
-  var since: Instant
-  /// When that report was first seen.
-  var heard: Instant
-
-  init(at position: Index, _ report: Report, since now: Instant) {
-    self.position = position
-    process = report.process
-    sequence = report.sequence
-    since = now
-    heard = now
   }
 }
