@@ -11,9 +11,7 @@ extension Controllers {
     let running = Condition.deadline(deadline.key, elapsed: deadline.elapsed)
     let isOver = timers.hasHeld(running, for: deadline.remaining, &pass)
     let interval = min(max(Duration(nanoseconds: deadline.limit.nanoseconds / 20), .seconds(1)), .seconds(5))
-    if input.state.featureLevel >= .listsOperations, deadline.remaining > .zero,
-      isOver || timers.hasHeld(running, for: interval, &pass)
-    {
+    if deadline.remaining > .zero, isOver || timers.hasHeld(running, for: interval, &pass) {
       let record = Intent.elapsed(deadline: deadline.key, deadline.elapsed + timers.duration(of: running))
       if !pass.intents.contains(record) { pass.propose(record) }
     }

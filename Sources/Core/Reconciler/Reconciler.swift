@@ -203,12 +203,10 @@ package struct Reconciler: Sendable {
     backupTurns.fill(&report)
     network.contribute(to: &report, &problems, state, facts)
     ingress.contribute(to: &report, &problems, state, facts)
-    if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
+    report.outside = outside
     report.holds = holds.report
-    report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.all(on: report.description.name) + hostProblems
-    // An older manager would take the advice for a fault, and fail `tercet status --check`.
-    if state.featureLevel >= .storesSettings { report.problems += slowness + receiverProblems }
+    report.isShuttingDown = isShuttingDown
+    report.problems = problems.all(on: report.description.name) + hostProblems + slowness + receiverProblems
   }
 
   /// Whether this process has configured the load balancer, and it answers.

@@ -9,7 +9,7 @@ struct AddressShortageTests {
     var scene = Scene(nodes: ["a1"])
     let settings = NetworkSettings(range: "172.16.0.0/18")
     scene.accept(
-      .raise(.current), .network(.enable(settings)), .network(.activate(settings)), .deploy(.replicated(260)))
+      .network(.enable(settings)), .network(.activate(settings)), .deploy(.replicated(260)))
     scene.settle()
     let reason = "a1 has used all 253 addresses of its subnet"
     #expect(scene.tasks.count == 253)

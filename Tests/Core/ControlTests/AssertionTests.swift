@@ -23,7 +23,7 @@ struct AssertionTests {
     ]
     stack.ingress = Ingress()
     let settings = NetworkSettings()
-    scene.accept(.raise(.current), .network(.enable(settings)), .network(.activate(settings)), .deploy(stack))
+    scene.accept(.network(.enable(settings)), .network(.activate(settings)), .deploy(stack))
     let first = Assignment(service: Self.web, slot: 1, node: "a1", revision: scene.state.appliedIndex)
     scene.accept(.assign(remove: [], add: [first]), .drain(node: "b1"))
     var input = ControllerInput(

@@ -12,7 +12,7 @@ struct AvailabilityTests {
   private func serving(
     _ replicas: Int, on nodes: [String] = ["a1", "b1"], _ update: UpdatePolicy = startFirst
   ) -> Scene {
-    var scene = Scene(nodes: nodes)
+    var scene = Scene(nodes: nodes, holdsImages: true)
     scene.accept(.deploy(.replicated(replicas), update: update))
     scene.settle()
     return scene
@@ -199,7 +199,7 @@ struct AvailabilityTests {
 
   /// Three tasks of the old revision, and a paused update to a new one.
   private func paused(on nodes: [String]) -> Scene {
-    var scene = Scene(nodes: nodes)
+    var scene = Scene(nodes: nodes, holdsImages: true)
     scene.accept(.drain(node: "b1"), .deploy(.replicated(3)))
     scene.settle()
     scene.accept(update("web:2", 3, Self.startFirst))
@@ -260,7 +260,7 @@ struct AvailabilityTests {
   @Test(
     "a node that was forgotten is not taken in anew for what it said before, though the leader was held up")
   func staysForgotten() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.silence("a1")
     scene.act(after: .seconds(2))
     scene.accept(.forget(node: "a1"))

@@ -12,7 +12,6 @@ struct BackupTests {
   init() throws {
     let settings = BackupSettings(repository: "/backups", schedule: try Schedule("0 0 29 2 *"))
     scene = Scene.replicated { $0.backup = settings }
-    scene.accept(.raise(.current))
     begin(BackupRequest(.backup))
     finish()
     // Intents are applied at time 0.
@@ -101,7 +100,7 @@ struct BackupTests {
   mutating func testCommit() throws {
     begin(BackupRequest(.drill))
     let work = try #require(plan(of: "b")?.work.first)
-    #expect(work.awaitsTestCommit && plan(of: "a")?.archives.map(\.drill) == [work.token])
+    #expect(plan(of: "a")?.archives.map(\.drill) == [work.token])
     finish()
     #expect(plan(of: "a")?.archives.map(\.drill) == [nil])
   }

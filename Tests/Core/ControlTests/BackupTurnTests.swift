@@ -15,7 +15,6 @@ struct BackupTurnTests {
   init() throws {
     let settings = BackupSettings(repository: "/backups", schedule: try Schedule("0 0 29 2 *"))
     scene = Scene.replicated { $0.backup = settings }
-    scene.accept(.raise(.current))
     for (name, port) in [("blog", 5501), ("wiki", 5502)] {
       var specification = DatabaseSpecification(name: name, zones: ["a"], port: port, owner: name)
       specification.backup = settings

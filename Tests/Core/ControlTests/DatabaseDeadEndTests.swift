@@ -9,8 +9,6 @@ struct DatabaseDeadEndTests {
   private static let promoting = Database.Mode.promoting(primary: "b", from: "a")
   private var scene = Scene.replicated()
 
-  init() { scene.apply(.raise(.current)) }
-
   /// Acts now and after the time, and returns the modes of the second pass.
   private mutating func modes(afterSeconds seconds: Int) -> [Database.Mode] {
     #expect(scene.act().modes == [])

@@ -8,7 +8,6 @@ struct DatabaseRevertTests {
   private var scene = Scene.replicated()
 
   init() {
-    scene.apply(.raise(.current))
     scene.accept(.databaseChange("db", .acknowledged(epoch: scene.database.epoch, Self.at(5))))
   }
 

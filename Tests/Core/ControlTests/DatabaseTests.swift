@@ -115,7 +115,8 @@ struct DatabaseTests {
     scene.databases["a"] = observed(.busy(.unknown))
     #expect(scene.reconcile() == [])
     scene.databases["a"] = primary(nil)
-    let step = DatabaseStep(database: "db", expectedEpoch: 2, mode: Self.solo, systemIdentifier: 42)
+    var step = DatabaseStep(database: "db", expectedEpoch: 2, mode: Self.solo, systemIdentifier: 42)
+    step.acknowledged = WALPosition(timeline: 1, lsn: LSN(50))
     #expect(scene.reconcile() == [.database(step)])
   }
 
@@ -301,7 +302,6 @@ struct DatabaseTests {
   @Test("after a recovery the log learns from both servers that they are in step")
   func recovered() {
     var scene = synchronous()
-    scene.accept(.raise(.compensatesLostEntries))
     scene.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
     let follower = scene.databases["b"]
     scene.databases["b"] = observed(.busy(.unknown))
@@ -315,7 +315,6 @@ struct DatabaseTests {
   func inDoubt() {
     for mode in [Self.sync, Self.switching] {
       var scene = scene(mode == Self.sync ? Self.toSync : Self.toSync + [mode])
-      scene.accept(.raise(.compensatesLostEntries))
       scene.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
       scene.databases["b"] = standby()
       scene.silence("a")
@@ -370,7 +369,6 @@ struct DatabaseTests {
   @Test("a silent manager causes no failover for 30 s while the secondary reaches the primary's server")
   func managerGrace() {
     var scene = synchronous()
-    scene.accept(.raise(.current))
     scene.databases["b"]?.follower?.link = .confirmed
     scene.silence("a")
     scene.act(after: .seconds(2))
@@ -417,7 +415,7 @@ struct DatabaseTests {
     var scene = synchronous()
     var specification = try #require(scene.state.databases["db"]?.specification)
     specification.parameters = [Setting("work_mem", "8MB")]
-    scene.accept(.raise(.current), .deploy(Stack(name: "shop", databases: [specification])))
+    scene.accept(.deploy(Stack(name: "shop", databases: [specification])))
     let valid = ParameterVerdict(change: scene.state.appliedIndex, rejection: nil)
     scene.databases["a"]?.verdict = valid
     #expect(scene.reconcile() == [])
@@ -561,7 +559,7 @@ struct DatabaseTests {
   @Test("…but a shutdown does, since a failover would follow")
   func shutdownWithoutLibrary() {
     var scene = synchronous()
-    scene.accept(.raise(.current), .shutdown(node: "a", isShuttingDown: true))
+    scene.accept(.shutdown(node: "a", isShuttingDown: true))
     scene.databases["b"]?.dependencies = [Setting("the library postgis-3", "")]
     #expect(scene.reconcile().modes == [Self.switching])
   }

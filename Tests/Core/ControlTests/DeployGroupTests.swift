@@ -8,8 +8,6 @@ struct DeployGroupTests {
   private var scene = Scene(nodes: ["a1", "b1"])
   private let worker = ServiceName(stack: "shop", service: "worker")
 
-  init() { scene.accept(.raise(.current)) }
-
   /// The worker's update takes a second, and that of `web` twenty.
   private func stack(_ version: Int, _ action: UpdatePolicy.FailureAction, _ change: (inout Stack) -> Void)
     -> Stack
@@ -69,14 +67,12 @@ struct DeployGroupTests {
   private var workerPhase: Rollout.Phase? { scene.state.services[worker]?.rollout?.phase }
   private let reason: FailureText = "the update of shop/web to the same image has failed"
 
-  @Test("a failure also rolls back the service that had finished", arguments: [11, 12] as [UInt64])
-  mutating func lateFailure(level: UInt64) {
-    scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(.raise(FeatureLevel(rawValue: level)))
+  @Test("a failure also rolls back the service that had finished")
+  mutating func lateFailure() {
     update()
     crash(.web)
-    #expect(running == (level == 12 ? ["1", "1"] : ["1", "2"]))
-    #expect(workerPhase == (level == 12 ? .rolledBack(reason: reason) : .completed))
+    #expect(running == ["1", "1"])
+    #expect(workerPhase == .rolledBack(reason: reason))
     #expect(scene.state.groups.isEmpty)
   }
 

@@ -11,7 +11,7 @@ struct FailingNodeTests {
   private func update(_ order: UpdatePolicy.Order, failingOn nodes: [String], atPull: Bool) -> Scene {
     let policy = UpdatePolicy(order: order)
     var scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(.raise(.current), .deploy(update: policy))
+    scene.accept(.deploy(update: policy))
     scene.settle()
     scene.accept(.deploy(image: "web:2", update: policy))
     for node in ["a1", "b1"] {
@@ -50,7 +50,7 @@ struct FailingNodeTests {
   @Test("an update is paused at the third failing node of many")
   func manyFail() {
     var scene = Scene(nodes: (1...6).flatMap { ["a\($0)", "b\($0)"] })
-    scene.accept(.raise(.current), .deploy())
+    scene.accept(.deploy())
     scene.settle()
     scene.accept(.deploy(image: "web:2"))
     for node in scene.state.nodes.keys { scene.images[node] = [ImageReport(image: "web:2", failure: nil)] }

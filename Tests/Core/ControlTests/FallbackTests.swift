@@ -12,8 +12,6 @@ struct FallbackTests {
   /// Images that have stopped working.
   private var spoiled: Set<String> = ["crash"]
 
-  init() { scene.accept(.raise(.current)) }
-
   private func image(of task: DesiredTask) -> String {
     scene.state.services[task.service]?.template(of: task.revision)?.image ?? ""
   }
@@ -156,8 +154,7 @@ struct FallbackTests {
 
   @Test("an update that an earlier release has paused stays as it is")
   mutating func earlierRelease() {
-    scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(.raise(.routesHosts))
+    scene = Scene(nodes: ["a1", "b1"], level: FeatureLevel(rawValue: 10))
     for image in ["good", "crash"] { deploy(image) }
     scene.accept(.raise(.current))
     pass()

@@ -6,7 +6,7 @@ import Testing
 struct ForecastTests {
   private static func forecast(_ deployment: Intent, isRunning: Bool = false) -> Forecast {
     var scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(.raise(.current), deployment)
+    scene.accept(deployment)
     if isRunning { scene.settle() }
     return Forecast(stack: "shop", in: scene.state)
   }

@@ -6,7 +6,7 @@ import Timing
 /// A busy task would be given 40 s or more.
 @Suite("A hung task is stopped without waiting for its replacement")
 struct HungTaskTests {
-  private var scene = Scene(nodes: ["a1", "b1"])
+  private var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
 
   private mutating func deploy(
     image: String = "web:1", replicas: Int, _ change: (inout Service) -> Void = { _ in }
@@ -101,16 +101,13 @@ struct HungTaskTests {
       (scene.act(after: .milliseconds(1)) + scene.act()).removed == (showsProgress ? [] : [tasks[0].id]))
   }
 
-  @Test(
-    "a stop-first update leaves the recovered site alone until the hung container has exited, also on a released node",
-    arguments: [false, true])
-  mutating func updateAfterRecovery(reportsIdentity: Bool) throws {
+  @Test("a stop-first update leaves the recovered site alone until the hung container has exited")
+  mutating func updateAfterRecovery() throws {
     let task = serve(replicas: 1)[0]
     failCheck(task)
     let new = try replacement(.serving)
     #expect(scene.act(after: .seconds(1)).removed == [task.id])
     scene.orphans = [hungOrphan(task)]
-    if !reportsIdentity { scene.orphans[0].identity = nil }
     deploy(image: "web:2", replicas: 1)
     #expect(scene.act() + scene.act(after: .seconds(10)) == [])
     scene.orphans = []
@@ -136,7 +133,7 @@ struct HungTaskTests {
       Memory(limit: 1_537, cgroup: 8_192, fitsTwice: false), Memory(limit: 0, cgroup: 1_024, fitsTwice: true),
     ])
   mutating func memory(_ memory: Memory) {
-    scene = Scene(nodes: ["a1"])
+    scene = Scene(nodes: ["a1"], holdsImages: true)
     scene.memoryLimitBytes = memory.cgroup << 20
     var neighbour = Service(name: "search", template: TaskTemplate(image: "search:1"))
     neighbour.template.resources.limitMemoryBytes = 1 << 30

@@ -12,7 +12,6 @@ struct IngressProbeTests {
   private var ingress: IngressState? { scene.state.ingresses["shop"] }
 
   init() {
-    scene.accept(.raise(.current))
     deploy(Self.first + "/24")
     scene.settle()
     run(seconds: 2)

@@ -14,7 +14,7 @@ struct IngressControllerTests {
     template.ports = [Port(target: 80, published: 80)]
     var stack = Stack(name: "shop", services: [Service(name: "web", template: template, mode: .global)])
     stack.ingress = Ingress(addresses: ["203.0.113.10/24"])
-    scene.accept(.raise(.current), .deploy(stack))
+    scene.accept(.deploy(stack))
     scene.settle()
   }
 

@@ -13,8 +13,6 @@ struct JobEventTests {
   private var phases: [JobRun.Phase] { runs.map(\.phase) }
   private var running: [DesiredTask] { scene.state.tasks(of: Self.job).filter { !$0.isDone } }
 
-  init() { scene.accept(.raise(.runsJobsOnEvents)) }
-
   /// The job observes `web`, whose one task is on a1.
   private static func stack(
     image: String = "web:1", order: UpdatePolicy.Order = .stopFirst,
@@ -219,7 +217,7 @@ struct JobEventTests {
     #expect(phases == [.running, .skipped])
   }
 
-  @Test("a job's events must exist, and need feature level 8")
+  @Test("a job's events must exist")
   mutating func refusals() {
     let changes: [(inout Service) -> Void] = [
       { $0.job?.runsAfterOutageOf = ["solr"] }, { $0.job?.runsAfterOutageOf = ["repair"] },
@@ -229,6 +227,5 @@ struct JobEventTests {
       let outcome = scene.apply(.deploy(Self.stack(image: "web:1", order: .stopFirst, change)))
       #expect(outcome.isRefused)
     }
-    #expect(Intent.deploy(Self.stack()).requiredLevel == .runsJobsOnEvents)
   }
 }

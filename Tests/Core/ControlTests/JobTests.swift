@@ -10,8 +10,6 @@ struct JobTests {
   private var phases: [JobRun.Phase] { runs.map(\.phase) }
   private var running: [DesiredTask] { scene.tasks.filter { !$0.isDone } }
 
-  init() { scene.accept(.raise(.runsJobs)) }
-
   private mutating func deploy(
     image: String = "job:1", _ mode: Service.Mode = .replicated(1), schedule: String? = "*/5 * * * * *",
     skips: Bool = false, _ change: (inout Service) -> Void = { _ in }
@@ -153,7 +151,6 @@ struct JobTests {
 
   @Test("a task is stopped at its time limit, which a new leader does not extend; the schedule goes on")
   mutating func timeLimit() {
-    scene.accept(.raise(.limitsJobTime))
     scene.stampsProposals = true
     deploy(skips: true) { $0.job?.timeLimit = .seconds(12) }
     pass(12)
@@ -169,7 +166,6 @@ struct JobTests {
 
   @Test("the time limit holds when the clock goes back, and waits for a lost node")
   mutating func timeLimitOnLostNode() {
-    scene.accept(.raise(.limitsJobTime))
     scene.stampsProposals = true
     deploy(schedule: nil) { $0.job?.timeLimit = .seconds(5) }
     scene.wallClockOrigin -= 3_600_000

@@ -5,7 +5,7 @@ import Timing
 
 @Suite("A lost node's task stays until its replacement serves, and wins if it returns first")
 struct LostTaskTests {
-  private var scene = Scene(nodes: ["a1", "b1"]) { $0.isManager = true }
+  private var scene = Scene(nodes: ["a1", "b1"], holdsImages: true) { $0.isManager = true }
   private let original: TaskID
   private let replacement: TaskID
 

@@ -62,7 +62,7 @@ struct MaintenanceTests {
   func overtaken() throws {
     var scene = try converting()
     let id = try #require(scene.database.upgrade?.id)
-    scene.accept(.promote(database: "db"))
+    scene.take(.switching(from: "a", to: "b"))
     #expect(scene.apply(order(.converted(id, systemIdentifier: 43))).isRefused)
     scene.act()
     #expect(scene.database.upgrade?.phase == .failed && scene.database.systemIdentifier == 42)

@@ -15,7 +15,6 @@ struct OverlapTests {
   {
     scene.programsListen = obstacle != .noPort
     scene.accept(
-      .raise(.current),
       .deploy(.replicated(1)) {
         $0.template.healthcheck = Healthcheck(
           test: ["CMD", "true"], interval: .seconds(5), timeout: .seconds(5), retries: 4)

@@ -117,7 +117,7 @@ struct PlacementTests {
       ("one", .replicated(1)), ("two", .global), ("web", .replicated(1)),
     ]
     let services = modes.map { Service(name: $0.0, template: template, mode: $0.1) }
-    scene.accept(.raise(.current), .deploy(Stack(name: "shop", services: services)))
+    scene.accept(.deploy(Stack(name: "shop", services: services)))
     #expect(scene.reconcile().added.map { "\($0.service) \($0.node)" } == ["shop/one a1", "shop/two b1"])
     let one = "a1 has its port 80 in use by shop/one"
     #expect(

@@ -12,8 +12,6 @@ struct RecoveredClusterTests {
   private let confirm = Intent.settings(.recovery(.confirmed))
   private let resume = Intent.volume(.hold(stack: "shop", false, owner: .recovery))
 
-  init() { scene.accept(.raise(.current)) }
-
   private mutating func recover() throws {
     let settings = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
     var stack = Stack(
@@ -101,7 +99,6 @@ struct RecoveredClusterTests {
   @Test("several machines prove no copy")
   mutating func severalMachines() throws {
     scene = Scene(nodes: ["a", "b"]) { $0.runsDatabases = true }
-    scene.accept(.raise(.current))
     try recover()
     #expect(state.soleCopies == nil)
     #expect(scene.apply(.adoption(.vouch(database: "db"))).isRefused)

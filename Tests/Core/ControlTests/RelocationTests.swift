@@ -6,9 +6,6 @@ import Timing
 struct RelocationTests {
   private func scene(zones: [String]) -> Scene {
     var scene = Scene.replicated()
-    scene.accept(.raise(.current))
-    // The history begins at this level.
-    scene.take(.sync(primary: "a", secondary: "b"))
     var specification = scene.database.specification
     specification.zones = zones
     scene.accept(.deploy(Stack(name: "shop", databases: [specification])))
@@ -48,7 +45,7 @@ struct RelocationTests {
       scene.act()
       #expect(scene.database.mode == .sync(primary: "a", secondary: "b"))
       #expect(
-        String(describing: scene.database.relocation(among: scene.state.nodes, at: scene.state.featureLevel))
+        String(describing: scene.database.relocation(among: scene.state.nodes))
           .contains(remedy))
     }
   }

@@ -26,7 +26,7 @@ struct ReroutingTests {
     stack.ingress?.propagationDelay = .seconds(10)
     stack.ingress?.rateLimit = RateLimit(count: 10, period: .seconds(600))
     scene.stampsProposals = true
-    scene.accept(.raise(.current), .deploy(stack))
+    scene.accept(.deploy(stack))
     run(seconds: 3, succeeds: true)
   }
 

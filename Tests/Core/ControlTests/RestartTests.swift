@@ -8,7 +8,7 @@ struct RestartTests {
   private static let boom = TaskReport.Phase.ended(succeeded: false, message: "exit code 1")
 
   private func running(_ restart: RestartPolicy = RestartPolicy()) -> Scene {
-    var scene = Scene(nodes: ["a1"])
+    var scene = Scene(nodes: ["a1"], holdsImages: true)
     scene.accept(.deploy(.replicated(1)) { $0.restart = restart })
     scene.settle()
     return scene
@@ -107,7 +107,7 @@ struct RestartTests {
 
   @Test("an ended task's place goes to where there is room, not back to where there is none")
   func elsewhere() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(.deploy(.replicated(1)))
     scene.settle()
     scene.silence("a1")
@@ -181,7 +181,7 @@ struct RestartTests {
 
   @Test("what fails again and again on one node is tried on another, and later on the first one again")
   func otherNode() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(.deploy(.replicated(2)))
     scene.settle()
     for _ in 0..<3 {
@@ -197,7 +197,7 @@ struct RestartTests {
 
   @Test("what serves is not moved to a node where it keeps failing")
   func refused() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(.deploy(.replicated(2)))
     scene.settle()
     let staying = scene.tasks.filter { $0.node == "b1" }.map(\.id)
@@ -216,7 +216,7 @@ struct RestartTests {
 
   @Test("tasks whose node's container engine stays away are replaced elsewhere, and none is placed there")
   func engineAway() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(.deploy(.replicated(2)))
     scene.settle()
     scene.engineless = ["a1"]
@@ -231,9 +231,8 @@ struct RestartTests {
   // MARK: What has done its work
 
   private func done(_ change: (inout Service) -> Void = { _ in }) -> Scene {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(
-      .raise(.recordsCompletedTasks),
       .deploy(.replicated(1)) {
         $0.restart = RestartPolicy(condition: .onFailure)
         change(&$0)
@@ -260,9 +259,9 @@ struct RestartTests {
 
   @Test("a job that failed, and is not to run again, is not done elsewhere when its node is lost")
   func failedForGood() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(
-      .raise(.recordsFailedTasks), .deploy(.replicated(1)) { $0.restart = RestartPolicy(condition: .none) })
+      .deploy(.replicated(1)) { $0.restart = RestartPolicy(condition: .none) })
     scene.settle()
     let job = scene.task(1)
     scene.phases[job.id] = .ended(succeeded: false, message: "code 3")

@@ -9,7 +9,7 @@ struct RolloutTests {
 
   /// A service that serves, with a new image deployed on top.
   private func updating(replicas: Int = 2, _ update: UpdatePolicy) -> Scene {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(.deploy(.replicated(replicas), update: update))
     scene.settle()
     scene.accept(.deploy(image: "web:2", .replicated(replicas), update: update))
@@ -88,7 +88,7 @@ struct RolloutTests {
 
   @Test("what was lost while the update went on, and had no other place, follows once it is back")
   func straggler() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     let update = UpdatePolicy(monitor: .zero)
     func service(_ service: inout Service) { service.placement.maximumPerNode = 1 }
     scene.accept(.deploy(update: update, service))
@@ -105,7 +105,7 @@ struct RolloutTests {
 
   @Test("an update is not complete before any of it has run")
   func noneThere() {
-    var scene = Scene(nodes: ["a1"])
+    var scene = Scene(nodes: ["a1"], holdsImages: true)
     scene.accept(.deploy(.replicated(1)))
     scene.settle()
     scene.silence("a1")
@@ -178,7 +178,7 @@ struct RolloutTests {
 
   @Test("…but stays where it is when another service has by then what the old revision published")
   func rollBackToTakenPort() {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     let update = UpdatePolicy(failureAction: .rollBack, order: .startFirst)
     let port = Port(target: 80, published: 80)
     scene.accept(.deploy(update: update) { $0.template.ports = [port] })
@@ -261,14 +261,14 @@ struct RolloutTests {
   @Test("…but what fails again and again gets the new revision, which may be there to mend it")
   func oldKeepsCrashing() {
     let update = UpdatePolicy(order: .startFirst)
-    var scene = Scene(nodes: ["a1"])
+    var scene = Scene(nodes: ["a1"], holdsImages: true)
     scene.accept(.deploy(.replicated(1), update: update))
     scene.settle()
     scene.phases[scene.task(1).id] = Self.boom
     scene.act()
     scene.phases[scene.task(1).id] = Self.boom
     scene.accept(.deploy(image: "web:2", .replicated(1), update: update))
-    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile() == [.rollout(.web, revision: scene.revision, .formerVersionFails)])
     let added = scene.reconcile(after: .seconds(5)).added
     #expect(added.map(\.revision) == [scene.revision])
     #expect(added.map(\.attempt) == [0])
@@ -278,7 +278,7 @@ struct RolloutTests {
 
   /// A global service with an update that was found bad on its first node.
   private func pausedEverywhere() -> Scene {
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     let update = UpdatePolicy(failureAction: .pause, order: .startFirst)
     scene.accept(.deploy(.global, update: update))
     scene.settle()
@@ -309,7 +309,7 @@ struct RolloutTests {
   @Test("a node that is lost while its next task takes over holds up no other")
   func lostInTakeover() {
     let update = UpdatePolicy(order: .startFirst)
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(.deploy(.global, update: update))
     scene.settle()
     scene.accept(.deploy(image: "web:2", .global, update: update))
@@ -351,7 +351,6 @@ struct RolloutTests {
   @Test("a paused update is tried once more when its file is deployed again")
   func retry() {
     var scene = updating(replicas: 1, UpdatePolicy(order: .startFirst))
-    scene.accept(.raise(.retriesRollouts))
     scene.act()
     scene.phases[scene.task(1).id] = Self.boom
     scene.act()
@@ -365,7 +364,7 @@ struct RolloutTests {
   @Test("what is to leave its node and has no other place holds up no update")
   func drained() {
     let change: (inout Service) -> Void = { $0.placement.maximumPerNode = 1 }
-    var scene = Scene(nodes: ["a1", "b1"])
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
     scene.accept(.deploy(.replicated(2), change))
     scene.settle()
     scene.accept(.drain(node: "b1"), .deploy(image: "web:2", .replicated(2), change))
@@ -384,7 +383,7 @@ struct RolloutTests {
   func neverRestarted(order: UpdatePolicy.Order) {
     let update = UpdatePolicy(failureAction: .rollBack, order: order)
     let change: (inout Service) -> Void = { $0.restart.condition = .none }
-    var scene = Scene(nodes: ["a1"])
+    var scene = Scene(nodes: ["a1"], holdsImages: true)
     scene.accept(.deploy(.replicated(1), update: update, change))
     scene.settle()
     let old = scene.revision
@@ -399,7 +398,7 @@ struct RolloutTests {
 
   @Test("a node's next task of a global stop-first service waits until nothing is left of the one before")
   func globalStopFirst() {
-    var scene = Scene(nodes: ["a1"])
+    var scene = Scene(nodes: ["a1"], holdsImages: true)
     scene.accept(.deploy(.global))
     scene.settle()
     let old = scene.tasks[0]
@@ -414,7 +413,7 @@ struct RolloutTests {
   @Test("stop-first: what serves goes on until its node has the new image")
   func image() {
     var scene = updating(UpdatePolicy())
-    scene.accept(.raise(.prefetchesImages))
+    scene.holdsImages = false
     #expect(scene.reconcile() == [])
     scene.images["b1"] = [ImageReport(image: "web:2", failure: nil)]
     #expect(scene.reconcile().removed == [scene.tasks.first { $0.node == "b1" }!.id])
@@ -423,7 +422,7 @@ struct RolloutTests {
   @Test("…and nothing stops for one that cannot be had")
   func missingImage() {
     var scene = updating(UpdatePolicy(failureAction: .rollBack))
-    scene.accept(.raise(.prefetchesImages))
+    scene.holdsImages = false
     scene.images["a1"] = [ImageReport(image: "web:2", failure: "no such image")]
     let intents = scene.act()
     #expect(intents.events == [.rollBack(reason: "no such image")] && intents.removed == [])
@@ -436,7 +435,7 @@ struct RolloutTests {
     ])
   func imageElsewhere(replicas: Int, action: UpdatePolicy.FailureAction, goesOn: Bool) {
     var scene = updating(replicas: replicas, UpdatePolicy(failureAction: action))
-    scene.accept(.raise(.prefetchesImages))
+    scene.holdsImages = false
     scene.images["a1"] = [ImageReport(image: "web:2", failure: "no space left")]
     scene.images["b1"] = [ImageReport(image: "web:2", failure: nil)]
     for _ in 0..<10 {
@@ -453,8 +452,8 @@ struct RolloutTests {
   func imageWithLittleRoom() {
     let update = UpdatePolicy(parallelism: 0, failureAction: .proceed)
     var scene = updating(replicas: 3, update)
+    scene.holdsImages = false
     scene.accept(
-      .raise(.prefetchesImages),
       .deploy(image: "web:3", .replicated(3), update: update) { $0.placement.maximumPerNode = 2 })
     scene.images["a1"] = [ImageReport(image: "web:3", failure: "no space left")]
     scene.images["b1"] = [ImageReport(image: "web:3", failure: nil)]
@@ -483,7 +482,8 @@ struct RolloutTests {
     let update = UpdatePolicy(parallelism: 0)
     var scene = updating(replicas: 2, update)
     let serving = Set(scene.tasks.map(\.id))
-    scene.accept(.raise(.prefetchesImages), .deploy(image: "web:3", .replicated(60), update: update))
+    scene.holdsImages = false
+    scene.accept(.deploy(image: "web:3", .replicated(60), update: update))
     for node in ["a1", "b1"] { scene.images[node] = [ImageReport(image: "web:3", failure: nil)] }
 
     #expect(scene.act().removed == [], "one pass starts fifty")
@@ -496,8 +496,8 @@ struct RolloutTests {
   @Test("…and what has room nowhere serves on, and the reason is told")
   func noRoomForNewRevision() {
     var scene = updating(UpdatePolicy())
+    scene.holdsImages = false
     scene.accept(
-      .raise(.prefetchesImages),
       .deploy(image: "web:3") { $0.template.resources.reservedMemoryBytes = 64 << 30 })
     #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.count == 1)

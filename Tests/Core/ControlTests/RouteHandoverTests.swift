@@ -7,11 +7,11 @@ struct RouteHandoverTests {
   private var scene = Self.scene(at: .current)
 
   private static func scene(at level: FeatureLevel) -> Scene {
-    var scene = Scene(nodes: ["a1"]) {
+    var scene = Scene(nodes: ["a1"], level: level) {
       $0.isManager = true
       $0.runsBalancer = true
     }
-    scene.accept(.raise(level), .network(.enable(NetworkSettings())), .network(.activate(NetworkSettings())))
+    scene.accept(.network(.enable(NetworkSettings())), .network(.activate(NetworkSettings())))
     return scene
   }
 
@@ -136,7 +136,7 @@ struct RouteHandoverTests {
 
   @Test("at feature level 11 a removed path ends at once, as that release's entries expect")
   mutating func releasedRule() {
-    scene = Self.scene(at: .handsOverRoutes)
+    scene = Self.scene(at: FeatureLevel(rawValue: 11))
     deploy(service("api", "/api"), service("web", ""))
     deploy(service("api"), service("web", ""))
     #expect(targets == ["web:80", "web:80"])
@@ -204,7 +204,7 @@ struct RouteHandoverTests {
 
   @Test("an earlier release's entries move a route at once")
   mutating func earlierRelease() {
-    scene = Self.scene(at: .routesHosts)
+    scene = Self.scene(at: FeatureLevel(rawValue: 10))
     deploy(service("web", ""))
     deploy(service("app", ""))
     #expect(targets[0] == "app:80" && names == ["app"])

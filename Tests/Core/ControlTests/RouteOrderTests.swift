@@ -11,7 +11,7 @@ struct RouteOrderTests {
     var service = Service(name: "web", template: TaskTemplate(image: "web"), mode: .replicated(0))
     service.setRoutes((1...10).map { HostRoute(host: "h\($0).org", port: 80) })
     scene.accept(
-      .raise(.current), .network(.enable(NetworkSettings())), .network(.activate(NetworkSettings())),
+      .network(.enable(NetworkSettings())), .network(.activate(NetworkSettings())),
       .deploy(Stack(name: "shop", services: [service])))
     let content = SecretContent([1])
     for (name, certificate) in scene.state.certificates {

@@ -36,7 +36,9 @@ struct Scene {
   /// The positions that every node reports.
   var acknowledged: [AcknowledgedPosition] = []
   var caches = SortedMap<String, CacheReport>()
-  /// The images that each node has said something of.
+  /// Every node has the image of each service's current revision, so no stop-first update waits for it.
+  var holdsImages: Bool
+  /// The further images that each node has said something of.
   var images = SortedMap<String, [ImageReport]>()
   var refusedImages = SortedMap<String, [String]>()
   /// The one-off containers that exist, on whichever node.
@@ -66,7 +68,13 @@ struct Scene {
   private var lastSequence = SortedMap<String, UInt64>()
 
   /// Nodes named after their zone with a number, such as `a1`.
-  init(nodes: [String], _ describe: (inout NodeDescription) -> Void = { _ in }) {
+  ///
+  /// - Parameter level: lower only to write the entries of an earlier release.
+  init(
+    nodes: [String], holdsImages: Bool = false, level: FeatureLevel = .current,
+    _ describe: (inout NodeDescription) -> Void = { _ in }
+  ) {
+    self.holdsImages = holdsImages
     for name in nodes {
       var description = NodeDescription(name: name, zone: String(name.prefix(1)), address: "10.0.0.1")
       description.runsContainers = true
@@ -76,6 +84,7 @@ struct Scene {
       describe(&description)
       accept(.register(description))
     }
+    accept(.raise(level))
   }
 
   // MARK: What happens
@@ -155,6 +164,9 @@ struct Scene {
       description: node.description, process: processes[node.name] ?? 1,
       sequence: lastSequence[node.name] ?? 1, appliedIndex: appliedIndexes[node.name] ?? state.appliedIndex)
     report.images = images[node.name] ?? []
+    for service in state.services.values where holdsImages {
+      report.images.append(ImageReport(image: service.specification.template.imageKey, failure: nil))
+    }
     report.refusedImages = refusedImages[node.name] ?? []
     report.oneOffs = oneOffs
     report.ingresses = ingresses[node.name].map { [$0] } ?? []

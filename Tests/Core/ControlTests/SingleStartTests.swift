@@ -8,7 +8,7 @@ struct SingleStartTests {
   private var scene = Scene(nodes: ["a1", "b1"])
 
   private mutating func start(_ mode: Service.Mode = .replicated(1)) -> [DesiredTask] {
-    scene.accept(.raise(.current), .deploy(mode) { $0.restart.condition = .none })
+    scene.accept(.deploy(mode) { $0.restart.condition = .none })
     scene.settle()
     return scene.tasks
   }
@@ -39,7 +39,6 @@ struct SingleStartTests {
   @Test("a server that is never restarted still moves from a lost or drained node", arguments: [true, false])
   mutating func server(isLost: Bool) {
     scene.accept(
-      .raise(.current),
       .deploy(.replicated(1)) {
         $0.restart.condition = .none
         $0.template.healthcheck = Healthcheck(test: ["CMD", "true"])
@@ -61,7 +60,7 @@ struct SingleStartTests {
 
   @Test("a one-off container is no task, and ends when its node has been without it for 30 s")
   mutating func oneOff() {
-    scene.accept(.raise(.current), .deploy(.replicated(0)), .oneOff(.run(.web, node: "a1")))
+    scene.accept(.deploy(.replicated(0)), .oneOff(.run(.web, node: "a1")))
     let ids = scene.state.oneOffs.keys
     scene.oneOffs = ids
     for _ in 0..<2 { #expect(scene.reconcile(after: .seconds(60)) == []) }

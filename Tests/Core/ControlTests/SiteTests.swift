@@ -14,7 +14,6 @@ struct SiteTests {
   private let toB = Database.Mode.promoting(primary: "b", from: "a")
 
   init() {
-    scene.accept(.raise(.current))
     scene.leader = "c"
     for node in ["a", "b", "c"] { scene.unheard[node] = [] }
   }

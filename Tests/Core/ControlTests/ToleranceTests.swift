@@ -8,7 +8,7 @@ struct ToleranceTests {
   private static let failover = Database.Mode.promoting(primary: "b", from: "a")
   private var scene = Scene.replicated { $0.relaxAfter = .seconds(2) }
 
-  init() { scene.accept(.raise(.current), .settings(.tolerance(.standard))) }
+  init() { scene.accept(.settings(.tolerance(.standard))) }
 
   /// The milliseconds until the database takes this step; nil if it does not within 10 s.
   private mutating func time(until mode: Database.Mode) -> Int? {

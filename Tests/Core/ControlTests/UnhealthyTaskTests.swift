@@ -5,7 +5,7 @@ import Timing
 
 @Suite("A task that was healthy stays until its replacement serves, and wins if it recovers first")
 struct UnhealthyTaskTests {
-  private var scene = Scene(nodes: ["a1", "b1"])
+  private var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
 
   /// With a check that takes up to 40 s to declare a task unhealthy.
   private mutating func deploy(

@@ -11,8 +11,6 @@ struct UpdateCommandTests {
   private var scene = Scene(nodes: ["a1", "b1"])
   private var images: [String] { scene.tasks.map(image) }
 
-  init() { scene.accept(.raise(.current)) }
-
   private static func deploy(_ image: String, _ change: (inout Service) -> Void = { _ in }) -> Intent {
     .deploy(image: image, update: UpdatePolicy(monitor: .seconds(1), order: .startFirst)) {
       $0.rollback = $0.update

@@ -7,8 +7,6 @@ import Timing
 struct UpdateWaitTests {
   private var scene = Scene(nodes: ["a1", "b1"])
 
-  init() { scene.accept(.raise(.current)) }
-
   private func name(_ service: String) -> ServiceName { ServiceName(stack: "shop", service: service) }
 
   private func service(_ name: String, _ image: String, migrates: Bool = false, after: [String]? = nil)
@@ -239,16 +237,6 @@ struct UpdateWaitTests {
     pass(10)
     #expect(running == "cache=1 worker=1")
   }
-
-  @Test("beside an older manager, `depends_on` is accepted and nothing waits")
-  mutating func olderLevel() {
-    scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(.raise(.runsUpdateCommands))
-    let stack = Stack(name: "shop", services: [web(1), service("worker", "app:1", after: ["web"])])
-    let intent = Intent.deploy(stack).adapted(to: .runsUpdateCommands)
-    submit(intent)
-    #expect(intent.requiredLevel == .runsUpdateCommands && running == "web!=1 worker=1")
-  }
 }
 
 // MARK: Awaited jobs
@@ -369,10 +357,5 @@ extension UpdateWaitTests {
     #expect(running == "migrate=1 web=1")
     end("migrate")
     #expect(running == "web=2")
-  }
-
-  @Test("an awaited job needs feature level 12")
-  func awaitedLevel() {
-    #expect(Intent.deploy(Stack(name: "shop", services: [job("migrate", 1)])).requiredLevel == .awaitsJobs)
   }
 }

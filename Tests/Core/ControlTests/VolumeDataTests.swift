@@ -18,7 +18,7 @@ struct VolumeDataTests {
     stack.volumes = [VolumeSpecification(name: "data", source: "shop_data", backup: settings)]
     stack.volumes?[0].procedure.stops = true
     stack.volumes?[0].procedure.timeLimit = .seconds(60)
-    scene.accept(.raise(.current), .deploy(stack))
+    scene.accept(.deploy(stack))
     scene.settle()
   }
 

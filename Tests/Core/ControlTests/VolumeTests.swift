@@ -7,18 +7,16 @@ import Timing
 struct VolumeTests {
   /// `shop/web` runs on b1, although the scheduler would choose a1 for a new task.
   private static func scene(level: FeatureLevel = .current, _ deployment: Intent = .stateful()) -> Scene {
-    var scene = Scene(nodes: ["a1", "b1"])
-    scene.accept(.raise(level), .drain(node: "a1"), deployment)
+    var scene = Scene(nodes: ["a1", "b1"], level: level)
+    scene.accept(.drain(node: "a1"), deployment)
     scene.settle()
     scene.change(.activate(node: "a1"))
     return scene
   }
 
-  @Test(
-    "a single replica waits for its lost node, also during an upgrade",
-    arguments: [FeatureLevel.countsRecoveries, .managesVolumeData, .current])
-  func nodeLoss(level: FeatureLevel) {
-    var scene = Self.scene(level: level)
+  @Test("a single replica waits for its lost node")
+  func nodeLoss() {
+    var scene = Self.scene()
     let before = scene.tasks
     scene.lose("b1")
     #expect(
@@ -64,7 +62,7 @@ struct VolumeTests {
     "the node is remembered without a task, from before an upgrade too",
     arguments: [Intent.scale(.web, replicas: 0), .remove(stack: "shop")])
   func withoutTask(ending: Intent) {
-    var scene = Self.scene(level: .countsRecoveries)
+    var scene = Self.scene(level: FeatureLevel(rawValue: 6))
     scene.change(.raise(.current), ending)
     scene.lose("b1")
     scene.change(.stateful())
@@ -123,7 +121,7 @@ struct VolumeTests {
   @Test("services that share a volume start together and are released together")
   func shared() {
     var scene = Scene(nodes: ["a1", "b1"])
-    scene.change(.raise(.current), .services(.stateful("web"), .stateful("worker")))
+    scene.change(.services(.stateful("web"), .stateful("worker")))
     #expect(scene.state.tasks.values.map(\.node) == ["a1", "a1"])
     scene.change(.release(.web, from: "a1"))
     #expect(scene.state.tasks.values.map(\.node) == ["b1", "b1"])
@@ -134,7 +132,7 @@ struct VolumeTests {
     arguments: [(nil, "b1"), ("a", "a1")] as [(String?, String)])
   func sharedWithConstraints(zone: String?, node: String) {
     var scene = Scene(nodes: ["a1", "b1"])
-    scene.change(.raise(.current), .services(.stateful("web", zone: zone), .stateful("worker", zone: "b")))
+    scene.change(.services(.stateful("web", zone: zone), .stateful("worker", zone: "b")))
     #expect(scene.state.tasks.values.map(\.node) == [node, "b1"])
   }
 
@@ -148,7 +146,7 @@ struct VolumeTests {
     last.template.mounts[0].target = "/logs"
     middle.template.mounts += last.template.mounts
     var scene = Scene(nodes: ["a1", "b1"])
-    scene.change(.raise(.current), .services(first, middle, last))
+    scene.change(.services(first, middle, last))
     #expect(scene.state.tasks.values.map(\.node) == ["b1", "b1", "b1"])
   }
 

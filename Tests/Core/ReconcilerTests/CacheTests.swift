@@ -43,11 +43,11 @@ struct CacheTests {
     #expect(subject.cacheReports.map(\.position) != [0])
   }
 
-  @Test("a report tells up to where nothing is left to be done a second time, when all can read that")
+  @Test("a report tells up to where nothing is left to be done a second time")
   func settled() {
     var description = Subject.described("a")
     description.cache = "one"
-    var subject = Subject(managers: 1, node: description, understanding: .current)
+    var subject = Subject(managers: 1, node: description)
     subject.see(instance: "1.2", settledThrough: 0)
     subject.pass(.seconds(4))
     #expect(subject.cacheReports.map(\.settled) == [0], "it has not even begun")
@@ -66,11 +66,6 @@ struct CacheTests {
     #expect(subject.cacheReports.map(\.settled) == [position])
     subject.see(instance: "1.2", settledThrough: last)
     #expect(subject.cacheReports.map(\.settled) == [last])
-
-    var older = Subject(managers: 1, node: description)
-    older.see(instance: "1.2", settledThrough: 0)
-    older.pass(.seconds(4))
-    #expect(older.cacheReports.map(\.settled) == [nil])
   }
 
   @Test("a cache's age counts from when it last lacked nothing")

@@ -88,7 +88,7 @@ struct DataPathTargetTests {
     #expect(found == [["172.16.8.2"], ["172.16.8.0"], ["172.16.8.0"]])
   }
 
-  @Test("a peer that is silent, of an older release or changing its tunnel is not probed")
+  @Test("a peer that is silent, without a probe or changing its tunnel is not probed")
   mutating func absentPeers() {
     let alone = targets(hearing: [])
     #expect(alone == [.name: ["172.16.0.1"], .service: ["172.16.0.1"]])

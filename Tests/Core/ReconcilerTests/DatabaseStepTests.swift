@@ -1,8 +1,8 @@
 import Cluster
 import Manager
 import ManagerSubject
+import Raft
 import Testing
-import Timing
 import WireFormat
 
 @Suite("What a node does for a database that the log gives it a part in")
@@ -49,6 +49,14 @@ struct DatabaseStepTests {
     see(.primary(position: LSN(1), synchronousStandby: nil, standbys: []))
   }
 
+  /// Puts a specification in force, with its parameters.
+  private mutating func deploy(_ specification: DatabaseSpecification) {
+    let deployment = Intent.deploy(Stack(name: "data", databases: [specification]))
+    guard !specification.parameters.isEmpty else { return subject.commit(deployment) }
+    let verdict = ParameterVerdict(change: subject.manager.state.appliedIndex + 1, rejection: nil)
+    subject.commit(deployment, .databaseChange("db", .validated(verdict)))
+  }
+
   @Test("parameters that wait for a restart are reported once, and hold up no other step")
   mutating func restartNeeded() throws {
     bePrimary(of: Self.database)
@@ -71,10 +79,10 @@ struct DatabaseStepTests {
   mutating func finishedUpgrade() throws {
     var node = Subject.described("a")
     node.runsDatabases = true
-    subject = Subject(managers: 3, node: node, understanding: .current)
+    subject = Subject(managers: 3, node: node)
     func change(_ change: MaintenanceChange) -> Intent { .databaseChange("db", .maintenance(change)) }
     subject.commit(
-      .raise(.current), .register(node), .deploy(Stack(name: "data", databases: [Self.database])),
+      .register(node), .deploy(Stack(name: "data", databases: [Self.database])),
       step(1, .initializing(primary: "a")),
       .database(
         DatabaseStep(database: "db", expectedEpoch: 2, mode: .solo(primary: "a"), systemIdentifier: 6)),
@@ -111,7 +119,6 @@ struct DatabaseStepTests {
   @Test("what a stack file says anew of a database is brought to its running server, until that has worked")
   mutating func changedDatabase() throws {
     var specification = Self.database
-    func deployment() -> Intent { .deploy(Stack(name: "data", databases: [specification])) }
     bePrimary(of: specification)
     // This process does not know what the server was told before.
     var steps = databaseSteps()
@@ -120,7 +127,7 @@ struct DatabaseStepTests {
     subject.pass(.seconds(3))
     #expect(databaseSteps().isEmpty)
     specification.parameters = [Setting("work_mem", "8MB")]
-    subject.commit(deployment())
+    deploy(specification)
     steps = databaseSteps()
     #expect(steps.map(\.step) == [.configure(following: nil)])
     subject.finish(try #require(steps.first).id, .failed("no"))
@@ -130,7 +137,7 @@ struct DatabaseStepTests {
     subject.finish(try #require(steps.first).id, .failed("not heard of again"))
     // A failed step may have taken effect, so reverting the change needs a step too.
     specification.parameters = []
-    subject.commit(deployment())
+    deploy(specification)
     subject.pass(.seconds(1))
     steps = databaseSteps()
     #expect(steps.map(\.step) == [.configure(following: nil)])
@@ -143,17 +150,16 @@ struct DatabaseStepTests {
     "a server that was started for a change is told again what it was told before, once that is taken back")
   mutating func changedWhileStarting() throws {
     var specification = Self.database
-    func deployment() -> Intent { .deploy(Stack(name: "data", databases: [specification])) }
     bePrimary(of: specification)
     subject.finish(try #require(databaseSteps().first).id, .done)
     see(.busy(.unknown))
     specification.parameters = [Setting("work_mem", "8MB")]
-    subject.commit(deployment())
+    deploy(specification)
     see(.stopped)
     let start = try #require(databaseSteps().last)
     #expect(start.step == .startPrimary(synchronousStandby: nil))
     specification.parameters = []
-    subject.commit(deployment())
+    deploy(specification)
     see(.primary(position: LSN(1), synchronousStandby: nil, standbys: []))
     subject.finish(start.id, .done)
     #expect(databaseSteps().map(\.step) == [.configure(following: nil)])
@@ -495,14 +501,14 @@ struct DatabaseStepTests {
 
   @Test("a node without a copy of a database takes it over for nobody")
   mutating func nothingToTakeOver() {
-    subject = Subject.leading(understanding: .current)
+    subject = Subject.leading()
     subject.submit(.deploy(Stack(name: "data", databases: [Self.database])), token: 1)
     subject.submit(.takeOver(database: "db", on: "c"), token: 2)
-    guard case .applied(let applied) = subject.answers[2], case .refused(let reason) = applied.outcome else {
-      Issue.record("it is not refused")
+    guard case .applied(let applied) = subject.answers[2] else {
+      Issue.record("it is not applied")
       return
     }
-    #expect(reason == "node c holds no copy of database db")
+    #expect(applied.outcome == .refused(reason: "node c holds no copy of database db"))
   }
 
   @Test("a standby keeps its data while it gets on, and when its primary says that it has caught up")

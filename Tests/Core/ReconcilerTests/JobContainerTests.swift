@@ -15,8 +15,8 @@ struct JobContainerTests {
     node.runsContainers = true
     var service = Service(name: "pack", template: TaskTemplate(image: "shop:1"))
     service.job = Job(runsOnDeploy: true)
-    subject = Subject(managers: 3, node: node, understanding: .current)
-    subject.commit(.raise(.current), .register(node), .deploy(Stack(name: "shop", services: [service])))
+    subject = Subject(managers: 3, node: node)
+    subject.commit(.register(node), .deploy(Stack(name: "shop", services: [service])))
     let revision = try #require(subject.manager.state.services[Self.name]).revision
     subject.commit(
       .job(

@@ -14,8 +14,8 @@ struct NodeFaultTests {
     node.runsContainers = true
     let name = ServiceName(stack: "shop", service: "web")
     let service = Service(name: "web", template: TaskTemplate(image: "shop:1"))
-    var subject = Subject(managers: 3, node: node, understanding: .current)
-    subject.commit(.raise(.current), .register(node), .deploy(Stack(name: "shop", services: [service])))
+    var subject = Subject(managers: 3, node: node)
+    subject.commit(.register(node), .deploy(Stack(name: "shop", services: [service])))
     let revision = try #require(subject.manager.state.services[name]).revision
     subject.commit(
       .assign(remove: [], add: [Assignment(service: name, slot: 1, node: "a", revision: revision)]))

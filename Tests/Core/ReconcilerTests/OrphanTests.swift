@@ -88,7 +88,12 @@ struct OrphanTests {
       var report = Report(
         description: node("b"), process: 2, sequence: sequence * 2 + half,
         appliedIndex: subject.manager.state.appliedIndex)
-      report.tasks = tasks.map { TaskReport(task: $0.id, name: $0.containerName, phase: phase) }
+      report.tasks = tasks.map { task in
+        var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
+        // An orphan's report names no container.
+        if subject.manager.state.tasks.has(task.id) { seen.container = "0" }
+        return seen
+      }
       subject.receive(.report(report), from: 2)
       subject.pass(.milliseconds(500))
     }

@@ -12,8 +12,8 @@ struct PrefetchTests {
   init() {
     var node = Subject.described("a")
     node.runsContainers = true
-    subject = Subject(managers: 3, node: node, understanding: .current)
-    subject.commit(.raise(.current), .register(node))
+    subject = Subject(managers: 3, node: node)
+    subject.commit(.register(node))
     subject.step(.observed(.containers([])))
   }
 

@@ -17,7 +17,7 @@ struct PurgerCacheTests {
       var description = Subject.described("a")
       description.runsContainers = true
       description.runsBalancer = true
-      subject = Subject(managers: 1, node: description, understanding: .current)
+      subject = Subject(managers: 1, node: description)
       subject.pass(.seconds(4))
       subject.step(.observed(.containers([])))
       subject.submit(.network(.enable(NetworkSettings())), token: 8)

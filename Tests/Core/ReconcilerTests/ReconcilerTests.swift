@@ -65,8 +65,7 @@ struct ReconcilerTests {
 
   @Test("a renamed service starts on its volume only after the old container has stopped")
   mutating func renamed() {
-    subject = Subject(managers: 3, node: Self.node, understanding: .current)
-    subject.commit(.raise(.current), .register(Self.node))
+    subject.commit(.register(Self.node))
     var template = TaskTemplate(image: "shop:1")
     template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
     var tasks: [DesiredTask] = []
@@ -116,7 +115,7 @@ struct ReconcilerTests {
     subject.commit(
       .assign(remove: [old.id], add: [Assignment(service: Self.web, slot: 1, node: "a", revision: revision)]))
     let successor = subject.manager.state.tasks(on: "a")[0]
-    let actions = subject.takeActions().map(\.action)
+    let actions = subject.takeActions().map(\.action).filter { if case .volumes = $0 { false } else { true } }
     #expect(actions.contains(removal(of: old)))
     #expect(actions.count == (waits ? 1 : 2))
     see([container(of: old, .exited(code: 143, outOfMemory: false, message: ""))])
@@ -442,7 +441,6 @@ struct ReconcilerTests {
 
   @Test("what has done its work is not done again when its container is removed")
   mutating func doneForGood() {
-    subject = Subject(managers: 3, node: Self.node, understanding: .current)
     let tasks = place(2)
     subject.commit(.done([tasks[0].id]))
     see([])

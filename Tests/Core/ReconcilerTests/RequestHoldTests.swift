@@ -33,10 +33,8 @@ struct RequestHoldTests {
     return node
   }
 
-  private mutating func start(
-    level: FeatureLevel = .current, labels: [String: String] = [:]
-  ) throws {
-    try commit(.raise(level))
+  private mutating func start(labels: [String: String] = [:]) throws {
+    try commit(.raise(.current))
     for name in ["a", "b"] { try commit(.register(Self.node(name))) }
     try commit(.network(.enable(NetworkSettings())))
     try commit(.network(.activate(NetworkSettings())))
@@ -321,12 +319,5 @@ struct RequestHoldTests {
     try commit(.promote(database: "shop"))
     confirm(on: 0)
     #expect(held == [["proxy"], ["proxy"]])
-  }
-
-  @Test("nothing is held while a manager of an older release may run")
-  mutating func olderLevel() throws {
-    try start(level: .clusterNetwork)
-    try commit(.promote(database: "shop"))
-    #expect(hasStopped && held == [nil, nil] && hosts[0].report.holds.isEmpty)
   }
 }

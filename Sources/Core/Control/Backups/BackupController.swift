@@ -34,7 +34,7 @@ extension Controllers {
 
   /// Only the primary's finding counts: a replaced one also finds WAL that it did not write.
   private func conflict(of database: Database, _ input: ControllerInput) -> ArchiveConflict? {
-    guard input.state.featureLevel >= .recordsBackupOrigins, database.backups.run?.request.kind != .restore,
+    guard database.backups.run?.request.kind != .restore,
       let stanza = database.backups.generation?.stanza,
       let conflict = readyPrimary(of: database, input)?.backup?.conflict
     else { return nil }

@@ -76,9 +76,6 @@ extension Controllers {
         || answersChallenge(node.name)
     }
     guard !isAnswered else { return nil }
-    guard input.state.featureLevel >= .reportsChallenges else {
-      return certificate.isAsSpecified || certificate.failures > 0 ? nil : .seconds(10)
-    }
     // One broken load balancer must not use up a short-lived certificate's time for renewal.
     let spare = certificate.issued.map { max($0.lifetimeMilliseconds / 24, 10_000) }
     return .milliseconds(Int(min(Self.challengeReadyWithinMilliseconds, spare ?? .max)))

@@ -24,7 +24,7 @@ extension DatabaseDecision {
     if input.onlyOutsideReaches(pair.secondary, not: pair.primary) {
       return promote(pair, because: .outsideUnreachable)
     }
-    return promote(pair, because: level >= .gathersSites ? .zonesCut : nil)
+    return promote(pair, because: .zonesCut)
   }
 
   /// Whether the site needs its primary on this node. It does not until the managers' reports have confirmed a cut.

@@ -98,7 +98,7 @@ extension DatabaseDecision {
     switch seen.health {
     case .hung: return .primaryHung
     case .diskFull: return .primaryDiskFull
-    case .damaged: return level >= .reportsDamagedCopies ? .primaryDamaged : .primaryDown
+    case .damaged: return .primaryDamaged
     case .overloaded: return nil
     case .healthy: return seen.primary == nil ? .primaryDown : nil
     }

@@ -7,7 +7,7 @@ import Timing
 extension DatabaseDecision {
   /// Commits the highest position that any report has shown: at intervals, and at once when the primary no longer reports.
   mutating func recordPosition() {
-    guard level >= .recordsCommitPositions, let primary = database.primary,
+    guard let primary = database.primary,
       let heard = copies.requiredPosition(of: primary), heard != database.lineage.acknowledged
     else { return }
     let moved = Condition.positionMoved(database: name)

@@ -13,9 +13,7 @@ extension DatabaseDecision {
   }
 
   private func reason(toDrop secondary: String) -> DatabaseTransition.Reason {
-    if case .sync = database.mode, level >= .reportsDamagedCopies, copies[secondary]?.health == .damaged {
-      return .secondaryDamaged
-    }
+    if case .sync = database.mode, copies[secondary]?.health == .damaged { return .secondaryDamaged }
     return reason(toLeave: secondary) ?? .secondaryLost
   }
 

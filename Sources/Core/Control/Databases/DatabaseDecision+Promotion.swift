@@ -26,7 +26,6 @@ extension DatabaseDecision {
   /// A promotion is abandoned if it takes too long, or its data turns out to lack commits. That needs both reports: the
   /// old primary is stopped with healthy data, and the other data is still marked as a standby's.
   private mutating func abandonPromotion(_ pair: Pair) -> Ruling? {
-    guard level >= .abandonsPromotions else { return nil }
     guard isPromotionLate() || copies.lack(of: pair.secondary) != nil, copies.canResume(on: pair.primary),
       let seen = copies[pair.secondary], seen.isMarkedAsStandby
     else { return nil }

@@ -18,7 +18,7 @@ extension DatabaseDecision {
   /// A secondary on a removed node, or in a zone that the stack file no longer names, is released. It stays while a
   /// failover may need it: until the primary has just reported that it serves and lacks no commit.
   func releaseSecondary(_ pair: Pair) -> Ruling? {
-    guard database.relocation(among: input.state.nodes, at: level) == .release,
+    guard database.relocation(among: input.state.nodes) == .release,
       copies.serves(on: pair.primary),
       copies.lack(of: pair.primary) == nil, input.age(of: pair.primary) < settings.suspectAfter
     else { return nil }
@@ -63,7 +63,7 @@ extension DatabaseDecision {
   private func vacatePrimaryNode(_ pair: Pair) -> Ruling? {
     // A misplaced primary stays while only its node reaches the outside.
     let isMisplaced =
-      database.relocation(among: input.state.nodes, at: level) == .switchOver
+      database.relocation(among: input.state.nodes) == .switchOver
       && !input.onlyOutsideReaches(pair.primary, not: pair.secondary)
     guard isDrained(pair.primary) || isMisplaced, obstacle(toSwitchingOver: pair) == nil else { return nil }
     return .step(
@@ -97,7 +97,7 @@ extension DatabaseDecision {
   /// Nil unless an operator has asked the database to leave the node.
   func reason(toLeave name: String) -> DatabaseTransition.Reason? {
     guard let node = input.state.nodes[name] else { return nil }
-    if level >= .relocatesDatabases, !database.belongs(on: node) {
+    if !database.belongs(on: node) {
       return node.isRemovedManager == nil ? .zonesChanged : .nodeRemoved
     }
     return node.availability == .drained ? .drained : nil

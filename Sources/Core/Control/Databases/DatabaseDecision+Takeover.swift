@@ -58,7 +58,6 @@ extension DatabaseDecision {
 
   /// A server gets `switchoverWithin` to serve again, unless its data lacks commits and no secondary may yet take over.
   private mutating func recordFailure(_ outage: Outage) {
-    guard level >= .recordsDatabaseFailures else { return }
     let mayFailOver = outage.partner.map(copies.mayYetSucceed) ?? false
     let isFinal = outage.ownLack != nil && !mayFailOver
     if isFinal || hasHeld(.onlyCopyFailing(database: name, node: outage.node), for: settings.switchoverWithin)

@@ -54,9 +54,7 @@ extension DatabaseDecision {
   /// An upgrade that only the managers before a recovery knew to be committed, as a member's report shows it. Its data
   /// has the newest commits, and would count as another database's.
   private var lostUpgrade: DatabaseUpgrade? {
-    guard database.isInDoubt, level >= .adoptsUpgrades, let old = database.systemIdentifier else {
-      return nil
-    }
+    guard database.isInDoubt, let old = database.systemIdentifier else { return nil }
     if let upgrade = database.upgrade, upgrade.isUnderWay { return nil }
     guard !copies.holders.contains(where: runsAsPrimary) else { return nil }
     for node in database.members {

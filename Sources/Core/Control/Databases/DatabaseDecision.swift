@@ -36,7 +36,6 @@ struct DatabaseDecision {
 
   var database: Database { copies.database }
   var name: String { copies.name }
-  var level: FeatureLevel { input.state.featureLevel }
 
   /// The nodes of a database's two servers. During a switchover or a promotion, they keep the roles that they had before.
   struct Pair {
@@ -87,8 +86,8 @@ struct DatabaseDecision {
   private mutating func propose(_ mode: Database.Mode, because reason: DatabaseTransition.Reason?) {
     var step = DatabaseStep(database: name, expectedEpoch: database.epoch, mode: mode)
     if case .initializing(let node) = database.mode { step.systemIdentifier = copies[node]?.systemIdentifier }
-    if level >= .recordsTransitions { step.reason = reason }
-    if level >= .recordsCommitPositions { copies.addEvidence(to: &step) }
+    step.reason = reason
+    copies.addEvidence(to: &step)
     if pass.checksAssertions { check(step) }
     pass.propose(.database(step))
   }

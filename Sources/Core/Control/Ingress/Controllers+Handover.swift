@@ -48,12 +48,11 @@ extension Controllers {
         ? .rerouted(generation: generation) : nil
     }
     // Without an address, no connection can be told from those of the node's other visitors.
-    let hasAddress = !ingress.specification.addresses.isEmpty
-    guard isReady, hasAddress || input.state.featureLevel < .pacesIngresses else { return end }
+    guard isReady, !ingress.specification.addresses.isEmpty else { return end }
     let seen = input.reports[former]?.ingress(of: stack)
     let isTaken = reports(on: stack, input).contains { $0.isHeld && $0.generation == generation }
     // The host sees no socket for a port in host mode.
-    let isObservable = hasAddress && !input.state.publishesPorts(.host, inStack: stack)
+    let isObservable = !input.state.publishesPorts(.host, inStack: stack)
     // Only the former holder's own report ends the handover early. Without one, `handoverWithin` ends it.
     if isObservable, isTaken, let seen, seen.generation == generation, !seen.hasConnections,
       timers.hasHeld(.ingressIdle(stack: stack), for: .seconds(1), &pass)

@@ -53,8 +53,7 @@ extension Controllers {
   /// Drains a node whose machine shuts down, and activates it when its next process reports.
   private mutating func followShutdown(of node: Node, _ input: ControllerInput, _ pass: inout ControllerPass)
   {
-    guard input.state.featureLevel >= .drainsAtShutdown,
-      let isShuttingDown = input.reports[node.name]?.isShuttingDown,
+    guard let isShuttingDown = input.reports[node.name]?.isShuttingDown,
       isShuttingDown ? node.availability == .active : node.awaitsBoot,
       input.hasHeard(node.name), mayRecordChange(of: node.name, input, &pass)
     else { return }

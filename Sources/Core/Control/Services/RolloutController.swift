@@ -148,9 +148,7 @@ extension ServicePlan {
     }
   }
 
-  private var awaitedImage: String? {
-    input.state.featureLevel >= .prefetchesImages ? input.state.awaitedImage(of: name) : nil
-  }
+  private var awaitedImage: String? { input.state.awaitedImage(of: name) }
 
   /// Up to `limit` places whose tasks may stop now. Their successors must fit on nodes that have the new
   /// image, after reserving capacity for `vacant` other places, whose tasks may still be stopping.

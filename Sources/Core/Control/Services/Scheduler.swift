@@ -122,7 +122,7 @@ struct Scheduler {
     }
     guard let best else { return .failure(Unplaceable(service: name, reasons: reasons)) }
     count(name, on: best.name)
-    if input.state.featureLevel >= .locatesVolumes, input.state.pins.sharesVolumes(name) {
+    if input.state.pins.sharesVolumes(name) {
       assumed = assumed ?? input.state
       assumed?.assume(Assignment(service: name, slot: slot ?? 1, node: best.name, revision: revision))
     }

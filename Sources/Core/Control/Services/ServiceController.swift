@@ -162,18 +162,14 @@ extension ServicePlan {
   /// clean-up. It waits for `doneAfter`: a container that is stopped by a shutdown may also exit with
   /// success.
   func recordFinishedTasks(_ timers: inout Timers, _ pass: inout ControllerPass) {
-    let done = over(succeeded: true, since: .recordsCompletedTasks, &timers, &pass)
+    let done = over(succeeded: true, &timers, &pass)
     if !done.isEmpty { pass.propose(.done(done)) }
-    let failed = over(succeeded: false, since: .recordsFailedTasks, &timers, &pass)
+    let failed = over(succeeded: false, &timers, &pass)
     if !failed.isEmpty { pass.propose(.failed(failed)) }
   }
 
-  private func over(
-    succeeded: Bool, since level: FeatureLevel, _ timers: inout Timers, _ pass: inout ControllerPass
-  ) -> [TaskID] {
-    guard input.state.featureLevel >= level, service.specification.isOver(succeeded: succeeded) else {
-      return []
-    }
+  private func over(succeeded: Bool, _ timers: inout Timers, _ pass: inout ControllerPass) -> [TaskID] {
+    guard service.specification.isOver(succeeded: succeeded) else { return [] }
     var over: [TaskID] = []
     for place in places {
       for entry in place.tasks where !entry.task.isDone {

@@ -99,9 +99,7 @@ extension ServicePlan {
   ) {
     let older = place.tasks.dropLast()
     // A task that has finished meanwhile needs no successor, once that is committed.
-    if input.state.featureLevel >= .recordsCompletedTasks,
-      let finished = older.first(where: { $0.standing == .finished })
-    {
+    if let finished = older.first(where: { $0.standing == .finished }) {
       guard finished.task.isDone else { return }
       for other in place.tasks where other.task.id != finished.task.id { drop(other.task) }
       return
@@ -301,9 +299,7 @@ extension ServicePlan {
     } else {
       countFailure(of: task, message)
     }
-    if input.state.featureLevel >= .recordsUncountedFailures {
-      add[last].followsUncountedFailure = add[last].attempt == 0
-    }
+    add[last].followsUncountedFailure = add[last].attempt == 0
   }
 
   /// Repeated failures may be the node's fault, such as a full disk, so other nodes are preferred for a

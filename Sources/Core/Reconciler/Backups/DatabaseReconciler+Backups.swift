@@ -54,7 +54,6 @@ extension Database {
       return nil
     }
     work.target = specification
-    work.reportsOrigin = false
     return work
   }
 

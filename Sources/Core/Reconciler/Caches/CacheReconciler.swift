@@ -45,7 +45,7 @@ struct CacheMemory: Hashable, Sendable {
 }
 
 extension CacheMemory {
-  /// The index up to which no second pass is pending; nil if the driver does not report it. Purges that an
+  /// The index up to which no second pass is pending; nil until the cache has answered. Purges that an
   /// earlier process had not settled were not committed, and have been replayed.
   fileprivate var settled: Index? {
     guard let settledThrough, let position else { return nil }
@@ -259,10 +259,9 @@ package struct CacheReconciler: Sendable {
       }
       let hasBegun = !(cache.isNew && (memory.mustForget || memory.gap != nil))
       let limit = hasBegun ? memory.gap?.after ?? .max : 0
-      let tells = state.featureLevel >= .skipsUnknownFields
       return CacheReport(
         cache: cache.name, isReachable: seen.isReachable, position: min(memory.position ?? 0, limit),
-        settled: tells ? memory.settled.map { min($0, limit) } : nil, bans: seen.bans, counts: seen.counts)
+        settled: memory.settled.map { min($0, limit) }, bans: seen.bans, counts: seen.counts)
     }
   }
 

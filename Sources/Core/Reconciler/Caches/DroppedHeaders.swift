@@ -19,11 +19,10 @@ struct DroppedHeaders: Sendable {
     return true
   }
 
-  /// Forgets old headers and those that a deploy has listed since. Older managers would take the advice for a fault, and
-  /// could not follow it.
+  /// Forgets old headers and those that a deploy has listed since.
   mutating func prune(_ state: State, at now: Instant) {
     recent.removeAll { header, until in
-      guard until > now, state.featureLevel >= .forwardsPurgeHeaders else { return true }
+      guard until > now else { return true }
       guard let stack = header.stack else { return false }
       guard let purger = state.purgers[stack] else { return true }
       return header.reason == .unlisted && (purger.headers ?? []).contains(header.name.lowercased())

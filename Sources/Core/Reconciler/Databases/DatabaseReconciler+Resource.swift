@@ -27,7 +27,7 @@ extension DatabaseReconciler: ResourceReconciler {
     settings.databases = state.databases.keys
     settings.movingDatabases = state.databases.compactMap { name, database in
       // A switchover may wait seconds for requests. The driver polls fast by itself once it stops the server.
-      database.isMoving && !(database.isSwitching && state.holdsRequests) ? name : nil
+      database.isMoving && !(database.isSwitching && state.hasActiveNetwork) ? name : nil
     }
   }
 

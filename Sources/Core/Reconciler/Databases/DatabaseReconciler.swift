@@ -55,7 +55,7 @@ struct DatabaseReconciler: Sendable {
         continue
       }
       if database.isValidated(on: own) { validateParameters(of: database, &desired) }
-      rememberPosition(in: seen, of: database, state)
+      rememberPosition(in: seen, of: database)
       if maintain(database, seen, state, others: others, at: now, &desired) { continue }
       if let action = reconcile(database, assignment, seen, state, others: others, at: now) {
         desired.append(.database(action))
@@ -184,9 +184,8 @@ struct DatabaseReconciler: Sendable {
     return databaseMemories.values.contains(where: \.awaitsReport)
   }
 
-  private mutating func rememberPosition(in seen: DatabaseObservation, of database: Database, _ state: State)
-  {
-    guard state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
+  private mutating func rememberPosition(in seen: DatabaseObservation, of database: Database) {
+    guard database.mayServe(on: node),
       seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
     else { return }
     remember(
@@ -277,7 +276,7 @@ struct DatabaseReconciler: Sendable {
   private func report(_ seen: DatabaseObservation, _ state: State) -> DatabaseObservation {
     let memory = databaseMemories[seen.database] ?? DatabaseMemory()
     var reported = seen
-    reported.isUnproven = memory.proof != .given && state.featureLevel >= .recordsCommitPositions
+    reported.isUnproven = memory.proof != .given
     reported.verdict = memory.verdict
     if let warning = stopWarnings[seen.database] { reported.warnings.append(warning.message) }
     reported.maintenance.verdict = memory.maintenance.verdict
@@ -297,16 +296,13 @@ struct DatabaseReconciler: Sendable {
     for (name, seen) in databases where !databaseMemories.has(name) {
       guard let database = state.databases[name], !state.hasRemoved(name, observedAs: seen)
       else { continue }
-      rememberPosition(in: seen, of: database, state)
+      rememberPosition(in: seen, of: database)
     }
     report.acknowledged = acknowledged.values.filter { position in
       guard let database = state.databases[position.database] else { return false }
       return position.isNews(for: database)
     }
-    report.databases = databases.values.map {
-      let seen = self.report($0, state)
-      return state.featureLevel >= .skipsUnknownFields ? seen : seen.atFirstLevel
-    }
+    report.databases = databases.values.map { self.report($0, state) }
   }
 }
 

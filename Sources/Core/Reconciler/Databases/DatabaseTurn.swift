@@ -150,7 +150,7 @@ struct DatabaseTurn {
 
   private var releasing: DatabaseAction.Step? {
     guard case .solo = database.mode, let server = seen.primary, server.hasSlot else { return nil }
-    // A pair from before `FeatureLevel.recordsTransitions` is in no history.
+    // A pair that the first release formed is in no history.
     let reason = database.transitions.last?.reason
     let isReleased =
       reason == .zonesChanged || reason == .nodeRemoved || database.releasedNode(among: nodes) != nil

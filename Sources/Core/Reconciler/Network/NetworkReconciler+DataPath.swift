@@ -43,7 +43,7 @@ extension NetworkReconciler {
     return servers.contains { $0.database == name && $0.acceptsClients } ? address : nil
   }
 
-  /// Nil for a peer that runs no probe, such as one of an older release, whose filter drops ours.
+  /// Nil for a peer that runs no probe, and so may drop ours.
   private func probedSubnet(
     of peer: String, _ theirs: NetworkReport?, _ plan: NetworkPlan, _ state: State
   ) -> IPPrefix? {

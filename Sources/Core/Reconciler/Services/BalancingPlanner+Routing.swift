@@ -15,7 +15,7 @@ extension BalancingPlanner {
         name: name, gateway: pool.subnet.gateway.description,
         isInSameZone: state.nodes[name]?.zone == state.nodes[node]?.zone)
     }
-    var routing = ServiceRouting(
+    return ServiceRouting(
       gateway: subnet.gateway.description, peers: peers,
       services: state.services.keys.compactMap { route(to: $0, network) },
       databases: state.databases.values.compactMap { route(to: $0, network) },
@@ -25,8 +25,6 @@ extension BalancingPlanner {
         }
       }, probe: .init(address: network.servicePool.subnet.probeServiceAddress, server: subnet.probeAddress),
       tolerance: state.settings.tolerance)
-    routing.hasEarlierPeers = state.featureLevel < .exchangesPeerReports
-    return routing
   }
 
   private func route(to name: ServiceName, _ network: ClusterNetwork) -> ServiceRouting.ServiceRoute? {

@@ -124,10 +124,9 @@ extension RetainedOrphan {
 
 extension Report {
   /// The node's retained orphans. A removed task that the node still reports as a task does not count, because the node
-  /// may yet stop it. Only a task's report names its container, and at earlier levels the applied index has to tell.
+  /// may yet stop it. Only a task's report names its container.
   fileprivate func servingOrphans(in state: State) -> [TaskReport] {
-    guard state.featureLevel >= .reportsContainers || appliedIndex >= state.appliedIndex else { return [] }
-    return tasks.filter { $0.phase == .serving && $0.container.isEmpty && !state.tasks.has($0.task) }
+    tasks.filter { $0.phase == .serving && $0.container.isEmpty && !state.tasks.has($0.task) }
   }
 }
 

@@ -9,7 +9,7 @@ extension ServiceReconciler {
   mutating func taskReports(_ state: State) -> [TaskReport] {
     let reporter = TaskReporter(
       tasks: ownTasks(state), containers: containers ?? lastContainers ?? [], records: records,
-      level: state.featureLevel, runsBalancer: state.nodes.runsBalancer(node),
+      runsBalancer: state.nodes.runsBalancer(node),
       attached: state.network?.attachments.keys ?? [], serving: balancer?.serving)
     let reports = ownReports.stableValue(for: reporter, \.reports)
     let orphans = orphanReports(state)
@@ -18,7 +18,6 @@ extension ServiceReconciler {
 
   private func orphanReports(_ state: State) -> [TaskReport] {
     guard let containers else { return [] }
-    let isDetailed = state.featureLevel >= .skipsUnknownFields
     var reports: [TaskReport] = []
     for container in containers where !state.tasks.has(container.task) {
       // An orphan behind an unreachable load balancer does not count as serving.
@@ -26,10 +25,8 @@ extension ServiceReconciler {
       let phase: TaskReport.Phase =
         serves ? .serving : container.hasExited ? .ended(succeeded: false, message: "") : .starting
       var report = TaskReport(task: container.task, name: container.name, phase: phase)
-      if isDetailed {
-        report.identity = container.identity
-        report.isHung = container.isHung
-      }
+      report.identity = container.identity
+      report.isHung = container.isHung
       reports.append(report)
     }
     // A successor or an operation also waits for a container that the engine is still to start.
@@ -39,7 +36,7 @@ extension ServiceReconciler {
     for task in launching where !state.tasks.has(task.id) && !reports.contains(where: { $0.task == task.id })
     {
       var report = TaskReport(task: task.id, name: task.containerName, phase: .preparing)
-      if isDetailed { report.identity = task.identity }
+      report.identity = task.identity
       reports.append(report)
     }
     return reports

@@ -200,19 +200,16 @@ extension ServiceReconciler: ResourceReconciler {
 
   mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
-    fillImages(&report, state)
+    fillImages(&report)
     report.challenges = balancing?.frontends.flatMap(\.challenges).map(\.digest) ?? []
     if let balancing, !balancing.certificates.isEmpty, let balancer {
       let served = ServedRoutes(balancing: balancing, refused: balancer.refusedCertificates)
       report.routes = servedRoutes.stableValue(for: served, \.digests)
     }
-    if state.featureLevel >= .skipsUnknownFields {
-      report.refusedImages = faults.keys
-      report.oneOffs = oneOffs
-      report.memoryLimitBytes = memoryLimitBytes
-    }
+    report.refusedImages = faults.keys
+    report.oneOffs = oneOffs
+    report.memoryLimitBytes = memoryLimitBytes
     report.lacksEngine = isUnavailable("containers")
-    // At every level: a manager that has just started may not have applied any entry yet.
     report.awaitsEngine = report.description.runsContainers && containers == nil && !report.lacksEngine
   }
 }

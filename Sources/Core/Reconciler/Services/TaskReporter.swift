@@ -6,7 +6,6 @@ struct TaskReporter: Equatable, Sendable {
   let tasks: [OwnTask]
   let containers: [ContainerObservation]
   let records: SortedMap<TaskID, LocalTask>
-  let level: FeatureLevel
   let runsBalancer: Bool
   /// The tasks on the cluster network.
   let attached: [TaskID]
@@ -20,14 +19,12 @@ struct TaskReporter: Equatable, Sendable {
       let record = records[own.id] ?? LocalTask()
       let container = containers.first { $0.task == own.id } ?? record.job?.container
       var report = TaskReport(task: own.id, name: own.containerName, phase: phase(of: own, record, container))
-      if level >= .skipsUnknownFields { report.identity = own.task.identity }
+      report.identity = own.task.identity
       guard let container else { return report }
       if container.isHealthy { report.closedPorts = record.ports.overdue }
-      if level >= .reportsContainers { report.container = container.container }
-      if level >= .skipsUnknownFields {
-        addHealth(of: container, record, to: &report)
-        addListeners(of: container, own, record.ports, to: &report)
-      }
+      report.container = container.container
+      addHealth(of: container, record, to: &report)
+      addListeners(of: container, own, record.ports, to: &report)
       return report
     }
   }

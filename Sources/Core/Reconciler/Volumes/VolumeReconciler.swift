@@ -79,11 +79,7 @@ struct VolumeReconciler: ResourceReconciler {
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
-    report.volumeSteps = steps.map { step in
-      var step = step
-      step.outcome = step.outcome?.limited(to: state.featureLevel)
-      return step
-    }
+    report.volumeSteps = steps
     for volume in state.volumes.values {
       guard let proof = volume.search(on: node), let seen = sightings.first(where: { $0.proof == proof })
       else { continue }

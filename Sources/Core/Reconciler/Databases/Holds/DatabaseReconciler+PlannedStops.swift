@@ -32,7 +32,7 @@ extension DatabaseReconciler {
       !known.has(name) || !databases.has(name)
     }
     stopWarnings.removeAll { [now = pass.now] _, warning in warning.until <= now }
-    guard state.holdsRequests else {
+    guard state.hasActiveNetwork else {
       plannedStops = SortedMap()
       return
     }
@@ -149,9 +149,7 @@ extension DatabaseReconciler {
       events.append(
         ClusterEvent(.holdTimedOut, .database(id.database), reason: "database \(id.database): \(message)"))
     }
-    guard state.featureLevel >= .holdsConnections, state.databases[id.database]?.serviceName != nil else {
-      return entering(.stopping)
-    }
+    guard state.databases[id.database]?.serviceName != nil else { return entering(.stopping) }
     return StopProgress(stop: PlannedStop(id: id, phase: .closing), since: progress.since)
   }
 }

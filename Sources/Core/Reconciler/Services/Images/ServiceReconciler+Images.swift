@@ -51,7 +51,7 @@ extension ServiceReconciler {
     let running = tasks.filter { task in
       containers.contains { $0.task == task.id && $0.condition == .running }
     }
-    let offersSpares = own.description.isManager && pass.excerpt.state.featureLevel >= .copiesImages
+    let offersSpares = own.description.isManager
     var requests: [(urgency: ImageNeeds.Urgency, request: ImageRequest)] = []
     for (key, need) in needs {
       let urgency = isAwaited(image: key) ? .awaited : need.urgency
@@ -117,9 +117,7 @@ extension ServiceReconciler {
     let key = need.image.key
     let nodes = pass.excerpt.state.nodes
     let senders = pass.others.filter { report in
-      guard report.copiesImages, !report.lacksEngine, let sender = nodes[report.description.name] else {
-        return false
-      }
+      guard !report.lacksEngine, let sender = nodes[report.description.name] else { return false }
       return sender.sendsImages(to: own)
     }
     let holders = senders.filter { $0.holds(image: key) }.map(\.description)
@@ -185,11 +183,10 @@ extension ServiceReconciler {
     }
   }
 
-  func fillImages(_ report: inout Report, _ state: State) {
+  func fillImages(_ report: inout Report) {
     report.images = images.compactMap { key, image in
       image.isHeld || image.failure != nil ? ImageReport(image: key, failure: image.failure) : nil
     }
-    guard state.featureLevel >= .copiesImages else { return }
     report.pullingImages = images.compactMap { key, image in
       guard let search = image.search, search.isPulling else { return nil }
       return key
@@ -198,10 +195,5 @@ extension ServiceReconciler {
 }
 
 extension Report {
-  /// Whether the node reports that it is pulling the image. A node that does not report its pulls is not waited for,
-  /// because it may never get the image.
-  fileprivate func isPulling(image key: String) -> Bool {
-    guard let pullingImages else { return false }
-    return pullingImages.contains(key)
-  }
+  fileprivate func isPulling(image key: String) -> Bool { pullingImages?.contains(key) == true }
 }
