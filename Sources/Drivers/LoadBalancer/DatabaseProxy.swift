@@ -56,9 +56,6 @@ struct DatabaseProxy: Hashable {
   /// Has a server for each position, which is up while that position's role fits the address.
   func roleBackend(_ address: Address) -> String { "roles:\(route.name):\(address)" }
 
-  /// Asks a peer of version 0.5.0 for the roles.
-  func roleBackend(of peer: ServiceRouting.Peer) -> String { "roles:\(route.name):peer:\(peer.name)" }
-
   var committed: Roles {
     func position(_ name: String?) -> Int { servers.first { $0.server.name == name }?.position ?? 0 }
     return Roles(

@@ -13,7 +13,7 @@ struct PeerReport {
   static let noTask = "0/0"
   /// The node may have a task. If it has none, it passes the request on.
   static let unknown = "1/\(saturated)"
-  /// The statuses of a peer that sends reports. Version 0.5.0 answers 404.
+  /// The statuses of a peer that sends reports. One whose HAProxy still has a configuration of 0.5.0 answers 404.
   static let statuses = [200, 304]
 
   static func variable(of peer: String) -> String { "proc.report_\(fingerprint(peer))" }

@@ -144,21 +144,24 @@ struct PeerReportTests {
     }
   }
 
-  @Test("a peer that stops reporting, as after a downgrade, gets requests and is asked for the roles")
+  @Test(
+    "in a stopped upgrade, a peer whose HAProxy sends no reports yet gets requests, and finds the tasks here")
   func earlierPeer() async throws {
     try await ProxyNode.run(2) { nodes in
       for node in nodes {
         setSites(1, on: node)
-        node.routing.hasEarlierPeers = true
         try await node.apply()
       }
       try await idle()
-      try await stopReporting(nodes[1])
       let task = try await nodes[1].startTask(1)
-      setSites(1, on: nodes[1], epoch: 2, primary: "b")
       nodes[1].routing.services[0].servers = [task.task]
       try await nodes[1].apply()
-      try await eventually("the node follows") { try await nodes[0].connect(5432).ping() == "b" }
+      try await stopReporting(nodes[1])
+      let worker = await nodes[0].balancer.worker
+      try await eventually("the peer answers without a report") {
+        try await worker.peerReports(among: worker.servers()).map(\.text) == [nil]
+      }
+      #expect(try await nodes[0].connect(5432).ping() == "a")
       #expect(try await nodes[0].connect(address: 3).request()["server"] == "1_0")
       let routes = try await Connection(nodes[1].routing.gateway, GatewayPort.status)
       #expect(try await routes.request("GET /routes/service:web0").status == 200)

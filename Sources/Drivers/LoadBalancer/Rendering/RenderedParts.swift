@@ -7,7 +7,7 @@ final class RenderedParts: Sendable {
   /// Everything that a text depends on, except for the settings that are fixed while tercetd runs.
   enum Source: Hashable {
     case route(Route, token: Int)
-    case database(DatabaseProxy, Tolerance, hasEarlierPeers: Bool)
+    case database(DatabaseProxy, Tolerance)
     case page(String)
     case pageFingerprint(String)
   }

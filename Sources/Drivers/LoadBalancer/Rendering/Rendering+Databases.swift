@@ -7,13 +7,9 @@ extension Rendering {
   private typealias Roles = DatabaseProxy.Roles
 
   func backends(of database: DatabaseProxy) -> String {
-    let hasEarlierPeers = balancing.routing?.hasEarlierPeers ?? false
-    return parts.text(of: .database(database, tolerance, hasEarlierPeers: hasEarlierPeers)) {
-      var sections = DatabaseProxy.Address.allCases.flatMap {
-        [sessions(database, $0), roleChecks(database, $0)]
-      }
-      if hasEarlierPeers { sections += database.peers.map { rolesCheck(database, at: $0) } }
-      return sections.joined(separator: "\n\n")
+    parts.text(of: .database(database, tolerance)) {
+      DatabaseProxy.Address.allCases.flatMap { [sessions(database, $0), roleChecks(database, $0)] }
+        .joined(separator: "\n\n")
     }
   }
 

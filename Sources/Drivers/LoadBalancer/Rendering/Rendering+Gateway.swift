@@ -79,7 +79,7 @@ extension Rendering {
       bind(routing, GatewayPort.status)
       "option idle-close-on-response"
       answerWithReport
-      answerEarlierPeers
+      answerRouteChecks
       "http-request return status 404"
     }
   }

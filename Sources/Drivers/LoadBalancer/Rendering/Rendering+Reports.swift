@@ -80,29 +80,10 @@ extension Rendering {
       + "if \(condition) !{ var(\(PeerReport.statusVariable(of: peer.name))) -m int \(statuses) }"
   }
 
-  // MARK: Nodes of version 0.5.0
-
-  /// For the status frontend. Such nodes check each route and each database on its own.
-  @Lines var answerEarlierPeers: [String] {
+  /// For the status frontend. HAProxy outlives its tercetd, so after a stopped upgrade a peer may still have a configuration of
+  /// 0.5.0 or earlier. That checks each route on its own, and passes no request to a node that answers 404.
+  @Lines var answerRouteChecks: [String] {
     "http-request set-var(sess.route) path,field(3,/)"
     "http-request return status 200 if { path_beg /routes/ } { \(hasServers(.local)) }"
-    for database in balancing.databases {
-      "http-request return status 200 hdr \(Self.rolesHeader) %[var(\(database.committedVariable))] "
-        + "if { path /\(database.id) }"
-    }
-  }
-
-  private static let rolesHeader = "x-tercet-roles"
-
-  /// Asks a peer that may send no reports for a database's roles. One that lacks the database answers 404 without the header.
-  func rolesCheck(_ database: DatabaseProxy, at peer: ServiceRouting.Peer) -> String {
-    section("backend \(database.roleBackend(of: peer))") {
-      "option httpchk"
-      Self.peerRequest("/\(database.id)")
-      "http-check expect status 200,404"
-      // `res.hdr_val` keeps only 32 bits.
-      "http-check set-var(\(database.variable(of: peer))) res.hdr(\(Self.rolesHeader)),add(0)"
-      "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(Self.peerCheck)"
-    }
   }
 }

@@ -41,7 +41,6 @@ struct RenderingTests {
       newParts { $0.routing?.services.append(.init(name: "new", address: "10.200.0.20", servers: [])) } == 1)
     #expect(newParts { $0.routing?.tolerance = .shortest } == 1)
     #expect(newParts { $0.routing?.peers.removeLast() } == 1)
-    #expect(newParts { $0.routing?.hasEarlierPeers = true } == 1)
     let layout = rendering.layout
     #expect(newParts { $0.frontends[0].ruledRoutes[0].rules.unavailablePage = "Later" } == 2)
     #expect(rendering.layout != layout)
