@@ -9,7 +9,7 @@ struct GuardChannelTests {
   private static let claims = [IngressFence.Claim(stack: "shop", generation: 7, isHeld: true)]
   private static let addressOfA: [UInt8] = [10, 0, 0, 1]
   private static let addressOfB: [UInt8] = [10, 0, 0, 2]
-  private static let released = Array("tercet-ask c1 a\nclaim shop 7 held\n".utf8)
+  private static let unsigned = Array("tercet-ask c1 a\nclaim shop 7 held\n".utf8)
 
   private var a = GuardChannel()
   private var b = GuardChannel()
@@ -40,19 +40,21 @@ struct GuardChannelTests {
     b.open(datagram[...], from: Self.addressOfA, recordOfB, at: now)
   }
 
-  private mutating func ask() -> [UInt8] {
+  private mutating func ask() throws -> [UInt8] {
     now = now + IngressFence.interval
-    return a.question(Self.claims, to: "b", recordOfA, at: now)
+    let question = a.question(Self.claims, to: "b", recordOfA, at: now)
+    return try #require(question)
   }
 
   /// One question of a and its answer.
   @discardableResult
   private mutating func exchange() throws -> (question: [UInt8], answer: [UInt8], fresh: [Bool]) {
-    let question = ask()
+    let question = try ask()
     let opened = atB(question)
     let asked = try #require(opened)
     #expect(asked.claims == Self.claims && asked.sender == "a" && asked.kind == .question)
-    let answer = b.answer(Self.claims, to: asked, recordOfB, at: now)
+    let written = b.answer(Self.claims, to: asked, recordOfB, at: now)
+    let answer = try #require(written)
     return (question, answer, [asked.isFresh, atA(answer)?.isFresh == true])
   }
 
@@ -71,7 +73,7 @@ struct GuardChannelTests {
     try exchange()
     let (question, answer, _) = try exchange()
     var fresh = [atB(question)?.isFresh, atA(answer)?.isFresh]
-    let withheld = ask()
+    let withheld = try ask()
     now = now + IngressFence.answerWithin
     fresh.append(atB(withheld)?.isFresh)
     try exchange()
@@ -82,14 +84,17 @@ struct GuardChannelTests {
     #expect(fresh == [false, false, false, false, false])
   }
 
-  @Test("a datagram is refused if it is changed, cut short, reflected, unsigned or signed by a third node")
+  @Test(
+    "a datagram is refused if it is changed, cut short, reflected, misplaced, unsigned or signed by a third node"
+  )
   mutating func forgeries() throws {
     try exchange()
-    let question = ask()
+    let question = try ask()
     var third = Self.record(of: "c")
     third.node = "a"
-    var forged = [Self.released, a.question(Self.claims, to: "b", third, at: now)]
-    forged.append(a.question(Self.claims, to: "c", recordOfA, at: now))
+    let byThird = a.question(Self.claims, to: "b", third, at: now)
+    let forThird = a.question(Self.claims, to: "c", recordOfA, at: now)
+    var forged = [Self.unsigned, try #require(byThird), try #require(forThird)]
     for place in question.indices {
       forged.append(Array(question[..<place]))
       var changed = question
@@ -98,19 +103,18 @@ struct GuardChannelTests {
     }
     let accepted = forged.filter { atB($0) != nil }
     let reflected = a.open(question[...], from: Self.addressOfA, recordOfA, at: now)
+    let misplaced = b.open(question[...], from: [10, 0, 0, 9], recordOfB, at: now)
     let genuine = atB(question)
-    #expect(accepted == [] && reflected == nil && genuine?.isFresh == true)
+    #expect(accepted == [] && reflected == nil && misplaced == nil && genuine?.isFresh == true)
   }
 
-  @Test(
-    "until both nodes have a key, they exchange the datagrams of version 0.2", arguments: ["", "a", "bc"])
-  mutating func released(keyed: String) throws {
+  @Test("until both nodes have a key, they send and accept no datagram", arguments: ["", "a", "bc"])
+  mutating func withoutKey(keyed: String) throws {
+    let signed = try ask()
     recordOfA = Self.record(of: "a", keyed: keyed)
     recordOfB = Self.record(of: "b", keyed: keyed)
-    let (question, answer, fresh) = try exchange()
-    #expect(question == Self.released && fresh == [true, true])
-    #expect(answer == Array("tercet-answer c1 b\nclaim shop 7 held\n".utf8))
-    let misplaced = b.open(question[...], from: [10, 0, 0, 9], recordOfB, at: now)
-    #expect(misplaced == nil)
+    let question = a.question(Self.claims, to: "b", recordOfA, at: now)
+    let accepted = [signed, Self.unsigned].filter { atB($0) != nil }
+    #expect(question == nil && accepted == [])
   }
 }

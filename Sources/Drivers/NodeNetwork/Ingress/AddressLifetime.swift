@@ -14,8 +14,8 @@ enum AddressLifetime {
   }
 
   /// The options of `ip address replace`, which `extend` repeats. A deprecated IPv6 address is not chosen as a source.
-  static func options(for binding: IngressRecord.Binding, expires: Bool, tolerance: Tolerance) -> String {
-    let valid = expires ? "\(seconds(tolerance))" : "forever"
+  static func options(for binding: IngressRecord.Binding, tolerance: Tolerance) -> String {
+    let valid = seconds(tolerance)
     if binding.address.isIPv6 { return "nodad noprefixroute valid_lft \(valid) preferred_lft 0" }
     let scope = binding.device == HostInterfaces.loopback ? "scope host " : ""
     return "\(scope)valid_lft \(valid) preferred_lft \(valid)"

@@ -10,7 +10,7 @@ import Raft
 ///     stamp SESSION TIME SESSION TIME      the sender's stamp, and one that it has had from the receiver
 ///     mac BASE64                           HMAC-SHA256 of all lines before
 ///
-/// A pair of nodes without a key omits the last two lines, like version 0.2, and trusts the source address.
+/// A pair of nodes exchanges no datagram until it has a key. Meanwhile only the lease keeps an address.
 ///
 /// The receiver reads the age of its own stamp on its own clock. So replays are detected without synchronised
 /// clocks or stored counters, also after a restart.
@@ -30,9 +30,9 @@ struct GuardChannel {
     let kind: Kind
     let sender: String
     let claims: [IngressFence.Claim]
-    var stamp = Stamp()
+    let stamp: Stamp
     /// False if it may be a replay. So is the first question, whose sender has no stamp to return yet.
-    var isFresh = true
+    let isFresh: Bool
   }
 
   /// `mac `, 32 bytes in Base64 and the line break.
@@ -43,13 +43,13 @@ struct GuardChannel {
   private var latest: [String: Stamp] = [:]
 
   func question(_ claims: [IngressFence.Claim], to peer: String, _ record: IngressRecord, at now: Instant)
-    -> [UInt8]
+    -> [UInt8]?
   {
     datagram(.question, claims, to: peer, returning: latest[peer] ?? Stamp(), record, at: now)
   }
 
   func answer(_ claims: [IngressFence.Claim], to question: Message, _ record: IngressRecord, at now: Instant)
-    -> [UInt8]
+    -> [UInt8]?
   {
     datagram(.answer, claims, to: question.sender, returning: question.stamp, record, at: now)
   }
@@ -58,13 +58,12 @@ struct GuardChannel {
     _ kind: Kind, _ claims: [IngressFence.Claim], to peer: String, returning stamp: Stamp,
     _ record: IngressRecord,
     at now: Instant
-  ) -> [UInt8] {
+  ) -> [UInt8]? {
+    guard let key = record.keys[peer] else { return nil }
     var text = "\(kind.rawValue) \(record.cluster) \(record.node)\n" + claims.map(\.line).joined()
-    if let key = record.keys[peer] {
-      text += "stamp \(session) \(now.nanoseconds) \(stamp.session) \(stamp.nanoseconds)\n"
-      let code = HMAC<SHA256>.authenticationCode(for: Data(text.utf8), using: SymmetricKey(data: key))
-      text += "mac \(Data(code).base64EncodedString())\n"
-    }
+    text += "stamp \(session) \(now.nanoseconds) \(stamp.session) \(stamp.nanoseconds)\n"
+    let code = HMAC<SHA256>.authenticationCode(for: Data(text.utf8), using: SymmetricKey(data: key))
+    text += "mac \(Data(code).base64EncodedString())\n"
     return Array(text.utf8)
   }
 
@@ -77,20 +76,20 @@ struct GuardChannel {
       head[1] == record.cluster,
       head[2] != record.node, record.address(of: head[2])?.bytes == source
     else { return nil }
-    var message = Message(
-      kind: kind, sender: head[2], claims: rows.compactMap { IngressFence.Claim(words: $0) })
-    guard let key = record.keys[message.sender] else { return message }
-    guard Self.isAuthentic(packet, key: key), let words = rows.first(where: { $0.first == "stamp" }),
-      words.count >= 5,
+    let sender = head[2]
+    guard let key = record.keys[sender], Self.isAuthentic(packet, key: key),
+      let words = rows.first(where: { $0.first == "stamp" }), words.count >= 5,
       let theirSession = UInt64(words[1]), let sentAt = Int64(words[2]), let returnedAt = Int64(words[4])
     else { return nil }
-    message.stamp = Stamp(session: theirSession, nanoseconds: sentAt)
-    let last = latest[message.sender] ?? Stamp()
-    message.isFresh =
+    let stamp = Stamp(session: theirSession, nanoseconds: sentAt)
+    let last = latest[sender] ?? Stamp()
+    let isFresh =
       UInt64(words[3]) == session && returnedAt > now.nanoseconds - IngressFence.answerWithin.nanoseconds
       && (theirSession != last.session || sentAt > last.nanoseconds)
-    if message.isFresh { latest[message.sender] = message.stamp }
-    return message
+    if isFresh { latest[sender] = stamp }
+    return Message(
+      kind: kind, sender: sender, claims: rows.compactMap { IngressFence.Claim(words: $0) }, stamp: stamp,
+      isFresh: isFresh)
   }
 
   private static func isAuthentic(_ packet: ArraySlice<UInt8>, key: Data) -> Bool {

@@ -152,7 +152,7 @@ public actor IngressDriver {
     let missing = new.addresses.filter { $0.stack == stack && !$0.exists(on: host) }
     let routes = new.routes.filter { $0.stack == stack }
     var commands = missing.map {
-      "address replace \($0.target) \(AddressLifetime.options(for: $0, expires: new.addressesExpire, tolerance: tolerance))"
+      "address replace \($0.target) \(AddressLifetime.options(for: $0, tolerance: tolerance))"
     }
     commands += routes.map { "route replace \(Self.route($0))" }
     guard !missing.isEmpty else {
@@ -263,7 +263,7 @@ public actor IngressDriver {
   private func extendAddresses() {
     nextExtension = .now + .milliseconds(AddressLifetime.intervalMilliseconds)
     let lasting = record.lastingAddresses
-    guard record.addressesExpire, !lasting.isEmpty, let host = try? HostInterfaces.read() else { return }
+    guard !lasting.isEmpty, let host = try? HostInterfaces.read() else { return }
     for binding in lasting where binding.exists(on: host) {
       do { try AddressLifetime.extend(binding, tolerance: tolerance) } catch {
         failures[binding.stack] = (error.description, .now)

@@ -64,8 +64,7 @@ public struct IngressGuard {
   private mutating func extendAddresses() -> [IngressRecord.Binding] {
     let now = Self.now
     let proven = record.lastingAddresses.filter { fence.extends($0.stack, at: now) }
-    guard record.addressesExpire, now >= nextExtension, !proven.isEmpty, let host = try? HostInterfaces.read()
-    else { return [] }
+    guard now >= nextExtension, !proven.isEmpty, let host = try? HostInterfaces.read() else { return [] }
     nextExtension = now + .milliseconds(AddressLifetime.intervalMilliseconds)
     let extended = proven.filter { $0.exists(on: host) || fence.restores($0.stack, at: now) }
     // tercetd extends them too, and reports a failure.
@@ -86,8 +85,8 @@ public struct IngressGuard {
     }
   }
 
-  private func send(_ datagram: [UInt8], to node: String) {
-    guard let socket, let address = record.address(of: node) else { return }
+  private func send(_ datagram: [UInt8]?, to node: String) {
+    guard let datagram, let socket, let address = record.address(of: node) else { return }
     RawSocketAddress(address, port: IngressPlan.guardPort).send(datagram, through: socket)
   }
 

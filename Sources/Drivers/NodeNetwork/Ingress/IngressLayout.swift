@@ -18,7 +18,6 @@ struct IngressLayout {
     record.cluster = plan.cluster
     record.node = plan.node
     record.peers = plan.peers
-    record.addressesExpire = plan.addressesExpire
     for entry in plan.entries where entry.role != .standby {
       let mayTake = entry.mayTake && hasLease && obstacle(to: entry) == nil
       for (place, address) in entry.specification.interfaceAddresses.enumerated()

@@ -25,8 +25,6 @@ struct IngressRecord: Equatable, Sendable {
   var peers: [IngressPlan.Peer] = []
   /// By peer: see `GuardKeys`.
   var keys: [String: Data] = [:]
-  /// See `IngressPlan.addressesExpire`.
-  var addressesExpire = false
   var claims: [IngressFence.Claim] = []
   var addresses: [Binding] = []
   var routes: [Binding] = []
@@ -48,7 +46,6 @@ struct IngressRecord: Equatable, Sendable {
         let binding = Binding(stack: words[1], address: address, device: words[3])
         if words[0] == "route" { routes.append(binding) } else { addresses.append(binding) }
       case "key" where words.count >= 3: keys[words[1]] = Data(base64Encoded: words[2])
-      case "addresses": addressesExpire = words[1] == "expire"
       case "table": tables.append(words[1])
       default: if let claim = IngressFence.Claim(words: words) { claims.append(claim) }
       }
@@ -61,7 +58,8 @@ struct IngressRecord: Equatable, Sendable {
       text += "peer \(peer.name) \(peer.address) \(peer.isManager ? "manager" : "worker")\n"
     }
     for (peer, key) in keys { text += "key \(peer) \(key.base64EncodedString())\n" }
-    if addressesExpire { text += "addresses expire\n" }
+    // A guard of 0.6.0 or earlier runs until it is replaced, and extends no address without this line.
+    text += "addresses expire\n"
     for claim in claims { text += claim.line }
     for each in addresses { text += "address \(each.stack) \(each.address) \(each.device)\n" }
     for each in routes { text += "route \(each.stack) \(each.address) \(each.device)\n" }
