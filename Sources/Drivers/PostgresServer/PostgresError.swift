@@ -27,8 +27,8 @@ public enum PostgresError: QuotingError, Hashable {
   case invalid(field: String, reason: FailureText)
   /// The error of the health probe on the primary, or on a copy of it.
   case damagedPrimary(String)
-  /// The primary has not shown that the site's database opens. `isRejected`: by its `pg_hba.conf`.
-  case uncheckedPrimary(String, isRejected: Bool)
+  /// The primary has not shown that the site's database opens.
+  case uncheckedPrimary(String)
   case parameterRefused(name: String, reason: String)
   /// The desired parameters do not work on this node.
   case parametersKept(reason: FailureText)
@@ -77,9 +77,8 @@ public enum PostgresError: QuotingError, Hashable {
     case .damagedPrimary(let message):
       "the primary's data is damaged, so it does not replace the data here: \(quoting: message). "
         + "To serve from the data here, restart the primary with `tercet db restart`, and follow `tercet status`"
-    case .uncheckedPrimary(let message, let isRejected):
+    case .uncheckedPrimary(let message):
       "the primary has not answered the check for damage, so it does not replace the data here: \(quoting: message). "
-        + (isRejected ? "If its manager runs an earlier release, upgrade that. " : "")
         + "`tercet db reinit` makes a full copy instead, and tests that"
     case .parameterRefused(let name, let reason):
       "Postgres parameter “\(name)” is refused: \(reason)"

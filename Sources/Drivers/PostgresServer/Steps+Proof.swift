@@ -102,11 +102,10 @@ extension Steps {
       switch answer {
       case .intact: return
       case .damaged: throw PostgresError.damagedPrimary(message)
-      case .unknown:
-        throw PostgresError.uncheckedPrimary(message, isRejected: code == "28000")
+      case .unknown: throw PostgresError.uncheckedPrimary(message)
       }
     } catch {
-      throw PostgresError.uncheckedPrimary("\(error)", isRejected: false)
+      throw PostgresError.uncheckedPrimary("\(error)")
     }
     if let lost { throw PostgresError.damagedPrimary("the catalog's file \(lost) is missing or empty") }
   }

@@ -6,7 +6,8 @@ import Cluster
 /// hashing apply, but no backend is asked and no real page is purged.
 struct PurgeProof {
   enum Verdict: Hashable {
-    /// This `tercet.vcl` is an earlier one, which takes no purge through the site's rules.
+    /// The active VCL makes no test pages: it switches to a VCL label, or has an earlier `tercet.vcl`. A purge through the
+    /// site's rules could reach the backend.
     case literalOnly
     /// A quick purge removes the page for every scheme.
     case quick

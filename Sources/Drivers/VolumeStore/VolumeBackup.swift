@@ -38,7 +38,7 @@ struct VolumeBackup: Sendable {
 
     init() {}
 
-    /// A note of the previous release has seven fields.
+    /// A note of an earlier release may have only seven fields.
     init?(note: [String]?) {
       guard let note, note.count >= 7, let started = Int64(note[1]) else { return nil }
       id = note[0]

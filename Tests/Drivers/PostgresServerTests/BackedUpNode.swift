@@ -67,7 +67,6 @@ struct BackedUpNode {
   func perform(_ request: BackupRequest) async throws -> (outcome: BackupOutcome, token: String) {
     let token = "run\(UInt32.random(in: 0 ... .max))"
     var work = BackupWork(token: token, request: request, specification: specification)
-    work.awaitsTestCommit = request.kind == .drill
     // The database is its own copy's target. A source without a repository is read from its server.
     if let source = request.source {
       work.target = specification

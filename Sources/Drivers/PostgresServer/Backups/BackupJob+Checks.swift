@@ -22,7 +22,7 @@ extension BackupJob {
     }
     progress("archiving WAL")
     guard work.request.kind == .restore else {
-      guard work.awaitsTestCommit else { return nil }
+      guard work.request.kind == .drill else { return nil }
       try await awaitTestCommit()
       return .testCommit(failure: nil)
     }

@@ -68,7 +68,7 @@ extension BackupJob {
   {
     var outcome = BackupOutcome(.succeeded, message)
     outcome.warnings = warnings.map { FailureText($0) }
-    if work.reportsOrigin { outcome.origin = origin }
+    if work.target == nil { outcome.origin = origin }
     return outcome
   }
 

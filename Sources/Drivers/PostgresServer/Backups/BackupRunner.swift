@@ -269,7 +269,7 @@ final class BackupRunner: Sendable {
       level: outcome.verdict == .succeeded ? .info : .error,
       "database \(database): \(work.request.kind) \(outcome.verdict == .succeeded ? "done" : "failed"): \(outcome.message.encoded)"
     )
-    note { $0.outcome = outcome.limited(to: work.featureLevel) }
+    note { $0.outcome = outcome }
   }
 
   /// Removes the files of finished runs and removed databases, including those of an earlier process.
