@@ -134,9 +134,10 @@ add(
   in: "Sources/Core",
   // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
   module("WireFormat", []),
-  module("Timing", ["WireFormat"]),
+  module("Quantities", []),
+  module("Timing", ["Quantities", "WireFormat"]),
   module("Raft", ["Timing"], exclude: ["README.md"]),
-  module("Cron", ["WireFormat"]),
+  module("Cron", ["Timing"]),
   module("TextTemplates", []),
   module("BanExpressions", []),
   module("Spelling", []),
@@ -172,7 +173,7 @@ add(
     ]))
 add(
   in: "Sources/Interfaces",
-  module("YAMLReader", [yams]),
+  module("YAMLReader", ["Quantities", yams]),
   module("MonitoringLabels", ["Cluster"]),
   module("StackFile", ["YAMLReader", "MonitoringLabels", "Spelling", crypto]),
   module("APIDocuments", ["Cluster"]),
@@ -235,6 +236,7 @@ add(
 add(
   in: "Tests/Core",
   tests("WireFormatTests", ["WireFormat"]),
+  tests("QuantitiesTests", ["Quantities", "Timing"]),
   tests("SpellingTests", ["Spelling"]),
   tests("RaftTests", ["Raft", "Simulation"]),
   tests("ClusterTests", ["Cluster", "Mutation"]),

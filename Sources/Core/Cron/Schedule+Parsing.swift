@@ -1,3 +1,5 @@
+internal import Timing
+
 extension Schedule.Pattern {
   private static let descriptors: [(name: String, fields: String)] = [
     ("@yearly", "0 0 1 1 *"), ("@annually", "0 0 1 1 *"), ("@monthly", "0 0 1 * *"), ("@weekly", "0 0 * * 0"),
@@ -22,25 +24,18 @@ extension Schedule.Pattern {
     }
   }
 
-  private static let secondsPerUnit: [Substring: Double] = [
-    "ns": 1e-9, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600,
-  ]
-
   /// A duration in Go's syntax. As in robfig/cron, fractions of a second are dropped and the minimum is one second.
   private static func interval(_ text: String) throws(ScheduleError) -> Int64 {
-    var rest = text[...]
+    let malformed = ScheduleError(
+      "`@every` needs a duration, not `\(text)`",
+      remedy: "write one such as `@every 1h30m`; the units are h, m and s")
+    guard !text.hasPrefix("+"), let terms = try? GoDuration.terms(text) else { throw malformed }
+    // A stored schedule is parsed again when it is read, so this sum must keep its rounding.
     var seconds = 0.0
-    repeat {
-      let number = rest.prefix { $0.isASCII && $0.isNumber || $0 == "." }
-      let unit = rest.dropFirst(number.count).prefix { !($0.isASCII && $0.isNumber || $0 == ".") }
-      rest = rest.dropFirst(number.count + unit.count)
-      guard let value = Double(number), let factor = secondsPerUnit[unit] else {
-        throw ScheduleError(
-          "`@every` needs a duration, not `\(text)`",
-          remedy: "write one such as `@every 1h30m`; the units are h, m and s")
-      }
-      seconds += value * factor
-    } while !rest.isEmpty
+    for term in terms {
+      guard let value = Double(term.number) else { throw malformed }
+      seconds += value * (Double(term.unit.nanoseconds) / 1e9)
+    }
     guard seconds > 0, seconds <= 87_840 * 3600 else {
       throw ScheduleError("the interval `\(text)` must be more than zero and at most ten years")
     }

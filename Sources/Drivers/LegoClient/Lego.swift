@@ -4,6 +4,7 @@ package import Cluster
 import Foundation
 import ProgramRunner
 import Support
+internal import Timing
 
 /// Runs lego once for each order. It keeps nothing between orders: the account's key comes from the log.
 package struct Lego: Sendable {
@@ -93,7 +94,7 @@ package struct Lego: Sendable {
         }
       } catch is DeadlineExceeded {
         // Newer versions of lego sleep for the time in `Retry-After`.
-        let failure = OrderFailure("lego did not finish within \(limit / 60_000) minutes")
+        let failure = OrderFailure("lego did not finish within \(DurationText(milliseconds: limit))")
         throw await complete(failure, of: invocation, as: account, isThrottled: true)
       }
       guard result.isSuccess else { throw await failure(in: result.output, of: invocation, as: account) }

@@ -1,4 +1,5 @@
 public import Cluster
+internal import Quantities
 
 /// Why a step on a database server failed: what happened, where, and what to do.
 public enum PostgresError: QuotingError, Hashable {
@@ -97,7 +98,7 @@ public enum PostgresError: QuotingError, Hashable {
     case .unreadableData(let directory, let reason):
       "\(directory) does not hold usable Postgres data: \(reason). Move it elsewhere to have it cloned again"
     case .diskTooSmall(let directory, let needed, let free, let old):
-      "the copy needs \(needed / 1_000_000) MB more on the disk of \(directory), and \(free / 1_000_000) MB are free. Make room there, or move old data elsewhere that no server uses: \(old.joined(separator: ", "))"
+      "the copy needs \(SizeText(bytes: needed)) more on the disk of \(directory), and \(SizeText(bytes: free)) are free. Make room there, or move old data elsewhere that no server uses: \(old.joined(separator: ", "))"
     case .wrongRole(let database, let reason):
       "database \(database): \(reason)"
     case .notRunning(let database):

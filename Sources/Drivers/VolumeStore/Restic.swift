@@ -4,6 +4,8 @@ internal import ProgramRunner
 internal import Support
 internal import Synchronization
 
+internal import struct Timing.DurationText
+
 /// One of the restic repositories of a volume, or of the cluster's exports. It works with restic 0.14, which has neither
 /// exit codes nor JSON for its errors.
 struct Restic: Sendable {
@@ -102,7 +104,7 @@ struct Restic: Sendable {
 
   private var stall: VolumeError {
     VolumeError(
-      "restic has made no progress for \(stallLimit.components.seconds) s; check \(settings.location)")
+      "restic has made no progress for \(DurationText(stallLimit)); check \(settings.location)")
   }
 
   /// Runs a command that reports no progress of its own, and ends it when it moves under 1 MB within the stall limit.

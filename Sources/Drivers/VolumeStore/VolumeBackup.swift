@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Foundation
 internal import ProgramRunner
+internal import Quantities
 internal import Support
 
 /// One step of a volume's backup.
@@ -359,7 +360,7 @@ struct VolumeBackup: Sendable {
         "the new backup cannot be read back from \(restic.settings.location); check the storage")
     }
     var notes = [
-      "backup \(VolumeCatalog.label(at: copy.startedMilliseconds)) of \(sizeText(copy.bytes)), \(sizeText(copy.addedBytes)) new"
+      "backup \(VolumeCatalog.label(at: copy.startedMilliseconds)) of \(SizeText(bytes: copy.bytes)), \(SizeText(bytes: copy.addedBytes)) new"
     ]
     var hasExpiredFormer = false
     var warnings = copy.warnings.map { FailureText($0) }

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import Quantities
 internal import Support
 internal import Synchronization
 
@@ -123,7 +124,7 @@ struct VolumeRestore: Sendable {
       }
       try root.create(directory.incoming)
     }
-    let activity = "restoring backup \(backup.label) of \(sizeText(backup.bytes))"
+    let activity = "restoring backup \(backup.label) of \(SizeText(bytes: backup.bytes))"
     workspace.progress(activity)
     var restored: [String] = []
     let salvages = job.run.request.salvages
@@ -136,7 +137,7 @@ struct VolumeRestore: Sendable {
         continue
       }
       @Sendable func written(_ bytes: UInt64) {
-        workspace.progress("\(activity): \(sizeText(bytes)) of the \(part) written")
+        workspace.progress("\(activity): \(SizeText(bytes: bytes)) of the \(part) written")
       }
       do {
         try await workspace.watchingRoom(of: directory) {

@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Foundation
 internal import ProgramRunner
+internal import Quantities
 internal import Raft
 internal import Support
 
@@ -180,7 +181,7 @@ extension VolumeError {
   static func diskFull(_ directory: DataDirectory) -> VolumeError {
     VolumeError(
       "the disk of \(directory.path) is full: it needs room for a copy of the data, and "
-        + "\(sizeText(DataDirectory.reserveBytes)) more")
+        + "\(SizeText(bytes: DataDirectory.reserveBytes)) more")
   }
 }
 

@@ -1,3 +1,5 @@
+internal import Timing
+
 /// The age at which a manager's view counts as stale: the operator is warned, and other managers are asked.
 package enum ViewAge {
   /// Longer than any election takes.
@@ -7,6 +9,7 @@ package enum ViewAge {
   /// - Returns: a sentence when that is too long.
   package static func warning(_ manager: String, _ unconfirmedMilliseconds: Int) -> String? {
     guard unconfirmedMilliseconds > toleratedMilliseconds else { return nil }
-    return "\(manager) has heard no leader for \(unconfirmedMilliseconds / 1_000) s: this may be old"
+    return
+      "\(manager) has heard no leader for \(DurationText(seconds: unconfirmedMilliseconds / 1_000).rounded()): this may be old"
   }
 }

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Quantities
 
 /// The keys `memory`, `profile` and `vacuum_schedule` of a database.
 enum DatabaseTuning {
@@ -41,7 +42,7 @@ enum DatabaseTuning {
       ("work_mem", max((memory - buffers) / (3 * sessions), 4 * megabyte)),
       ("wal_buffers", min(max(buffers / 100 * 3, megabyte), 16 * megabyte)),
     ]
-    return sizes.map { Setting($0, text(ofSize: $1)) } + [
+    return sizes.map { Setting($0, PostgresSize.text($1)) } + [
       Setting("max_wal_size", "4GB"), Setting("checkpoint_completion_target", "0.9"),
       Setting("random_page_cost", "1.1"), Setting("wal_compression", "lz4"),
     ]
@@ -49,12 +50,6 @@ enum DatabaseTuning {
 
   /// A number without a unit counts pages of 8 kB. Nil for a value that Postgres will have to judge.
   private static func bytes(ofBuffers text: String) -> Int64? {
-    Int32(text).map { Int64($0) * 8_192 } ?? (try? Quantity.bytes(text))
-  }
-
-  /// Rounded down to megabytes.
-  private static func text(ofSize bytes: Int64) -> String {
-    let megabytes = bytes / megabyte
-    return megabytes % 1_024 == 0 ? "\(megabytes / 1_024)GB" : "\(megabytes)MB"
+    Int32(text).map { Int64($0) * 8_192 } ?? (try? DockerSize.bytes(text))
   }
 }

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Quantities
 import Spelling
 internal import Timing
 
@@ -55,7 +56,7 @@ extension Element {
   func port() -> Int? { integer(1...65535) }
 
   func duration() -> Duration? {
-    guard let duration = quantity(Quantity.duration) else { return nil }
+    guard let duration = quantity(GoDuration.duration) else { return nil }
     guard duration <= Service.maximumDuration else {
       error("a duration must not be longer than a year")
       return nil
@@ -63,19 +64,19 @@ extension Element {
     return duration
   }
 
-  func byteCount() -> Int64? { quantity(Quantity.bytes) }
+  func byteCount() -> Int64? { quantity(DockerSize.bytes) }
 
   func nanoCPUs() -> Int64? {
     if quietText == "" { return text().map { _ in 0 } }
-    return quantity { text throws(Quantity.Malformed) in
-      try Quantity.fraction(text, partsOfOne: 1_000_000_000)
+    return quantity { text throws(MalformedQuantity) in
+      try DecimalNumber.fraction(text, partsOfOne: 1_000_000_000)
     }
   }
 
   /// A ratio from 0 to 1 in thousandths.
   func permille() -> Int? {
-    let parts = quantity { text throws(Quantity.Malformed) in
-      try Quantity.fraction(text, partsOfOne: 1000, dropsRemainder: true)
+    let parts = quantity { text throws(MalformedQuantity) in
+      try DecimalNumber.fraction(text, partsOfOne: 1000, dropsRemainder: true)
     }
     guard let parts else { return nil }
     guard parts <= 1000 else {
@@ -85,7 +86,7 @@ extension Element {
     return Int(parts)
   }
 
-  private func quantity<Value>(_ read: (String) throws(Quantity.Malformed) -> Value) -> Value? {
+  private func quantity<Value>(_ read: (String) throws(MalformedQuantity) -> Value) -> Value? {
     guard let text = text() else { return nil }
     do { return try read(text) } catch {
       self.error(error.message)

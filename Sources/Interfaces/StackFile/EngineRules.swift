@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Quantities
 import Spelling
 
 /// Values that the Docker engine or its runtime refuses when a container is created or started. Found here, they fail
@@ -121,7 +122,7 @@ enum EngineRules {
     }
     let isValid =
       switch option.name {
-      case "max-size", "max-buffer-size": (try? Quantity.bytes(option.value)) ?? 0 > 0
+      case "max-size", "max-buffer-size": (try? DockerSize.bytes(option.value)) ?? 0 > 0
       case "max-file": Int(option.value) ?? 0 > 0
       case "compress": isBoolean(option.value[...])
       case "mode": ["", "blocking", "non-blocking"].contains(option.value)

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Quantities
 
 /// Reads a service's `environment`, which overrides its `env_file`s. Diagnostics never show a value: it may
 /// be a password.
@@ -132,7 +133,7 @@ enum EnvironmentReader {
     }
     guard file.expands(by: bytes.count) else { return [] }
     guard bytes.count <= VariableFile.maximumBytes else {
-      file.error("the file `\(path)` is larger than \(VariableFile.maximumBytes >> 20) MiB")
+      file.error("the file `\(path)` is larger than \(SizeText(bytes: VariableFile.maximumBytes))")
       return []
     }
     guard let text = TextFile.text(of: bytes) else {

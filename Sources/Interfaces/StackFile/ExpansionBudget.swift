@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Quantities
 internal import YAMLReader
 
 /// Bounds the bytes that short references in a stack's files stand for. `YAML` bounds aliases and merges.
@@ -42,7 +43,7 @@ final class ExpansionBudget {
     total += bytes - known
     guard total > limit else { return true }
     element.error(
-      "\(subject) expand to more than \(limit >> 20) MiB",
+      "\(subject) expand to more than \(SizeText(bytes: limit))",
       remedy: "put large values into an image or a volume, or split the stack")
     element.reading.abandon()
     return false

@@ -71,7 +71,7 @@ enum IngressReader {
   private static func rateLimit(_ element: Element) -> RateLimit? {
     guard let text = element.nonEmptyText() else { return nil }
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-    if parts.count == 2, let count = Int(parts[0]), let period = try? Quantity.duration(String(parts[1])) {
+    if parts.count == 2, let count = Int(parts[0]), let period = try? GoDuration.duration(String(parts[1])) {
       let limit = RateLimit(count: count, period: period)
       if limit.isValid { return limit }
     }

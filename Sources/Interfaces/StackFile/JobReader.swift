@@ -205,7 +205,8 @@ struct JobReader {
   }
 
   private static func duration(_ label: (place: Element, value: String)) -> Duration? {
-    if let time = try? Quantity.duration(label.value), time >= .seconds(1), time <= Service.maximumDuration {
+    if let time = try? GoDuration.duration(label.value), time >= .seconds(1), time <= Service.maximumDuration
+    {
       return time
     }
     label.place.error(

@@ -1,3 +1,4 @@
+internal import Quantities
 internal import Timing
 internal import YAMLReader
 
@@ -149,8 +150,8 @@ enum Merging {
     return switch key {
     case "init", "read_only", "tty", "stdin_open", "disable": ["false", "no", "off", "n"].contains(text)
     case "delay", "monitor", "window", "interval", "timeout", "start_period", "stop_grace_period":
-      (try? Quantity.duration(text)) == .zero
-    case "memory": (try? Quantity.bytes(text)) == 0
+      (try? GoDuration.duration(text)) == .zero
+    case "memory": (try? DockerSize.bytes(text)) == 0
     case "pids", "max_replicas_per_node", "max_failure_ratio", "oom_score_adj": Double(text) == 0
     default: text.isEmpty
     }

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Quantities
 internal import Timing
 
 extension ServiceReader {
@@ -204,7 +205,7 @@ extension ServiceReader {
     for place in places {
       if whole.isTooLarge {
         place.error(
-          "the service's placeholders up to here expand to more than \(PlaceholderCheck.maximumBytes >> 10) KiB",
+          "the service's placeholders up to here expand to more than \(SizeText(bytes: PlaceholderCheck.maximumBytes))",
           remedy: "use fewer of them, or smaller labels")
       } else {
         place.error(

@@ -1,3 +1,5 @@
+internal import Quantities
+
 /// A file of variables for `--env-file`, in the `.env` format of Docker Compose. No diagnostic shows a value.
 ///
 ///     NAME=value           # a comment needs a space before it
@@ -6,7 +8,7 @@
 public enum VariableFile {
   /// Of the file together with the values that it refers to.
   static let maximumBytes = 1 << 20
-  private static let tooLarge = "the variables are larger than \(maximumBytes >> 20) MiB"
+  private static let tooLarge = "the variables are larger than \(SizeText(bytes: maximumBytes))"
 
   /// - Parameters:
   ///   - environment: the command's own variables, which win where a value refers to a variable.

@@ -1,4 +1,5 @@
 import CYaml
+import Quantities
 
 /// A pass over libyaml's events before Yams builds a tree from them. Events do not follow aliases, so this takes linear
 /// time whatever the aliases stand for. Yams hashes keys whole and its callers walk values whole.
@@ -108,7 +109,8 @@ struct EventScan {
       fail(.tooManyAliases, "the aliases up to here expand to more than \(YAML.maximumAliasedValues) values")
     } else if expanded.bytes > YAML.maximumAliasedBytes {
       fail(
-        .tooManyAliases, "the aliases up to here expand to more than \(YAML.maximumAliasedBytes >> 20) MiB")
+        .tooManyAliases,
+        "the aliases up to here expand to more than \(SizeText(bytes: YAML.maximumAliasedBytes))")
     }
     add(size, anchor: nil)
   }

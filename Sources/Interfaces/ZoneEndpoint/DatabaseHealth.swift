@@ -2,6 +2,7 @@ public import APIDocuments
 public import Cluster
 import Manager
 import NIOHTTP1
+internal import Quantities
 import ServerSupport
 import Timing
 
@@ -39,7 +40,7 @@ struct DatabaseHealth {
   func answer(_ check: Check, database name: String?, maximumLag: String?) -> EndpointResponse {
     let limit: UInt64?
     if let maximumLag {
-      guard let bytes = Self.bytes(maximumLag) else {
+      guard let bytes = PostgresSize.bytes(maximumLag) else {
         return .text(.badRequest, "lag must be a number of bytes, such as 1048576 or 1MB")
       }
       limit = bytes
@@ -151,22 +152,6 @@ struct DatabaseHealth {
   private func isWithin(_ limit: UInt64?, _ lag: UInt64?) -> Bool {
     guard let limit else { return true }
     return lag.map { $0 <= limit } ?? false
-  }
-
-  /// A number of bytes with Postgres' units.
-  static func bytes(_ text: String) -> UInt64? {
-    let digits = text.prefix(while: \.isNumber)
-    guard let number = UInt64(digits) else { return nil }
-    let factor: UInt64
-    switch text.dropFirst(digits.count).lowercased() {
-    case "", "b": factor = 1
-    case "kb": factor = 1 << 10
-    case "mb": factor = 1 << 20
-    case "gb": factor = 1 << 30
-    default: return nil
-    }
-    let (bytes, overflow) = number.multipliedReportingOverflow(by: factor)
-    return overflow ? nil : bytes
   }
 }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Quantities
 import Simulation
 import StandardStreams
 
@@ -53,7 +54,7 @@ struct Workers: ParsableCommand {
     var run = WorkerRun(workers: nodes - 3, services: tasks / 20, replicas: 20, seed: fromSeed)
     let rest = run.trafficAtRest()
     console.line("\(nodes) nodes, \(tasks / 20 * 20) tasks")
-    console.line("at rest: \(rest.frames) frames and \(rest.bytes / 1_000) kB a second")
+    console.line("at rest: \(rest.frames) frames and \(SizeText(bytes: rest.bytes)) a second")
     for losesWorker in [false, true] {
       guard let pass = run.schedulingPass(losesWorker: losesWorker) else { break }
       var placed = 0
@@ -62,7 +63,7 @@ struct Workers: ParsableCommand {
       console.line("a scheduling pass that places \(placed) tasks: \(milliseconds) ms (median)")
     }
     let change = run.trafficOfScaling()
-    console.line("3 s with one new task: \(change.frames) frames and \(change.bytes / 1_000) kB")
+    console.line("3 s with one new task: \(change.frames) frames and \(SizeText(bytes: change.bytes))")
     guard let failure = run.failure else { return }
     console.line("FAILED: \(failure)")
     throw ExitCode(1)

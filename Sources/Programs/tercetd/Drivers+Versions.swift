@@ -8,6 +8,8 @@ import Support
 import VarnishCache
 import VolumeStore
 
+import struct Timing.DurationText
+
 extension Drivers {
   /// Below the time for which a client waits for the whole answer.
   private static let versionLimit = Duration.seconds(3)
@@ -65,6 +67,6 @@ extension Drivers {
     }
     defer { asking.cancel() }
     let answer = try? await withDeadline(versionLimit) { await answers.first { _ in true } }
-    return answer ?? [ProgramVersion(program, error: "no answer within \(versionLimit.components.seconds) s")]
+    return answer ?? [ProgramVersion(program, error: "no answer within \(DurationText(versionLimit))")]
   }
 }

@@ -109,7 +109,7 @@ package final class LabPlayer {
   package func checkGrowth() -> (lines: [String], findings: [Finding])? {
     guard options.isPlone else { return nil }
     guard let lab, let labBegan else { return (["growth is not checked: the last run ended its lab"], []) }
-    let age = "\(Int((uptime - labBegan) / 60)) minutes"
+    let age = DurationText(seconds: Int(uptime - labBegan)).rounded()
     guard growth.isComparable else { return (["growth is not checked: the last lab ran for \(age)"], []) }
     // Managers return free memory every ten seconds, and the clients' sessions have only just ended.
     let deadline = uptime + 60

@@ -229,7 +229,7 @@ struct RolloutTests {
     scene.act()
     scene.phases[scene.task(1).id] = .starting
     #expect(scene.reconcile(after: .seconds(599)) == [])
-    #expect(scene.reconcile(after: .seconds(1)).events == [.paused(reason: "no progress for 600 s")])
+    #expect(scene.reconcile(after: .seconds(1)).events == [.paused(reason: "no progress for 10 min")])
   }
 
   @Test("a paused update replaces nothing more; a new deployment goes on")
@@ -326,7 +326,7 @@ struct RolloutTests {
     scene.act()
     scene.act()
     scene.phases[scene.task(1).id] = .healthy
-    #expect(scene.act(after: .seconds(600)).events == [.rollBack(reason: "no progress for 600 s")])
+    #expect(scene.act(after: .seconds(600)).events == [.rollBack(reason: "no progress for 10 min")])
     // That it serves nobody shows after a while.
     for _ in 0..<3 { #expect(scene.act(after: .seconds(2)).events == []) }
     #expect(scene.tasks.map(\.revision) == [scene.revision])

@@ -9,9 +9,10 @@ struct PurityTests {
   /// The allowed imports of each pure module: lower modules, and swift-collections.
   private static let modules: [(module: String, allowed: [String])] = [
     ("WireFormat", []),
-    ("Timing", ["WireFormat"]),
+    ("Quantities", []),
+    ("Timing", ["Quantities", "WireFormat"]),
     ("Raft", ["Timing", "WireFormat", "DequeModule"]),
-    ("Cron", ["WireFormat"]),
+    ("Cron", ["Timing", "WireFormat"]),
     ("TextTemplates", []),
     ("BanExpressions", []),
     ("Spelling", []),

@@ -229,7 +229,7 @@ extension RealServers {
         let free = try #require(Directory.freeBytes(of: lab.directory))
         #expect(truncate(huge, Int(free)) == 0)
         try await lab.b.refuse(
-          .clone(from: lab.a.upstream(for: "tercet_b_2")), epoch: 2, identity, saying: "MB are free",
+          .clone(from: lab.a.upstream(for: "tercet_b_2")), epoch: 2, identity, saying: "iB are free",
           lab.b.directory.data)
         #expect(!Directory.exists(lab.b.directory.cloning))
         unlink(huge)

@@ -94,7 +94,7 @@ struct DatabaseStatusTests {
     let database = await Self.status(manager).databases[0]
     #expect(database.replicated && database.servers.map(\.delaysSwitchover) == [nil, true])
     #expect(
-      await Self.problems(manager).map { $0.contains("on b: its WAL replay lags by 116 MB and 2 s") } == [
+      await Self.problems(manager).map { $0.contains("on b: its WAL replay lags by 116 MiB and 2 s") } == [
         true
       ])
   }

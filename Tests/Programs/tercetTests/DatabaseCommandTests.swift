@@ -251,12 +251,4 @@ struct DatabaseCommandTests {
       #expect(plan.code == 2 && plan.output.contains("wal_keep_segments"), "\(plan)")
     }
   }
-
-  @Test("lag is shown in Postgres' units")
-  func sizes() {
-    #expect(
-      [0, 10_239, 10_240, 16 << 20, 20 << 30].map(DatabaseStatus.size) == [
-        "0 B", "10239 B", "10 kB", "16 MB", "20 GB",
-      ])
-  }
 }

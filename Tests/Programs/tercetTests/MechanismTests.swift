@@ -55,6 +55,7 @@ struct MechanismTests {
       testDescription: "read an address with IPAddress", marks: ["inet_pton(", "inet_aton(", "inet_addr("],
       // Certificates do not depend on the core.
       allowed: ["ClusterAuthority/GeneralName+Address.swift": 1]),
+    Rule(testDescription: "write a size with SizeText", marks: [") kB", ") MB", ") GB"], allowed: [:]),
   ]
 
   @Test("each mechanism exists once", arguments: rules)

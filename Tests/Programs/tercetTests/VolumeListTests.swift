@@ -60,14 +60,14 @@ struct VolumeListTests {
       $0[1].bytes = 8_192
     }
     let expected = """
-      VOLUME      NODE  SIZE    LAST BACKUP  USERS
-      shop/files  b     3.0 MB  5 s ago      shop/web, shop/proxy (reads)
-      old_data    -     -       -            unused
-      /srv/x      -     -       -            unused
+      VOLUME      NODE  SIZE   LAST BACKUP  USERS
+      shop/files  b     3 MiB  5 s ago      shop/web, shop/proxy (reads)
+      old_data    -     -      -            unused
+      /srv/x      -     -      -            unused
 
-      COPY OF     NODE  SIZE  STATE      PATH
-      shop/files  a     ?     set aside  /v.kept
-      shop/files  a     8 kB  newer      /v
+      COPY OF     NODE  SIZE   STATE      PATH
+      shop/files  a     ?      set aside  /v.kept
+      shop/files  a     8 KiB  newer      /v
       """
     #expect(list.text(now: 5_000) == expected)
     #expect(list.consequence(ofAccepting: list.volumes[0], on: "b").hasSuffix("Node a has a newer copy."))

@@ -23,7 +23,7 @@ struct GrowthTests {
     #expect(Self.problem(.oldWorkers, from: 0, to: 1) != nil)
     #expect(
       Self.problem(.memory, from: 50 << 20, to: 56 << 20)
-        == "the manager's memory in b grew from 50.0 MiB to 56.0 MiB")
+        == "the manager's memory in b grew from 50 MiB to 56 MiB")
     #expect(Self.problem(.managerDirectory, from: 400, to: 440) == nil)
     #expect(
       Self.problem(.managerDirectory, from: 400, to: 441)

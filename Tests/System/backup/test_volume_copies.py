@@ -32,7 +32,7 @@ def test_prune_deletes_only_old_copies(stack):
     shell(stack.directory("files", old), "head -c 3M /dev/urandom >large")
     kept = move_away(stack, old, new)
     print(table := tercet("volume", "ls", stack / "files"))
-    check(table.count("3.0 MB") == 2 and kept.name in table, "the list has the volume and its old copy")
+    check(table.count(" 3 MiB") == 2 and kept.name in table, "the list has the volume and its old copy")
     shell(kept.parent, f"cp -a {kept.name} _data.kept-mine; cp -a {kept.name} _data.kept-1-20260101")
     prune = "volume", "prune", stack / "files"
     fails("confirm with -y", *prune)

@@ -87,7 +87,7 @@ def test_slots(drill):
     for zone, name in ("a", "barman"), ("b", "tercet_mine"), ("a", "cache_disposable"):
         servers.query(zone, "SELECT pg_create_physical_replication_slot(%s, true)", name)
     servers.query("a", "SELECT pg_logical_emit_message(true, 'x', repeat('x', 20 << 20))")
-    wait_for_code("database_foreign_slot", 25, "on a: the inactive replication slot barman", "MB of WAL", "on b: ")
+    wait_for_code("database_foreign_slot", 25, "on a: the inactive replication slot barman", "MiB of WAL", "on b: ")
     check(not has_problem("cache_disposable"), "the disposable slot is accepted")
     drill.switch_over()
     wait_for_code("database_foreign_slot", 25, "on a: the inactive replication slot barman", "slot tercet_mine")

@@ -62,7 +62,7 @@ extension DatabaseDecision {
     guard copies.awaitsComparison(pair.primary) else { return }
     note(
       .databaseWritesBlocked, on: pair.secondary,
-      ": \(pair.primary) waits \(patience.milliseconds / 1_000) s to compare its data with that of \(pair.secondary)"
+      ": \(pair.primary) waits \(DurationText(patience)) to compare its data with that of \(pair.secondary)"
     )
   }
 }

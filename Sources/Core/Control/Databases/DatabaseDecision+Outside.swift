@@ -54,7 +54,7 @@ extension DatabaseDecision {
     note(
       .databaseMovePending, on: pair.primary,
       ": moves to \(pair.secondary) when \(pair.primary) has been without the outside for "
-        + "\(delay.milliseconds / 1_000) s")
+        + "\(DurationText(delay))")
     return false
   }
 

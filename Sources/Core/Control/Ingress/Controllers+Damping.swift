@@ -37,7 +37,7 @@ extension Controllers {
     pass.note(
       .ingressMoveDelayed,
       "ingress \(stack): \(reason); it has just failed over, so it moves only if that lasts "
-        + "\(delay.milliseconds / 1_000) s", subject: stack)
+        + "\(DurationText(delay))", subject: stack)
     return false
   }
 

@@ -87,7 +87,7 @@ extension JobPlan {
     guard hasHeld || elapsed >= Int64(limit.milliseconds), !isLost(task.node), input.reports.has(task.node),
       input.age(of: task.node) < settings.nodeHeardWithin
     else { return nil }
-    return (.stopped, "it exceeded its time limit of \(limit.milliseconds / 1_000) s")
+    return (.stopped, "it exceeded its time limit of \(DurationText(limit))")
   }
 
   private func mayRetry(_ task: JobTask, of run: JobRun) -> Bool {

@@ -51,7 +51,7 @@ extension ServicePlan {
     }
     let patience = settings.progressWithin + policy.delay
     if timers.hasHeld(.rolloutStalled(name, to: rollout.to, updated: updated), for: patience, &pass),
-      abortRollout(because: "no progress for \(patience.milliseconds / 1_000) s")
+      abortRollout(because: "no progress for \(DurationText(patience))")
     {
       return
     }

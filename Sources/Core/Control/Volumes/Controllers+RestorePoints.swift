@@ -67,6 +67,6 @@ extension Controllers {
     let half = Duration(nanoseconds: volume.specification.procedure.timeLimit.nanoseconds / 2)
     let limit = isLast ? min(Self.lastPointWithin, half) : Self.databaseAnswersWithin
     guard timers.hasHeld(.databaseAwaited(step: run.stepID), for: limit, &pass) else { return nil }
-    return warning("its primary has archived none within \(limit.milliseconds / 1_000) s")
+    return warning("its primary has archived none within \(DurationText(limit))")
   }
 }

@@ -68,7 +68,7 @@ extension Controllers {
     let limit = volume.specification.procedure.timeLimit
     if isLate {
       return BackupOutcome(
-        .failed, "its services were stopped for \(limit.milliseconds / 1_000) s, the `time_limit`")
+        .failed, "its services were stopped for \(DurationText(limit)), the `time_limit`")
     }
     switch run.phase {
     case .waiting:

@@ -14,7 +14,7 @@ extension DatabaseReconciler: ResourceReconciler {
         Problem(
           .databaseCopyFailed,
           "database \(name): the copy from the primary has failed \($0.count == 1 ? "once" : "\($0.count) times") "
-            + "and is retried after \($0.delay.milliseconds / 1_000) s: \($0.reason)"
+            + "and is retried after \(DurationText($0.delay)): \($0.reason)"
             + ($0.isRequested ? ". To keep the old data: `tercet db reinit \(name) \(node) --cancel`" : ""),
           subject: name)
       }

@@ -1,5 +1,7 @@
 package import Cluster
 
+internal import struct Timing.DurationText
+
 /// Finds the session at the head of a queue for locks that has stood for long.
 ///
 /// Waits for advisory locks do not count: applications wait for them on purpose, as to elect a leader. Neither does the
@@ -46,7 +48,7 @@ package struct LockWatch {
     let count = waiters.count == 1 ? "1 session waits" : "\(waiters.count) sessions wait"
     incident = ServerIncident(
       .databaseOverloaded,
-      "\(count) for locks, and \(name(of: blocker)) has blocked the queue for \(waited / 1_000) s; \(remedy(for: blocker))"
+      "\(count) for locks, and \(name(of: blocker)) has blocked the queue for \(DurationText(seconds: waited / 1_000).rounded()); \(remedy(for: blocker))"
     )
   }
 

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Glibc
+internal import Quantities
 internal import Support
 
 extension BackupJob {
@@ -49,8 +50,8 @@ extension BackupJob {
     let mayRestore = !backup.hasBadPages && !backup.predatesTablespace(in: directory.data)
     let expiry = mayRestore ? try await expire(in: stanza, after) : nil
     let parts = [
-      "\(backup.isFull ? "full" : "differential") backup \(backup.label) of \(sizeText(backup.databaseBytes)), "
-        + "\(sizeText(backup.storedBytes)) stored",
+      "\(backup.isFull ? "full" : "differential") backup \(backup.label) of \(SizeText(bytes: backup.databaseBytes)), "
+        + "\(SizeText(bytes: backup.storedBytes)) stored",
       backup.hasBadPages ? "the database has pages with wrong checksums" : nil,
       gap.map { "some times before it cannot be restored: \($0)" }, expiry?.note,
     ]

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Glibc
+internal import Quantities
 internal import Support
 
 /// Restored data in `.restore-TOKEN` beside the databases' directories, and the private server that replays its WAL.
@@ -66,7 +67,8 @@ struct ScratchServer: Sendable {
     let needed = bytes + Self.reservedBytes
     if let free = Directory.freeBytes(of: dataDirectory), free < needed {
       throw BackupError(
-        "\(sizeText(needed)) are needed in \(dataDirectory) on \(node), and \(sizeText(free)) are free")
+        "\(SizeText(bytes: needed)) are needed in \(dataDirectory) on \(node), and \(SizeText(bytes: free)) are free"
+      )
     }
   }
 

@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Glibc
 internal import Logging
+internal import Quantities
 
 extension Steps {
   /// Carries out the maintenance steps that need exclusive use of the server.
@@ -109,8 +110,9 @@ extension Steps {
     let needed = size + size / 20 + (100 << 20)
     guard let free = Directory.freeBytes(of: directory.path), needed > free else { return }
     throw PostgresError.upgradeFailed(
-      reason: "a second copy of the data needs \(needed >> 20) MB on the disk of \(directory.path), and "
-        + "\(free >> 20) MB are free")
+      reason:
+        "a second copy of the data needs \(SizeText(bytes: needed)) on the disk of \(directory.path), and "
+        + "\(SizeText(bytes: free)) are free")
   }
 
   /// Ends what a conversion has left running, even that of a manager that was killed, and deletes its files.

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Quantities
 
 /// Finds what keeps a server from removing old WAL and old rows. None of it is the manager's, so it only reports.
 enum RetentionAudit {
@@ -32,7 +33,7 @@ enum RetentionAudit {
   private static func slots(_ connection: Connection) throws -> [ServerFinding] {
     let rows = try connection.query(
       """
-      SELECT slot_name, active, pg_size_pretty(bytes), transactions
+      SELECT slot_name, active, bytes, transactions
       FROM pg_replication_slots,
         coalesce(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn, 0) AS lag,
         greatest(lag, 0) AS bytes, greatest(age(xmin), age(catalog_xmin), 0) AS transactions
@@ -44,10 +45,11 @@ enum RetentionAudit {
       // A slot's name has only lower-case letters, digits and underscores.
       let name = row[0] ?? ""
       let isActive = row[1] == "t"
+      let size = SizeText(bytes: row[2].flatMap { UInt64($0) } ?? 0)
       let vacuum = row[3] == "0" ? "" : " and the vacuum of \(row[3] ?? "") transactions"
       return ServerFinding(
         .slot,
-        "the \(isActive ? "active" : "inactive") replication slot \(name) holds back \(row[2] ?? "") of WAL\(vacuum). It "
+        "the \(isActive ? "active" : "inactive") replication slot \(name) holds back \(size) of WAL\(vacuum). It "
           + "exists only on this server, so a switchover leaves it behind and a copy removes it; "
           + "\(isActive ? "stop its consumer and " : "")run `SELECT pg_drop_replication_slot('\(name)')`"
           + (name.hasSuffix(disposable) ? "" : ", or accept that with a name that ends in \(disposable)"))

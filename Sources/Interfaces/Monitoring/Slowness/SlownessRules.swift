@@ -1,5 +1,7 @@
 package import Cluster
 
+internal import struct Timing.DurationText
+
 /// Decides from a node's measurements whether it is slow. A problem needs many bad rounds to begin and many good
 /// rounds to end, so that a pause or a cut raises none, and a value near a limit does not flap. Pure.
 package struct SlownessRules {
@@ -39,7 +41,7 @@ package struct SlownessRules {
 
   /// The messages hold no measured values, because each change of a report wakes the controllers.
   package var problems: [Problem] {
-    let limit = "\(Int(Self.limit / .milliseconds(1))) ms"
+    let limit = DurationText(Self.limit)
     var problems: [Problem] = []
     if delays.isSlow {
       problems.append(Problem(.nodeStarved, "it is starved: tercetd keeps waiting more than \(limit) to run"))

@@ -306,6 +306,6 @@ extension CacheStatus {
   }
   private var age: String {
     guard staleSinceMilliseconds != nil, let staleMilliseconds else { return "" }
-    return ", the oldest for \(staleMilliseconds / 1_000) s"
+    return ", the oldest for \(DurationText(seconds: staleMilliseconds / 1_000).rounded())"
   }
 }

@@ -1,5 +1,6 @@
 package import APIDocuments
 package import Cluster
+internal import Quantities
 
 /// The problems in the nodes' own measurements, which are not part of their reports.
 package struct Measurements {
@@ -119,7 +120,8 @@ package struct Measurements {
       let use = String(disk.use.prefix { $0 != "," })
       let share = alerted.contains("disk:\(name):\(use)") ? 0.12 : 0.1
       guard disk.freeShare < share else { return nil }
-      let amount = disk.scarceInodes ?? "\(disk.freeBytes >> 20) of \(disk.sizeBytes >> 20) MiB"
+      let amount =
+        disk.scarceInodes ?? "\(SizeText(bytes: disk.freeBytes)) of \(SizeText(bytes: disk.sizeBytes))"
       return Problem(
         .diskFilling, "the disk of \(disk.use) on node \(name) has \(amount) free",
         subject: use, node: name)

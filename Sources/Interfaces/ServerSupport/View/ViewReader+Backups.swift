@@ -58,15 +58,11 @@ extension ViewReader {
     guard let seconds = backups.overdueSeconds(by: settings.schedule, at: view.wallClockMilliseconds) else {
       return status
     }
-    let delay = Self.text(ofDelay: seconds)
+    let delay = DurationText(seconds: seconds).rounded()
     status.overdue =
       "its \(backups.lastGoodBackup == nil ? "first " : "")backup is overdue by \(delay)"
       + (status.running.map { " (\($0.kind) on \($0.node): \($0.progress))" } ?? "")
     return status
-  }
-
-  static func text(ofDelay seconds: Int64) -> String {
-    seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
   }
 
   func run(of database: Database) -> BackupStatus.Run? {

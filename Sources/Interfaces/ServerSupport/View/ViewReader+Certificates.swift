@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import Manager
+import Timing
 
 extension ViewReader {
   var certificates: [CertificateStatus] {
@@ -62,7 +63,9 @@ extension ViewReader {
       let left = issued.notAfterMilliseconds - view.wallClockMilliseconds
       // Half of the time for its renewal has passed.
       if left < issued.lifetimeMilliseconds / 6 {
-        add(.certificateExpiring, left > 0 ? " expires in \(Self.roughTime(left))" : " has expired")
+        add(
+          .certificateExpiring,
+          left > 0 ? " expires in \(DurationText(milliseconds: left).rounded())" : " has expired")
       }
     }
     if desired.directory == nil {
@@ -88,7 +91,8 @@ extension ViewReader {
       add(
         .certificateOrderFailed,
         ": \(count) failed, last on \(certificate.failedNode): \(certificate.failure)\(hint)"
-          + (wait > 0 ? "; the issuer asked for a pause of \(Self.roughTime(wait))" : ""))
+          + (wait > 0
+            ? "; the issuer asked for a pause of \(DurationText(milliseconds: wait).rounded())" : ""))
     }
     guard let chain = certificate.files.first else { return problems }
     // An update that never ends holds the restart up too.
@@ -106,11 +110,5 @@ extension ViewReader {
 
   private static func list(_ domains: [String]) -> String {
     domains.prefix(3).joined(separator: ", ") + (domains.count > 3 ? " and \(domains.count - 3) more" : "")
-  }
-
-  static func roughTime(_ milliseconds: Int64) -> String {
-    let seconds = milliseconds / 1_000
-    if seconds >= 172_800 { return "\(seconds / 86_400) days" }
-    return seconds >= 7_200 ? "\(seconds / 3_600) hours" : "\(seconds) s"
   }
 }

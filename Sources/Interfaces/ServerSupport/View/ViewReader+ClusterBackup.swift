@@ -1,6 +1,7 @@
 package import APIDocuments
 package import Cluster
 import Manager
+internal import Timing
 
 extension ViewReader {
   /// Enough for the loss of a node and a few retries.
@@ -44,9 +45,10 @@ extension ViewReader {
     if let since = status.pendingSinceMilliseconds, since > 0,
       (now - since) / 1_000 > Self.exportOverdueSeconds
     {
-      status.overdue = "no export has the changes of the last \(Self.text(ofDelay: (now - since) / 1_000))"
+      status.overdue =
+        "no export has the changes of the last \(DurationText(milliseconds: now - since).rounded())"
     } else if let seconds = backup.backups.overdueSeconds(by: settings.schedule, at: now) {
-      status.overdue = "its export is overdue by \(Self.text(ofDelay: seconds))"
+      status.overdue = "its export is overdue by \(DurationText(seconds: seconds).rounded())"
     }
     return status
   }

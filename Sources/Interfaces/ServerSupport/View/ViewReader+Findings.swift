@@ -1,4 +1,5 @@
 import Cluster
+import Quantities
 import Timing
 
 extension ViewReader {
@@ -101,15 +102,14 @@ extension ViewReader {
     guard let follower = seen.follower, follower.lags, !follower.isReplayPaused,
       let delay = follower.replayDelay
     else { return nil }
-    let bytes = follower.backlogBytes
-    let size = bytes >= 1 << 20 ? "\(bytes >> 20) MB" : "\((bytes + 1_023) >> 10) kB"
+    let size = SizeText(bytes: follower.backlogBytes)
     let remedy =
       follower.isBlockedByReaders
       ? "it waits for queries on this server: end them, or lower max_standby_streaming_delay"
       : "a switchover waits for it: check this node's disk and load"
     return ServerFinding(
       .lag,
-      "its WAL replay lags by \(size) and \(delay.milliseconds / 1_000) s, so its readers see old data and a "
+      "its WAL replay lags by \(size) and \(DurationText(delay).rounded()), so its readers see old data and a "
         + "failover takes longer; \(remedy)")
   }
 

@@ -40,7 +40,7 @@ extension ViewReader {
     switch state.rerouting(ofStack: status.stack) {
     case .done:
       let delay = state.propagationDelay(ofStack: status.stack) ?? .zero
-      status.handoverAwaits = "the propagation delay of \(delay.milliseconds / 1_000) s"
+      status.handoverAwaits = "the propagation delay of \(DurationText(delay))"
     case .pending(let job, let reason):
       status.handoverAwaits = "job \(job)" + (reason.isEmpty ? "" : " (\(reason.encoded))")
     case .failed(let job, let reason, let task):

@@ -118,7 +118,7 @@ extension ViewReader {
     let skipped = later.filter { $0.phase == .skipped }.reduce(0) { $0 + $1.count }
     let isLong = seconds >= Self.noticeableRunSeconds && (skipped > 0 || run.trigger.isEvent)
     guard isLong || skipped >= Self.noticeableCount && !run.trigger.isEvent else { return nil }
-    let text = "run \(run.number) has been running for \(seconds) s"
+    let text = "run \(run.number) has been running for \(DurationText(seconds: seconds).rounded())"
     return skipped == 0 ? text : text + "; due times skipped meanwhile: \(skipped)"
   }
 

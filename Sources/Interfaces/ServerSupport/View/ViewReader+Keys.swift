@@ -1,5 +1,6 @@
 import Cluster
 import Manager
+import Timing
 
 extension ViewReader {
   /// The operators' keys that end soon, or have just ended. A newer key of the same name does not end the problem,
@@ -9,7 +10,7 @@ extension ViewReader {
       let left = key.expiresMilliseconds - view.wallClockMilliseconds
       guard abs(left) < OperatorKey.noticeMilliseconds, !key.lastsUntilRevoked, !state.access.isRevoked(key)
       else { return nil }
-      let end = left > 0 ? "expires in \(Self.roughTime(left))" : "has expired"
+      let end = left > 0 ? "expires in \(DurationText(milliseconds: left).rounded())" : "has expired"
       return Problem(
         .operatorKeyExpiring, "key \(key.id) of operator \(key.name) \(end)", subject: "\(key.name)/\(key.id)"
       )

@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import Manager
+import Timing
 
 extension ViewReader {
   private static let expiryWarningMilliseconds: Int64 = 14 * 86_400_000
@@ -83,7 +84,7 @@ extension ViewReader {
       {
         text =
           text
-          ?? "the certificate of \(route.host) expires in \(Self.roughTime(end - view.wallClockMilliseconds))"
+          ?? "the certificate of \(route.host) expires in \(DurationText(milliseconds: end - view.wallClockMilliseconds).rounded())"
       }
       return text.map { Problem(.certificateUnfit, FailureText($0), subject: route.host) }
     }

@@ -2,6 +2,7 @@ internal import Cluster
 internal import Foundation
 internal import Manager
 internal import NIOHTTP1
+internal import Timing
 
 extension SwarmView {
   func createNetwork(_ body: JSON) throws(APIError) -> Write {
@@ -84,18 +85,10 @@ extension SwarmView {
   /// Reads Unix seconds, RFC 3339, or a duration before `now` such as `1h30m`.
   static func milliseconds(of text: String, at now: Int64) -> Int64? {
     var seconds = Double(text) ?? (try? Date(text, strategy: .iso8601))?.timeIntervalSince1970
-    var rest = text[...]
-    var age = 0.0
-    while seconds == nil {
-      let number = rest.prefix { !$0.isLetter }
-      let unit = rest.dropFirst(number.count).prefix(while: \.isLetter)
-      guard let amount = Double(number), let factor = secondsPerUnit[unit] else { return nil }
-      rest = rest.dropFirst(number.count + unit.count)
-      age = age + amount * factor
-      if rest.isEmpty { seconds = Double(now) / 1_000 - age }
+    let isAhead = text.hasPrefix("-")
+    if seconds == nil, let age = try? GoDuration.duration(String(text.dropFirst(isAhead ? 1 : 0))) {
+      seconds = (Double(now) + Double(isAhead ? age.milliseconds : -age.milliseconds)) / 1_000
     }
     return seconds.flatMap { abs($0) < 9e9 ? Int64($0 * 1_000) : nil }
   }
-
-  private static let secondsPerUnit: [Substring: Double] = ["ms": 0.001, "s": 1, "m": 60, "h": 3_600]
 }

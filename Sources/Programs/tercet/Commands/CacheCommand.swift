@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
+import Timing
 
 struct CacheCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -94,7 +95,7 @@ extension CacheStatus {
   var age: String {
     guard lag != 0 else { return "-" }
     guard let staleMilliseconds else { return "unknown" }
-    return staleMilliseconds < 1_000 ? "\(staleMilliseconds)ms" : Ps.age(0, now: Int64(staleMilliseconds))
+    return DurationText(milliseconds: staleMilliseconds).rounded().compact
   }
 }
 

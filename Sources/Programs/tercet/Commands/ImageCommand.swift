@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
+import Quantities
 
 struct ImageCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -99,7 +100,7 @@ struct ImageCommand: ParsableCommand {
     for image in images {
       table.add([
         image.names.map { String($0.prefix { $0 != "@" }) }.joined(separator: ", "), ImagePin.short(image.id),
-        image.node, PushProgress.size(image.bytes), "\(image.source)",
+        image.node, SizeText(bytes: image.bytes).description, "\(image.source)",
         image.services.joined(separator: ", "),
       ])
     }

@@ -3,6 +3,7 @@ import APIDocuments
 import ArgumentParser
 import Cluster
 import Foundation
+import Timing
 
 struct Ps: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -86,12 +87,6 @@ struct Ps: ClusterCommand {
   /// In the largest suitable unit.
   static func age(_ since: Int64?, now: Int64) -> String {
     guard let since else { return "-" }
-    let seconds = max(0, (now - since) / 1_000)
-    switch seconds {
-    case ..<120: return "\(seconds)s"
-    case ..<7_200: return "\(seconds / 60)m"
-    case ..<172_800: return "\(seconds / 3_600)h"
-    default: return "\(seconds / 86_400)d"
-    }
+    return DurationText(seconds: max(0, (now - since) / 1_000)).rounded().compact
   }
 }

@@ -2,7 +2,6 @@ import ArgumentParser
 import Cluster
 import Foundation
 import Spelling
-import StackFile
 import Timing
 
 /// The `NAME=VALUE` arguments of `tercet cluster settings`. No error repeats a text that may be a secret.
@@ -42,7 +41,7 @@ struct SettingsRequest {
       if let reason = known.refusal(of: value) { throw ValidationError(reason) }
       return values.append(Setting(name, value))
     }
-    guard let duration = try? Quantity.duration(value),
+    guard let duration = try? GoDuration.duration(value),
       (Tolerance.shortest...Tolerance.longest).contains(Tolerance(duration))
     else {
       throw ValidationError(

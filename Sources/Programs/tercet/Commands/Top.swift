@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Quantities
 
 struct Top: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -61,7 +62,8 @@ struct Top: ClusterCommand {
       "\(tenths(use.cpuCores * 100))%" + (use.cpuLimitCores.map { " of \(Int($0 * 100 + 0.5))%" } ?? "")
     }
     func memory(_ use: ServiceLoad.Use) -> String {
-      "\(use.memoryBytes >> 20)" + (use.memoryLimitBytes.map { " of \($0 >> 20)" } ?? "") + " MiB"
+      "\(SizeText(bytes: use.memoryBytes))"
+        + (use.memoryLimitBytes.map { " of \(SizeText(bytes: $0))" } ?? "")
     }
     var table = TextTable([
       "service", "tasks", "req/s", "5xx/s", "latency", "cpu", "memory", "restarts", "oom kills",

@@ -3,6 +3,7 @@ import APIDocuments
 import ArgumentParser
 import Foundation
 import NIOCore
+import Timing
 
 struct Uptime: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -59,8 +60,8 @@ struct Uptime: ClusterCommand {
 
   private func certificate(of check: UptimeStatus) -> String {
     guard let end = check.certificateExpiresMilliseconds else { return "-" }
-    let left = Double(end) / 1_000 - Date.now.timeIntervalSince1970
-    return left < 0 ? "expired" : "\(Int(left / 86_400)) days left"
+    let left = end / 1_000 - Int64(Date.now.timeIntervalSince1970)
+    return left < 0 ? "expired" : "\(DurationText(seconds: left).rounded()) left"
   }
 }
 

@@ -1,4 +1,5 @@
 import APIDocuments
+import Quantities
 
 extension BackupList {
   /// The table of backups, and then each history with the times that can be restored.
@@ -9,8 +10,8 @@ extension BackupList {
     for backup in backups {
       table.add([
         backup.label, "\(backup.type)", Self.time(backup.endedMilliseconds),
-        DatabaseStatus.size(backup.databaseBytes),
-        DatabaseStatus.size(backup.storedBytes), backup.postgresVersion, backup.stanza,
+        SizeText(bytes: backup.databaseBytes).description,
+        SizeText(bytes: backup.storedBytes).description, backup.postgresVersion, backup.stanza,
         backup.passedDrill == true ? "passed" : "-",
       ])
       if !stanzas.contains(backup.stanza) { stanzas.append(backup.stanza) }
@@ -25,8 +26,9 @@ extension BackupList {
     var table = TextTable(["backup", "began", "size", "new", "history", "cluster", "drill"])
     for backup in backups {
       table.add([
-        backup.label, Self.time(backup.startedMilliseconds), DatabaseStatus.size(backup.databaseBytes),
-        DatabaseStatus.size(backup.storedBytes), backup.stanza,
+        backup.label, Self.time(backup.startedMilliseconds),
+        SizeText(bytes: backup.databaseBytes).description,
+        SizeText(bytes: backup.storedBytes).description, backup.stanza,
         (backup.cluster ?? "unknown") + (backup.own == true ? "" : " (foreign)"),
         backup.passedDrill == true ? "passed" : "-",
       ])
@@ -40,7 +42,8 @@ extension BackupList {
     var table = TextTable(["export", "made", "size", "cluster", "drill"])
     for export in backups {
       table.add([
-        export.label, Self.time(export.startedMilliseconds), DatabaseStatus.size(export.databaseBytes),
+        export.label, Self.time(export.startedMilliseconds),
+        SizeText(bytes: export.databaseBytes).description,
         (export.cluster ?? "unknown") + (export.own == false ? " (foreign)" : ""),
         export.passedDrill == true ? "passed" : "-",
       ])

@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import Foundation
+import Timing
 
 extension [DatabaseStatus] {
   /// One row for each database and volume with backups, and for the cluster itself; empty if there is none.
@@ -37,11 +38,6 @@ extension BackupStatus {
   }
 
   static func age(seconds: Int64) -> String {
-    switch seconds {
-    case ..<120: "\(max(0, seconds)) s ago"
-    case ..<7_200: "\(seconds / 60) min ago"
-    case ..<172_800: "\(seconds / 3_600) h ago"
-    default: "\(seconds / 86_400) days ago"
-    }
+    "\(DurationText(seconds: max(0, seconds)).rounded()) ago"
   }
 }

@@ -1,4 +1,5 @@
 import APIDocuments
+import Quantities
 
 extension DatabaseStatus {
   /// The mode in words, and everything unusual about the database as a whole.
@@ -29,7 +30,8 @@ extension DatabaseStatus {
       let pending = server?.pendingRestart ?? []
       table.add([
         node, role(of: node), server?.state ?? "no report", server?.timeline.map { String($0) } ?? "-",
-        server?.lagBytes.map(Self.size) ?? "-", pending.isEmpty ? "-" : pending.joined(separator: ", "),
+        server?.lagBytes.map { SizeText(bytes: $0).description } ?? "-",
+        pending.isEmpty ? "-" : pending.joined(separator: ", "),
       ])
     }
     return table
@@ -39,16 +41,6 @@ extension DatabaseStatus {
     if node == primary { return "primary" }
     guard node == secondary else { return "-" }
     return replicated ? "sync secondary" : "secondary"
-  }
-
-  /// In Postgres' units, rounded down, as `pg_size_pretty` chooses them.
-  static func size(_ bytes: UInt64) -> String {
-    var value = bytes
-    for unit in ["B", "kB", "MB"] {
-      if value < 10_240 { return "\(value) \(unit)" }
-      value /= 1_024
-    }
-    return "\(value) GB"
   }
 }
 

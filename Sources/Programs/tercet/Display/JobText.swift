@@ -1,5 +1,6 @@
 import APIDocuments
 import Cluster
+import Timing
 
 /// Jobs and their runs for people.
 enum JobText {
@@ -70,7 +71,6 @@ enum JobText {
 
   private static func duration(of run: JobRunStatus) -> String {
     guard let start = run.startedMilliseconds, let end = run.endedMilliseconds else { return "-" }
-    let tenths = max(0, end - start) / 100
-    return tenths < 1_200 ? "\(tenths / 10).\(tenths % 10)s" : Ps.age(start, now: end)
+    return DurationText(milliseconds: max(0, end - start)).rounded(toTenths: true).compact
   }
 }

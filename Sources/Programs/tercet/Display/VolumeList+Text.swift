@@ -1,6 +1,6 @@
 import APIDocuments
 import Cluster
-import Support
+import Quantities
 
 extension VolumeList {
   /// A row for each volume and node, and below them the other copies.
@@ -51,6 +51,6 @@ extension VolumeCopy {
   var size: String {
     guard path != nil else { return "-" }
     guard !isEmpty else { return "empty" }
-    return bytes.map { $0 < 1 << 20 ? "\($0 >> 10) kB" : sizeText($0) } ?? "?"
+    return bytes.map { SizeText(bytes: $0).description } ?? "?"
   }
 }

@@ -2,6 +2,8 @@ import APIClient
 import APIDocuments
 import Cluster
 import Foundation
+import Quantities
+import Timing
 
 /// Evaluates the nodes' measurements. It does no IO.
 struct Checkup {
@@ -69,7 +71,7 @@ struct Checkup {
     case .path: either(dataPathProblems, dataPathSummary)
     case .clocks: either(clocks, "within \(spread(of: samples.map(\.clockOffset))) ms of each other")
     case .disks:
-      either(disks, "at least \(Self.gibibytes(nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")
+      either(disks, "at least \(SizeText(bytes: nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")
     case .fsync:
       either(syncs, "at most \(Self.time(nodes.flatMap(\.syncs).compactMap(\.milliseconds).max() ?? 0))")
     case .versions: either(versions, "\(clientVersion) everywhere")
@@ -169,9 +171,10 @@ struct Checkup {
   private var clocks: [Problem] {
     let median = samples.map(\.clockOffset).sorted()[samples.count / 2]
     let remedy = "run an NTP client there, such as systemd-timesyncd or chrony"
+    let difference = DurationText(milliseconds: abs(median)).rounded()
     let own: [Problem] =
       abs(median) > 30_000
-      ? [(.warning, "this machine's clock differs from the nodes' by \(abs(median) / 1_000) s", remedy)] : []
+      ? [(.warning, "this machine's clock differs from the nodes' by \(difference)", remedy)] : []
     return own
       + samples.sorted { $0.inspection.node < $1.inspection.node }.compactMap { sample in
         let offset = sample.clockOffset - median
@@ -189,7 +192,7 @@ struct Checkup {
       node.disks.compactMap { disk -> Problem? in
         let percent = disk.freeShare * 100
         guard percent < 15 else { return nil }
-        let amount = disk.scarceInodes ?? Self.gibibytes(disk.freeBytes)
+        let amount = disk.scarceInodes ?? SizeText(bytes: disk.freeBytes).description
         return (
           percent < 5 ? .error : .warning,
           "\(node.node) has \(amount) (\(Int(percent))%) free for \(disk.use)",
@@ -271,13 +274,10 @@ struct Checkup {
   }
 
   private func spread(of values: [Int64]) -> Int64 { (values.max() ?? 0) - (values.min() ?? 0) }
-  private static func gibibytes(_ bytes: UInt64) -> String {
-    String(format: "%.1f GiB", Double(bytes) / Double(1 << 30))
-  }
 
   private static func time(_ milliseconds: Double) -> String {
-    milliseconds < 1_000
-      ? String(format: "%.1f ms", milliseconds) : String(format: "%.1f s", milliseconds / 1_000)
+    let microseconds = Int64(exactly: (milliseconds * 1_000).rounded()) ?? .max
+    return DurationText(microseconds: microseconds).rounded(toTenths: true).description
   }
 
   private static func day(_ milliseconds: Int64) -> String {

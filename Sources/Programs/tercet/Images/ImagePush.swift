@@ -2,9 +2,12 @@ import APIClient
 import APIDocuments
 import Cluster
 import NIOCore
+import Quantities
 import Subprocess
 import Support
 import Synchronization
+
+import struct Timing.DurationText
 
 /// Sends a local image to nodes, for `image push` and `deploy --build`. Each node gets only the layers that it lacks.
 final class ImagePush: Sendable {
@@ -67,7 +70,7 @@ final class ImagePush: Sendable {
     let loaded = try await transfer(to: manager, held: held)
     try await claim(loaded, at: manager)
     let sent = progress.sent(to: node)
-    progress.show("done, \(ImagePin.short(loaded.id)), \(PushProgress.size(sent)) sent", on: node)
+    progress.show("done, \(ImagePin.short(loaded.id)), \(SizeText(bytes: sent)) sent", on: node)
     return Report.Node(node: node, result: "pushed", id: loaded.id, sentBytes: sent)
   }
 
@@ -121,7 +124,7 @@ final class ImagePush: Sendable {
   ) async throws -> NodeImage {
     let pulse = Pulse()
     let total = progress.sent(to: manager.name) + bytes
-    let stalled = NodeFailure("no progress for \(Self.silence.components.seconds) s")
+    let stalled = NodeFailure("no progress for \(DurationText(Self.silence))")
     return try await withDeadline(Self.silence, after: pulse, throwing: stalled) { [progress] in
       try await send { chunk in
         pulse.beat()

@@ -1,3 +1,4 @@
+import Quantities
 import Synchronization
 
 /// Shows how much of an image each node has got. The lock guards the display.
@@ -18,7 +19,7 @@ final class PushProgress: Sendable {
       return $0.sent[node, default: 0]
     }
     let percent = sent * 100 / max(total, 1) / step * step
-    show(percent >= 100 ? "loading" : "sending, \(percent)% of \(Self.size(total))", on: node)
+    show(percent >= 100 ? "loading" : "sending, \(percent)% of \(SizeText(bytes: total))", on: node)
   }
 
   func sent(to node: String) -> Int64 { state.withLock { $0.sent[node] ?? 0 } }
@@ -31,12 +32,5 @@ final class PushProgress: Sendable {
           .init(name: "\(image) to \($0.key)", text: $0.value)
         })
     }
-  }
-
-  /// In decimal units, as Docker shows sizes.
-  static func size(_ bytes: Int64) -> String {
-    guard bytes >= 100_000 else { return "\((bytes + 500) / 1_000) kB" }
-    let tenths = (bytes + 50_000) / 100_000
-    return tenths < 100 ? "\(tenths / 10).\(tenths % 10) MB" : "\(tenths / 10) MB"
   }
 }

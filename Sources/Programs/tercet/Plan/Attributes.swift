@@ -219,10 +219,5 @@ extension [NetworkAlias] {
 
 extension Duration {
   /// As stack files write it: `1m30s`, `500ms`.
-  var text: String {
-    if nanoseconds % 1_000_000_000 != 0 { return "\(milliseconds)ms" }
-    let seconds = nanoseconds / 1_000_000_000
-    guard seconds >= 60 else { return "\(seconds)s" }
-    return seconds % 60 == 0 ? "\(seconds / 60)m" : "\(seconds / 60)m\(seconds % 60)s"
-  }
+  var text: String { GoDuration.text(self) }
 }

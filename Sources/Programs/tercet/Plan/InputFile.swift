@@ -1,4 +1,5 @@
 import Foundation
+import Quantities
 
 /// A file that the command line names; `-` is standard input.
 struct InputFile {
@@ -35,7 +36,7 @@ struct InputFile {
       throw CommandFailure(.error, "\(name) cannot be read; check its permissions, or \(remedy)")
     }
     guard bytes.count <= Self.maximumBytes else {
-      throw CommandFailure(.error, "\(name) is larger than \(Self.maximumBytes >> 20) MiB; \(remedy)")
+      throw CommandFailure(.error, "\(name) is larger than \(SizeText(bytes: Self.maximumBytes)); \(remedy)")
     }
     return bytes
   }

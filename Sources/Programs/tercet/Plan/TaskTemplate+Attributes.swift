@@ -1,4 +1,5 @@
 import Cluster
+import Quantities
 import Timing
 
 extension TaskTemplate {
@@ -41,11 +42,11 @@ extension TaskTemplate {
   private var limitAttributes: [Attribute] {
     let amounts: [(String, Int64, (Int64) -> String)] = [
       ("resources.limits.cpus", resources.limitNanoCPUs, Self.processors),
-      ("resources.limits.memory", resources.limitMemoryBytes, Self.bytes),
+      ("resources.limits.memory", resources.limitMemoryBytes, DockerSize.text),
       ("resources.limits.pids", resources.limitProcesses, { "\($0)" }),
       ("resources.reservations.cpus", resources.reservedNanoCPUs, Self.processors),
-      ("resources.reservations.memory", resources.reservedMemoryBytes, Self.bytes),
-      ("shm_size", sharedMemoryBytes ?? 0, Self.bytes),
+      ("resources.reservations.memory", resources.reservedMemoryBytes, DockerSize.text),
+      ("shm_size", sharedMemoryBytes ?? 0, DockerSize.text),
     ]
     return amounts.filter { $0.1 > 0 }.map { Attribute($0.0, $0.2($0.1)) }
       + ulimits.map { Attribute("ulimits.\($0.name)", "\($0.soft):\($0.hard)") }
@@ -58,13 +59,6 @@ extension TaskTemplate {
   }
 
   private static func processors(_ nano: Int64) -> String { "\(Double(nano) / 1e9)" }
-
-  private static func bytes(_ count: Int64) -> String {
-    for (size, unit) in [(Int64(1) << 30, "G"), (1 << 20, "M"), (1 << 10, "K")] where count % size == 0 {
-      return "\(count / size)\(unit)"
-    }
-    return "\(count)"
-  }
 }
 
 extension Mount {

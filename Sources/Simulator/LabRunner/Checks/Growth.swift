@@ -1,3 +1,5 @@
+internal import Quantities
+
 /// The zones' resource usage, sampled between scenarios.
 typealias Footprint = [Growth.Item: Int]
 
@@ -66,7 +68,7 @@ struct Growth {
 
   private func text(_ value: Int, of item: Item) -> String {
     switch item.resource {
-    case .memory: "\((Double(value) / Double(1 << 20)).tenths) MiB"
+    case .memory: SizeText(bytes: value).description
     case .managerDirectory, .databaseDirectory: "\(value) bytes"
     case .openFiles, .oldWorkers: "\(value)"
     }

@@ -143,7 +143,7 @@ extension DatabaseReconciler {
     } else {
       let message =
         "the \(operation) stopped waiting for requests\(names.isEmpty ? "" : " to \(names)") after "
-        + "\(PlannedStop.drainWithin.milliseconds / 1_000) s, so some may have failed: "
+        + "\(DurationText(PlannedStop.drainWithin)), so some may have failed: "
         + obstacles.joined(separator: ", ")
       stopWarnings[id.database] = StopWarning(message: message, until: pass.now + Self.warnsFor)
       events.append(

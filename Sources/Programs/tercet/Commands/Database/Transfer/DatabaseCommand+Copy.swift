@@ -3,6 +3,7 @@ import APIDocuments
 import ArgumentParser
 import Cluster
 import Foundation
+import Quantities
 
 extension DatabaseCommand {
   struct Copy: ClusterCommand {
@@ -101,7 +102,8 @@ extension DatabaseCommand {
       }
       guard text.utf8.count <= CopySource.maximumScriptBytes else {
         throw CommandFailure(
-          .error, "nothing was changed: \(path) is larger than \(CopySource.maximumScriptBytes >> 10) KiB")
+          .error,
+          "nothing was changed: \(path) is larger than \(SizeText(bytes: CopySource.maximumScriptBytes))")
       }
       return text
     }

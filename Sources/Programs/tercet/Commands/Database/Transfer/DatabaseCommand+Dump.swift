@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Foundation
+import Quantities
 import Synchronization
 import SystemPackage
 
@@ -79,7 +80,7 @@ extension DatabaseCommand {
       let bytes = try FileManager.default.attributesOfItem(atPath: file)[.size] as? UInt64 ?? 0
       cluster.show(
         Document(database: database, file: file, bytes: bytes),
-        or: "dumped \(database) to \(file) (\(DatabaseStatus.size(bytes)))")
+        or: "dumped \(database) to \(file) (\(SizeText(bytes: bytes)))")
     }
 
     private func dump(_ postgres: PostgresClient, _ arguments: [String], to output: FileDescriptor?)

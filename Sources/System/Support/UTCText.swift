@@ -1,12 +1,5 @@
 import Glibc
 
-/// Such as `21.9 MB`, in powers of 1024.
-package func sizeText(_ bytes: UInt64) -> String {
-  let (unit, shift) = bytes >= 1 << 30 ? ("GB", 30) : ("MB", 20)
-  let tenths = (bytes * 10) >> UInt64(shift)
-  return "\(tenths / 10).\(tenths % 10) \(unit)"
-}
-
 /// Such as `2026-01-31 23:59:59.123+00`, as Postgres and `tercet backup restore --to` read it.
 package func utcText(milliseconds: Int64) -> String {
   var seconds = time_t(milliseconds / 1_000)
