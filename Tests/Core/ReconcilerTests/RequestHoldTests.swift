@@ -304,6 +304,72 @@ struct RequestHoldTests {
     #expect(held == [nil, nil])
   }
 
+  /// Restarts the primary until its node has begun the stop, and returns the request's ID.
+  private mutating func beginRestart() throws -> UInt64 {
+    try start()
+    try commit(.databaseChange("shop", .restart(nodes: ["a"])))
+    for host in 0...1 { confirm(on: host) }
+    try #require(hasStopped)
+    return state.appliedIndex
+  }
+
+  @Test(
+    "a switchover that overtakes a restart keeps its hold until the new primary is open",
+    arguments: [false, true])
+  mutating func switchoverDuringRestart(isDownAlready: Bool) throws {
+    let request = try beginRestart()
+    if isDownAlready { see(.stopped, on: 0) { $0.completedRequest = request } }
+    try commit(.promote(database: "shop"))
+    #expect(held == [["web"], ["web"]])
+    see(.stopped, on: 0) { $0.completedRequest = request }
+    settle(after: .seconds(5))
+    #expect(held == [["web"], ["web"]])
+    try take(.stopped(from: "a", to: "b", at: LSN(1)), .promoting(primary: "b", from: "a"))
+    settle(after: .seconds(5))
+    #expect(held == [["web"], ["web"]])
+    see(Self.primary, on: 1)
+    hosts[0].delaysBalancing = true
+    try take(.solo(primary: "b"))
+    #expect(held == [["web"], nil])
+    for id in hosts[0].delayed { _ = hosts[0].reconciler.finish(id, .done, at: now) }
+    settle()
+    #expect(held == [nil, nil])
+  }
+
+  @Test("a primary that is back from its restart is stopped for a switchover only under a new hold")
+  mutating func switchoverAfterRestart() throws {
+    let request = try beginRestart()
+    see(.busy(.unknown), on: 0) { $0.completedRequest = request }
+    try commit(.promote(database: "shop"))
+    #expect(held == [["web"], ["web"]])
+    hosts[0].steps = []
+    see(Self.primary, on: 0) { $0.completedRequest = request }
+    #expect(!hasStopped)
+    for host in 0...1 { confirm(on: host) }
+    #expect(hasStopped && held == [["web"], ["web"]])
+  }
+
+  @Test("a failover during a restart keeps its hold until the new primary is open")
+  mutating func failoverDuringRestart() throws {
+    let request = try beginRestart()
+    see(.stopped, on: 0) { $0.completedRequest = request }
+    try take(.promoting(primary: "b", from: "a"))
+    settle(after: .seconds(5))
+    #expect(held == [["web"], ["web"]])
+    see(Self.primary, on: 1)
+    try take(.solo(primary: "b"))
+    #expect(held == [nil, nil])
+  }
+
+  @Test("a restart of the secondary does not displace the hold of a switchover")
+  mutating func secondaryDuringSwitchover() throws {
+    try start()
+    try commit(.databaseChange("shop", .restart(nodes: ["b"])))
+    try commit(.promote(database: "shop"))
+    for host in 0...1 { confirm(on: host) }
+    #expect(hasStopped && held == [["web"], ["web"]] && !hosts[1].steps.contains(.stop))
+  }
+
   @Test("a restart of the secondary does not hold the primary's clients")
   mutating func secondary() throws {
     try start()

@@ -57,14 +57,8 @@ extension DatabaseReconciler {
   private func progress(of database: Database, _ seen: DatabaseObservation, at now: Instant) -> StopProgress?
   {
     let known = plannedStops[seen.database]
-    guard var due = dueStop(of: database, seen) else {
-      // A restart is announced until the server is back.
-      guard let known, case .restart = known.stop.id.cause, known.stop.phase == .stopping, !seen.isOpen,
-        database.members.contains(node), known.stop.id.isPrimary == (database.primary == node),
-        now - known.since < PlannedStop.holdLimit
-      else { return nil }
-      return known
-    }
+    if let known, isRestarting(known, database, seen, at: now) { return known }
+    guard var due = dueStop(of: database, seen) else { return nil }
     // A restart keeps its ID when the database's epoch changes, so that the nodes keep their holds.
     if case .restart = due.cause, let known { due.epoch = known.stop.id.epoch }
     if known?.stop.id == due { return known }
@@ -73,13 +67,33 @@ extension DatabaseReconciler {
     return StopProgress(stop: PlannedStop(id: due, phase: due.isPrimary ? .preparing : .draining), since: now)
   }
 
+  /// Whether a restart has begun to stop the server, and the server is not back yet. The restart stays announced for
+  /// that long even if another stop becomes due, because the nodes must not release requests in between.
+  private func isRestarting(
+    _ progress: StopProgress, _ database: Database, _ seen: DatabaseObservation, at now: Instant
+  ) -> Bool {
+    let stop = progress.stop
+    guard case .restart(let request) = stop.id.cause, stop.phase == .stopping,
+      database.members.contains(node), stop.id.isPrimary == (database.primary == node),
+      now - progress.since < PlannedStop.holdLimit
+    else { return false }
+    // A pause withdraws the request, but does not interrupt a stop that is under way.
+    return !seen.isOpen || attempts.isStopping(seen.database, before: .max)
+      || dueRestart(of: database, seen)?.id == request
+  }
+
+  private func dueRestart(of database: Database, _ seen: DatabaseObservation) -> DatabaseRequest? {
+    guard let request = database.request, request.kind == .restart, request.nodes.first == node,
+      request.id != seen.completedRequest, database.primary != nil
+    else { return nil }
+    return request
+  }
+
   private func dueStop(of database: Database, _ seen: DatabaseObservation) -> PlannedStop.ID? {
     if case .switching(node, _) = database.mode {
       return PlannedStop.ID(database: seen.database, epoch: database.epoch, cause: .switchover)
     }
-    guard let request = database.request, request.kind == .restart, request.nodes.first == node,
-      request.id != seen.completedRequest, database.primary != nil
-    else { return nil }
+    guard let request = dueRestart(of: database, seen) else { return nil }
     return PlannedStop.ID(
       database: seen.database, epoch: database.epoch, cause: .restart(request: request.id),
       isPrimary: database.primary == node)

@@ -8,7 +8,7 @@ struct RequestHolds: Sendable {
     var stop: PlannedStop
     let announcer: String
     let since: Instant
-    /// When the stop was last announced, or the log last showed its switchover under way.
+    /// When the stop was last announced, or the log last showed the database between two primaries.
     var confirmedAt: Instant
     /// The services whose tasks on this node use the database.
     var users: Set<ServiceName> = []
@@ -57,8 +57,7 @@ struct RequestHolds: Sendable {
     for other in pass.others { follow(other.holds.stops, of: other.description.name, state, at: pass.now) }
     follow(stops, of: node, state, at: pass.now)
     for (name, hold) in holds {
-      if hold.stop.id.cause == .switchover, let database = state.databases[name], database.isBetweenPrimaries
-      {
+      if hold.stop.id.isPrimary, state.databases[name]?.isBetweenPrimaries == true {
         holds.update(name) { $0.confirmedAt = pass.now }
       } else if pass.now - hold.confirmedAt >= Self.grace || isOver(hold, pass, state, balancing) {
         holds[name] = nil
@@ -75,11 +74,17 @@ struct RequestHolds: Sendable {
       guard let database = state.databases[name], !database.hasCompleted(switchover: stop.id) else {
         continue
       }
-      if holds[name]?.stop.id == stop.id {
+      let former = holds[name]
+      if former?.stop.id == stop.id {
         holds.update(name) {
           $0.stop = stop
           $0.confirmedAt = now
         }
+      } else if let former, former.stop.id.isPrimary {
+        // The primary's clients stay held. A secondary's stop waits for the end of that hold.
+        guard stop.id.isPrimary else { continue }
+        holds[name] = Hold(
+          stop: stop, announcer: announcer, since: now, confirmedAt: now, users: former.users)
       } else {
         holds[name] = Hold(stop: stop, announcer: announcer, since: now, confirmedAt: now)
       }
@@ -90,13 +95,18 @@ struct RequestHolds: Sendable {
   private func isOver(_ hold: Hold, _ pass: Pass, _ state: State, _ balancing: Balancing?) -> Bool {
     let id = hold.stop.id
     guard let database = state.databases[id.database] else { return true }
-    if case .restart = id.cause { return isWithdrawn(hold, pass) }
-    guard database.hasCompleted(switchover: id), let primary = database.primary else { return false }
-    // The change of the route also closes the idle connections to the old primary.
-    if let route = route(of: database, state, balancing), route.epoch <= id.epoch || route.primary != primary
-    {
-      return false
+    guard id.isPrimary else { return isWithdrawn(hold, pass) }
+    guard let primary = database.primary else { return false }
+    let route = route(of: database, state, balancing)
+    switch id.cause {
+    case .switchover:
+      // The change of the route also closes the idle connections to the old primary.
+      guard database.hasCompleted(switchover: id), route?.epoch ?? .max > id.epoch else { return false }
+    case .restart:
+      // A switchover or a failover may have replaced the server that was to come back.
+      guard primary != hold.announcer || isWithdrawn(hold, pass) else { return false }
     }
+    if let route, route.primary != primary { return false }
     return !awaitsOpening(of: id.database, on: primary, pass)
   }
 
