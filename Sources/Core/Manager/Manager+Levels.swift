@@ -1,6 +1,7 @@
 import Cluster
 import Control
 import Raft
+import WireFormat
 
 /// The feature level that a manager supports, and when it last announced it.
 struct UnderstoodLevel: Hashable, Sendable {
