@@ -27,6 +27,7 @@ struct ReleasedFileTests {
     if release.featureLevel >= 9 { stacks += ["staging", "store"] }
     if release.featureLevel >= 10 { stacks.append("wiki") }
     if release.featureLevel >= 11 { stacks.append("tickets") }
+    if release.featureLevel >= 12 { stacks += ["agency", "probe"] }
     #expect(export.stacks.map(\.name) == stacks.sorted())
     #expect(export.secrets.count == (release == .level7 ? 1 : 3))
     #expect(export.secrets.last?.content?.text == "replaced after the snapshot")
@@ -65,6 +66,7 @@ struct ReleasedFileTests {
     let record = try #require(try MaintenanceRecord.read(release.url("maintain.json").path))
     #expect(record.done == ["d"] && record.remaining == ["c"] && record.step == .command)
     #expect(record.command == "test $TERCET_NODE = d")
+    #expect(record.allowsDowntime == (release.featureLevel >= 12))
     let changed = try release.differences(of: record, from: "maintain")
     #expect(changed == [])
   }

@@ -49,6 +49,15 @@ private struct NewAnswers {
 
   var state: State { reader.state }
   var snapshot: State { get throws { try State(decoding: store.restored.snapshot.state) } }
+
+  var intentsAfterSnapshot: [Intent] {
+    get throws {
+      try store.restored.entries.filter { $0.index > store.restored.snapshot.position.index }.compactMap {
+        guard case .command(let bytes) = $0.payload else { return nil }
+        return try Proposal(decoding: bytes).intent
+      }
+    }
+  }
 }
 
 @Suite("The state that a release stored gives the answers that it gave", .timed(.servers))
@@ -63,9 +72,10 @@ struct ReleasedAnswerTests {
     #expect(snapshot.jobs.count >= 3 && snapshot.jobs != state.jobs)
     #expect(snapshot.secrets.count >= 3 && snapshot.secrets != state.secrets)
     #expect(snapshot.access.workers.count == 1 && snapshot.access.authorityKey != nil)
-    #expect(snapshot.access.operators.count == 2 && snapshot.access.operators != state.access.operators)
+    #expect(snapshot.access.operators.count == (release.featureLevel >= 12 ? 3 : 2))
+    #expect(snapshot.access.operators != state.access.operators)
     #expect(snapshot.network?.isActive == true && snapshot.network != state.network)
-    #expect(snapshot.purgers.count == 1)
+    #expect(snapshot.purgers.count == (release.featureLevel >= 12 ? 2 : 1))
     let backups = try #require(snapshot.databases["shop"]).backups
     #expect(backups.lastGoodBackup != nil && backups.lastGoodDrill != nil)
     #expect(backups.lastGoodBackup != state.databases["shop"]?.backups.lastGoodBackup)
@@ -155,7 +165,8 @@ struct ReleasedAnswerTests {
     let answers = try await NewAnswers(release)
     let snapshot = try answers.snapshot
     let state = answers.state
-    #expect(snapshot.settings.values.count == 11 && snapshot.settings[.accessLog] == "stdout")
+    #expect(snapshot.settings.values.count == (release.featureLevel >= 12 ? 12 : 11))
+    #expect(snapshot.settings[.accessLog] == "stdout")
     #expect(state.settings[.accessLog] == nil && state.settings.tolerance == Tolerance(.seconds(1)))
     #expect(snapshot.settings.recoveryStage == .confirmed)
     #expect(snapshot.formerLogins.map(\.role.password) == ["the-first-throw-away"])
@@ -171,6 +182,55 @@ struct ReleasedAnswerTests {
     let backups = snapshot.clusterBackup.backups
     #expect(backups.lastGoodBackup != nil && backups.lastGoodDrill != nil)
     #expect(backups.lastGoodBackup != state.clusterBackup.backups.lastGoodBackup)
+  }
+
+  @Test("so it is with the builds and deploys of feature level 12", arguments: ReleaseFixture.since(.level12))
+  func coverageOfLevel12Services(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
+    let snapshot = try answers.snapshot
+    let state = answers.state
+    func name(_ service: String) -> ServiceName { ServiceName(stack: "agency", service: service) }
+    let builds = snapshot.builds(ofStack: "agency")
+    #expect(builds.count == 2 && builds != state.builds(ofStack: "agency"))
+    let build = try #require(builds.last)
+    #expect(build.source?.isClean == true && build.context == "agency" && build.target == "site")
+    #expect(build.arguments.map(\.name) == ["PIN"] && build.key != nil)
+    let group = try #require(snapshot.groups.first { $0.stack == "agency" })
+    #expect(Set(group.members.map(\.service)) == [name("web"), name("worker")])
+    #expect(state.groups.isEmpty)
+    #expect(snapshot.lastUpdates.contains { $0.service == name("web") })
+    #expect(snapshot.lastUpdates != state.lastUpdates)
+    #expect(try answers.intentsAfterSnapshot.contains(.rollBackStack("agency")))
+    #expect(snapshot.services[name("migrate")]?.isAwaitedJob == true)
+    #expect(snapshot.services[name("web")]?.specification.update.isStopFirstWritten == true)
+  }
+
+  @Test("so it is with its purges, drains and webhook", arguments: ReleaseFixture.since(.level12))
+  func coverageOfLevel12Cluster(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
+    let snapshot = try answers.snapshot
+    let state = answers.state
+    #expect(snapshot.purgers["agency"]?.headers == ["x-purge-method"])
+    let position = try #require(snapshot.caches["b"]).position
+    let purges = try #require(snapshot.purges.pending(after: position, limit: .max)).flatMap(\.purges)
+    let headers = [Setting("x-purge-method", "regex")]
+    #expect(
+      purges.contains(.request(ForwardedPurge(host: "agency.example", path: "/before/.*", headers: headers))))
+    #expect(purges.contains(.flush(stack: "agency")))
+    #expect(snapshot.nodes["c"]?.allowsDowntime == true && state.nodes["c"]?.allowsDowntime == nil)
+    #expect(snapshot.settings[.webhookFormat] == "discord" && state.settings[.webhookFormat] == "teams")
+  }
+
+  @Test(
+    "an image's name that no service runs any more stays reserved, also after the next raise",
+    arguments: ReleaseFixture.since(.level12))
+  func reservedNames(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
+    let names = ["agency", "probe"].map { ReservedImage(name: "tercet.internal/\($0)/agent:1", stack: $0) }
+    #expect(try answers.snapshot.reservedImages == [names[1]])
+    #expect(answers.state.services[ServiceName(stack: "probe", service: "agent")] == nil)
+    #expect(answers.state.reservedImages == names)
+    #expect(try answers.store.raisedState().reservedImages == names)
   }
 
   @Test(
@@ -246,8 +306,8 @@ struct ReleasedAnswerTests {
     let answers = try await NewAnswers(release)
     let snapshot = try answers.snapshot
     let found = try release.differences(of: AccessList(snapshot.access, caller: "admin"), from: "access")
-    // From level 11 the list also has the first admin, whose key the cluster has seen.
-    let count = release.featureLevel >= 11 ? 4 : 3
+    // From level 11 the list also has the first admin, whose key the cluster has seen. Level 12 has a second deployer.
+    let count = [.level11: 4, .level12: 5][release, default: 3]
     #expect(found.contains("operators: \(count - 1) elements, not \(count)"))
     #expect(found.contains { $0.hasPrefix("certificateSeconds: ") })
   }

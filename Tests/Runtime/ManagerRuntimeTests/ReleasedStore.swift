@@ -44,6 +44,19 @@ struct ReleasedStore {
     try applying(through: answeredIndex, to: State(decoding: restored.snapshot.state))
   }
 
+  /// The final state after a leader of this version has raised it: to the minimum level, and then to the current one.
+  func raisedState() throws -> State {
+    var state = try finalState()
+    let time = try #require(state.history.records(after: 0).last).wallClockMilliseconds
+    for level in [FeatureLevel.minimum, .current] where state.featureLevel < level {
+      let raise = Proposal(
+        request: nil, origin: "controller/c", wallClockMilliseconds: time, intent: .raise(level))
+      let violated = state.applyAndCheck(raise, at: state.appliedIndex + 1).violatedInvariants
+      #expect(violated == [], "after the raise to \(level.rawValue)")
+    }
+    return state
+  }
+
   func applying(through last: UInt64, to start: State) throws -> State {
     var state = start
     #expect(state.violatedInvariants == [])

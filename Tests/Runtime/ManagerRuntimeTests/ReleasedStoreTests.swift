@@ -3,10 +3,10 @@ import ClusterAuthority
 import Foundation
 import LogStore
 import ManagerRuntime
+import Raft
 import ReleaseFixtures
 import TestTraits
 import Testing
-import Timing
 import WireFormat
 
 @Suite("A data directory written by a release", .timed(.servers))
@@ -21,7 +21,7 @@ struct ReleasedStoreTests {
     #expect(state.appliedIndex == store.restored.snapshot.position.index)
     #expect(state.featureLevel.rawValue == release.featureLevel)
     #expect(state.stacks.count >= 2 && state.purges.count > 0)
-    let databases: [ReleaseFixture: Int] = [.level9: 2, .level10: 3, .level11: 4]
+    let databases: [ReleaseFixture: Int] = [.level9: 2, .level10: 3, .level11: 4, .level12: 4]
     #expect(state.databases.count == databases[release, default: 1])
     let tolerance: Tolerance = release.featureLevel >= 11 ? Tolerance(.seconds(2)) : .shortest
     #expect(state.settings.toleranceInForce == tolerance)
@@ -38,6 +38,19 @@ struct ReleasedStoreTests {
     #expect(state.encoded() == snapshot.state)
     let replayed = try store.applying(through: store.answeredIndex, to: state)
     #expect(try replayed == store.finalState())
+  }
+
+  @Test(
+    "it reaches the current level with its services, tasks and databases", arguments: ReleaseFixture.allCases)
+  func raise(release: ReleaseFixture) async throws {
+    let store = try await ReleasedStore(release)
+    let before = try store.finalState()
+    let after = try store.raisedState()
+    #expect(after.featureLevel == .current)
+    #expect(after.services.values.map(\.specification) == before.services.values.map(\.specification))
+    #expect(Array(after.tasks.values) == Array(before.tasks.values))
+    #expect(after.databases.values.map(\.mode) == before.databases.values.map(\.mode))
+    #expect(try State(decoding: after.encoded()) == after)
   }
 
   @Test("an encrypted log opens only with its manager's key")
@@ -125,7 +138,7 @@ struct ReleasedStoreTests {
     // The release showed the position that the node had reported, which the log records later.
     #expect(try #require(state.caches["b"]).position <= shown.position)
     let pending = Array(try #require(state.purges.pending(after: shown.position, limit: .max)))
-    #expect(pending.map(\.index) == requests.map(\.index))
+    for (batch, request) in zip(pending, requests) { #expect(batch.index == request.index ?? batch.index) }
     #expect(pending.map(\.purges) == requests.map(\.purges))
     #expect(state.purges.missing(after: shown.position).count == shown.lag)
     #expect(pending.first?.wallClockMilliseconds == shown.staleSinceMilliseconds)
@@ -244,25 +257,36 @@ private enum Shown {
       case .unchanged:
         outcome = "unchanged"
         reason = nil
-      case .refused(let text):
+      case .refused(let refusal):
         outcome = "refused"
-        reason = text
+        reason = refusal.description
       }
     }
   }
 
   struct PurgeRequest: Decodable {
-    let index: UInt64
+    /// Nil for a `PURGE` request, which is not told its index.
+    let index: UInt64?
     let urls: [String]?
+    /// The listed headers that came with the URLs.
+    let headers: [String: String]?
+    let flushed: String?
     let bans: [String]?
     let keys: [String]?
     let softKeys: [String]?
 
     var purges: [Purge] {
-      var purges: [Purge] = (urls ?? []).map { url in
+      var purges: [Purge] = []
+      for url in urls ?? [] {
         let rest = url.dropFirst("http://".count)
-        return .address(host: String(rest.prefix { $0 != "/" }), path: String(rest.drop { $0 != "/" }))
+        let host = String(rest.prefix { $0 != "/" })
+        let path = String(rest.drop { $0 != "/" })
+        purges.append(.address(host: host, path: path))
+        guard let headers else { continue }
+        let settings = headers.map { Setting($0.key, $0.value) }
+        purges.append(.request(ForwardedPurge(host: host, path: path, headers: settings)))
       }
+      if let flushed { purges.append(.flush(stack: flushed)) }
       purges += (bans ?? []).map { Purge.ban(expression: $0) }
       purges += (keys ?? []).map { Purge.key(name: $0, soft: false) }
       purges += (softKeys ?? []).map { Purge.key(name: $0, soft: true) }

@@ -9,6 +9,7 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
   case level9 = "dd7e7e40"
   case level10 = "cd86106c"
   case level11 = "95c5fab4"
+  case level12 = "fb378710"
 
   /// Those with an encrypted log, an export and the further answers.
   package static let sinceLevel7 = since(.level7)
@@ -28,6 +29,7 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
     case .level9: 9
     case .level10: 10
     case .level11: 11
+    case .level12: 12
     }
   }
 

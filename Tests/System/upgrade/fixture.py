@@ -129,8 +129,8 @@ def make_snapshot_due():
 
 
 def wait_for_snapshot():
-    within(60, "manager c has stored a snapshot", lambda: stored_snapshot()[0] > 0, interval=1)
-    check(stored_snapshot()[0] > pending[-1]["index"], "it was made after the purges")
+    claim = "manager c has stored a snapshot after the purges"
+    within(60, claim, lambda: stored_snapshot()[0] > pending[-1]["index"], interval=1)
 
 
 def read_answers(read_more):

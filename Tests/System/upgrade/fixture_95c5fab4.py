@@ -30,9 +30,9 @@ FAILING = {"entrypoint": ["/bin/sh", "-c", "exit 1"]}
 tickets = Tickets()
 
 
-def recover_empty_cluster():
+def recover_empty_cluster(release=RELEASE):
     """Only a cluster without stacks can be a rehearsal, so the new one recovers from its own export."""
-    shop.start_empty(RELEASE)
+    shop.start_empty(release)
     exports.enable()
     cluster.tercet("cluster", "recover", "--from", exports.REPOSITORY, *exports.PASSPHRASE_OPTION)
     check(api("status").get("rehearsal"), "the cluster is a rehearsal")
@@ -140,14 +140,14 @@ def level_11_after_snapshot():
     exports.change_settings(tolerance="1s", accessLog="")
 
 
-def save():
+def save(release=RELEASE):
     """The fixture is saved."""
     exports.wait_until_stored()
     # These two take longer than the log rests.
     exports.seal()
     listed = exports.listed()
-    level_9.save(RELEASE)
-    target = fixture.directory(RELEASE)
+    level_9.save(release)
+    target = fixture.directory(release)
     backup = json.loads((target / "status.json").read_text())["clusterBackup"]
     is_last = backup["lastBackup"]["startedMilliseconds"] == listed[-1]["startedMilliseconds"]
     check(is_last and "pendingSinceMilliseconds" not in backup, "the newest export still has every change")
@@ -160,7 +160,7 @@ def save():
         copy = target / "repository/_cluster" / file.relative_to(repository)
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, copy)
-    fixture.check_contents(RELEASE, target)
+    fixture.check_contents(release, target)
 
 
 STEPS = [

@@ -43,9 +43,9 @@ def start(release=RELEASE):
     fail_maintenance()
 
 
-def fail_maintenance():
+def fail_maintenance(*further):
     options = ["--node", shop.WORKER, "--node", "c", "--settle", "1s", "--run", f"test $TERCET_NODE = {shop.WORKER}"]
-    cluster.tercet("maintain", *options, exit_codes=(1,))
+    cluster.tercet("maintain", *options, *further, exit_codes=(1,))
 
 
 def deploy_private():

@@ -107,6 +107,7 @@ RELEASES = {
         Release("dd7e7e40", "0.3.0", 9),
         Release("cd86106c", "0.4.0", 10),
         Release("95c5fab4", "0.5.0", 11),
+        Release("fb378710", "0.6.0", 12),
     )
 }
 LATEST = "95c5fab4"
