@@ -21,10 +21,13 @@ lab_worker() {
   [[ -d $root/cluster ]] || fail "the lab has no managers; try: $0 up"
   lab_machine "$1"
   if ! has_joined "$1"; then
+    local data_option=--data-directory
+    # The upgrade tests also start from fad56e5, which has another name for it.
+    [[ $("$bin/tercet" join --help) == *--data-directory* ]] || data_option=--data-folder
     (lab_exec "$1" tercet authority import "$root/cluster/authority") >/dev/null
     (lab_exec "$1" tercet token create worker --json) | jq -r .token \
       | (lab_exec "$1" tercet join - --name "$1" --zone "$2" --directory "$root/cluster/$1" --no-start \
-        --data-folder "$root/$1/tercet" --allow "$subnet.0/24" --allow 172.16.0.0/12) >/dev/null
+        "$data_option" "$root/$1/tercet" --allow "$subnet.0/24" --allow 172.16.0.0/12) >/dev/null
     echo "caches: {secret: $root/cache-secret}" >>"$root/cluster/$1/tercetd.yaml"
   fi
   start_manager "$1"

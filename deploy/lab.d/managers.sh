@@ -20,21 +20,24 @@ bootstrap() {
 # Adds the keys that bootstrap cannot know: the zone's data directories and its servers.
 complete_configuration() {
   local zone=$1 file=$root/cluster.new/$1/tercetd.yaml folder=$root/$1 others=''
+  local data_key=dataDirectory endpoint_key=zoneEndpoint
+  # The upgrade tests start the lab with released programs. Those get the names that they write themselves.
+  if grep -q '^dataFolder:' "$file"; then data_key=dataFolder endpoint_key=door; fi
   drop_keys dataDirectory dataFolder zoneEndpoint door purge docker postgres varnish haproxy timings \
     <"$file" >"$file.new"
   mv "$file.new" "$file"
   cat >>"$file" <<END
-dataFolder: $folder/tercet
-door: {allow: [127.0.0.0/8, $subnet.0/24, 172.16.0.0/12]}
+$data_key: $folder/tercet
+$endpoint_key: {allow: [127.0.0.0/8, $subnet.0/24, 172.16.0.0/12]}
 purge: {maximumStalenessSeconds: 10}
 END
   [[ -z $timings ]] || echo "timings: {$timings}" >>"$file"
   [[ -z $monitoring ]] || echo "monitoring: {$monitoring}" >>"$file"
   [[ ! -d $root/outside ]] || outside_section >>"$file"
   has_data "$zone" || return 0
-  # The upgrade test starts the lab with released programs, which refuse the key.
+  # Early releases refuse this key.
   [[ $("$bin/tercet" db --help) != *upgrade* ]] || others="otherBinaries: [$other_postgres], "
-  echo "postgres: {binaries: $postgres, ${others}dataFolder: $folder/postgres, user: postgres}" >>"$file"
+  echo "postgres: {binaries: $postgres, $others$data_key: $folder/postgres, user: postgres}" >>"$file"
   ! is_postgres_only || return 0
   cat >>"$file" <<END
 docker: {socket: $folder/docker/docker.sock}

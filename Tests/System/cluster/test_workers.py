@@ -132,7 +132,7 @@ def test_replacement():
     lab.run("machine", "f")
     text = token("token", "create", "manager", "--replace", "c")
     join = ["join", text, "--witness", "--directory", str(lab.DIRECTORY / "cluster/f"), "--no-start"]
-    join += ["--data-folder", str(lab.DIRECTORY / "f/tercet"), "--zone", "c"]
+    join += ["--data-directory", str(lab.DIRECTORY / "f/tercet"), "--zone", "c"]
     refused("--name c --zone c", *join, "--name", "other", on="f")
     lab.run("exec", "f", "tercet", *join, "--name", "c")
     lab.run("stop", "c")

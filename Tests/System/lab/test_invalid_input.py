@@ -138,11 +138,11 @@ def test_misspelled_configuration():
     """The daemon names the key and its line, and does not start."""
     text = (lab.DIRECTORY / "cluster/a/tercetd.yaml").read_text()
     file = lab.DIRECTORY / "cluster/a/misspelled.yaml"
-    file.write_text(text.replace("\ndataFolder:", "\ndataFoldr:"))
-    line = next(number for number, each in enumerate(text.splitlines(), 1) if each.startswith("dataFolder:"))
+    file.write_text(text.replace("\ndataDirectory:", "\ndataDirectry:"))
+    line = next(number for number, each in enumerate(text.splitlines(), 1) if each.startswith("dataDirectory:"))
     done = attempt("a", "tercetd", "--configuration", file)
     assert done.returncode == 78
-    assert f"{file}:{line}" in done.stderr and "dataFoldr" in done.stderr
+    assert f"{file}:{line}" in done.stderr and "dataDirectry" in done.stderr
 
 
 def test_malformed_stack_file():

@@ -150,7 +150,7 @@ def replace_witness():
     lab.run("machine", "f")
     lab.tercet("authority", "import", str(lab.DIRECTORY / "cluster/authority"))
     token = json.loads(lab.tercet("token", "create", "manager", "--replace", "c", "--json"))["token"]
-    places = ["--directory", str(lab.DIRECTORY / "cluster/f"), "--data-folder", str(lab.DIRECTORY / "f/tercet")]
+    places = ["--directory", str(lab.DIRECTORY / "cluster/f"), "--data-directory", str(lab.DIRECTORY / "f/tercet")]
     lab.run("exec", "f", "tercet", "join", token, "--witness", "--no-start", "--zone", "c", "--name", "c", *places)
     lab.run("stop", "c")
     lab.run("start", "f")
