@@ -108,7 +108,6 @@ auth: {{htpasswd: {{realm: lab, path: {WORK}/htpasswd}}}}
     server = "env OTEL_TRACES_EXPORTER=none docker-registry serve registry.yml"
     run("c", "bash", "-c", f"cd {WORK}; setsid {server} &>registry.log & echo $! >pid")
     within(40, "the registry", lambda: run("a", "curl", "-s", f"{HOST}:5000/v2/", status=None).returncode == 0)
-    within(40, "the feature level", lambda: document("node", "ls")["featureLevel"] >= 7)
     within(40, "all nodes", lambda: len(document("node", "ls")["nodes"]) == 3)
 
 

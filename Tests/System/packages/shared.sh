@@ -9,7 +9,7 @@ on_data_nodes='docker.io docker-cli haproxy unbound dns-root-data postgresql pgb
 reinstalled='docker.io containerd haproxy postgresql-17 varnish unbound libssl3t64'
 
 case_shared() {
-  local name options=(--allow 10.202.0.0/24)
+  local name
   trap '[[ $? -eq 0 ]] || show_journals' EXIT
   need_packages
   copy_cached_roots
@@ -17,9 +17,7 @@ case_shared() {
   for name in a b; do cp -r "$root/deploy/examples/shop" "$work/$name/root"; done
   boot_machines
   for name in a b c; do quietly on "$name" sh -c 'dpkg --install /root/tercet*.deb'; done
-  # The packages may be those of a release without --varnish.
-  [[ $(on a tercet init --help) != *--varnish* ]] || options+=(--varnish)
-  form_cluster "${options[@]}"
+  form_cluster --allow 10.202.0.0/24 --varnish
   deploy_shop
 }
 
