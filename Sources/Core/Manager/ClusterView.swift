@@ -17,6 +17,8 @@ public struct ClusterView: Sendable {
   public var maximumReportAge: Duration
   /// Whether the state has caught up with the cluster since the last restart, and is operable.
   public var isCurrent: Bool
+  /// Whether the state has caught up, but is below the minimum feature level. The node then takes no action.
+  public var awaitsUpgrade = false
   /// How long ago the state was last known to be the cluster's: near zero while a leader is heard.
   public var unconfirmedFor: Duration
   /// An upper bound on how long ago each local cache had applied all purges; missing if it never had.
@@ -95,6 +97,9 @@ public struct ClusterView: Sendable {
 }
 
 extension ClusterView {
+  /// Whether the state follows the cluster's log, at any feature level. Revocations count from then on.
+  public var hasCaughtUp: Bool { isCurrent || awaitsUpgrade }
+
   /// The empty view of a stopped manager.
   public static func stopped(node: String) -> ClusterView {
     ClusterView(

@@ -15,7 +15,7 @@ extension Manager {
   /// Runs the controllers, once all their earlier decisions are applied.
   mutating func lead(at now: Instant, into effects: inout [Effect]) {
     contact.heard[configuration.node.name] = now
-    if state.isOperable {
+    if mayDecide {
       considerTransfer(at: now, into: &effects)
       steerMembership(at: now, into: &effects)
     }
@@ -47,7 +47,7 @@ extension Manager {
     stepRaft(.propose(token: 0, commands: commands), isDecision: true, at: now, into: &effects)
   }
 
-  /// Whether the feature level lets the controllers run.
+  /// Whether a leader may do more than raise the feature level.
   var mayDecide: Bool { state.isOperable && upgradeGrace == nil }
 
   mutating func endUpgradeGrace(at now: Instant) {
@@ -147,13 +147,15 @@ extension Manager {
     let received = reporting.reports.map { name, report in
       ClusterView.ReceivedReport(report: report, age: reportAge(of: name, at: now))
     }
+    let hasCaughtUp = contact.hasBeenCurrent && takesPart
     var view = ClusterView(
       node: configuration.node.name,
       leadership: Leadership(term: raft.term, leader: raft.leader, isLeader: raft.isLeader),
       commitIndex: raft.commitIndex, managers: statuses, state: state, reports: received,
       maximumReportAge: maximumReportAge,
-      isCurrent: contact.hasBeenCurrent && takesPart, unconfirmedFor: now - contact.confirmedAt,
+      isCurrent: hasCaughtUp && state.isOperable, unconfirmedFor: now - contact.confirmedAt,
       wallClockMilliseconds: wallClockMilliseconds)
+    view.awaitsUpgrade = hasCaughtUp && !state.isOperable
     view.cacheAges = reconciler.caches.ages(at: now)
     view.isBalancing = reconciler.isBalancing
     return view

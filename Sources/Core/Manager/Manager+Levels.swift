@@ -43,9 +43,19 @@ extension Manager {
   /// cluster has no such past, and begins at the highest level that its managers have announced.
   private func firstOperableLevel(at now: Instant) -> FeatureLevel? {
     let voters = raft.membership.voters
-    let levels = voters.compactMap { understood(by: $0, at: now) }.filter { $0 >= .minimum }
+    let levels = voters.filter { isHeard($0, at: now) }.compactMap { understood(by: $0, at: now) }
+      .filter { $0 >= .minimum }
     guard levels.count * 2 > voters.count else { return nil }
     return state.nodes.isEmpty ? levels.min() : .minimum
+  }
+
+  /// Whether an older manager must lose its leadership, because it would never raise the level that a majority now
+  /// supports. That majority stops following it, and so elects a leader of its own.
+  func isOutvoted(_ peer: NodeID, at now: Instant) -> Bool {
+    guard let level = understood(by: peer, at: now), level < .minimum, !raft.membership.isJoint,
+      raft.revert(of: configuration.id) == nil
+    else { return false }
+    return firstOperableLevel(at: now) != nil
   }
 
   /// This leader can decide nothing, but an older manager can still operate the older nodes.

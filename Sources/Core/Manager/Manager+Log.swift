@@ -108,7 +108,7 @@ extension Manager {
     let applied = applyToState(proposal, at: index, into: &effects)
     if state.featureLevel > formerLevel {
       snapshots.isOwedForRaise = true
-      if formerLevel < .minimum { beginUpgradeGrace(at: now) }
+      if formerLevel < .minimum, state.isOperable { beginOperating(at: now) }
     }
     if proposal.intent.changesManagers {
       adoptRoster(into: &effects)
@@ -134,10 +134,11 @@ extension Manager {
     for token in clients.requests.remove(request) { effects.append(.answer(token, answer)) }
   }
 
-  /// To be called when a state that was below the minimum level has changed its level.
-  private mutating func beginUpgradeGrace(at now: Instant) {
-    guard state.isOperable, !state.nodes.isEmpty else { return }
-    upgradeGrace = UpgradeGrace(operableAt: state.appliedIndex, at: now)
+  /// The state has reached the minimum level. The others have had no report until now, and this node has been absent.
+  private mutating func beginOperating(at now: Instant) {
+    reporting.nextReport = now
+    contact.returnedAt = now
+    if !state.nodes.isEmpty { upgradeGrace = UpgradeGrace(operableAt: state.appliedIndex, at: now) }
   }
 
   private mutating func restore(_ snapshot: Snapshot, at now: Instant, into effects: inout [Effect]) {
@@ -146,6 +147,7 @@ extension Manager {
     snapshots.didRestore(bytes: snapshot.state.count)
     // The state is still empty when the manager restores its own snapshot at the start.
     let awaitedUpgrade = !state.isOperable && state.appliedIndex > 0
+    if !state.isOperable { reporting.nextReport = now }
     do {
       state = try State(decoding: snapshot.state)
     } catch {
@@ -162,7 +164,7 @@ extension Manager {
         into: &effects)
     } else {
       checkRestoredState(into: &effects)
-      if awaitedUpgrade { beginUpgradeGrace(at: now) }
+      if awaitedUpgrade, state.isOperable { beginOperating(at: now) }
     }
     adoptRoster(into: &effects)
   }

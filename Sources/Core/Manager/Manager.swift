@@ -202,7 +202,7 @@ public struct Manager: Sendable {
     confirm(at: now)
     renewLeases(at: now, into: &effects)
     // Entries committed during a pause of this process arrive shortly after it resumes.
-    if raft.isCurrent, contact.hasBeenCurrent, !isAway(at: now),
+    if raft.isCurrent, state.isOperable, !isAway(at: now),
       now - contact.runningSince >= configuration.control.nodeLostAfter
     {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
@@ -218,7 +218,7 @@ public struct Manager: Sendable {
     }
     if changes.needsPass || now >= reconciler.nextPass {
       reconcile(at: now, into: &effects)
-    } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass,
+    } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass, state.isOperable,
       contact.hasBeenCurrent
     {
       for (id, action) in reconciler.reconcileCaches(state, at: now) { effects.append(.perform(id, action)) }
@@ -248,13 +248,9 @@ public struct Manager: Sendable {
       contact.confirmedAt = now
       contact.lapse.confirm(at: now)
     }
-    guard state.isOperable else { return }
     // The entry that made the state current may have changed nothing, and earlier observations are still
     // unprocessed.
-    if !contact.hasBeenCurrent {
-      changes.needsPass = true
-      reporting.nextReport = now
-    }
+    if !contact.hasBeenCurrent { changes.needsPass = true }
     contact.hasBeenCurrent = true
   }
 
@@ -265,6 +261,7 @@ public struct Manager: Sendable {
   }
 
   mutating func reconcile(at now: Instant, into effects: inout [Effect]) {
+    guard state.isOperable else { return }
     guard contact.hasBeenCurrent else { return }
     let others = freshReports(at: now)
     // Missed entries may arrive in several steps, and other nodes' reports may be as old as the absence. By

@@ -63,7 +63,7 @@ final class Gatekeeper: Sendable {
     context.caller = caller
     context.isStale = !view.isConfirmed
     context.lacksAccessList =
-      !view.isCurrent && view.state.appliedIndex == 0 && guarded.withLock { $0.remembered == nil }
+      !view.hasCaughtUp && view.state.appliedIndex == 0 && guarded.withLock { $0.remembered == nil }
     if caller.grant != nil { await configuration.keys?.note(certificate, of: identity.name, in: view) }
     if caller.grant != nil, !context.isStale, !view.isWorker { context.directory = directory(in: view) }
     let id = ObjectIdentifier(channel)
@@ -82,8 +82,8 @@ final class Gatekeeper: Sendable {
       throw APIFailure.forbidden(
         "the certificate is for cluster \(identity.cluster); this is \(configuration.cluster)")
     }
-    let remembered = view.isCurrent ? nil : guarded.withLock { $0.remembered }
-    guard view.isCurrent || !view.isWorker || remembered != nil else {
+    let remembered = view.hasCaughtUp ? nil : guarded.withLock { $0.remembered }
+    guard view.hasCaughtUp || !view.isWorker || remembered != nil else {
       throw GatewayError.unavailable(reason: "this worker has not heard from a leader yet")
     }
     let isLost = lostOperators(in: view).contains { $0.name == identity.name }
@@ -126,7 +126,7 @@ final class Gatekeeper: Sendable {
     let notice = RareNotice(logger)
     repeat {
       let view = await gateway.view()
-      guard view.isCurrent else { continue }
+      guard view.hasCaughtUp else { continue }
       guarded.withLock { $0.issuesCertificates = view.state.access.authorityKey != nil }
       for connection in guarded.withLock({ Array($0.connections.values) }) {
         let old = connection.caller

@@ -91,6 +91,7 @@ struct MinimumLevelTests {
     subject.pass(.seconds(1))
     #expect(subject.performed.isEmpty && subject.leases.isEmpty && subject.drivers == DriverSettings())
     #expect(!subject.hasSentReport && !subject.manager.view(at: subject.now).isCurrent)
+    #expect(subject.manager.view(at: subject.now).hasCaughtUp)
     #expect(subject.sent.contains { $0.message == .understands(.current) })
     #expect(subject.report?.problems.map(\.code) == [.featureLevelHeld])
     #expect(subject.report?.problems.first?.message.encoded.contains("an older version runs on c") == true)
@@ -142,6 +143,14 @@ struct MinimumLevelTests {
     var upgrade = Upgrade(peers: levels)
     upgrade.pass(.seconds(4))
     #expect(upgrade.raises == expected && upgrade.heirs.isEmpty)
+  }
+
+  @Test("an older leader keeps its leadership only until a majority is upgraded", arguments: [true, false])
+  func outvotes(isMajority: Bool) {
+    var upgrade = Upgrade(peers: [2: isMajority ? .current : Self.older, 3: Self.older])
+    upgrade.subject.hears = 3
+    upgrade.pass(.seconds(4))
+    #expect(upgrade.subject.manager.isLeader == isMajority && upgrade.state.isOperable == isMajority)
   }
 
   @Test("a new cluster goes straight to the current level, also without one of its managers")

@@ -2,12 +2,14 @@ import APIClient
 import APIDocuments
 import Cluster
 import FakeManager
+import Foundation
 import Manager
 import OperatorServer
 import Raft
 import ServerSupport
 import TestTraits
 import Testing
+import WireFormat
 
 @Suite("A cluster below the minimum feature level", .timed(.clients))
 struct HeldClusterTests {
@@ -27,7 +29,10 @@ struct HeldClusterTests {
         $0.problems = [held]
       }
     }
-    manager.see { $0.isCurrent = false }
+    manager.see {
+      $0.isCurrent = false
+      $0.awaitsUpgrade = true
+    }
     return manager
   }
 
@@ -55,6 +60,26 @@ struct HeldClusterTests {
     } _: { client async throws in
       let answer = try await client.ask("/v1/\(path)")
       #expect(answer.status == 200, "\(answer.text)")
+    }
+  }
+
+  @Test("a revocation counts, although the access list of the former daemon lacks it")
+  func revocation() async throws {
+    let file = FileManager.default.temporaryDirectory.appending(path: "access-\(UUID())")
+    defer { try? FileManager.default.removeItem(at: file) }
+    let manager = await Self.manager()
+    for name in ["ana", "ben"] { manager.decide(.access(.grant(operator: name, .admin, key: nil))) }
+    try Data(await manager.view().state.access.withoutSecrets.encoded()).write(to: file)
+    try await OperatorServerTests.withOperator(manager) {
+      $0.accessFile = file.path
+    } _: { client async throws in
+      #expect(try await client.ask("/v1/export").status == 200)
+    }
+    manager.decide(.access(.revoke(operator: "ana")))
+    try await OperatorServerTests.withOperator(manager) {
+      $0.accessFile = file.path
+    } _: { client async throws in
+      #expect(try await client.ask("/v1/export").status == 403)
     }
   }
 

@@ -14,7 +14,7 @@ struct Contact: Sendable {
   /// Likewise, but only a late step counts as a pause: without heartbeats a manager idles between its reports.
   var awakeSince: Instant
   var lastStep: Instant
-  /// Whether the state has been current and operable at some time since the start. Until then this node leaves its
+  /// Whether the state has been current at some time since the start. Until then this node leaves its
   /// containers and servers alone, because the restored state may be stale.
   var hasBeenCurrent = false
   /// When the state was last known to be the cluster's: the leader, or the majority that this leader has, was heard.

@@ -140,8 +140,6 @@ public struct Worker: Sendable {
         "the cluster is at feature level \(latest.featureLevel.rawValue): upgrade this worker", into: &effects
       )
     }
-    // An older manager leads, and this worker waits for the cluster's upgrade.
-    guard latest.isOperable else { return }
     // A recovery reuses indices, so the reconciler's memory of them is wrong.
     if confirmedAt != nil, latest.recoveries > state.recoveries {
       return halt("the cluster was recovered from a lost majority: restart this worker", into: &effects)
@@ -167,7 +165,9 @@ public struct Worker: Sendable {
     confirmedAt = now
     isBehindOnPurges = update.delta.isBehind
     lapse.confirm(at: now)
-    if !state.ingresses.isEmpty { effects.append(.renewIngressLease(state.settings.tolerance)) }
+    if state.isOperable, !state.ingresses.isEmpty {
+      effects.append(.renewIngressLease(state.settings.tolerance))
+    }
     adopt(state.managers, into: &effects)
   }
 
@@ -229,10 +229,11 @@ public struct Worker: Sendable {
     let control = configuration.control
     let wasAway = isAway(at: now)
     requests.serve(leader: leadership.leader, appliedIndex: state.appliedIndex, at: now, into: &effects)
-    if !wasAway, !isBehindOnPurges, now - returnedAt >= control.nodeLostAfter {
+    if state.isOperable, !wasAway, !isBehindOnPurges, now - returnedAt >= control.nodeLostAfter {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
     }
-    if confirmedAt != nil || isRemoved {
+    // The state is not operable before the first update, nor while an older manager leads.
+    if state.isOperable {
       var actions: [(UInt64, Action)] = []
       if needsPass || now >= reconciler.nextPass {
         // The same times as a manager's: see `Manager.reconcile`.
@@ -292,14 +293,16 @@ public struct Worker: Sendable {
     let reports =
       otherReports.map { ClusterView.ReceivedReport(report: $0, age: silence) }
       + (reporting.sentReport.map { [ClusterView.ReceivedReport(report: $0, age: .zero)] } ?? [])
+    let hasCaughtUp = confirmedAt != nil && !isRemoved && haltReason == nil
     var view = ClusterView(
       node: configuration.node.name,
       leadership: hasLeader ? leadership : Leadership(term: leadership.term, leader: nil, isLeader: false),
       commitIndex: state.appliedIndex, managers: statuses, state: state,
       reports: reports.sorted { $0.report.description.name < $1.report.description.name },
       maximumReportAge: max(nodeLostAfter, configuration.reportInterval * 2),
-      isCurrent: confirmedAt != nil && !isRemoved && haltReason == nil, unconfirmedFor: silence,
+      isCurrent: hasCaughtUp && state.isOperable, unconfirmedFor: silence,
       wallClockMilliseconds: wallClockMilliseconds)
+    view.awaitsUpgrade = hasCaughtUp && !state.isOperable
     view.cacheAges = reconciler.caches.ages(at: now)
     view.isBalancing = reconciler.isBalancing
     view.isWorker = true
