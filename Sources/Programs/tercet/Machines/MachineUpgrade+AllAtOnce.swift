@@ -31,35 +31,45 @@ extension MachineUpgrade {
     for warning in plan.warnings { StandardError.line("tercet: warning: \(warning)") }
     Interrupt.announce("the nodes finish their present step; run the same command again to continue")
     do {
-      let deliveries = try await prepare(targets, from: source, &report)
+      let deliveries = try await deliverAndCheck(report.version, from: source, to: targets)
+      // apt first configures what an interrupted run has unpacked, which would restart that one daemon early.
+      for target in targets where target.survey.version != nil {
+        try await installPrograms(on: target, &report)
+      }
+      try check(await run(.unpack, "unpacking the packages", on: deliveries.filter { !$0.packages.isEmpty }))
       try await restart(deliveries)
+      for target in targets where target.survey.version == nil {
+        try await installPrograms(on: target, &report)
+      }
       try await awaitCompletion(of: plan, on: targets.map(\.name), since: before)
     } catch let failure as CommandFailure {
       throw CommandFailure(
-        failure.code, (failure.message ?? "") + "\nThe upgrade has not finished. Run it again to continue.")
+        failure.code,
+        (failure.message ?? "")
+          + "\nThe upgrade has not finished. Run it again now: a node may already hold the new "
+          + "program, and is not managed if its daemon restarts before the others.")
     }
     report.upgraded = targets.filter { $0.survey.version != report.version }.map(\.name)
     adviseOnClient(after: report)
     return report
   }
 
-  /// Brings the new files to every node, and leaves the old daemons running.
-  private func prepare(_ targets: [Target], from source: PackageSource, _ report: inout Report) async throws
+  /// Copies the packages to every node, and changes nothing else.
+  private func deliverAndCheck(_ version: String, from source: PackageSource, to targets: [Target])
+    async throws
     -> [Delivery]
   {
     var deliveries: [Delivery] = []
     for target in targets {
-      deliveries.append((target, try await deliver(report.version, from: source, to: target)))
+      deliveries.append((target, try await deliver(version, from: source, to: target)))
     }
     let outdated = deliveries.filter { !$0.packages.isEmpty }
     try check(await run(.checkPackages, "checking the packages", on: outdated))
-    for target in targets { try await installPrograms(on: target, &report) }
-    try check(await run(.unpack, "unpacking the packages", on: outdated))
     return deliveries
   }
 
-  /// No old daemon runs when the first new one starts, because an old leader would never raise the level. A daemon that
-  /// is the installed one already keeps running.
+  /// No old daemon runs when the first new one starts, because an old leader would act on nodes that no longer report. A
+  /// daemon that is the installed one already keeps running.
   private func restart(_ deliveries: [Delivery]) async throws {
     let failures = await run(.stopAndInstall, "stopping tercetd and installing", on: deliveries)
     // A node that has failed must not keep the others down.

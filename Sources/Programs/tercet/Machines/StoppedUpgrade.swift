@@ -45,7 +45,7 @@ struct StoppedUpgrade {
     return [
       general,
       "the ingress address of \(stacks.joined(separator: ", ")) may be unreachable for a moment: the guard of 0.2.0 "
-        + "drops it if its node starts later than the others",
+        + "drops it if its node starts later than the others, until that node starts or has had 30 s to start",
     ]
   }
 
