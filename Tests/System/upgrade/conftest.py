@@ -1,11 +1,10 @@
-from release import LATEST, RELEASES
+from release import BELOW_MINIMUM, STOPPED
 
 
 def pytest_addoption(parser):
     parser.getgroup("tercet").addoption(
         "--from",
         dest="release",
-        choices=RELEASES,
-        default=LATEST,
-        help=f"the release that the upgrade starts from (default: {LATEST})",
+        choices=BELOW_MINIMUM,
+        help=f"the release that the stopped upgrade starts from (default: {' and '.join(STOPPED)})",
     )

@@ -110,12 +110,14 @@ RELEASES = {
         Release("fb378710", "0.6.0", 12),
     )
 }
-LATEST = "95c5fab4"
-LAST_WITHOUT_SETTINGS = "cd86106c"
+LATEST = "fb378710"
+# A cluster below this level needs a stopped upgrade.
+MINIMUM_LEVEL = 12
+BELOW_MINIMUM = [commit for commit, each in RELEASES.items() if each.feature_level < MINIMUM_LEVEL]
+# The releases that the stopped upgrade starts from without --from.
+STOPPED = BELOW_MINIMUM[-1], BELOW_MINIMUM[0]
 LAST_WITH_PINNED_SERVICES = "dd7e7e40"
-FIRST_WITH_INGRESS = "b186140c"
-# The releases that the tests start from without --from.
-TESTED = LATEST, LAST_WITHOUT_SETTINGS, LAST_WITH_PINNED_SERVICES, FIRST_WITH_INGRESS
+TESTED = LATEST, *STOPPED, LAST_WITH_PINNED_SERVICES
 
 
 def has_programs(directory):

@@ -9,6 +9,7 @@ from timing import within
 STACK = "edge"
 SOLO, NETWORK = "solo", "public"
 IMAGE = "example/shop:1"
+ADDRESS = lab.host(80)
 
 SERVICES = {
     "proxy": {
@@ -42,7 +43,7 @@ def deploy(release):
         "volumes": {"state": {}},
         "configs": {"issuer": issuer_config()},
         "x-certificates": {"site": site | {"directory": issuer_directory()}},
-        "x-ingress": {"address": [f"{lab.host(80)}/24"]},
+        "x-ingress": {"address": [f"{ADDRESS}/24"]},
     }
     if release.has_level_9:
         placement = {"constraints": ["node.role == manager"]}

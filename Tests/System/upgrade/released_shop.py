@@ -120,19 +120,19 @@ def cache_result(zone):
     return read_page(zone, 6081)["X-Cache"]
 
 
-def read_page(zone, port):
-    """Returns the response's headers."""
-    connection = http.client.HTTPConnection(lab.address(zone), port, timeout=10)
+def read_page(place, port):
+    """`place` is a zone or an address. Returns the response's headers."""
+    connection = http.client.HTTPConnection(lab.address(place) if len(place) == 1 else place, port, timeout=10)
     try:
         connection.request("GET", "/", headers={"Host": HOST})
         response = connection.getresponse()
         response.read()
     except (OSError, http.client.HTTPException) as error:
-        raise Failure(f"the page in zone {zone}: {error}") from error
+        raise Failure(f"the page at {place}: {error}") from error
     finally:
         connection.close()
     if response.status != 200:
-        raise Failure(f"the page in zone {zone} has status {response.status}")
+        raise Failure(f"the page at {place} has status {response.status}")
     return response.headers
 
 

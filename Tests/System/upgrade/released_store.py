@@ -98,6 +98,8 @@ def query(database, statement, *options):
 
 
 class Store:
+    backups = None
+
     def create(self):
         create()
         query(NAME, f"CREATE TABLE released AS SELECT '{NOTE}' AS note")

@@ -5,24 +5,25 @@ import threading
 from contextlib import contextmanager
 
 import lab
+import released_edge as edge
 import released_shop as shop
 from checks import Failure, check
-from timing import within
 
 
 @contextmanager
-def no_failed_request():
-    """Reads the page at every node's published port. Each request connects to the database anew."""
+def no_failed_request(has_ingress):
+    """Reads the page at every node and at the ingress address. Each request connects to the database anew."""
     stopping, answers, errors = threading.Event(), [], []
 
-    def visit(zone):
+    def visit(place):
         while not stopping.wait(0.2):
             try:
-                answers.append(shop.read_page(zone, 8080))
+                answers.append(shop.read_page(place, 8080))
             except Failure as failure:
                 errors.append(str(failure))
 
-    threads = [threading.Thread(target=visit, args=(zone,)) for zone in shop.docker_nodes()]
+    places = shop.docker_nodes() + ([edge.ADDRESS] if has_ingress else [])
+    threads = [threading.Thread(target=visit, args=(place,)) for place in places]
     for thread in threads:
         thread.start()
     try:
@@ -35,7 +36,7 @@ def no_failed_request():
 
 
 @contextmanager
-def pooled_session(zone, is_kept):
+def pooled_session(zone):
     """A connection from the zone's task to the database, as a pool would keep it."""
     container = lab.docker(zone, "ps", "--quiet", "--filter", f"name=^{shop.STACK}_").split()[0]
     psql = ["docker", "exec", "-i", container, "sh", "-c", 'psql -XAt "$DATABASE_URL tcp_user_timeout=10000" 2>&1']
@@ -49,7 +50,4 @@ def pooled_session(zone, is_kept):
         before = backend()
         check(before.isdigit(), f"a task in {zone} has a session ({before})")
         yield
-        if is_kept:
-            check(backend() == before, "the task has kept its session")
-        else:
-            within(15, "its session outside the tunnel is closed", lambda: backend() != before, interval=0.5)
+        check(backend() == before, "the task has kept its session")

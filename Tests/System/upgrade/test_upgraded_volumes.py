@@ -4,10 +4,11 @@ import lab
 import pytest
 from checks import check, step
 from labs import Flavour
-from release import CURRENT, LAST_WITH_PINNED_SERVICES, RELEASES, using
+from release import LAST_WITH_PINNED_SERVICES, RELEASES, using
 from released_shop import containers
-from timing import throughout, within
-from upgrade_steps import SETTLE_SECONDS, restart
+from stopped_upgrade import start_together, stop_all
+from timing import throughout
+from upgrade_steps import SETTLE_SECONDS, wait_for_current_level
 from volume_stacks import Stack, job, service, tercet
 
 RELEASE = RELEASES[LAST_WITH_PINNED_SERVICES]
@@ -48,11 +49,11 @@ def test_volumes_are_adopted():
         before = steady_containers()
     check(len(before) == 5 and stack.node("stray") == "b", "the release runs five containers, and the stray reader")
 
-    step("The managers are upgraded one at a time")
-    for zone in "cba":
-        restart(zone, CURRENT)
-        within(60, "the cluster has a leader", lambda: lab.status()["isCurrent"], interval=0.2)
-        stack.wait_until_ready()
+    step("All managers are stopped, and the new ones start together")
+    stop_all("abc")
+    start_together("abc")
+    wait_for_current_level()
+    stack.wait_until_ready()
     stack.wait_until_marked("moved", "pinned")
     throughout(SETTLE_SECONDS, "the containers are the same", lambda: steady_containers() == before, interval=1)
     stack.check_sees("app", "moved")
