@@ -49,13 +49,19 @@ extension Manager {
     return state.nodes.isEmpty ? levels.min() : .minimum
   }
 
-  /// Whether an older manager must lose its leadership, because it would never raise the level that a majority now
-  /// supports. That majority stops following it, and so elects a leader of its own.
-  func isOutvoted(_ peer: NodeID, at now: Instant) -> Bool {
-    guard let level = understood(by: peer, at: now), level < .minimum, !raft.membership.isJoint,
-      raft.revert(of: configuration.id) == nil
-    else { return false }
-    return firstOperableLevel(at: now) != nil
+  /// Whether to ignore a message of an older leader, so that the leadership is where it is of use.
+  func declines(_ message: Message, at now: Instant) -> Bool {
+    guard let level = understood(by: message.from, at: now), level < .minimum else { return false }
+    let canRaise =
+      firstOperableLevel(at: now) != nil && !raft.membership.isJoint
+      && raft.revert(of: configuration.id) == nil
+    return switch message.body {
+    // That leader would never raise the level. The upgraded majority stops following it, and elects its own.
+    case .append: canRaise
+    // This manager would hand the leadership back at once, and each change resets the controllers' timers.
+    case .timeoutNow: !canRaise
+    default: false
+    }
   }
 
   /// This leader can decide nothing, but an older manager can still operate the older nodes.

@@ -63,7 +63,7 @@ extension Manager {
     _ message: consuming Message, from peer: NodeID, at now: Instant, into effects: inout [Effect]
   ) {
     guard message.from == peer, message.to == configuration.id else { return }
-    if !state.isOperable, isOutvoted(peer, at: now), case .append = message.body { return }
+    if !state.isOperable, declines(message, at: now) { return }
     stepRaft(.message(message), at: now, into: &effects)
   }
 

@@ -153,6 +153,16 @@ struct MinimumLevelTests {
     #expect(upgrade.subject.manager.isLeader == isMajority && upgrade.state.isOperable == isMajority)
   }
 
+  @Test("a manager that could not raise the level declines an older leader's handover")
+  func declinesHandover() {
+    var upgrade = Upgrade(peers: [2: Self.older, 3: Self.older])
+    upgrade.subject.hears = 3
+    upgrade.pass(.seconds(1))
+    upgrade.subject.receive(
+      .raft(Message(from: NodeID(3), to: NodeID(1), term: 1, body: .timeoutNow)), from: 3)
+    #expect(upgrade.subject.manager.view(at: upgrade.subject.now).leadership.term == 1)
+  }
+
   @Test("a new cluster goes straight to the current level, also without one of its managers")
   func newCluster() {
     var upgrade = Upgrade(peers: [2: .current], hasNodes: false)
