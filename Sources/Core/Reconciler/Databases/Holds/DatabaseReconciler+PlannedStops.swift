@@ -74,7 +74,7 @@ extension DatabaseReconciler {
   ) -> Bool {
     let stop = progress.stop
     guard case .restart(let request) = stop.id.cause, stop.phase == .stopping,
-      database.members.contains(node), stop.id.isPrimary == (database.primary == node),
+      database.members.contains(node), stop.id.isPrimary == database.mayServe(on: node),
       now - progress.since < PlannedStop.holdLimit
     else { return false }
     // A pause withdraws the request, but does not interrupt a stop that is under way.
