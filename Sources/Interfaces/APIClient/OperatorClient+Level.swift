@@ -1,6 +1,7 @@
 import APIDocuments
 public import Cluster
 import NIOCore
+import Support
 import Synchronization
 
 // The command's one check of the managers' version.
@@ -45,8 +46,7 @@ extension OperatorClient {
       _ = try await askInTurn(Question("/v1/status?current=1"))
       level = try await featureLevel()
       if level ?? .first >= .minimum { break }
-      guard level == .first, ContinuousClock.now < deadline,
-        (try? await Task.sleep(for: .milliseconds(100))) != nil
+      guard level == .first, ContinuousClock.now < deadline, await pause(for: .milliseconds(100))
       else { throw .belowMinimumLevel(level) }
     }
     needsLevelCheck.store(false, ordering: .relaxed)

@@ -38,6 +38,9 @@ struct IntroductionTests {
     #expect(subject.alarms.count == 1)
   }
 
+  /// The leader ends the cancelled change that the log's first entry has begun.
+  private var abandonment: [UInt8] { Proposal.of(.managerStep(.abandoned(1)), token: 3).encoded() }
+
   @Test("what the log says of it replaces what it said itself")
   func logDecides() {
     var subject = Subject()
@@ -48,7 +51,7 @@ struct IntroductionTests {
       4, term: 2, commands: [Proposal.of(.managers(ManagerChange(adding: moved)), token: 1).encoded()])
     #expect(subject.rosters.last?.joined == [moved])
     let removal = Proposal.of(.managers(ManagerChange(removing: NodeID(4))), token: 2)
-    subject.follow(4, term: 2, commands: [removal.encoded()])
+    subject.follow(4, term: 2, commands: [removal.encoded(), abandonment])
     #expect(subject.rosters.last?.removed == [NodeID(4)])
     #expect(introduced(subject) == [])
     subject.receive(introduction(99, 9), from: 4)
@@ -119,10 +122,10 @@ struct IntroductionTests {
     var subject = Subject()
     let adding = Proposal.of(.managers(ManagerChange(adding: newcomer)), token: 1)
     let removing = Proposal.of(.managers(ManagerChange(removing: NodeID(4))), token: 2)
-    subject.follow(2, term: 2, commands: [adding.encoded(), removing.encoded()])
+    subject.follow(2, term: 2, commands: [adding.encoded(), removing.encoded(), abandonment])
     var restored = Restored.fresh(Membership(voters: [1, 2, 3].map { NodeID($0) }), admission: Admission())
     restored.snapshot = Snapshot(
-      position: Position(index: 2, term: 2), membership: restored.snapshot.membership,
+      position: Position(index: 3, term: 2), membership: restored.snapshot.membership,
       state: subject.manager.state.encoded())
     restored.hardState = HardState(term: 2)
     #expect(Subject(restored: restored).rosters.last?.removed == [NodeID(4)])

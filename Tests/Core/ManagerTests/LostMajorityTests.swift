@@ -25,7 +25,11 @@ struct LostMajorityTests {
   }
 
   private func asksForVotes(_ subject: Subject) -> Bool {
-    subject.sent.contains { if case .raft = $0.message { true } else { false } }
+    subject.sent.contains {
+      guard case .raft(let message) = $0.message else { return false }
+      // Raft tells its watermarks when it starts, which raises no term.
+      return message.body != .standing(wantsAnswer: false)
+    }
   }
 
   @Test("the survivor leads alone, and its history tells who did it and why")

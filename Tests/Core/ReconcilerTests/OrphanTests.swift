@@ -94,7 +94,7 @@ struct OrphanTests {
         if subject.manager.state.tasks.has(task.id) { seen.container = "0" }
         return seen
       }
-      subject.receive(.report(report), from: 2)
+      subject.receive(.report(report), .understands(.current), from: 2)
       subject.pass(.milliseconds(500))
     }
   }

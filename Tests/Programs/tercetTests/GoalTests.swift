@@ -123,7 +123,9 @@ struct GoalTests {
     manager.decide(.rollout(Self.web, revision: third, .paused(reason: "1 task failed")))
     #expect(
       await Self.progress(manager, Self.goal(third))
-        == .stuck("the rollout is paused: shop/web: 1 task failed"))
+        == .stuck(
+          "the rollout is paused: shop/web: 1 task failed; the former version takes the place of failed tasks"
+        ))
   }
 
   @Test(

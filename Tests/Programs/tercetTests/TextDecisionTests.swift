@@ -24,7 +24,6 @@ struct TextDecisionTests {
   private static let allowed: [String: Int] = [
     // The decoders of quotes and of released formats.
     "Failures/ContainerOutput.swift": 1, "Failures/ReleasedTexts.swift": 3,
-    "View/Problem+ReleasedNotes.swift": 5,
     // The words of BoringSSL and SQLite.
     "APITransport/ConnectionTrouble.swift": 2, "Peers/LinkFailure.swift": 1,
     "Peers/LinkFailure+Error.swift": 1, "LogStore/Database.swift": 1,

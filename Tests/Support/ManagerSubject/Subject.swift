@@ -211,6 +211,8 @@ package struct Subject {
     let append = Message.Append(previous: previous, entries: entries, commit: last.index, round: 1)
     receive(
       .raft(Message(from: NodeID(leader), to: NodeID(1), term: term, body: .append(append))), from: leader)
+    // Until a manager has announced its level, its report may be stale, and no orphan is removed.
+    if manager.state.isOperable { receive(.understands(manager.state.featureLevel), from: leader) }
   }
 
   /// The leader answers the latest request for a read index.

@@ -156,7 +156,9 @@ check_packages() {
 }
 
 # Replaces the files. The old daemon keeps running.
-unpack() { logged dpkg --unpack "$@"; }
+unpack() {
+  logged dpkg --unpack "$@"
+}
 
 # The package's script restarts only a running daemon, so a stopped one awaits `upgrade`.
 stop_and_install() {
