@@ -1,5 +1,5 @@
 package import Cluster
-internal import Raft
+internal import Timing
 
 extension ContainerBody {
   /// The container of a task, in its first network. Of the ports, the engine publishes those of the mode `host`;

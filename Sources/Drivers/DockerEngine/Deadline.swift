@@ -1,5 +1,5 @@
-internal import Raft
 internal import Support
+internal import Timing
 
 /// Runs an operation and cancels it when it takes too long.
 ///

@@ -1,6 +1,6 @@
 package import Cluster
 internal import Foundation
-internal import Raft
+internal import Timing
 
 // MARK: Keeping the result of ended tasks
 

@@ -2,8 +2,8 @@ internal import AsyncHTTPClient
 internal import Cluster
 internal import Foundation
 package import NIOCore
-internal import Raft
 internal import Synchronization
+internal import Timing
 
 // MARK: Receiving an image without the layers that the node has
 

@@ -1,4 +1,4 @@
-internal import Raft
+internal import Timing
 
 extension DockerEngine {
   /// Removes the cluster's containers and networks from a node that has left it. Images and all volumes stay, also

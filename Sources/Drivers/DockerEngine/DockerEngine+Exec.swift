@@ -2,8 +2,8 @@ package import Cluster
 internal import Foundation
 package import NIOCore
 internal import NIOPosix
-internal import Raft
 internal import Support
+internal import Timing
 
 /// A command to run in a task's container.
 package struct ExecCommand: Encodable, Sendable {

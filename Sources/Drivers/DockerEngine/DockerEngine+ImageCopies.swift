@@ -3,9 +3,9 @@ package import Cluster
 internal import Foundation
 internal import Logging
 package import NIOCore
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 /// A sender's description of the image that it holds for a request.
 package struct ImageOriginal: Sendable {

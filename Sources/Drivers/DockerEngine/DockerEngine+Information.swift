@@ -1,5 +1,5 @@
-internal import Raft
 package import Support
+internal import Timing
 
 /// `GET /info`
 package struct EngineInformation: Decodable, Sendable {

@@ -1,8 +1,8 @@
 internal import Cluster
 internal import Logging
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 // MARK: Keeping the output of ended tasks
 

@@ -1,8 +1,8 @@
 internal import AsyncHTTPClient
 public import Cluster
 internal import NIOCore
-internal import Raft
 internal import Support
+internal import Timing
 
 extension DockerEngine {
   /// How often a followed service is polled for new tasks.

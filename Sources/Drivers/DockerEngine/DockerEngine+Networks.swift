@@ -1,8 +1,8 @@
 internal import Cluster
 internal import Logging
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 extension DockerEngine {
   /// Removes the networks of stacks that have had no container here for two sweeps in a row: one sweep alone may fall

@@ -1,6 +1,6 @@
 internal import Cluster
 internal import Glibc
-internal import Raft
+internal import Timing
 
 extension DockerEngine {
   private static let maximumMessage = 300

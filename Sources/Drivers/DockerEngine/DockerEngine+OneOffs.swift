@@ -1,7 +1,7 @@
 package import Cluster
 package import NIOCore
-internal import Raft
 internal import Synchronization
+internal import Timing
 
 // MARK: One-off containers
 

@@ -1,7 +1,7 @@
 package import Cluster
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 // MARK: Protecting images from Docker's own pruning
 

@@ -1,6 +1,6 @@
 public import Cluster
-internal import Raft
 internal import Support
+internal import Timing
 
 extension DockerEngine {
   /// Creating a container fills new volumes from the image, and a busy disk after a reboot delays a start.

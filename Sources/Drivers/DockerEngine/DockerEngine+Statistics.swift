@@ -1,4 +1,4 @@
-internal import Raft
+internal import Timing
 
 /// The resource usage of a running container.
 package struct ContainerStatistics: Sendable {

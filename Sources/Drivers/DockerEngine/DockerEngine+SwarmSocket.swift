@@ -1,7 +1,7 @@
 package import Cluster
 internal import Glibc
-internal import Raft
 internal import Synchronization
+internal import Timing
 
 extension DockerEngine {
   /// From now on, tasks on the cluster network that mount the Docker socket get the socket at `path`. Running

@@ -1,6 +1,6 @@
 package import Cluster
 internal import NIOCore
-internal import Raft
+internal import Timing
 
 // MARK: Volumes, for their backups and moves
 

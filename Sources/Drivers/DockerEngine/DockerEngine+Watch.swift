@@ -3,9 +3,9 @@ public import Cluster
 internal import Foundation
 internal import Logging
 internal import NIOCore
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 extension DockerEngine {
   /// Events often come in bursts.

@@ -1,6 +1,6 @@
 internal import Cluster
-internal import Raft
 package import Support
+internal import Timing
 
 /// The parts of the engine's responses that the driver reads. The keys are those of the Engine API.
 /// A field is required only if no default for it is safe.

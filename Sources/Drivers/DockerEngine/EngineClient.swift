@@ -3,9 +3,9 @@ internal import Foundation
 internal import NIOCore
 internal import NIOFoundationCompat
 internal import NIOHTTP1
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 /// HTTP over the engine's unix socket: requests with a deadline, answers in JSON, streams.
 package final class EngineClient: Sendable {

@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// The driver's knowledge of one container.
 struct Inspection: Sendable {

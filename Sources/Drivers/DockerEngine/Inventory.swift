@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// The cluster's containers on this engine, as last seen. The actor guards a cache of observations, so that a
 /// change to one container does not require inspecting all.

@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// Reads a container's listening TCP sockets from `/proc`, so its image needs no tools.
 enum SocketTable {

@@ -4,9 +4,9 @@ public import Logging
 public import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 /// Tests again and again whether this node reaches the outside. One target that answers is enough.
 public struct OutsideProbe: Sendable {

@@ -1,8 +1,8 @@
 internal import Cluster
 internal import Guards
 internal import Logging
-internal import Raft
 internal import Synchronization
+internal import Timing
 
 /// The manager's side of a `PrimaryGuard`: starts it and renews its lease.
 actor GuardLink {

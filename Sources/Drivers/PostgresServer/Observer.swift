@@ -1,9 +1,9 @@
 internal import Cluster
 internal import Glibc
 internal import Guards
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 /// Observes one database of this node on its own thread, so that neither a frozen server nor a long step
 /// blocks observation.

@@ -2,8 +2,8 @@ internal import Cluster
 internal import Dispatch
 internal import Glibc
 internal import Guards
-internal import Raft
 internal import Support
+internal import Timing
 
 extension PrimaryFence {
   /// A fence whose lease has expired, also right after a boot.

@@ -1,5 +1,5 @@
 package import Cluster
-internal import Raft
+internal import Timing
 
 /// Decides which observations to report: changes at once, and progress of WAL positions at intervals.
 package struct ReportFilter: Sendable {

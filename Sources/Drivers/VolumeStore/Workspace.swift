@@ -2,8 +2,8 @@ internal import Cluster
 internal import Foundation
 internal import ProgramRunner
 internal import Quantities
-internal import Raft
 internal import Support
+internal import Timing
 
 /// The files of one run or move on this node, which outlive the process, and what its steps share.
 struct Workspace: Sendable {

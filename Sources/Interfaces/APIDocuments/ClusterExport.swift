@@ -1,5 +1,5 @@
 public import Cluster
-internal import Raft
+internal import Timing
 
 /// `GET /v1/export`: all that operators have asked of the cluster, with passwords and the content of secrets. Property
 /// names are the JSON keys.

@@ -1,5 +1,5 @@
 public import Cluster
-internal import Raft
+internal import Timing
 
 /// An operation that is under way: see `ClusterOperation`. Property names are the JSON keys.
 public struct OperationStatus: Hashable, Codable, Sendable {

@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// One entry of `x-databases`, Tercet's own extension of the format.
 enum DatabaseReader {

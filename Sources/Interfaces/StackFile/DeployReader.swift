@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// A service's `deploy`: how many, where, and how they change.
 enum DeployReader {

@@ -1,6 +1,6 @@
 public import Cluster
-internal import Raft
 import Spelling
+internal import Timing
 
 /// Turns services into jobs: those with swarm-cronjob's labels or an event's, and those in the modes
 /// `replicated-job` and `global-job`. It runs after all services are read, because a swarm-cronjob service gives the default time zone.

@@ -1,5 +1,5 @@
 internal import Glibc
-internal import Raft
+internal import Timing
 
 /// The machine's clocks.
 enum Clock {

@@ -2,9 +2,9 @@ internal import Cluster
 public import DockerEngine
 public import Logging
 internal import Manager
-internal import Raft
 public import ServiceLifecycle
 internal import Support
+internal import Timing
 
 /// Regularly removes the images that Tercet fetched and no longer needs. It only reads the state.
 public struct ImagePruner: ServiceLifecycle.Service {

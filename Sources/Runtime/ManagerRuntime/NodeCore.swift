@@ -1,6 +1,6 @@
 internal import Cluster
 internal import Manager
-internal import Raft
+internal import Timing
 
 /// The state machine that `ManagerLoop` steps: a manager or a worker.
 protocol NodeCore: Sendable {

@@ -1,4 +1,4 @@
-internal import Raft
+internal import Timing
 
 /// Follows the progress of one container that fails its health check.
 struct ProgressWatch {

@@ -1,4 +1,4 @@
-internal import Raft
+internal import Timing
 
 /// The TCP sockets of a container at one moment.
 struct SocketSample: Sendable {

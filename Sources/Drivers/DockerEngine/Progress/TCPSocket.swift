@@ -1,5 +1,5 @@
 internal import Cluster
-internal import Raft
+internal import Timing
 
 /// One TCP socket as sock_diag(7) describes it.
 struct TCPSocket: Hashable, Sendable {

@@ -1,8 +1,8 @@
 internal import Cluster
 internal import Logging
-internal import Raft
 internal import Support
 internal import Synchronization
+internal import Timing
 
 /// Proves that this node writes and reads the same repository as the database's other node. In a directory, each writes an
 /// empty file with a random name, reports that name, and looks for the other's. In a bucket, for which both have the same
