@@ -1,4 +1,5 @@
 import Cluster
+import Manager
 import Timing
 
 // MARK: Routes by host name
@@ -45,6 +46,12 @@ extension ClusterSimulation {
     issuer?.listeners.insert("\(service.stack)_\(service.service) \(launch.task.id)_\(port)")
   }
 
+  /// Whether a deploy has removed the host's last route, as the machine knows. Its certificate then goes too.
+  private func hasRemoved(host: String, on index: Int) -> Bool {
+    guard let state = machines[index].manager?.state else { return false }
+    return !state.services.values.contains { $0.specification.routes.contains { $0.host == host } }
+  }
+
   /// Called before a load balancer takes a configuration.
   mutating func checkRoutes(of desired: Balancing, on index: Int) {
     guard hasRoutes else { return }
@@ -58,6 +65,7 @@ extension ClusterSimulation {
     }
     for old in machines[index].balancer.balancing.certificates {
       let new = desired.certificates.first { $0.name == old.name }?.serial ?? -1
+      if new < 0, hasRemoved(host: old.name, on: index) { continue }
       if new < old.serial {
         violate(
           .certificatesMoveForward, "\(machine) replaces certificate \(old.serial) of \(old.name) by \(new)",
