@@ -2,9 +2,9 @@ package import Cluster
 internal import Foundation
 internal import Logging
 package import NIOCore
-package import Timing
 internal import Support
 internal import Synchronization
+package import Timing
 
 /// An image that Tercet fetched or that a service uses.
 package struct StoredImage: Sendable {

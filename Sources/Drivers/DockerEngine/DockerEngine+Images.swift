@@ -2,8 +2,8 @@ public import Cluster
 internal import Foundation
 internal import Logging
 internal import NIOCore
-package import Timing
 internal import Synchronization
+package import Timing
 
 // MARK: Getting the image of a task
 

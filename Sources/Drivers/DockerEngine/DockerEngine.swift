@@ -3,8 +3,8 @@
 
 internal import Cluster
 public import Logging
-package import Timing
 internal import Synchronization
+package import Timing
 
 /// One Docker engine, reached through its unix socket. The cluster's containers are identified by their
 /// labels and names; no others are touched.
