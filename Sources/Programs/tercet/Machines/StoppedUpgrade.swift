@@ -10,7 +10,7 @@ struct StoppedUpgrade {
   private let release: String
   /// Whether an earlier run or an operator has upgraded a node. The cluster may then be unhealthy until all are.
   let hasBegun: Bool
-  /// What the operator must know before the first node is changed.
+  /// The warnings that are printed before the first node is changed.
   let warnings: [String]
 
   /// - Parameters:
