@@ -1,7 +1,7 @@
 /// A version of a service from which containers can be made without another deploy.
-struct RunnableVersion {
+package struct RunnableVersion {
   /// The way in which it comes to run.
-  enum Cause {
+  package enum Cause {
     case declared
     /// A failure puts it in force again, with its published ports.
     case automaticRollback
@@ -11,11 +11,11 @@ struct RunnableVersion {
     case requestedRollback
   }
 
-  let name: ServiceName
+  package let name: ServiceName
   let revision: UInt64
-  let cause: Cause
+  package let cause: Cause
   /// The declared service with this version's template. Placeholders get the declared labels in every version.
-  let service: Service
+  package let service: Service
 
   /// The image's name if a push under that name can change this version's program. A pin holds only until the next
   /// deploy, which resolves the declared name again.
@@ -29,7 +29,7 @@ struct RunnableVersion {
 extension State {
   /// Everything that can come to run in a stack. `Policy` authorises all of it, so a new way back to an earlier revision
   /// belongs here.
-  func runnableVersions(inStack stack: String) -> [RunnableVersion] {
+  package func runnableVersions(inStack stack: String) -> [RunnableVersion] {
     var running: [ServiceName: Set<UInt64>] = [:]
     for task in tasks.values where task.service.stack == stack && !task.isDone {
       running[task.service, default: []].insert(task.revision)

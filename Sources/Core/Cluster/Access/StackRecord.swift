@@ -45,6 +45,21 @@ extension State {
 
   func record(ofStack stack: String) -> StackRecord { stackRecords[stack] ?? StackRecord() }
 
+  /// The stacks that have mounted a volume, also removed ones; sorted. A name with placeholders counts for every volume
+  /// that begins like it, if it has its stack's prefix.
+  package func stacks(thatMounted source: String) -> [String] {
+    stackRecords.filter { stack, record in
+      record.volumes.contains { $0.overlaps(VolumeName(source), ofStack: stack) }
+    }.map(\.0)
+  }
+
+  /// The nodes on which the log has seen a volume's data; sorted. It does not follow global services.
+  package func nodes(thatUsed source: String) -> [String] {
+    guard let volume = localVolumes[source] else { return [] }
+    let homes = volume.homes.filter { $0.role != .planned }.map(\.node)
+    return Set(homes + volume.slots.values + [volume.releasedFrom].compactMap(\.self)).sorted()
+  }
+
   /// Updates the records after an intent that was not refused.
   mutating func recordStacks(after intent: Intent) {
     switch intent {
