@@ -21,6 +21,8 @@ struct PacketCounter {
   }
 
   private func confirmedPackets(by state: SendingState) -> PacketCounts {
+    // A connection that the kernel has given up looks idle, because its unacknowledged data is discarded.
+    guard state.isEstablished else { return counted }
     if state.isIdle { return state.packets }
     guard let previous, previous.acknowledgedBytes != state.acknowledgedBytes else { return counted }
     return PacketCounts(sent: previous.packets.sent, lost: min(previous.packets.lost, state.packets.lost))

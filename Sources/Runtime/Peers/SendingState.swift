@@ -8,7 +8,7 @@ struct SendingState {
 
   /// Neither side has closed or reset the connection.
   var isEstablished = true
-  /// The peer has acknowledged all that was written.
+  /// No data waits for the peer. While the connection is established, the peer has acknowledged all that was written.
   let isIdle: Bool
   /// TCP has timed out and is backing off, although the peer has room for more data.
   let isStalled: Bool

@@ -25,6 +25,16 @@ struct PacketCounterTests {
     #expect(counts == PacketCounts(sent: 5, lost: 0))
   }
 
+  @Test("the retransmissions of a connection that the kernel has given up are no loss")
+  func abortedConnection() {
+    var aborted = reading(sent: 9, lost: 3, acknowledged: 400, isIdle: true)
+    aborted.isEstablished = false
+    let counts = total(
+      reading(sent: 5, lost: 0, acknowledged: 400, isIdle: true),
+      reading(sent: 9, lost: 3, acknowledged: 400), aborted)
+    #expect(counts == PacketCounts(sent: 5, lost: 0))
+  }
+
   @Test("a link that is never idle counts its losses one reading later")
   func busyLink() {
     let counts = total(
