@@ -37,6 +37,12 @@ extension FeatureLevel {
   static let codesRefusals = FeatureLevel(rawValue: 13)
   /// A worker does not move to a loopback, link-local or multicast address.
   static let refusesUnroutableWorkers = FeatureLevel(rawValue: 13)
+  /// Replicas that need the same files in a named volume are pinned to it, or refused: `ReplicaPlacement`.
+  static let pinsReplicas = FeatureLevel(rawValue: 13)
+  /// The nodes look for a new volume's data before it gets a task: `VolumeSearch`.
+  static let searchesVolumes = FeatureLevel(rawValue: 13)
+  /// An operator can delete an unused volume's record.
+  static let forgetsVolumes = FeatureLevel(rawValue: 13)
 }
 
 extension Intent {
@@ -47,6 +53,9 @@ extension Intent {
   public var understoodFrom: FeatureLevel {
     switch self {
     case .raise(let level): level
+    case .deploy(let stack) where stack.isImported != nil: .pinsReplicas
+    case .volume(.endSearch): .searchesVolumes
+    case .volume(.forget): .forgetsVolumes
     default: .first
     }
   }

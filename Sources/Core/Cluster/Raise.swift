@@ -42,5 +42,9 @@ extension State {
     if raise.crossesOrRepeats(.locatesVolumes) || raise.crosses(.locatesWithdrawnVolumes) {
       storage.locateVolumes()
     }
+    if raise.crosses(.pinsReplicas) {
+      recordReplicaPlacements(isMigration: true)
+      if services.values.contains(where: { $0.replicaPlacement == .pinned }) { storage.locateVolumes() }
+    }
   }
 }

@@ -14,6 +14,10 @@ public enum RefusalReason: Hashable, Sendable {
   public enum Code: Hashable, Sendable {
     /// A worker would move to an address at which no other machine reaches it.
     case unroutableAddress(worker: String, address: String)
+    /// Several replicas would each see their own node's copy of a named volume.
+    case replicasWouldSplit(service: ServiceName, volume: String)
+    /// A volume that is to be forgotten is still needed.
+    case volumeInUse(volume: String, user: String)
   }
 }
 
@@ -24,6 +28,12 @@ extension RefusalReason: CustomStringConvertible {
     case .coded(.unroutableAddress(let worker, let address)):
       "worker \(worker) cannot move to \(address), which other nodes cannot reach; connect to the managers directly, "
         + "from an address such as 10.0.1.21"
+    case .coded(.replicasWouldSplit(let service, let volume)):
+      "the replicas of \(service) would see different files in volume \(volume), because each node has its own copy. "
+        + "Keep one replica, or choose in the stack file: one node for all, with a constraint such as "
+        + "`node.hostname == NAME`; or a copy on each node, with `x-disposable: true` on the volume, the deploy label "
+        + "`\(Service.movableLabel)=true`, or `{{.Task.Slot}}` in the volume's name"
+    case .coded(.volumeInUse(let volume, let user)): "volume \(volume) is needed by \(user)"
     }
   }
 }
@@ -35,6 +45,12 @@ extension RefusalReason.Code: WireRecord {
     coder.oneOf(&self, "a refusal's code") {
       $0.add(1, at: 1, 2, Self.unroutableAddress) {
         if case .unroutableAddress(let worker, let address) = $0 { (worker, address) } else { nil }
+      }
+      $0.add(2, at: 1, 2, Self.replicasWouldSplit) {
+        if case .replicasWouldSplit(let service, let volume) = $0 { (service, volume) } else { nil }
+      }
+      $0.add(3, at: 1, 2, Self.volumeInUse) {
+        if case .volumeInUse(let volume, let user) = $0 { (volume, user) } else { nil }
       }
     }
   }

@@ -49,16 +49,27 @@ extension State {
     let conflict =
       featureLevel >= .listsOperations ? obstacle(to: proposal.intent) : releasedConflict(of: proposal.intent)
     if let conflict { return .refused(reason: conflict) }
-    return proposal.intent.rule.apply(&self, proposal)
+    guard featureLevel >= .pinsReplicas, proposal.intent.isCheckedForSplits else {
+      return proposal.intent.rule.apply(&self, proposal)
+    }
+    let former = self
+    let outcome = proposal.intent.rule.apply(&self, proposal)
+    guard !outcome.isRefused, let reason = splitRefusal(of: proposal.intent, after: former) else {
+      return outcome
+    }
+    self = former
+    return .refused(reason)
   }
 
-  /// Positions of caches and databases, marks of volumes, elapsed times and released addresses stay out of the history.
+  /// Positions of caches and databases, marks of volumes, searches that found nothing, elapsed times and released
+  /// addresses stay out of the history.
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome) {
     if case .cachePositions = proposal.intent { return }
     if case .elapsed = proposal.intent { return }
     if case .databaseChange(_, .acknowledged) = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
     if case .volume(.confirm) = proposal.intent { return }
+    if case .volume(.endSearch(_, _, node: nil)) = proposal.intent { return }
     if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     // An export follows every change, and would triple the history.

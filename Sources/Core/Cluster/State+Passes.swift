@@ -38,7 +38,8 @@ extension State {
       workloads.recordUpdateCommands(after: proposal)
     }
     // The services and tasks are final now, and give the volumes their homes.
-    storage.recordVolumes(after: intent)
+    if featureLevel >= .pinsReplicas, intent.mayChangeReplicaPlacements { recordReplicaPlacements() }
+    storage.recordVolumes(after: intent, isAccepted: outcome == .accepted)
     if let raise { migrateVolumes(at: raise) }
     if case .accepted = outcome { endOperations(after: proposal) }
     // Nothing changes tasks or revisions any more. These two passes keep only what those need.

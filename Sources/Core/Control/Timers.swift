@@ -53,6 +53,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case siteElsewhere(database: String)
   case databaseSteady(database: String, epoch: UInt64)
   case volumeSteady(volume: String, node: String)
+  /// The search for a new volume's data has not ended.
+  case volumeSearched(volume: String)
   /// The cluster's backup lacks a change, or has failed, since this run.
   case exportDue(after: Index)
   case exportRuns(Index)

@@ -18,6 +18,9 @@ public struct Stack: Hashable, Codable, Sendable {
   public var certificates: [CertificateSpecification]?
   /// Those with `x-backup` or `x-disposable`, sorted by name; nil if there are none.
   public var volumes: [VolumeSpecification]?
+  /// True if the stack comes from an export and has replicas with a named volume. An earlier release may have accepted
+  /// those without a choice in the file, and a recovery must not fail for that.
+  public var isImported: Bool?
 }
 
 extension Stack {

@@ -73,3 +73,14 @@ struct VolumeMarks: Sendable {
     "trusted.tercet.volume.\(String(proof.key, radix: 16))"
   }
 }
+
+extension VolumeHost {
+  /// The named volumes in which the node has files, as it would answer their searches.
+  public func filledVolumes(among sources: [String]) async throws -> [String] {
+    var filled: [String] = []
+    for source in sources where try await VolumeMarks(host: self).look(at: .search(for: source)).hasFiles {
+      filled.append(source)
+    }
+    return filled
+  }
+}

@@ -59,8 +59,14 @@ extension OperatorClient {
   }
 
   /// The placement forecast for a stack.
-  public func forecast(for stack: Stack) async throws(ClientError) -> PlacementForecast {
-    var question = Question("/v1/plan", body: ByteBuffer(string: JSON.text(stack)))
+  ///
+  /// - Parameter located: by new volume, the node that has its data.
+  public func forecast(for stack: Stack, located: [String: String] = [:]) async throws(ClientError)
+    -> PlacementForecast
+  {
+    let pairs = located.map { "\($0):\($1)" }.sorted().joined(separator: ",")
+    var question = Question(
+      "/v1/plan" + (pairs.isEmpty ? "" : "?located=\(pairs)"), body: ByteBuffer(string: JSON.text(stack)))
     question.isReadOnly = true
     do throws(ClientError) {
       return try await document(PlacementForecast.self, question)

@@ -1,6 +1,7 @@
 public import Cluster
 
-/// `POST /v1/plan` with a stack: how it would fare on the present nodes. Property names are the JSON keys.
+/// `POST /v1/plan?located=VOLUME:NODE,…` with a stack: how it would fare on the present nodes, if the data of those new
+/// volumes is on those nodes. Property names are the JSON keys.
 public struct PlacementForecast: Hashable, Codable, Sendable {
   /// Why the cluster would refuse the deployment; the lists are empty then.
   public var refusal: String?
@@ -10,6 +11,8 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var zoneLoss: [ZoneLoss]
   /// Volumes of which tasks would see different copies, or that keep a service from starting; missing if there are none.
   public var volumeWarnings: [String]?
+  /// The new volumes whose data the nodes would look for; missing if there are none.
+  public var volumeSearches: [VolumeSearch]?
   /// Database passwords that would stop working; missing if there are none.
   public var passwordWarnings: [String]?
   /// Certificates that clients may refuse, and routes that pause; missing if there are none.

@@ -87,7 +87,7 @@ extension ProblemCode {
     // Backups and volumes
     case .backupFailed, .backupGap, .backupBadPages, .backupDrillFailed, .backupWarning: (.warning, 0)
     case .restoreOverdue, .volumeMismatch: (.warning, 5)
-    case .volumesSplit: (.warning, 30)
+    case .volumesSplit, .volumeUnlocated, .replicasShareVolume: (.warning, 30)
     case .backupArchiveFailed, .backupRepositoryNotShared, .backupOverdue: (.warning, 60)
     case .volumeFailed: (.warning, 600)
     case .recoveryUnconfirmed: (.warning, nil)

@@ -44,7 +44,7 @@ public struct VolumeStatus: Hashable, Codable, Sendable {
 
 /// Why a service can start no task until an operator acts on its volumes. Property names are the JSON keys.
 public struct VolumeObstacle: Hashable, Codable, Sendable {
-  /// `volumes_split` or `volume_mismatch`.
+  /// `volumes_split`, `volume_unlocated` or `volume_mismatch`.
   public var code: ProblemCode
   public var message: String
   /// For a mismatch, the entry that placed the last task that has failed on its node.

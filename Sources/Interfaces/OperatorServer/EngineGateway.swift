@@ -25,6 +25,8 @@ public protocol EngineGateway: Sendable {
   /// Removes the unused images that Tercet fetched, however recently.
   func pruneImages(in state: State) async throws -> ImageList
 
+  /// The named volumes in which the node has files.
+  func filledVolumes(among sources: [String]) async throws -> [String]
   /// The node's directories with data of the state's volumes.
   func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList
   func delete(_ order: CopyDeletion, in state: State) async throws

@@ -13,6 +13,7 @@ extension OperatorRoutes {
   /// Workers have them too.
   func addVolumeRoutes(to router: Router<OperatorContext>) {
     route(router, .get, "/v1/volumes/{stack}/{name}/backups", for: .viewer, getVolumeBackups)
+    route(router, .post, "/v1/filled-volumes", for: .deployer, postFilledVolumes)
     route(router, .post, "/v1/volumes/receive", for: .node, receiveVolume)
     route(router, .get, "/v1/volume-copies", for: .viewer, getVolumeCopies)
     route(router, .post, "/v1/volume-copies/delete", for: .admin, needsQuorum: true, deleteVolumeCopy)
@@ -47,6 +48,19 @@ extension OperatorRoutes {
       try await engine.delete(order, in: await reader().state)
       return [String: String]()
     }
+  }
+
+  /// Read-only. The volumes are not in the state yet, so the request names them.
+  @Sendable private func postFilledVolumes(_ request: Request, _ context: OperatorContext) async throws
+    -> Response
+  {
+    let engine = try requireEngine()
+    let sources = try await body(VolumeNames.self, of: request).volumes
+    guard sources.count <= VolumeNames.maximumCount, sources.allSatisfy(VolumeSpecification.isValid(source:))
+    else {
+      throw APIFailure(.badRequest, .badRequest, "give at most \(VolumeNames.maximumCount) names of volumes")
+    }
+    return try await answer { VolumeNames(try await engine.filledVolumes(among: sources)) }
   }
 
   /// A node that cannot read the repository answers 503, and the client asks the next.

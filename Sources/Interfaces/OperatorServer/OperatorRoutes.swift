@@ -210,7 +210,15 @@ struct OperatorRoutes {
     if let reason = review.refusal {
       return .json(PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: []))
     }
-    var forecast = reader.forecast(for: stack)
+    var located: [String: String] = [:]
+    for pair in request.parameter("located")?.split(separator: ",") ?? [] {
+      let parts = pair.split(separator: ":").map(String.init)
+      guard parts.count == 2, reader.state.nodes.has(parts[1]) else {
+        throw APIFailure(.badRequest, .badRequest, "located is a list of VOLUME:NODE, with known nodes")
+      }
+      located[parts[0]] = parts[1]
+    }
+    var forecast = reader.forecast(for: stack, located: located)
     if case let warnings = review.faults + review.warnings, !warnings.isEmpty {
       forecast.routeWarnings = warnings
     }

@@ -45,6 +45,8 @@ struct Scene {
   var oneOffs: [TaskID] = []
   /// The steps of volumes' runs and moves that have ended, on whichever node.
   var volumeSteps: [VolumeStepReport] = []
+  /// By node, the volumes in which it has files. Looked up only.
+  var filledVolumes: [String: Set<String>] = [:]
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
   /// The wall clock at `Instant.origin`, in milliseconds.
@@ -172,6 +174,12 @@ struct Scene {
     report.ingresses = ingresses[node.name].map { [$0] } ?? []
     report.lacksEngine = engineless.contains(node.name)
     report.volumeSteps = volumeSteps
+    for proof in state.storage.searchProofs where !report.lacksEngine {
+      var answer = VolumeStepReport(id: proof.searchID)
+      answer.outcome = BackupOutcome(
+        filledVolumes[node.name, default: []].contains(proof.source) ? .succeeded : .failed, "")
+      report.volumeSteps.append(answer)
+    }
     report.memoryLimitBytes = memoryLimitBytes
     report.isShuttingDown = node.isDrainedForShutdown == true
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }

@@ -85,9 +85,9 @@ struct VolumeTests {
 
   @Test("scaling down to one keeps the task with the data, and starts no second one beside it")
   func scaleDown() {
-    var scene = Self.scene()
+    var scene = Self.scene(level: .minimum)
     let first = scene.task(1)
-    scene.change(.scale(.web, replicas: 3))
+    scene.change(.scale(.web, replicas: 3), .raise(.current))
     scene.phases[first.id] = .starting
     scene.accept(.scale(.web, replicas: 1))
     #expect(scene.act().added == [])
@@ -203,7 +203,7 @@ extension Service {
 extension Intent {
   static func services(_ services: Service...) -> Intent { .deploy(Stack(name: "shop", services: services)) }
 
-  fileprivate static func stateful(_ change: (inout Service) -> Void = { _ in }) -> Intent {
+  static func stateful(_ change: (inout Service) -> Void = { _ in }) -> Intent {
     var service = Service.stateful("web")
     change(&service)
     return .services(service)
@@ -212,7 +212,7 @@ extension Intent {
 
 extension Scene {
   /// Commits each intent and lets the controllers finish; all nodes have the image.
-  fileprivate mutating func change(_ intents: Intent...) {
+  mutating func change(_ intents: Intent...) {
     for node in state.nodes.keys { images[node] = [ImageReport(image: "web:1", failure: nil)] }
     for intent in intents {
       accept(intent)
@@ -220,7 +220,7 @@ extension Scene {
     }
   }
 
-  fileprivate mutating func lose(_ node: String) {
+  mutating func lose(_ node: String) {
     silence(node)
     pass(.seconds(8))
     settle()

@@ -22,6 +22,7 @@ ROUTES = {
     "GET /v1/databases/none/backups": READERS,
     "GET /v1/cluster/backups": READERS,
     "GET /v1/volumes": f"{READERS} manager",
+    "POST /v1/filled-volumes": "deployer admin",
     "GET /v1/volume-copies": READERS,
     "POST /v1/volume-copies/delete": "admin",
     "GET /v1/volumes/blog/none/backups": READERS,

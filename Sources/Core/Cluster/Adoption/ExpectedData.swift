@@ -45,10 +45,10 @@ public struct ExpectedVolume: Hashable, Sendable {
 }
 
 extension VolumeState {
-  /// Reads the expected mark. Every mark fits this proof, so the node neither writes one nor reports a mismatch.
+  /// Reads the expected mark.
   public func search(on node: String) -> VolumeProof? {
     guard let expected, expected.node == node else { return nil }
-    return VolumeProof(source: specification.source, key: expected.key, isHome: false, oldest: 0, epoch: .max)
+    return .search(for: specification.source, key: expected.key)
   }
 
   /// The `VolumeStepReport` with the result of that search.

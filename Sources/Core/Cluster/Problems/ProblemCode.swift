@@ -128,6 +128,8 @@ public enum ProblemCode: OpenEnum {
   case volumeFailed
   case volumeMismatch
   case volumesSplit
+  case volumeUnlocated
+  case replicasShareVolume
 
   // Certificates
   case certificateNotIssued
@@ -277,6 +279,8 @@ public enum ProblemCode: OpenEnum {
     .volumeFailed: "volume_failed",
     .volumeMismatch: "volume_mismatch",
     .volumesSplit: "volumes_split",
+    .volumeUnlocated: "volume_unlocated",
+    .replicasShareVolume: "replicas_share_volume",
     .certificateNotIssued: "certificate_not_issued",
     .certificateOrderFailed: "certificate_order_failed",
     .certificateExpiring: "certificate_expiring",

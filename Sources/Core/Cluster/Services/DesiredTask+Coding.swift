@@ -46,6 +46,7 @@ extension ServiceState: WireRecord {
     coder.field(71, &isLeaving)
     coder.field(80, &wait)
     coder.field(90, &fallback)
+    coder.field(100, &replicaPlacement)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
   }
 }

@@ -81,6 +81,8 @@ public struct ServiceState: Hashable, Sendable {
   public var keptRoutes: [KeptRoute] = []
   /// A deploy has removed it, and it stays only for `keptRoutes`.
   public var isLeaving = false
+  /// Nil unless it has several replicas that need the same files in a named volume.
+  public var replicaPlacement: ReplicaPlacement?
 
   /// Whether a rollout or a rollback still has to replace tasks, and is not paused.
   public var isUpdating: Bool {

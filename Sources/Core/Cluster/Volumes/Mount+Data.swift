@@ -103,17 +103,19 @@ extension ServiceState {
   }
 
   /// Whether the service has to stay on the node where its first task runs.
-  public var needsPin: Bool { specification.followsVolumes && hasLocalVolumes }
+  public var needsPin: Bool { followsVolumes && hasLocalVolumes }
+
+  /// Whether it runs only where the data of its volumes is.
+  public var followsVolumes: Bool {
+    specification.isSingle ? !specification.isMovable : replicaPlacement == .pinned
+  }
 }
 
 extension Service {
   /// Whether it has one replica at most.
   public var isSingle: Bool { mode == .replicated(1) || mode == .replicated(0) }
 
-  /// Whether it runs only where the data of its volumes is.
-  public var followsVolumes: Bool { isSingle && !isMovable }
-
-  /// The key in `deploy.labels` that lets a single replica leave its local volumes behind.
+  /// The key in `deploy.labels` that lets a service leave its local volumes behind.
   public static let movableLabel = ServiceLabel.movable.rawValue
 
   public var isMovable: Bool { labels[Self.movableLabel] == "true" }

@@ -17,6 +17,9 @@ extension State {
       return hold(stack: stack, isHeld, by: owner, time: time)
     case .accept(let name, let node): return accept(volume: name, on: node)
     case .confirm(let confirmation, let node): return storage.confirm(confirmation, from: node)
+    case .forget(let name): return storage.forget(volume: name)
+    case .endSearch(let name, let index, let node):
+      return storage.endSearch(for: name, since: index, on: node)
     case .beginBatch(let goal): return beginBatch(goal, proposal)
     case .cancelBatch(let id):
       return cancelBatch(id, because: "an operator cancelled it", time: time)
@@ -65,7 +68,10 @@ extension State {
 
   /// An operator's word that whatever a node has under the name is the volume's data. No file is touched.
   mutating func accept(volume name: String, on chosen: String?) -> Outcome {
-    guard let volume = localVolumes[name] else {
+    // A deploy that is refused for a new volume's copies has left no record of the volume.
+    let mayBeNew =
+      featureLevel >= .searchesVolumes && chosen != nil && VolumeSpecification.isValid(source: name)
+    guard let volume = localVolumes[name] ?? (mayBeNew ? LocalVolume(name: name) : nil) else {
       return .refused(reason: "there is no volume \(name.prefix(255)); see `tercet volume ls`")
     }
     let homes = volume.homes.map(\.node)
@@ -84,6 +90,7 @@ extension State {
         task.service == user && (task.hasFailed || !task.isDone && task.node == node && task.attempt > 0)
       }
     }
+    localVolumes[name] = volume
     localVolumes.update(name) {
       $0.relocate(from: old, to: node, marked: nil)
       $0.formerBackups?.awaitsRestore = false
@@ -121,6 +128,17 @@ extension State {
     tasks[id] = DesiredTask(
       id: id, service: task.service, slot: task.slot, node: task.node, revision: task.revision, attempt: 0)
     storage.locateVolumes()
+  }
+
+  /// Ends all searches, for a forecast.
+  ///
+  /// - Parameter located: by volume, the node on which its data was found.
+  public mutating func assumeSearchesEnded(located: [String: String] = [:]) {
+    for volume in localVolumes.values {
+      guard let index = volume.searchedSince else { continue }
+      _ = storage.endSearch(for: volume.name, since: index, on: located[volume.name])
+    }
+    if !located.isEmpty { storage.locateVolumes() }
   }
 
   /// Ends the tasks of the services that are held.

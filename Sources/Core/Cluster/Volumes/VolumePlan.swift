@@ -171,7 +171,7 @@ extension Storage {
     on node: String, job: (BackupRun, VolumeState) -> VolumeJob, image: (ServiceName) -> ImageRequest?
   ) -> VolumePlan {
     var plan = VolumePlan()
-    plan.watched = watchedProofs(on: node) + volumes.values.compactMap { $0.search(on: node) }
+    plan.watched = watchedProofs(on: node) + searchProofs + volumes.values.compactMap { $0.search(on: node) }
     for volume in volumes.values {
       guard let run = volume.backups.run, run.node == node else { continue }
       plan.tokens.append(run.token)

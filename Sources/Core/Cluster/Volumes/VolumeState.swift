@@ -108,10 +108,14 @@ public enum VolumeChange: Hashable, Sendable {
   case hold(stack: String, Bool, owner: HoldOwner = .unnamed)
   /// Whatever the node has under the volume's name is its data from now on. Nil is the volume's own node.
   case accept(source: String, node: String?)
+  /// Deletes the record of an unused volume, whose files an operator deletes. A later task begins with a new volume.
+  case forget(source: String)
   case beginBatch(DataBatch.Goal)
   case cancelBatch(Index)
   // MARK: Decisions of the leader
   case confirm(VolumeConfirmation, node: String)
+  /// The result of the `VolumeSearch` that began at this entry: the node with the data, if there is one.
+  case endSearch(source: String, since: Index, node: String?)
   /// By `VolumeStep.id`.
   case endStep(String, BackupOutcome)
   /// The state decides how it goes on; the summary is only for the history.
@@ -122,6 +126,8 @@ public enum VolumeChange: Hashable, Sendable {
     case .accept(let source, let node):
       "accept the data of volume \(source.prefix(255)) on \(node?.prefix(63) ?? "its node")"
     case .confirm(let confirmation, let node): "node \(node) has marked volume \(confirmation.source)"
+    case .forget(let source): "forget volume \(source.prefix(255))"
+    case .endSearch(let source, _, let node): "volume \(source) has data on \(node ?? "no single node")"
     case .beginBatch(let goal): goal.summary
     case .cancelBatch(let id): "cancel batch \(id)"
     case .advanceBatch(let id, let summary): "batch \(id): \(summary)"

@@ -25,6 +25,8 @@ public struct Forecast {
 
   /// - Parameter state: a state in which the stack is deployed; its tasks need not be placed yet.
   public init(stack: String, in state: State) {
+    var state = state
+    state.assumeSearchesEnded()
     var input = ControllerInput(
       state: state, reports: SortedMap(), heard: SortedMap(), listeningSince: .origin, leadingSince: .origin,
       now: .origin)

@@ -119,6 +119,7 @@ extension ServicePlan {
   private mutating func replaceOutdated(
     among present: Int, updated: Int, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
+    guard input.state.searchedVolume(of: name, revision: service.revision) == nil else { return }
     var idle = 0
     var serving = 0
     for place in places where place.isOutdated {
@@ -229,7 +230,7 @@ extension ServicePlan {
 
   /// Replaces a place's task with the new revision. Returns false if no node has capacity, or its volumes.
   private mutating func replace(_ place: Place, _ pass: inout ControllerPass) -> Bool {
-    guard input.state.pins.volumeSplit(of: name) == nil else { return false }
+    guard !lacksVolumes else { return false }
     let task = place.tasks[0].task
     // An ended task need not wait for its successor.
     if place.tasks[0].phase?.hasEnded == true || policy.order == .stopFirst {

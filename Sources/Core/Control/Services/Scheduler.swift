@@ -105,6 +105,10 @@ struct Scheduler {
     >
   {
     let revision = revision ?? service.revision
+    if let volume = input.state.searchedVolume(of: name, revision: revision) {
+      return .failure(
+        Unplaceable(service: name, reasons: ["the data of volume \(volume) is not located yet"]))
+    }
     let group = input.state.pins.pinGroup(of: input.state.services.updatedService(of: name) ?? name)
     let previous = slot.flatMap { input.state.pins.previousNode(of: name, slot: $0) }
     let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state.nodes)

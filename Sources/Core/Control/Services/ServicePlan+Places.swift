@@ -277,7 +277,7 @@ extension ServicePlan {
       history.failsAgain(monitor: policy.monitor) || isAtLimit
       || entry.mayRecover && mayRunBesideFailedTask && policy.order == .startFirst
       || !hasNodeWithData(for: task.revision)
-    let mayUpdate = service.isUpdating && input.state.pins.volumeSplit(of: name) == nil
+    let mayUpdate = service.isUpdating && !lacksVolumes
     let revision = getsNewRevision && mayUpdate ? service.revision : revision(inPlaceOf: task)
     let attempt = revision == task.revision ? history.nextAttempt : 0
     guard !isAtLimit || attempt == 0 else {

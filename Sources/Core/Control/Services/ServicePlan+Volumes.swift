@@ -16,6 +16,12 @@ extension ServicePlan {
     return places.max { rank($0) < rank($1) }?.slot
   }
 
+  /// Whether no task of the current revision can start until its volumes are located or brought together.
+  var lacksVolumes: Bool {
+    input.state.searchedVolume(of: name, revision: service.revision) != nil
+      || input.state.pins.volumeSplit(of: name) != nil
+  }
+
   /// Whether one node has all volumes of a revision. Those of an earlier revision may have been separated since.
   func hasNodeWithData(for revision: UInt64) -> Bool {
     input.state.nodes.keys.contains { input.state.pins.hasData(for: name, revision: revision, on: $0) }

@@ -23,7 +23,11 @@ extension Controllers {
         pass.propose(.volume(.confirm(mark, node: node)))
       }
     }
-    for name in input.state.services.keys {
+    decideSearches(input, &pass)
+    for (name, service) in input.state.services {
+      if service.replicaPlacement != nil, let reason = input.state.storage.undecidedReplicas(of: name) {
+        pass.note(.replicasShareVolume, "\(reason)", subject: "\(name)")
+      }
       guard let reason = input.state.pins.volumeSplit(of: name) else { continue }
       pass.note(.volumesSplit, "\(name) gets no new task: \(reason)", subject: "\(name)")
     }
@@ -35,7 +39,7 @@ extension Controllers {
     }
   }
 
-  private func outcome(of step: String, on node: String, _ input: ControllerInput) -> BackupOutcome? {
+  func outcome(of step: String, on node: String, _ input: ControllerInput) -> BackupOutcome? {
     input.report(of: node, within: settings.nodeHeardWithin)?.volumeSteps.first { $0.id == step }?.outcome
   }
 

@@ -91,6 +91,11 @@ struct VolumeReconciler: ResourceReconciler {
       }
       report.volumeSteps.append(search)
     }
+    for seen in sightings where state.localVolumes[seen.proof.source]?.searchProof == seen.proof {
+      var answer = VolumeStepReport(id: seen.proof.searchID)
+      answer.outcome = BackupOutcome(seen.hasFiles ? .succeeded : .failed, "")
+      report.volumeSteps.append(answer)
+    }
     report.markedVolumes = sightings.compactMap(\.confirmation)
   }
 }

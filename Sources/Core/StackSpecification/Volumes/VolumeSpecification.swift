@@ -67,13 +67,19 @@ extension VolumeSpecification {
     }
   }
 
+  /// Whether the text is a volume's fixed name in Docker.
+  package static func isValid(source: String) -> Bool {
+    source.utf8.count <= 255 && isValidName(String(source.prefix(1)))
+      && source.allSatisfy { isValidName("a\($0)") }
+  }
+
   /// Why it cannot be deployed; nil if it can.
   package var diagnostic: String? {
     guard isValidName(name) else { return "the name is not valid" }
     guard let backup else { return nil }
-    guard source.utf8.count <= 255, isValidName(String(source.prefix(1))),
-      source.allSatisfy({ isValidName("a\($0)") })
-    else { return "a volume with backups needs a fixed name, without placeholders" }
+    guard Self.isValid(source: source) else {
+      return "a volume with backups needs a fixed name, without placeholders"
+    }
     if !BackupProcedure.timeLimits.contains(procedure.timeLimit) {
       return "the backup's time_limit is not from one second to a day"
     }

@@ -277,7 +277,8 @@ extension ProblemCode {
     switch self {
     case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .jobWaiting,
       .databaseUnplaceable, .databaseNotReplicated, .databaseCopyBehind, .databaseHistoriesConflict,
-      .siteSplit, .ingressMoveDelayed, .networkNotActive, .networkNotEncrypted, .volumesSplit:
+      .siteSplit, .ingressMoveDelayed, .networkNotActive, .networkNotEncrypted, .volumesSplit,
+      .volumeUnlocated, .replicasShareVolume:
       true
     default: false
     }

@@ -165,7 +165,7 @@ struct ProblemCauses {
     case .databaseMovePending: candidates = [outage, local(.outsideUnreachable)]
     case .serviceDegraded:
       candidates = [
-        mismatch(of: problem.subject),
+        mismatch(of: problem.subject), unlocatedVolume(of: problem.subject),
         sibling(.volumesSplit, .servicePinned, .taskRestartLimit, .rolloutPaused, .taskUnplaceable),
         problem.subject.flatMap(awaitedRestore(of:)),
         lossOfTasks(of: problem),
@@ -183,7 +183,7 @@ struct ProblemCauses {
       ]
     case .volumesSplit, .taskRestartLimit, .rolloutPaused, .jobFailed, .jobKeepsFailing:
       candidates = [outage, mismatch(of: problem.subject)]
-    case .jobWaiting: candidates = [outage, sibling(.volumesSplit)]
+    case .jobWaiting: candidates = [outage, sibling(.volumesSplit), unlocatedVolume(of: problem.subject)]
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
     case .taskUnplaceable:
       candidates = [
@@ -220,6 +220,11 @@ struct ProblemCauses {
   private func mismatch(of service: String?) -> Int? {
     service.flatMap { ServiceName($0) }.flatMap { reader.mismatch(of: $0, in: reader.state) }
       .flatMap { first([.volumeMismatch], about: $0.problem.subject, on: $0.node) }
+  }
+
+  private func unlocatedVolume(of service: String?) -> Int? {
+    service.flatMap { ServiceName($0) }.flatMap { reader.unlocatedVolume(of: $0, in: reader.state) }
+      .flatMap { first([.volumeUnlocated], about: $0.subject) }
   }
 
   /// The wait of a service's stack or of one of its volumes.

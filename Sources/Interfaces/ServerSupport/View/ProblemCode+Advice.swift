@@ -170,6 +170,10 @@ extension Problem {
     case .volumeMismatch:
       "Mount its disk, restore it with `tercet backup restore --in-place`, or choose a copy with `tercet volume accept`."
     case .volumesSplit: "Bring its volumes to one node with `tercet move`."
+    case .volumeUnlocated:
+      "Compare the copies in `tercet volume ls`, and choose one with `tercet volume accept`."
+    case .replicasShareVolume:
+      "Merge the copies, and constrain the service to one node; or mark the volume with `x-disposable`."
     case .volumeFailed: "Remove that cause; the node tries again by itself."
     case .certificateNotIssued: "Watch `tercet certificate ls`. If it has no issuer, name one."
     case .certificateUnfit: "Replace the secrets that `tercet.route.certificate` names, or remove that label."

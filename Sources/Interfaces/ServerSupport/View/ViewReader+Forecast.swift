@@ -6,12 +6,18 @@ import Timing
 
 extension ViewReader {
   /// `POST /v1/plan`: deploys the stack on a copy of the state and asks the scheduler.
-  package func forecast(for stack: Stack) -> PlacementForecast {
+  ///
+  /// - Parameter located: by new volume, the node on which the client has found its data.
+  package func forecast(for stack: Stack, located: [String: String] = [:]) -> PlacementForecast {
     var trial = state
     let proposal = Proposal(request: nil, origin: "plan", wallClockMilliseconds: 0, intent: .deploy(stack))
     if let reason = trial.apply(proposal, at: trial.appliedIndex + 1).outcome.refusalText {
       return PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: [])
     }
+    let searches = trial.storage.searches.filter { search in
+      stack.services.contains { $0.template.mounts(anyOf: [search.source]) }
+    }
+    trial.assumeSearchesEnded(located: located)
     let forecast = Forecast(stack: stack.name, in: trial)
     let services = forecast.shortfalls.map {
       PlacementForecast.Finding(kind: .service, name: $0.service.service, reason: $0.reason)
@@ -29,6 +35,7 @@ extension ViewReader {
     var result = PlacementForecast(
       unplaceable: services + databases,
       zoneLoss: Set(state.nodes.values.map(\.zone)).sorted().map { loss(of: $0, forecast, stack.databases) })
+    if !searches.isEmpty { result.volumeSearches = searches }
     let passwords = passwordWarnings(for: stack, in: trial)
     if !passwords.isEmpty { result.passwordWarnings = passwords }
     let warnings = volumeWarnings(for: stack, in: trial)

@@ -32,9 +32,24 @@ extension ViewReader {
         code: .volumeMismatch, message: "on node \(node), \(problem.message.encoded)",
         failedTaskIndex: failed.map(\.id.placedAt).max())
     }
+    if let problem = unlocatedVolume(of: name, in: state) {
+      return VolumeObstacle(code: .volumeUnlocated, message: problem.message.encoded)
+    }
     let isMoving = state.volumeMoves.values.contains { $0.isTransferring && $0.services.contains(name) }
     return isMoving
       ? nil : state.pins.volumeSplit(of: name).map { VolumeObstacle(code: .volumesSplit, message: $0) }
+  }
+
+  /// The leader's report that it cannot tell where the data of one of the service's volumes is.
+  func unlocatedVolume(of name: ServiceName, in state: State) -> Problem? {
+    guard let service = state.services[name],
+      state.searchedVolume(of: name, revision: service.revision) != nil
+    else { return nil }
+    return state.nodes.keys.flatMap { freshReport(of: $0)?.problems ?? [] }.first { problem in
+      guard problem.code == .volumeUnlocated, let source = problem.subject else { return false }
+      return service.specification.template.mounts(anyOf: [source])
+        && state.localVolumes[source]?.searchedSince != nil
+    }
   }
 
   /// A node's report that it will not mount one of the service's volumes.

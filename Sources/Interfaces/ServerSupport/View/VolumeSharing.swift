@@ -1,6 +1,8 @@
 import Cluster
 
-/// Finds the volumes whose tasks may run on several nodes, and then see different files under one name.
+/// Finds the host paths and volumes whose tasks may run on several nodes, and then see different files under one name.
+/// For a named volume the file has asked for that, with a global service or with constraints that keep services apart.
+/// The log refuses any other split: `ReplicaPlacement`.
 struct VolumeSharing {
   private struct User {
     let name: ServiceName
@@ -15,18 +17,12 @@ struct VolumeSharing {
   /// One for each such volume that the stack mounts.
   func warnings(for stack: String) -> [String] {
     let written = Set(state.services.values.flatMap(\.specification.template.localVolumes))
-    return written.sorted().filter { !isMeantToDiffer($0) }.flatMap { source -> [String] in
+    return written.sorted().filter { !state.storage.isMeantToDiffer($0) }.flatMap { source -> [String] in
       let users = users(of: source)
       // The remaining placeholders give each service a volume of its own.
       let groups = source.contains("{") ? users.map { [$0] } : [users]
       return groups.filter { $0.contains { $0.name.stack == stack } }.compactMap { warning(of: source, $0) }
     }
-  }
-
-  private func isMeantToDiffer(_ source: String) -> Bool {
-    if source.contains("{"), source.contains(".Task.") || source.contains(".Node.") { return true }
-    return state.volumes.backedUp(source: source) == nil
-      && state.volumes.values.contains { $0.specification.source == source }
   }
 
   /// Without those that cannot start at all, which the forecast names anyway.

@@ -68,7 +68,7 @@ struct Deploy: ClusterCommand {
       .deployment
     for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
     let secrets = try await StackSecrets(of: pinned, client)
-    if secrets.obstacles.isEmpty { await printForecastWarnings(for: secrets.planned, client) }
+    if secrets.obstacles.isEmpty { try await checkForecast(for: secrets.planned, client) }
     return Upload(deployment: try await secrets.upload(client), pushes: built.reports)
   }
 
@@ -95,16 +95,20 @@ struct Deploy: ClusterCommand {
     }
   }
 
-  /// A failed forecast is ignored: the deployment then fails for the same reason, with a better message.
-  private func printForecastWarnings(for stack: Stack, _ client: OperatorClient) async {
+  /// Prints the forecast's warnings, and refuses a stack whose volumes cannot be located.
+  private func checkForecast(for stack: Stack, _ client: OperatorClient) async throws {
     guard
       !stack.databases.isEmpty || stack.secrets != nil
         || stack.services.contains(where: { $0.template.mounts.contains(where: \.isLocalStorage) })
     else {
       return
     }
-    for warning in (try? await client.forecast(for: stack))?.warnings ?? [] {
-      StandardError.line("tercet: warning: \(warning)")
+    do {
+      for warning in try await client.forecast(locatingVolumesOf: stack).warnings {
+        StandardError.line("tercet: warning: \(warning)")
+      }
+    } catch is ClientError {
+      // The deployment then fails for the same reason, with a better message.
     }
   }
 

@@ -44,7 +44,7 @@ struct PlanCommand: ClusterCommand {
     let globalTasks = try await deployed?.globalTasks(client) ?? [:]
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables, globalTasks: globalTasks)
     plan.changes += secrets.changes
-    plan.placement = try await client.forecast(for: secrets.planned)
+    plan.placement = try await client.forecast(locatingVolumesOf: secrets.planned)
     // The forecast has then seen placeholders for the passwords.
     if !secrets.obstacles.isEmpty { plan.placement?.passwordWarnings = nil }
     let terminal = Terminal.standardOutput

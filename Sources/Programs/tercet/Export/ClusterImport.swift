@@ -76,7 +76,9 @@ struct ClusterImport {
   func deploy(progress: (String) -> Void) async throws {
     for stack in inDependencyOrder() {
       progress("deploying \(stack.name)")
-      _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))
+      var deployment = try await StackSecrets(of: stack, client).upload(client)
+      if stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
+      _ = try await client.submit(.deploy(deployment))
       for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
     if let copies = export.soleCopies {
@@ -161,5 +163,11 @@ struct ClusterImport {
       ordered.append(rest.remove(at: next))
     }
     return ordered
+  }
+}
+
+extension Service {
+  fileprivate var hasReplicasWithVolume: Bool {
+    mode != .global && !isSingle && template.mounts.contains { $0.kind != .bind && $0.isLocalStorage }
   }
 }

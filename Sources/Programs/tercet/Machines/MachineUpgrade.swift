@@ -235,7 +235,8 @@ extension ClusterStatus {
     // Expected between the first node and the last; until an operator restarts a guard; unknown to older managers; and
     // outside the cluster.
     var ignored: [ProblemCode] = [
-      .featureLevelHeld, .restartDue, .backupMissing, .databaseMachineDiffers, .receiverFailing,
+      .featureLevelHeld, .restartDue, .backupMissing, .databaseMachineDiffers, .replicasShareVolume,
+      .receiverFailing,
     ]
     // Nodes before 0.5 did not watch responses, so such a problem may be an old one.
     if before.nodes.contains(where: { PackageSource.release($0.version, precedes: "0.5") }) {

@@ -79,7 +79,7 @@ extension ServiceStatus {
     let isRunning = tasks.contains { [.starting, .healthy, .serving].contains($0.phase) }
     guard let volumeObstacle, job == nil ? desired > 0 : !isRunning else { return nil }
     let reason = "\(name) cannot start: \(volumeObstacle.message)"
-    let isCertain = volumeObstacle.code == .volumesSplit || volumeObstacle.failedTaskIndex ?? 0 >= index
+    let isCertain = volumeObstacle.code != .volumeMismatch || volumeObstacle.failedTaskIndex ?? 0 >= index
     return isCertain ? .stuck(reason) : .halted(reason)
   }
 

@@ -3,6 +3,7 @@ import APITransport
 import Cluster
 import DockerEngine
 import Manager
+import ManagerRuntime
 import NIOCore
 import NodeNetwork
 import OperatorServer
@@ -132,6 +133,10 @@ final class NodeEngine: EngineGateway {
   }
 
   // MARK: Volumes
+
+  func filledVolumes(among sources: [String]) async throws -> [String] {
+    try await EngineVolumes(engine).filledVolumes(among: sources)
+  }
 
   func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList {
     try await NodeVolumes(engine, node: node, state: state).list(measuringFor: seconds)

@@ -12,6 +12,7 @@ extension RandomValues {
     stack.images = optional { $0.stackImages() }
     stack.certificates = optional { [$0.certificateSpecification()] }
     stack.volumes = optional { [$0.volumeSpecification()] }
+    stack.isImported = optional { $0.bool() }
     return stack
   }
 

@@ -16,6 +16,7 @@ extension RandomValues {
     var state = ServiceState(specification: service(), revision: uint())
     state.keptRoutes = list { $0.keptRoute() }
     state.isLeaving = bool()
+    state.replicaPlacement = optional { $0.bool() ? .pinned : .split }
     state.previousRevision = optional { $0.uint() }
     state.rollbackRevision = optional { $0.uint() }
     state.fallback = optional {
@@ -184,10 +185,12 @@ extension RandomValues {
   }
 
   mutating func outcome() -> Outcome {
-    switch below(4) {
+    switch below(6) {
     case 0: .accepted
     case 1: .unchanged
     case 2: .refused(.coded(.unroutableAddress(worker: text(), address: text())))
+    case 3: .refused(.coded(.replicasWouldSplit(service: serviceName(), volume: text())))
+    case 4: .refused(.coded(.volumeInUse(volume: text(), user: text())))
     default: .refused(reason: text())
     }
   }

@@ -17,7 +17,7 @@ extension RandomValues {
   }
 
   mutating func volumeChange() -> VolumeChange {
-    switch below(13) {
+    switch below(15) {
     case 0: .backup(text(), backupChange())
     case 1: .move(serviceName(), to: optional { $0.text() })
     case 2: .cancelMove(serviceName())
@@ -30,6 +30,8 @@ extension RandomValues {
     case 9: .beginBatch(.evacuate(node: text()))
     case 10: .cancelBatch(uint())
     case 11: .advanceBatch(uint(), summary: text())
+    case 12: .forget(source: text())
+    case 13: .endSearch(source: text(), since: uint(), node: optional { $0.text() })
     default: .endStep(text(), backupOutcome())
     }
   }

@@ -1,4 +1,4 @@
-import Raft
+public import Raft
 public import WireFormat
 
 /// A named volume or a host directory that services write to: where its data is, and how the node recognizes it. Like the
@@ -7,7 +7,7 @@ public struct LocalVolume: Hashable, Sendable {
   /// A node that has the data.
   public struct Home: Hashable, Sendable {
     public enum Role: UInt64, Hashable, Sendable {
-      /// Single replicas that mount the volume run here.
+      /// The services that mount the volume and follow it run here.
       case sole = 0
       /// The same, but nothing has written to it yet, so it still follows the volumes that services connect it to.
       case planned = 1
@@ -48,6 +48,10 @@ public struct LocalVolume: Hashable, Sendable {
   var unusedSince: Index?
   /// The backups that it had when its `x-backup` was removed, without their settings.
   var formerBackups: VolumeState?
+  /// The entry that began its `VolumeSearch`; nil if there is none.
+  public internal(set) var searchedSince: Index?
+  /// A search has ended since the volume came into use.
+  var wasSearched = false
 
   /// The state remembers so many unused volumes, and forgets the oldest first.
   public static let maximumUnused = 1_000
@@ -102,6 +106,8 @@ extension LocalVolume: WireRecord {
     coder.field(6, &pendingEpoch)
     coder.field(7, &unusedSince)
     coder.field(8, &formerBackups)
+    coder.field(9, &searchedSince)
+    coder.field(10, &wasSearched)
   }
 }
 

@@ -1,5 +1,5 @@
-// Keeps `localVolumes` in step with the services and their tasks. A volume gets its home from the first task that
-// writes to it. After that only a move, a restore or an operator changes it.
+// Keeps `localVolumes` in step with the services and their tasks. A volume gets its home from its search, or else from
+// the first task that writes to it. After that only a move, a restore or an operator changes it.
 
 /// The services that mount one volume.
 private struct Users: Hashable {
@@ -7,12 +7,12 @@ private struct Users: Hashable {
   var followers: [ServiceName] = []
   var writers: [ServiceName] = []
 
-  var hasSingleWriter: Bool { writers.contains(where: followers.contains) }
+  var hasPinnedWriter: Bool { writers.contains(where: followers.contains) }
 }
 
 extension Storage {
   /// Updates the records after an intent that may have changed services, tasks or nodes.
-  mutating func recordVolumes(after intent: Intent) {
+  mutating func recordVolumes(after intent: Intent, isAccepted: Bool) {
     guard log.level >= .locatesVolumes else { return recordServicePins(after: intent) }
     switch intent {
     case .forget(let node) where !nodes.has(node): localVolumes.updateAll { $0.forget(node: node) }
@@ -23,6 +23,7 @@ extension Storage {
     default: return
     }
     locateVolumes()
+    if log.level >= .searchesVolumes { recordSearches(beginningFor: isAccepted ? intent.searchedStack : nil) }
   }
 
   mutating func locateVolumes() {
@@ -37,6 +38,7 @@ extension Storage {
     localVolumes.updateAll { [log] in
       if !moving.contains($0.name) { $0.homes.removeAll { $0.role == .planned } }
       $0.unusedSince = users.has($0.name) ? nil : $0.unusedSince ?? log.index
+      if $0.unusedSince != nil { $0.wasSearched = false }
     }
     let placed = placedTasks
     for (name, users) in users where !users.writers.isEmpty {
@@ -47,12 +49,12 @@ extension Storage {
             && (!task.isDone || localVolumes[name]?.releasedFrom == nil)
         }
         if users.followers.contains(writer) {
-          locate(name, ofSingle: writer, tasks: writing)
+          locate(name, ofPinned: writer, tasks: writing)
         } else {
           locate(name, ofReplicas: writer, tasks: writing)
         }
       }
-      if !users.hasSingleWriter { loosenHomes(of: name, writers: users.writers) }
+      if !users.hasPinnedWriter { loosenHomes(of: name, writers: users.writers) }
     }
     for name in users.keys { updateEpochs(of: name) }
     // A volume that is planned on a node may pass that on, through another service.
@@ -99,7 +101,7 @@ extension Storage {
 
   // MARK: Homes
 
-  private mutating func locate(_ name: String, ofSingle writer: ServiceName, tasks: [DesiredTask]) {
+  private mutating func locate(_ name: String, ofPinned writer: ServiceName, tasks: [DesiredTask]) {
     let homes = pins.homeNodes(ofVolume: name, for: writer)
     let hosts = tasks.map(\.node)
     guard
@@ -115,11 +117,17 @@ extension Storage {
     }
   }
 
-  /// The node with the best claim to a single replica's data; nil if none has any.
+  /// The node with the best claim to a pinned service's data; nil if none has any.
   private func newHome(of name: String, for writer: ServiceName, hosts: [String]) -> String? {
     guard let volume = localVolumes[name] else { return nil }
     let former = volume.homes.filter { $0.role == .spread }.map(\.node)
     var candidates = hosts.isEmpty ? volume.slots.filter { $0.0.service == writer }.map(\.1) : hosts
+    // Replicas that were split keep the copy on the node that their constraints have chosen.
+    if services[writer]?.replicaPlacement == .pinned,
+      let chosen = candidates.first(where: { services.fits(writer, on: nodes[$0]) })
+    {
+      return chosen
+    }
     if candidates.isEmpty, volume.releasedFrom == nil, !name.hasPrefix("/") {
       // Replicas of other services have written to it.
       candidates = (former + volume.slots.values).filter { services.fits(writer, on: nodes[$0]) }
@@ -147,7 +155,7 @@ extension Storage {
     localVolumes[name] = volume
   }
 
-  /// No single replica writes to the volume any more. A home stays as it is unless one of the writers has used it.
+  /// No pinned service writes to the volume any more. A home stays as it is unless one of the writers has used it.
   private mutating func loosenHomes(of name: String, writers: [ServiceName]) {
     let isShared = services.areMovable(writers)
     localVolumes.update(name) { volume in
@@ -164,7 +172,7 @@ extension Storage {
   private mutating func planHome(of name: String, for users: Users, _ placed: [ServiceName: [DesiredTask]])
     -> Bool
   {
-    guard users.hasSingleWriter, localVolumes[name]?.homes.isEmpty == true else { return false }
+    guard users.hasPinnedWriter, localVolumes[name]?.homes.isEmpty == true else { return false }
     let hosts = users.followers.compactMap { placed[$0]?.last { !$0.isDone }?.node }
     let candidates = users.followers.compactMap { pins.pinnedNode(of: $0) } + hosts
     guard

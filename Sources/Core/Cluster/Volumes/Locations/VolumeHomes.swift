@@ -15,13 +15,14 @@ struct VolumeHomes: VolumePins {
     return tasks.values.last { $0.service == name && common.contains($0.node) }?.node ?? common[0]
   }
 
-  /// For each volume of the template that has a home, the nodes on which the service finds it. A version without any stays
-  /// with the other version of its rollout, so that the new volumes join the old ones.
+  /// For each volume of the template that has a home, the nodes on which the service finds it. A single replica's version
+  /// without any stays with the other version of its rollout, so that the new volumes join the old ones.
   private func homeNodes(for name: ServiceName, running template: TaskTemplate?) -> [[String]] {
-    guard !localVolumes.isEmpty, let service = services[name], service.specification.followsVolumes else {
+    guard !localVolumes.isEmpty, let service = services[name], service.followsVolumes else {
       return []
     }
-    for template in [template].compactMap(\.self) + service.liveTemplates {
+    let others = service.specification.isSingle ? service.liveTemplates : []
+    for template in [template].compactMap(\.self) + others {
       let homes = template.volumeNames(for: name).map { homeNodes(ofVolume: $0, for: name) }.filter {
         !$0.isEmpty
       }
@@ -81,7 +82,7 @@ struct VolumeHomes: VolumePins {
   /// Whether a service that mounts the volume has to run where its data is. Every machine has its own `/var/log`, so a host
   /// path that only other stacks write to is not taken for the service's data.
   func follows(_ user: ServiceName, volume name: String) -> Bool {
-    guard services[user]?.specification.followsVolumes == true else { return false }
+    guard services[user]?.followsVolumes == true else { return false }
     return !name.hasPrefix("/") || localVolumes[name]?.slots.has(.init(service: user)) == true
       || services.contains { $0.stack == user.stack && $1.volumeNames(for: $0, writing: true).contains(name) }
   }
@@ -94,7 +95,7 @@ struct VolumeHomes: VolumePins {
       }
   }
 
-  /// Replicas are not pinned, but a constraint must not take them away from data that is worth a backup.
+  /// A constraint must not take replicas that are not pinned away from data that is worth a backup.
   private func excludedHome(of name: ServiceName) -> (volume: String, node: String)? {
     guard services[name]?.specification.placement.constraints.isEmpty == false else { return nil }
     for volume in volumes(of: name) {
@@ -167,7 +168,7 @@ struct VolumeHomes: VolumePins {
 
   func storageNames(of group: [ServiceName], on node: String?) -> [String] {
     let names = group.flatMap { member -> [String] in
-      guard services[member]?.specification.followsVolumes == true else { return [] }
+      guard services[member]?.followsVolumes == true else { return [] }
       return volumes(of: member).map(\.name).filter {
         node.map(homeNodes(ofVolume: $0, for: member).contains) ?? follows(member, volume: $0)
       }

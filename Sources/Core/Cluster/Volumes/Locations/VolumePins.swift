@@ -23,7 +23,7 @@ public protocol VolumePins {
   func releasedNode(of name: ServiceName) -> String?
   /// The removed services whose containers may still write to the service's volumes.
   func formerWriters(besides name: ServiceName) -> [ServiceName]
-  /// The service and all single replicas that its volumes connect it to, directly or through others; sorted. They are
+  /// The service and all pinned services that its volumes connect it to, directly or through others; sorted. They are
   /// placed, moved, restored and released together.
   ///
   /// - Parameter node: only the volumes there connect; by default the service's pinned node, and without one all do.

@@ -34,7 +34,11 @@ public struct VolumeProof: Hashable, Sendable {
     self.epoch = epoch
   }
 
-  /// See `VolumeState.search(on:)`.
+  /// Asks whether a node has files in a volume. Every mark fits, so the node neither writes one nor reports a mismatch.
+  public static func search(for source: String, key: UInt64 = 0) -> VolumeProof {
+    VolumeProof(source: source, key: key, isHome: false, oldest: 0, epoch: .max)
+  }
+
   public var isSearch: Bool { !isHome && epoch == .max }
 
   static func key(of source: String, on node: String, in cluster: String) -> UInt64 {

@@ -16,6 +16,7 @@ extension VolumeCommand {
         - Another node has a newer copy: accept that with --node. The services move there, so name all of their volumes.
         - A copy that was set aside is the right one: scale the services to 0, rename it to the volume's directory, and \
         accept the volume on that node.
+        - A deploy was refused because several nodes have data in a new volume: accept one of them with --node.
         - You have replaced the files, or the services may start empty: accept the volume.
 
         No file is copied or deleted. The command waits until the services are ready.
@@ -39,13 +40,19 @@ extension VolumeCommand {
 
     func run(with client: OperatorClient) async throws {
       if let node { _ = try await EngineNodes(named: [node], client) }
-      let list = try await client.survey(volumes: volumes, measuringFor: isConfirmed ? 0 : 5)
+      var list = try await client.volumes()
+      let unknown = volumes.filter { node != nil && !list.has(volumeNamed: $0) }
+      let known = volumes.filter { !unknown.contains($0) }
+      list.volumes = []
+      if !known.isEmpty { list = try await client.survey(volumes: known, measuringFor: isConfirmed ? 0 : 5) }
       let choices = try list.volumes.map { (volume: $0, node: try chosenNode(of: $0)) }
+      let new = try await newVolumes(named: unknown, client)
       if !isConfirmed {
-        let facts = choices.map { list.consequence(ofAccepting: $0.volume, on: $0.node) }
+        let facts =
+          choices.map { list.consequence(ofAccepting: $0.volume, on: $0.node) } + new.map(\.consequence)
         try Question.confirm(facts.joined(separator: " ").escapingControls + " Accept that?")
       }
-      let orders = choices.map { AcceptOrder(source: $0.volume.source, node: $0.node) }
+      let orders = choices.map { AcceptOrder(source: $0.volume.source, node: $0.node) } + new.map(\.order)
       guard let last = orders.last else { return }
       for order in orders.dropLast() {
         _ = try await client.submit(.acceptVolume(order))
@@ -55,6 +62,30 @@ extension VolumeCommand {
       try await Change(client: client, cluster: cluster, waiting: waiting).make(
         .acceptVolume(last), interrupted: "the data is accepted, and its services start; see `tercet ps`"
       ) { ServicesGoal(index: $0.index, names: users) }
+    }
+
+    /// The volumes that the cluster has no record of, as after a deploy that was refused for their copies.
+    private func newVolumes(named names: [String], _ client: OperatorClient) async throws
+      -> [(order: AcceptOrder, consequence: String)]
+    {
+      guard let node, !names.isEmpty else { return [] }
+      let sources = names.map(VolumeList.source(named:))
+      let filled = try await FilledVolumes(
+        among: sources.filter(VolumeSpecification.isValid(source:)), client)
+      return try zip(names, sources).map { name, source in
+        let holders = filled.nodes(withFilesIn: source)
+        guard VolumeSpecification.isValid(source: source), !holders.isEmpty || !filled.lostNodes.isEmpty
+        else {
+          throw CommandFailure(.error, "there is no volume \(name); see `tercet volume ls`")
+        }
+        let content =
+          holders.contains(node)
+          ? "has the files on node \(node)"
+          : filled.answers[node] == nil
+            ? "has whatever is on node \(node), which did not answer" : "starts empty on node \(node)"
+        let others = holders.filter { $0 != node }.map { " Its copy on node \($0) is not used." }
+        return (AcceptOrder(source: source, node: node), "\(source) \(content)." + others.joined())
+      }
     }
 
     private func chosenNode(of volume: VolumeList.Volume) throws -> String {
@@ -67,6 +98,10 @@ extension VolumeCommand {
 }
 
 extension VolumeList {
+  fileprivate func has(volumeNamed text: String) -> Bool {
+    volumes.contains { $0.name == text || $0.source == Self.source(named: text) }
+  }
+
   func consequence(ofAccepting volume: Volume, on node: String) -> String {
     let filled = (volume.copies ?? []).filter { $0.kind == .volume && $0.path != nil && !$0.isEmpty }
     let content =

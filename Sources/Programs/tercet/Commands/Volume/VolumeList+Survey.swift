@@ -19,11 +19,15 @@ extension OperatorClient {
 }
 
 extension VolumeList {
+  /// Docker's name for `STACK/VOLUME`, or the host path. A volume that no stack uses has no other name.
+  static func source(named text: String) -> String {
+    let parts = text.split(separator: "/")
+    return text.hasPrefix("/") ? "/" + parts.joined(separator: "/") : parts.joined(separator: "_")
+  }
+
   /// - Throws: `CommandFailure` unless the text names exactly one.
   func volume(named text: String) throws -> Volume {
-    let parts = text.split(separator: "/")
-    // The volume of a removed stack has only Docker's name.
-    let source = text.hasPrefix("/") ? "/" + parts.joined(separator: "/") : parts.joined(separator: "_")
+    let source = Self.source(named: text)
     let named = volumes.filter { $0.name == text }
     guard named.count < 2 else {
       throw CommandFailure(

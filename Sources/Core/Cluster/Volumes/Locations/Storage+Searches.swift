@@ -1,0 +1,112 @@
+import Raft
+
+// MARK: Questions
+
+extension Storage {
+  /// The searches that have not ended, by the volumes' names.
+  public var searches: [VolumeSearch] {
+    let hosts = nodes.values.filter(\.description.runsContainers)
+    return localVolumes.values.filter { $0.searchedSince != nil }.map { volume in
+      let users = services.users(of: [volume.name]).filter { services[$0]?.followsVolumes ?? false }
+      let candidates = hosts.filter { node in users.allSatisfy { services.fits($0, on: node) } }.map(\.name)
+      let asked = hosts.filter { $0.health == .ready || !volume.wasSearched && candidates.contains($0.name) }
+      return VolumeSearch(
+        source: volume.name, candidates: candidates, nodes: asked.map(\.name),
+        isWritten: !services.users(of: [volume.name], writing: true).isEmpty, isRepeated: volume.wasSearched)
+    }
+  }
+
+  /// The proofs with which every node looks for the volumes' data.
+  public var searchProofs: [VolumeProof] { localVolumes.values.compactMap(\.searchProof) }
+}
+
+extension LocalVolume {
+  /// The key tells the answers to one search from those to the next.
+  public var searchProof: VolumeProof? { searchedSince.map { .search(for: name, key: $0) } }
+
+  /// Whether no task has written to the volume, and nobody has said where its data is.
+  fileprivate var isUnplaced: Bool {
+    slots.isEmpty && releasedFrom == nil && homes.allSatisfy { $0.role == .planned }
+  }
+}
+
+extension VolumeProof {
+  /// The `VolumeStepReport` with a node's answer to a volume's search, which succeeds if the node has files.
+  public var searchID: String { "\(source)/search-\(key)" }
+}
+
+extension PlanningState {
+  /// A volume for whose search a new task of this version has to wait; nil if there is none.
+  public func searchedVolume(of name: ServiceName, revision: UInt64) -> String? {
+    guard !localVolumes.isEmpty, let service = services[name], service.followsVolumes else { return nil }
+    return service.template(of: revision)?.mounts.first { localVolumes[$0.source]?.searchedSince != nil }?
+      .source
+  }
+}
+
+// MARK: Changes
+
+extension Storage {
+  /// Begins the searches that a stack needs, and ends those that have lost their purpose. A search begins again with each
+  /// change of the stack until the volume has a task, because an operator may fill it meanwhile.
+  ///
+  /// - Parameter stack: the stack that the entry has deployed or scaled, if any.
+  mutating func recordSearches(beginningFor stack: String?) {
+    for volume in localVolumes.values where volume.searchedSince != nil && !needsSearch(volume.name) {
+      localVolumes.update(volume.name) { $0.searchedSince = nil }
+    }
+    guard let stack else { return }
+    let own = services.filter { $0.0.stack == stack }.flatMap(\.1.specification.template.mounts)
+    let named = own.filter { $0.kind != .bind && $0.isLocalStorage && !$0.source.contains("{") }
+    for name in Set(named.map(\.source)).sorted() where needsSearch(name) {
+      var volume = localVolumes[name] ?? LocalVolume(name: name)
+      volume.searchedSince = log.index
+      localVolumes[name] = volume
+    }
+  }
+
+  private func needsSearch(_ name: String) -> Bool {
+    guard localVolumes[name]?.isUnplaced ?? true, !isMeantToDiffer(name) else { return false }
+    // A restore brings the data, and sets aside whatever it finds.
+    if let declared = volumes.backedUp(source: name), declared.awaitsRestore { return false }
+    let users = services.users(of: [name]).filter { services.updatedService(of: $0) == nil }
+    let followers = users.filter { services[$0]?.followsVolumes ?? false }
+    // Any other writer is meant to have data on each node.
+    guard !followers.isEmpty, users.allSatisfy({ followers.contains($0) || !writes($0, to: name) }),
+      followers.allSatisfy({ volumeHomes.usersKeptApart(from: $0, volume: name).isEmpty })
+    else { return false }
+    return !tasks.values.contains { task in
+      guard followers.contains(task.service),
+        let template = services[task.service]?.template(of: task.revision)
+      else { return false }
+      return template.mounts(anyOf: [name])
+    }
+  }
+
+  private func writes(_ service: ServiceName, to name: String) -> Bool {
+    services[service]?.mounts(anyOf: [name], writing: true) ?? false
+  }
+
+  /// - Parameter node: the node that has the data; nil if the services may start anywhere.
+  mutating func endSearch(for name: String, since index: Index, on node: String?) -> Outcome {
+    guard localVolumes[name]?.searchedSince == index, node.map(nodes.has) ?? true else { return .unchanged }
+    localVolumes.update(name) { volume in
+      volume.searchedSince = nil
+      volume.wasSearched = true
+      if let node { volume.relocate(from: volume.homes.map(\.node), to: node, marked: nil) }
+    }
+    return .accepted
+  }
+}
+
+extension Intent {
+  /// The stack in which it may give a volume its first task.
+  var searchedStack: String? {
+    switch self {
+    case .deploy(let stack): stack.name
+    case .scale(let service, _): service.stack
+    case .edit(let edit): edit.deployedStack
+    default: nil
+    }
+  }
+}

@@ -1,0 +1,51 @@
+/// The question where a named volume's data is, for a volume that the cluster has not placed yet.
+///
+/// Compose, Swarm or an operator may have filled the volume on any node. The nodes answer before its first task is
+/// placed, and `tercet deploy` asks them before it changes anything. Property names are the JSON keys.
+public struct VolumeSearch: Hashable, Codable, Sendable {
+  /// Docker's name for the volume.
+  public var source: String
+  /// The nodes that fit all services of the volume.
+  public var candidates: [String]
+  /// The nodes that have to answer: all that have an engine and are not lost, and in a first search all candidates.
+  public var nodes: [String]
+  /// Whether a service writes to the volume.
+  public var isWritten: Bool
+  /// The nodes have answered an earlier search, so this one does not have to wait for a silent node.
+  public var isRepeated: Bool
+
+  public enum Verdict: Hashable, Sendable {
+    /// The volume's services may start on any node.
+    case anywhere
+    case found(node: String)
+    case ambiguous(nodes: [String])
+    case unanswered(nodes: [String])
+  }
+
+  /// - Parameter hasFiles: a node's answer; nil if it has given none.
+  public func verdict(_ hasFiles: (String) -> Bool?) -> Verdict {
+    let silent = nodes.filter { hasFiles($0) == nil }
+    guard silent.isEmpty else { return .unanswered(nodes: silent) }
+    let filled = nodes.filter { hasFiles($0) == true }
+    // Constraints choose among copies, but never lead to an empty volume.
+    let fitting = filled.filter(candidates.contains)
+    let choices = fitting.isEmpty ? filled : fitting
+    guard let first = choices.first else { return .anywhere }
+    if choices.count == 1 { return .found(node: first) }
+    // Files that are only read may have been copied to every node on purpose.
+    return !isWritten && choices == candidates ? .anywhere : .ambiguous(nodes: choices)
+  }
+
+  /// Why the volume's services cannot start, with the remedy; nil if the verdict ends the search.
+  public func obstacle(after verdict: Verdict) -> String? {
+    let command = "`tercet volume accept \(source) --node NODE`"
+    return switch verdict {
+    case .anywhere, .found: nil
+    case .ambiguous(let nodes):
+      "volume \(source) has data on the nodes \(nodes.joined(separator: " and ")); choose one with \(command)"
+    case .unanswered(let nodes):
+      "volume \(source) is new to the cluster, and may have data on \(nodes.joined(separator: " or ")), which did "
+        + "not answer; wait for that, or choose the volume's node with \(command)"
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import Cluster
+import Control
+import Testing
+import Timing
+
+@Suite("The search for a new volume's data")
+struct VolumeSearchTests {
+  /// The scheduler would choose a1 for a new task.
+  private static func scene(filled: String...) -> Scene {
+    var scene = Scene(nodes: ["a1", "b1", "b2"])
+    for node in filled { scene.filledVolumes[node] = ["shop_data"] }
+    return scene
+  }
+
+  private static func problem(in scene: Scene) -> String? {
+    scene.controllers.problems.first { $0.code == .volumeUnlocated }?.message.encoded
+  }
+
+  @Test("a service starts at its data, also if it only reads", arguments: [false, true])
+  func found(isReadOnly: Bool) {
+    var scene = Self.scene(filled: "b2")
+    scene.change(.stateful { $0.template.mounts[0].isReadOnly = isReadOnly })
+    #expect(scene.places == ["b2"] && scene.state.pins.pinnedNode(of: .web) == "b2")
+  }
+
+  @Test("a volume that no node has is placed by the scheduler, without a problem meanwhile")
+  func new() {
+    var scene = Self.scene()
+    scene.accept(.stateful())
+    #expect(scene.act().added == [] && scene.controllers.problems == [])
+    scene.settle()
+    #expect(scene.places == ["a1"])
+  }
+
+  @Test("with data on two nodes nothing starts until an operator chooses")
+  func ambiguous() {
+    var scene = Self.scene(filled: "a1", "b2")
+    scene.change(.stateful())
+    #expect(scene.places == [] && Self.problem(in: scene)?.contains("a1 and b2") == true)
+    #expect(scene.apply(.oneOff(.run(.web, node: "b1"))).isRefused)
+    scene.change(.volume(.accept(source: "shop_data", node: "b2")))
+    #expect(scene.places == ["b2"] && Self.problem(in: scene) == nil)
+  }
+
+  @Test("an operator may choose before the first deploy")
+  func acceptedFirst() {
+    var scene = Self.scene(filled: "a1", "b2")
+    scene.change(.volume(.accept(source: "shop_data", node: "b2")), .stateful())
+    #expect(scene.places == ["b2"])
+  }
+
+  @Test("constraints choose among copies, and never lead to an empty volume")
+  func constraints() {
+    var scene = Self.scene(filled: "a1", "b2")
+    scene.change(.services(.stateful("web", zone: "b")))
+    #expect(scene.places == ["b2"])
+    scene = Self.scene(filled: "b2")
+    scene.change(.services(.stateful("web", zone: "a")))
+    #expect(scene.places == [])
+  }
+
+  @Test("files that are only read and on every node pin nothing")
+  func everywhere() {
+    var scene = Self.scene(filled: "a1", "b1", "b2")
+    scene.change(.stateful { $0.template.mounts[0].isReadOnly = true })
+    scene.lose("a1")
+    #expect(scene.places == ["b1"])
+  }
+
+  @Test("a lost node's silence is no evidence that it has no data")
+  func silence() {
+    var scene = Self.scene(filled: "b2")
+    scene.lose("b2")
+    scene.change(.stateful())
+    scene.act(after: .seconds(11))
+    #expect(scene.places == [] && Self.problem(in: scene)?.contains("may have data on b2") == true)
+    scene.speak("b2")
+    scene.settle()
+    #expect(scene.places == ["b2"])
+  }
+
+  @Test("a volume that is filled while its service has no replica is found")
+  func filledLater() {
+    var scene = Self.scene()
+    scene.change(.stateful { $0.mode = .replicated(0) })
+    scene.filledVolumes["b1"] = ["shop_data"]
+    scene.lose("b2")
+    scene.change(.scale(.web, replicas: 1))
+    #expect(scene.places == ["b1"])
+  }
+
+  @Test("an update that adds a volume keeps its old task while the volume's node is unknown")
+  func update() {
+    var scene = Self.scene(filled: "b1", "b2")
+    scene.change(.stateful { $0.template.mounts = [] })
+    let tasks = scene.tasks
+    scene.change(.stateful())
+    #expect(scene.tasks == tasks)
+    scene.change(.volume(.accept(source: "shop_data", node: "b2")))
+    #expect(scene.places == ["b2"])
+  }
+
+  @Test("a job's first run goes to the data")
+  func job() {
+    var scene = Self.scene(filled: "b2")
+    scene.accept(.stateful { $0.job = Job() })
+    for _ in 1...5 { scene.act(after: .seconds(1)) }
+    #expect(scene.places == ["b2"])
+  }
+
+  @Test("a volume is forgotten only while nothing needs it, and is then new")
+  func forgotten() {
+    var scene = Self.scene(filled: "b2")
+    scene.change(.stateful())
+    #expect(scene.apply(.volume(.forget(source: "shop_data"))).isRefused)
+    scene.filledVolumes = [:]
+    scene.change(.remove(stack: "shop"), .volume(.forget(source: "shop_data")), .stateful())
+    #expect(scene.places == ["a1"])
+  }
+}
