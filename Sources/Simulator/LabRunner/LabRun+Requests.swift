@@ -55,6 +55,8 @@ extension LabRun {
     case .stack(.deploy(let layout)): return deployment(of: layout.stack).map { [$0] } ?? []
     case .stack(.rollBack(let name)):
       return [Request(.rollBack(ServiceName(stack: VolumeLayout.stackName, service: name)))]
+    case .stack(.scale(let name, let replicas)):
+      return [.scale(ServiceName(stack: VolumeLayout.stackName, service: name), to: replicas)]
     case .stack(.remove): return [Request(.remove(stack: VolumeLayout.stackName))]
     case .cluster(let request, let stack):
       let order = HoldOrder(stack: stack ?? workload.service.stack, held: request == .hold)
@@ -141,7 +143,7 @@ extension LabRun {
     case .restoreJointly: order.joint = true
     case .restoreElsewhere: return release(restoring: order)
     // They are refused before the run.
-    case .accept, .delete: return nil
+    case .accept, .delete, .fill: return nil
     }
     return Request(.backup(order))
   }

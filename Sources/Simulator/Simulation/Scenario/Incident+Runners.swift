@@ -44,7 +44,9 @@ extension Incident {
     case .operate(.database(.misconfigure, let name?), _) where name != ExampleStack.database: .simulated
     case .operate(.database(let operation, _), _): operation.runners
     case .operate(.volume(.accept, _, _), _), .operate(.volume(.delete, _, _), _): .simulated
-    case .operate(.stack(.deploy(let layout)), _): layout.imported.isEmpty ? .both : .simulated
+    case .operate(.volume(.fill, _, _), _), .operate(.stack(.scale), _): .simulated
+    case .operate(.stack(.deploy(let layout)), _):
+      layout.imported.isEmpty && !layout.hasReplicas ? .both : .simulated
     case .operate(.label, _), .operate(.route, _), .operate(.exports, _), .operate(.purgeBy, _): .simulated
     case .operate(.team, _): .simulated
     case .operate(.rollBack, _), .operate(.rollBackStack, _), .operate(.restart, _),

@@ -1,4 +1,4 @@
-/// The single replicas, cron jobs and volumes of the stack `files`:
+/// The services, cron jobs and volumes of the stack `files`:
 /// `app(data) proxy(data:ro certs @a) pack(job data) backup(data)`.
 public struct VolumeLayout: Hashable, Sendable {
   struct Use: Hashable, Sendable {
@@ -10,6 +10,7 @@ public struct VolumeLayout: Hashable, Sendable {
     var name: String
     var uses: [Use] = []
     var isJob = false
+    var replicas = 1
     var startsFirst = false
     /// It mounts `boundFile`.
     var bindsFile = false
@@ -28,6 +29,8 @@ public struct VolumeLayout: Hashable, Sendable {
   /// Sorted.
   var volumes: [String] { Set(members.flatMap(\.uses).map(\.volume)).sorted() }
 
+  var hasReplicas: Bool { members.contains { $0.replicas > 1 } }
+
   /// The layouts with one part less.
   var simpler: [VolumeLayout] {
     var found: [VolumeLayout] = []
@@ -42,6 +45,7 @@ public struct VolumeLayout: Hashable, Sendable {
     for place in members.indices {
       for use in members[place].uses.indices { add { $0.members[place].uses.remove(at: use) } }
       add { $0.members[place].zone = nil }
+      add { $0.members[place].replicas = 1 }
       add { $0.members[place].startsFirst = false }
       add { $0.members[place].bindsFile = false }
     }
@@ -53,6 +57,7 @@ public struct VolumeLayout: Hashable, Sendable {
 public enum StackOperation: Hashable, Sendable {
   case deploy(VolumeLayout)
   case rollBack(service: String)
+  case scale(service: String, replicas: Int)
   case remove
 }
 
@@ -76,9 +81,11 @@ public enum VolumeOperation: String, Hashable, Sendable, CaseIterable {
   case accept
   /// Ends the volume's containers and deletes it, behind Tercet's back.
   case delete
+  /// Puts data into a volume that the cluster does not know yet, as Docker Compose would have.
+  case fill
 
   var namesService: Bool { [.move, .cancelMove, .release].contains(self) }
   /// The stack `files` has no database.
   var isOnlyForStore: Bool { self == .protectJointly || self == .restoreJointly }
-  var takesNode: Bool { [.move, .restore, .restoreElsewhere, .accept].contains(self) }
+  var takesNode: Bool { [.move, .restore, .restoreElsewhere, .accept, .fill].contains(self) }
 }

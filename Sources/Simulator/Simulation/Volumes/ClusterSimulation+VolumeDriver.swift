@@ -13,7 +13,9 @@ extension ClusterSimulation {
       volumes.hosts[index].directories[proof.source]?.predatesRecovery = false
     case .mismatch(let reason): checkMismatch(with: proof, reason, on: index)
     }
-    return VolumeSighting(proof: proof, mark: volumes.hosts[index].mark(of: proof.source))
+    var seen = VolumeSighting(proof: proof, mark: volumes.hosts[index].mark(of: proof.source))
+    seen.hasFiles = proof.isSearch && volumes.hosts[index].content(of: proof.source) != VolumeHistory.empty
+    return seen
   }
 
   /// Returns the first mismatch.

@@ -46,15 +46,18 @@ extension ClusterSimulation {
       return job.activeRuns.first.map { "has a \($0.phase) run (\($0.reason))" }
     }
     let tasks = state.tasks(of: name)
-    guard tasks.count == 1, let index = machine(named: tasks[0].node) else {
+    guard let service = state.services[name], tasks.count == state.desiredTasks(of: service) else {
       return "has \(tasks.count) tasks"
     }
-    guard machines[index].containers.running.contains(where: { $0.task == tasks[0].id && $0.isHealthy })
-    else {
-      return "has no healthy container"
-    }
-    if state.services[name]?.rollout?.isMoving == true { return "is in a rollout" }
-    for mount in volumes.hosts[index].users[tasks[0].id]?.mounts ?? [] {
+    if let lack = tasks.lazy.compactMap(lack(of:)).first { return lack }
+    return service.isUpdating ? "is in a rollout" : nil
+  }
+
+  private func lack(of task: DesiredTask) -> String? {
+    guard let index = machine(named: task.node),
+      machines[index].containers.running.contains(where: { $0.task == task.id && $0.isHealthy })
+    else { return "has no healthy container" }
+    for mount in volumes.hosts[index].users[task.id]?.mounts ?? [] {
       if let lack = lackOfData(of: mount.source, on: index) { return "runs \(lack)" }
       if !mount.isReadOnly, volumes[mount.source].confirmedAt == nil {
         return "writes to \(mount.source), which has no confirmed mark"
@@ -74,12 +77,21 @@ extension ClusterSimulation {
       }
   }
 
+  /// Whether several machines really have data in one of its volumes, and the status asks which one counts.
+  private func hasAmbiguousVolume(_ name: ServiceName, in state: State) -> Bool {
+    guard let revision = state.services[name]?.revision,
+      let volume = state.searchedVolume(of: name, revision: revision),
+      volumes.hosts.count(where: { $0.content(of: volume) != VolumeHistory.empty }) > 1
+    else { return false }
+    return reportedProblems.contains { $0.code == .volumeUnlocated && $0.subject == volume }
+  }
+
   /// The status derives an awaited restore and a waiting job from the state.
   func hasReasonToWait(_ name: ServiceName, in state: State) -> Bool {
     let awaited = state.volumes.values.filter(\.awaitsRestore).map(\.specification.source)
     if state.services.users(of: awaited).contains(name) || hasMismatch(name, in: state) { return true }
     let codes = reportedProblems.filter { $0.subject == name.description }.map(\.code)
-    if codes.contains(.volumesSplit) { return true }
+    if codes.contains(.volumesSplit) || hasAmbiguousVolume(name, in: state) { return true }
     // In a healthy cluster, only a constraint keeps a service from the node with its data.
     guard state.services[name]?.specification.placement.constraints.isEmpty == false else { return false }
     return codes.contains(.taskUnplaceable)

@@ -5,15 +5,22 @@ import Cluster
 extension ClusterSimulation {
   mutating func operate(_ operation: StackOperation, via index: Int) -> UInt64 {
     switch operation {
-    case .deploy(let layout):
+    case .deploy(var layout):
+      for place in layout.members.indices where !guardsVolumes { layout.members[place].replicas = 1 }
       let stack = layout.stack
       addLostBackups(of: stack)
       return submit(.deploy(stack), to: index)
     case .rollBack(let service):
       return submit(.rollBack(ServiceName(stack: VolumeLayout.stackName, service: service)), to: index)
+    case .scale(let service, let replicas):
+      let name = ServiceName(stack: VolumeLayout.stackName, service: service)
+      return submit(.scale(name, replicas: guardsVolumes ? replicas : min(replicas, 1)), to: index)
     case .remove: return submit(.remove(stack: VolumeLayout.stackName), to: index)
     }
   }
+
+  /// The previous release lets replicas split a volume and does not look for data, so its operators avoid both.
+  private var guardsVolumes: Bool { newestState?.featureLevel == .current }
 
   /// Returns the request's token, or none if there is nothing to ask for.
   ///
@@ -44,6 +51,7 @@ extension ClusterSimulation {
       return redeploy(service.stack, via: index) { $0.protect(volume) }
     case .accept: intent = (node ?? home).map { .volume(.accept(source: volume.source, node: $0)) }
     case .delete: delete(volume.source)
+    case .fill: fill(volume.source, on: node.flatMap(machine(named:)) ?? 0, in: state)
     case .backup: intent = .volume(.backup(name, .begin(BackupRequest(.backup))))
     case .drill: intent = .volume(.backup(name, .begin(BackupRequest(.drill))))
     case .cancelBackup: intent = .volume(.backup(name, .cancel))
@@ -63,6 +71,16 @@ extension ClusterSimulation {
       intent = .volume(.beginBatch(.restore(volumes: [name] + others.map(\.name), request)))
     }
     return intent.map { [submit($0, to: index)] } ?? []
+  }
+
+  /// A container may start on any one of the copies.
+  private mutating func fill(_ volume: String, on index: Int, in state: State) {
+    guard guardsVolumes, state.nodes.runsContainers(machines[index].name), !state.localVolumes.has(volume),
+      volumes[volume].firstPlacedAt == nil, volumes[volume].decision == nil
+    else { return }
+    let content = volumes.newContent()
+    volumes.hosts[index].directories[volume] = .init(content: content)
+    volumes[volume].newest = (volumes[volume].newest ?? []) + [content]
   }
 
   /// Deletes the newest data, unless a step is reading it: the model's copies take no time, and could not fail halfway.

@@ -17,6 +17,7 @@ extension VolumeLayout {
       return volume
     }
     stack.volumes = declared.isEmpty ? nil : declared
+    if hasReplicas, !imported.isEmpty { stack.isImported = true }
     return stack
   }
 }
@@ -37,7 +38,8 @@ extension VolumeLayout.Member {
     }
     let update = UpdatePolicy(
       monitor: .seconds(2), failureAction: .rollBack, order: startsFirst ? .startFirst : .stopFirst)
-    var service = Service(name: name, template: template, update: update, rollback: update)
+    var service = Service(
+      name: name, template: template, mode: .replicated(replicas), update: update, rollback: update)
     if let zone { service.placement.constraints = [Constraint(attribute: .zone, isEqual: true, value: zone)] }
     if isJob {
       service.restart = RestartPolicy(condition: .none)

@@ -84,6 +84,9 @@ extension EpisodeDrawing {
       // The old mounts meet constraints that exclude a volume's writer.
       return episode.at(3_000, ask: deployment(adding: apart)).at(6_000, ask: deployment(adding: [joined]))
         .at(8_000, ask: deployment(adding: apart)).at(9_000, ask: .stack(.rollBack(service: joined.name)))
+    case .stack(.scale(let service, _)):
+      guard dice.isOne(in: 2, "scales back") else { return ask(10) }
+      return ask(10).at(length, ask: .stack(.scale(service: service, replicas: 1)))
     case .stack(.remove): return ask(8).at(dice.below(4_000, "absence"), ask: request(.deploy))
     case .cluster(.recover, _), .cluster(.adopt, _): return ask(2)
     case .cluster(.confirm, _):
@@ -156,6 +159,15 @@ extension EpisodeDrawing {
       .at(-1_000, ask: deployment(adding: [joined]))
   }
 
+  /// A new service finds data in its volume. If two machines have some, an operator chooses.
+  private var inheritance: Episode {
+    let heir = VolumeLayout.Member(name: "heir", uses: [.init(volume: "old")])
+    let episode = asking(.volume(.fill, of: "old", on: machine), 12).at(300, ask: deployment(adding: [heir]))
+    guard hasTwoZones, dice.isOne(in: 3, "second copy") else { return episode }
+    return episode.at(100, ask: .volume(.fill, of: "old"))
+      .at(300 + length, ask: .volume(.accept, of: "old", on: machine))
+  }
+
   /// A service with a volume in each data zone.
   private var apart: [VolumeLayout.Member] {
     zip(["east", "west"], site.dataZones).map { .init(name: $0, uses: [.init(volume: $0)], zone: $1) }
@@ -207,6 +219,7 @@ extension EpisodeDrawing {
     case .restoreJointly:
       return ask(14).at(-11_000, ask: .volume(.protectJointly)).at(-10_000, ask: .volume(.backup))
     case .delete: return ask(3)
+    case .fill: return site.layout == nil ? nil : inheritance
     case .accept: return dice.isOne(in: 3, "intact") ? ask(5) : ask(5).at(-3_000, ask: request(.delete))
     }
   }

@@ -208,6 +208,11 @@ struct EpisodeDrawing: Sendable {
     case .rollback:
       .stack(.rollBack(service: dice.pick((site.layout ?? site.firstLayout).members, "service").name))
     case .remove: .stack(.remove)
+    case .scale:
+      .stack(
+        .scale(
+          service: dice.pick((site.layout ?? site.firstLayout).members, "service").name,
+          replicas: dice.pick([0, 2, 2, 3], "replicas")))
     }
   }
 }

@@ -33,6 +33,9 @@ extension SiteDrawing {
       guard var member = stays ? former?.members.first(where: { $0.name == name }) : member(name, own)
       else { continue }
       member.zone = own.isOne(in: 3, "constraint of \(name)") ? zone : nil
+      // Replicas without a constraint get the whole deploy refused, so they are rarer.
+      let odds = member.zone == nil ? 25 : 2
+      member.replicas = !member.isJob && own.isOne(in: odds, "replicas of \(name)") ? 2 : 1
       layout.members.append(member)
     }
     let share = dice.pick([0, 1, 1, 2], "share of backups")

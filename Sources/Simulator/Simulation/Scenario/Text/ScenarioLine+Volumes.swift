@@ -16,6 +16,8 @@ extension ScenarioLine {
     switch try choice("an operation on the stack `files`", StackOperation.Word.self) {
     case .deploy: return .deploy(try layout())
     case .rollback: return .rollBack(service: try partName(of: "service"))
+    case .scale:
+      return .scale(service: try partName(of: "service"), replicas: try count("a number of tasks", in: 0...9))
     case .remove: return .remove
     }
   }
@@ -44,11 +46,15 @@ extension ScenarioLine {
   private mutating func member(named name: String) throws(ScenarioError) -> VolumeLayout.Member {
     var member = VolumeLayout.Member(name: name)
     while !isAtEnd {
-      let word = try word("a volume, `job`, `bind`, `start-first` or a zone such as @a")
+      let word = try word(
+        "a volume, `job`, `bind`, `start-first`, a number of replicas such as `*2`, or a zone such as @a")
       switch word.text {
       case "job": member.isJob = true
       case "bind": member.bindsFile = true
       case "start-first": member.startsFirst = true
+      case _ where word.text.hasPrefix("*"):
+        var rest = inside(word.text.dropFirst(), at: word.column + 1)
+        member.replicas = try rest.count("a number of replicas", in: 1...9)
       case _ where word.text.hasPrefix("@"):
         let zones = names.zones.map { "@\($0)" }
         guard zones.contains(word.text) else { throw unknown(word, expected: "a zone", among: zones) }
@@ -79,12 +85,13 @@ extension ScenarioLine {
 // MARK: Writing
 
 extension StackOperation {
-  enum Word: String, CaseIterable { case deploy, rollback, remove }
+  enum Word: String, CaseIterable { case deploy, rollback, remove, scale }
 
   var text: String {
     switch self {
     case .deploy(let layout): "deploy \(layout.text)"
     case .rollBack(let service): "rollback \(service)"
+    case .scale(let service, let replicas): "scale \(service) \(replicas)"
     case .remove: "remove"
     }
   }
@@ -102,6 +109,7 @@ extension VolumeLayout.Member {
   fileprivate var words: [String] {
     var words = isJob ? ["job"] : []
     words += uses.map { $0.isReadOnly ? "\($0.volume):ro" : $0.volume }
+    if replicas > 1 { words.append("*\(replicas)") }
     if bindsFile { words.append("bind") }
     if startsFirst { words.append("start-first") }
     if let zone { words.append("@\(zone)") }
