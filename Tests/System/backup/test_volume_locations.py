@@ -62,12 +62,74 @@ def test_backups_outlive_their_stack(stack):
 
 @shared_lab
 def test_replicas_with_one_volume(stack):
-    """`plan` and `deploy` warn that each node has its own uploads."""
-    for node in None, "a":
-        web = service("uploads", replicas=2, on=node)
-        outputs = tercet("plan", "--stack", stack.name, stack.file(web=web), exit_code=2), stack.deploy(web=web)
-        warns = [f"may see different files in {stack.name}_uploads" in each for each in outputs]
-        check(warns == [node is None] * 2, f"both warn unless the replicas fit one node only ({warns})")
+    """A second replica would have its own uploads, so it is refused until the file chooses one node."""
+    refusal = f"would see different files in volume {stack.name}_uploads"
+    check(refusal in stack.deploy(web=service("uploads", replicas=2), exit_code=1), "the deploy is refused")
+    check(stack.name not in lab.status()["stacks"], "nothing has changed")
+    stack.deploy(web=service("uploads"))
+    stack.write("web", "uploads")
+    fails(refusal, "scale", f"{stack / 'web'}=2")
+    two = stack.file(web=service("uploads"), proxy=service("uploads:ro", replicas=2))
+    check(refusal in tercet("plan", "--stack", stack.name, two, exit_code=2), "the plan says so, also of readers")
+    node = stack.node("web")
+    output = stack.deploy(web=service("uploads", replicas=2, on=node))
+    check("warning" not in output and len(stack.containers(zones=node)) == 2, "both replicas run at the data")
+    stack.check_sees("web", "uploads")
+
+
+def fill(stack, volume, zone, text):
+    """Leaves a note in the volume, as a Compose project would have."""
+    stack.notes[volume] = text
+    lab.docker(zone, "volume", "create", f"{stack.name}_{volume}")
+    (stack.directory(volume, zone) / "note").write_text(text)
+
+
+@shared_lab
+def test_services_start_at_their_data(stack):
+    """Four services find their volumes on node b, although the scheduler would spread them. One volume is external."""
+    names = "one", "two", "three", "four"
+    for name in names:
+        fill(stack, name, "b", f"earlier data in {name}")
+    file = stack.file(**{name: service(f"{name}:ro" if name == "three" else name) for name in names})
+    content = json.loads(file.read_text())
+    content["volumes"]["four"] = {"external": True, "name": f"{stack.name}_four"}
+    file.write_text(json.dumps(content))
+    plan = tercet("plan", "--stack", stack.name, file, exit_code=2)
+    tercet("deploy", "--stack", stack.name, file)
+    for name in names:
+        stack.check_sees(name, name)
+    check(f"({stack.name}_one) is on node b" in plan and "is on node a" not in plan, "the plan has foreseen that")
+
+
+@shared_lab
+def test_data_on_two_nodes(stack):
+    """The deploy is refused until an operator has chosen a copy."""
+    fill(stack, "files", "a", "stale")
+    fill(stack, "files", "b", "current")
+    remedy = f"`tercet volume accept {stack.name}_files --node NODE`"
+    check(remedy in stack.deploy(app=service("files"), exit_code=1), "the refusal names its remedy")
+    check(stack.name not in lab.status()["stacks"], "nothing has changed")
+    fails("there is no volume", "volume", "accept", stack / "flies", "--node", "b", "--yes")
+    tercet("volume", "accept", stack / "files", "--node", "b", "--yes")
+    stack.deploy(app=service("files"))
+    stack.check_sees("app", "files")
+    check((stack.directory("files", "a") / "note").read_text() == "stale", "the other copy is untouched")
+
+
+@shared_lab
+def test_data_on_a_lost_node(stack):
+    """A node that does not answer may have the data."""
+    fill(stack, "files", "b", "current")
+    lab.cut("b")
+    try:
+        within(30, "node b is lost", lambda: "node_lost" in problems())
+        output = stack.deploy(app=service("files"), exit_code=1)
+    finally:
+        lab.run("heal")
+    check("may have data on b" in output, "the deploy is refused")
+    within(60, "node b is back", lambda: "node_lost" not in problems())
+    stack.deploy(app=service("files"))
+    stack.check_sees("app", "files")
 
 
 @shared_lab
@@ -94,12 +156,16 @@ def test_split_volumes(stack, command):
 
 @shared_lab
 def test_replicas_constrained_away(stack):
-    """Replicas have no pin, but do not leave a volume that has backups."""
-    stack.backed_up = ["files"]
+    """Replicas on one node do not leave their volume for a new constraint, and move with it."""
     stack.deploy(web=service("files", replicas=2, on="a"))
-    output = stack.deploy(web=service("files", replicas=2, on="b"), exit_code=4)
-    check(f"tercet: {stack / 'web'} cannot start: its constraints exclude node a" in output, "the deploy says why")
+    stack.write("web", "files")
+    tercet("deploy", "--stack", stack.name, stack.file(web=service("files", replicas=2, on="b")), "--detach")
+    within(10, "the status says why they stay", lambda: "service_pinned" in stack.causes())
     check(not stack.containers(zones="b"), "nothing starts empty")
+    tercet("move", stack / "web", "b")
+    stack.wait_until_ready()
+    check(len(stack.containers(zones="b")) == 2, "both have moved")
+    stack.check_sees("web", "files")
 
 
 @own_lab

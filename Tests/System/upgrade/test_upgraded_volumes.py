@@ -3,9 +3,9 @@
 import lab
 import pytest
 from checks import check, step
-from labs import Flavour
 from release import LAST_WITH_PINNED_SERVICES, RELEASES, using
 from released_shop import containers
+from released_zones import ReleasedZones
 from stopped_upgrade import start_together, stop_all
 from timing import throughout
 from upgrade_steps import SETTLE_SECONDS, wait_for_current_level
@@ -14,21 +14,12 @@ from volume_stacks import Stack, job, service, tercet
 RELEASE = RELEASES[LAST_WITH_PINNED_SERVICES]
 
 
-class ReleasedZones(Flavour):
-    def create(self, resources):
-        RELEASE.provide()
-        with using(RELEASE.programs):
-            lab.run("up")
-        for zone in lab.DATA_ZONES:
-            lab.run("exec", zone, str(lab.EXAMPLES / "shop/build-image"))
-
-
 def steady_containers():
     return {each for each in containers("files") if "_stray." not in each}
 
 
 @pytest.mark.full
-@pytest.mark.lab(ReleasedZones(), reusable=False)
+@pytest.mark.lab(ReleasedZones(LAST_WITH_PINNED_SERVICES), reusable=False)
 def test_volumes_are_adopted():
     """Pinned, moved and backed-up volumes keep their containers and their files, and their backups restore."""
     stack = Stack("files", "/var/backups/tercet")
@@ -61,7 +52,8 @@ def test_volumes_are_adopted():
     for reader in "proxy", "stray":
         stack.check_sees(reader, "pinned")
     check(tercet("exec", stack / "app", "--", "busybox", "ls", "-A", "/moved") == "note\n", "there is no new file")
-    check(stack.listed("moved")["nodes"] == [lab.other(old)] and not stack.causes(), "the volume is where it was")
+    check(stack.listed("moved")["nodes"] == [lab.other(old)], "the volume is where it was")
+    check(stack.causes() == {"replicas_share_volume"}, "the only problem is that of the replicas with one volume")
     tercet("job", "run", stack / "report")
 
     step("The release's backup, and the copy that it has set aside")
