@@ -11,6 +11,7 @@ internal import Foundation
 /// | `staged` | The same, once it is complete and on the disk |
 /// | `kept` | The data that was replaced or set aside. Only `tercet volume prune` deletes it |
 /// | `restored` | A restore beside the volume. Never deleted |
+/// | `frozen` | The `LocalCopy` of a backup, or the parts of such a backup while they are restored |
 /// | `leaving` | An empty file, by which a move's receiver sees that it shares the directory with the sender |
 struct DataDirectory: Sendable {
   let path: String
@@ -20,6 +21,7 @@ struct DataDirectory: Sendable {
   var staged: String { beside("staged") }
   var kept: String { beside("kept") }
   var restored: String { beside("restored") }
+  var frozen: String { beside("frozen") }
   var leaving: String { beside("leaving") }
   var parent: String { (path as NSString).deletingLastPathComponent }
 

@@ -51,9 +51,10 @@ struct LivePass: Sendable {
         let isOld =
           status.birthTime > 0
           ? status.birthTime < began - 0.1
-          : status.isDirectory && known.sortedContains(status.inode.hashValue)
+          : status.isDirectory && known.sortedIndex(of: status.inode.hashValue) != nil
         if isOld, findings.gap == nil,
-          !known.sortedContains(Self.place(of: entry)) || !vanished.isEmpty && vanished.contains(entry.path)
+          known.sortedIndex(of: Self.place(of: entry)) == nil
+            || !vanished.isEmpty && vanished.contains(entry.path)
         {
           findings.gap = "\(quoted(entry.path)) was renamed while it was copied"
         }
@@ -76,19 +77,6 @@ struct LivePass: Sendable {
     hasher.combine(entry.status.inode)
     hasher.combine(bytes: UnsafeRawBufferPointer(start: entry.name, count: strlen(entry.name)))
     return hasher.finalize()
-  }
-}
-
-extension [Int] {
-  /// A binary search.
-  fileprivate func sortedContains(_ value: Int) -> Bool {
-    var low = 0
-    var high = count
-    while low < high {
-      let middle = (low + high) / 2
-      if self[middle] < value { low = middle + 1 } else { high = middle }
-    }
-    return low < count && self[low] == value
   }
 }
 

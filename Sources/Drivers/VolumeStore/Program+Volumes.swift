@@ -85,7 +85,11 @@ func blocking<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) a
 
 /// Throws if a system call has failed.
 func require(_ result: Int32, _ what: @autoclosure () -> String) throws {
-  guard result != 0 else { return }
+  if result != 0 { throw systemError(what()) }
+}
+
+/// The failure of the last system call.
+func systemError(_ what: @autoclosure () -> String) -> VolumeError {
   let reason = String(cString: strerror(errno))
-  throw VolumeError("cannot \(what()): \(reason)")
+  return VolumeError("cannot \(what()): \(reason)")
 }

@@ -1,30 +1,18 @@
-internal import CFiles
-internal import Cluster
-internal import Foundation
-internal import Synchronization
-
 /// Visits every entry below a directory that containers may be changing. It follows no link. `find` cannot do this,
 /// because it knows no birth times.
-struct TreeWalk {
+enum TreeWalk {
   /// Valid only during its visit.
   struct Entry {
-    /// The descriptor of its directory.
-    let directory: Int32
+    fileprivate let parent: OpenDirectory
     let directoryInode: UInt64
     let name: UnsafePointer<CChar>
     let status: EntryStatus
-    fileprivate let prefix: String
 
+    /// The descriptor of its directory.
+    var directory: Int32 { parent.descriptor }
     /// Such as `/filestorage/Data.fs`, with replacements for bytes that are not UTF-8.
-    var path: String { "\(prefix)/\(String(cString: name))" }
+    var path: String { parent.path(of: name) }
   }
-
-  private final class Flag: Sendable { let isSet = Atomic(false) }
-
-  /// Each level takes one of the daemon's descriptors.
-  private static let mostLevels = 256
-  private let root: String
-  private let cancelled: Flag
 
   /// Passes over the entries that vanish meanwhile, and throws after any other error. Both closures run outside the
   /// cooperative pool.
@@ -32,52 +20,29 @@ struct TreeWalk {
     _ root: String, into initial: Value, _ visit: @escaping @Sendable (inout Value, Entry) throws -> Void,
     finish: @escaping @Sendable (inout Value) -> Void = { _ in }
   ) async throws -> Value {
-    let walk = TreeWalk(root: root, cancelled: Flag())
-    return try await withTaskCancellationHandler {
-      try await blocking {
-        var value = initial
-        try walk.descend(into: root, of: AT_FDCWD, inode: 0, path: "", level: 0) { try visit(&value, $0) }
-        finish(&value)
-        return value
-      }
-    } onCancel: {
-      walk.cancelled.isSet.store(true, ordering: .relaxed)
+    try await Interruption.run { interruption in
+      var value = initial
+      try descend(into: OpenDirectory(root: root), inode: 0, interruption) { try visit(&value, $0) }
+      finish(&value)
+      return value
     }
   }
 
-  private func descend(
-    into name: UnsafePointer<CChar>, of parent: Int32, inode: UInt64, path: String, level: Int,
+  private static func descend(
+    into directory: OpenDirectory, inode: UInt64, _ interruption: Interruption,
     _ visit: (Entry) throws -> Void
   ) throws {
-    func requireVanished() throws {
-      if ![ENOENT, ENOTDIR, ELOOP, ESTALE].contains(errno) {
-        try require(-1, "read \(root)\(path.prefix(200))")
+    try directory.allNames { name in
+      try interruption.check()
+      guard let status = EntryStatus(of: name, in: directory.descriptor) else {
+        try directory.requireVanished()
+        return true
       }
-    }
-    guard level < Self.mostLevels else {
-      throw VolumeError("\(root) has more than \(Self.mostLevels) levels of directories")
-    }
-    let directory = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
-    guard directory >= 0 else { return try requireVanished() }
-    guard let stream = fdopendir(directory) else {
-      defer { close(directory) }
-      return try requireVanished()
-    }
-    defer { closedir(stream) }
-    var error: Int32 = 0
-    while let child = tercet_next_name(UnsafeMutableRawPointer(stream), &error) {
-      if cancelled.isSet.load(ordering: .relaxed) { throw CancellationError() }
-      guard let status = EntryStatus(of: child, in: directory) else {
-        try requireVanished()
-        continue
+      try visit(Entry(parent: directory, directoryInode: inode, name: name, status: status))
+      if status.isDirectory, let child = try directory.child(name) {
+        try descend(into: child, inode: status.inode, interruption, visit)
       }
-      let entry = Entry(
-        directory: directory, directoryInode: inode, name: child, status: status, prefix: path)
-      try visit(entry)
-      guard status.isDirectory else { continue }
-      try descend(into: child, of: directory, inode: status.inode, path: entry.path, level: level + 1, visit)
+      return true
     }
-    errno = error
-    if error != 0 { try requireVanished() }
   }
 }

@@ -24,10 +24,24 @@ struct VolumeBackup: Sendable {
     /// The snapshots' IDs; empty for none.
     var files = ""
     var fileStorages = ""
+    /// The snapshot that `files` completes, if that is a `FrozenPart`.
+    var base = ""
+    /// Nil if the volume's keys are responsible for consistency.
+    var verdict: ConsistentPass.Verdict?
+    var freezes: [Swift.Duration] = []
     /// `Restic.number`.
     var repository = 1
     var findings = LivePass.Findings()
     var warnings: [String] = []
+
+    var needsAnotherPass: Bool {
+      if case .outdated = verdict { true } else { findings.gap != nil }
+    }
+
+    /// Why the copy is unproven.
+    var doubt: String? {
+      if case .unproven(let reason) = verdict { reason } else { nil }
+    }
 
     var note: [String] {
       [
@@ -55,7 +69,15 @@ struct VolumeBackup: Sendable {
     }
   }
 
-  /// A pass is repeated if a rename may have hidden files from it.
+  private enum PassKind {
+    /// The volume's writers are stopped.
+    case stopped
+    /// The volume's keys are responsible for consistency.
+    case live
+    case consistent(mayRepeat: Bool)
+  }
+
+  /// A pass is repeated if a rename may have hidden files from it, or if it is outdated.
   private static let mostPasses = 3
 
   init(_ job: VolumeJob, _ storage: Mount, _ workspace: Workspace) throws {
@@ -90,7 +112,7 @@ struct VolumeBackup: Sendable {
         throw VolumeError("the first pass is lost")
       }
       var last = try await copy(
-        directory, into: restic.repository(first.repository), after: first, isLive: false)
+        directory, into: restic.repository(first.repository), after: first, as: .stopped)
       last.addedBytes += first.addedBytes
       last.warnings += first.warnings.filter { !last.warnings.contains($0) }
       guard last.hasFiles || !first.hasFiles else { throw emptiness }
@@ -99,7 +121,7 @@ struct VolumeBackup: Sendable {
     }
     let found = try await prepare(directory)
     let catalog = found ?? VolumeCatalog()
-    let made = try await copyLive(directory, into: found, passes: pass == .first ? 1 : Self.mostPasses)
+    let made = try await copyLive(directory, into: found, for: pass)
     if !made.hasFiles, written(in: catalog).last?.hasFiles == true { throw emptiness }
     guard pass == .first else { return try await finish(made, catalog) }
     try await workspace.write(made.note, to: "first")
@@ -124,7 +146,7 @@ struct VolumeBackup: Sendable {
     let found = try await restic.withCache(of: nil).catalog()
     let catalog = found ?? VolumeCatalog()
     if let last = job.lastLabel, !job.run.request.startsOver,
-      !catalog.backups.contains(where: { $0.label >= last }),
+      !catalog.proven.contains(where: { $0.label >= last }),
       catalog.unreadableSnapshots(after: catalog.backups.last).isEmpty
     {
       throw VolumeError(
@@ -166,8 +188,8 @@ struct VolumeBackup: Sendable {
   private func parent(in catalog: VolumeCatalog) -> Copy? {
     guard let backup = written(in: catalog).last, backup.repository == catalog.current else { return nil }
     var copy = Copy()
-    copy.findings.canBeParent = catalog.snapshot("files", of: backup)?["parent"] == "yes"
-    copy.files = catalog.snapshot("files", of: backup)?.id ?? ""
+    copy.findings.canBeParent = catalog.mainSnapshot(of: backup)?["parent"] == "yes"
+    copy.files = (catalog.snapshot("files", of: backup) ?? catalog.snapshot("base", of: backup))?.id ?? ""
     copy.fileStorages = catalog.snapshot("filestorage", of: backup)?.id ?? ""
     return copy
   }
@@ -203,16 +225,24 @@ struct VolumeBackup: Sendable {
   // MARK: The copy
 
   /// Copies the volume while its services run, and leaves a repository behind that turns out to be damaged.
-  private func copyLive(_ directory: DataDirectory, into catalog: VolumeCatalog?, passes: Int) async throws
+  private func copyLive(
+    _ directory: DataDirectory, into catalog: VolumeCatalog?, for pass: VolumeStep.BackupPass
+  ) async throws
     -> Copy
   {
+    let passes = pass == .first ? 1 : Self.mostPasses
+    func kind(ofPass number: Int) -> PassKind {
+      let hasMethod = pass == .first || procedure.profile != nil || !procedure.before.isEmpty
+      return hasMethod ? .live : .consistent(mayRepeat: number < passes)
+    }
     var destination = BackupDestination(restic.repository(catalog?.current ?? 1), workspace)
     func attempt(after parent: Copy?) async throws -> Copy {
       try await withCommands {
-        var made = try await copy(directory, into: destination.restic, after: parent, isLive: true)
-        for _ in 1..<passes where made.findings.gap != nil {
+        var made = try await copy(directory, into: destination.restic, after: parent, as: kind(ofPass: 1))
+        for earlier in 1..<passes where made.needsAnotherPass {
           let added = made.addedBytes
-          made = try await copy(directory, into: destination.restic, after: made, isLive: true)
+          made = try await copy(
+            directory, into: destination.restic, after: made, as: kind(ofPass: earlier + 1))
           made.addedBytes += added
         }
         made.warnings += [destination.warning].compactMap(\.self)
@@ -239,7 +269,7 @@ struct VolumeBackup: Sendable {
     return try await attempt(after: nil)
   }
 
-  private func copy(_ directory: DataDirectory, into restic: Restic, after earlier: Copy?, isLive: Bool)
+  private func copy(_ directory: DataDirectory, into restic: Restic, after earlier: Copy?, as kind: PassKind)
     async throws -> Copy
   {
     var copy = Copy()
@@ -250,13 +280,18 @@ struct VolumeBackup: Sendable {
     let parent = earlier?.findings.canBeParent == true && !hidesWrites ? earlier : nil
     copy.repository = restic.number
     copy.warnings = [root.warning].compactMap(\.self)
+    let isLive = if case .stopped = kind { false } else { true }
+    var consistent = ConsistentPass?.none
+    if case .consistent = kind {
+      consistent = try await ConsistentPass(beginningIn: directory, storage, workspace)
+    }
     let live = isLive ? try await LivePass(beginningIn: path, workspace) : nil
     var vanished = Set<String>()
     try await blocking { [copied = copy.startedMilliseconds] in
       try directory.mark(as: history, copied: copied)
     }
     var tags = [
-      "history=\(history)", "cluster=\(job.run.owners.first?.cluster ?? "")", "copy=\(copy.id)",
+      "history=\(history)", "cluster=\(job.run.owners.first?.cluster ?? "")",
       "started=\(copy.startedMilliseconds)",
     ]
     tags += root.tags
@@ -265,7 +300,7 @@ struct VolumeBackup: Sendable {
       -> String
     {
       let base = parent.flatMap { $0.isEmpty ? nil : ["--parent", $0] } ?? ["--force"]
-      let options = (tags + ["part=\(part)"]).flatMap { ["--tag", $0] } + base
+      let options = (tags + ["copy=\(copy.id)", "part=\(part)"]).flatMap { ["--tag", $0] } + base
       // Stopped services wait for a pass that is not live.
       let (summary, missed) = try await restic.backUp(
         source, arguments: options + arguments, isBackground: isLive, progress: workspace.progress)
@@ -311,7 +346,35 @@ struct VolumeBackup: Sendable {
     guard try await fileStorages(in: path).elementsEqual(storages, by: ==) else {
       throw VolumeError("the FileStorage was packed or replaced meanwhile; name the pack job in `not_during`")
     }
+    if case .consistent(let mayRepeat) = kind {
+      copy.verdict = try await consistent?.end(
+        snapshot: snapshot, of: restic, vanished: vanished, mayRepeat: mayRepeat)
+      copy.freezes = consistent?.freezes ?? []
+    }
+    // This touches the changed files, so it comes after the verdict.
     if let live { copy.findings = try await live.end(vanished: vanished) }
+    guard let verdict = copy.verdict, let scratch = consistent?.scratch else { return copy }
+    // The verdict covers renames too.
+    copy.findings.gap = nil
+    if case .copied(let part) = verdict {
+      copy.hasFiles = part.mayHaveFiles && (hasFiles || part.isWhole)
+      copy.findings.largeChangedFiles = []
+      let saved: String
+      if part.isWhole {
+        // The pass's own snapshot expires like that of any pass which did not become a backup.
+        copy.id = Copy().id
+        copy.bytes = 0
+        copy.findings.canBeParent = false
+        saved = try await save("files", of: scratch.tree, after: nil, ["."])
+      } else {
+        let bytes = copy.bytes
+        saved = try await save("frozen", of: scratch.path, after: nil, ["."])
+        copy.bytes = bytes
+        copy.base = snapshot
+      }
+      copy.files = saved
+    }
+    try await workspace.remove(scratch.path)
     return copy
   }
 
@@ -346,22 +409,41 @@ struct VolumeBackup: Sendable {
         "parent=\(copy.findings.canBeParent ? "yes" : "no")",
       ]
       if copy.findings.gap != nil { tags.append("gap=yes") }
+      if copy.doubt != nil { tags.append("unproven=yes") }
       if let point = job.restorePoint { tags.append("restore-point=\(point.text)") }
       workspace.progress("completing the backup")
+      if !copy.base.isEmpty {
+        // Neither a person nor an earlier release must take the base for the volume's files.
+        try await restic.repository(copy.repository).change([
+          "tag", "--remove", "part=files", "--add", "part=base", copy.base,
+        ])
+      }
       try await restic.repository(copy.repository).change([
         "tag", "--add", tags.joined(separator: ","), copy.files,
       ])
     }
     let catalog = try await restic.readBack()
     guard let backup = catalog.backups.first(where: { $0.copy == copy.id }),
-      copy.fileStorages.isEmpty || catalog.snapshot("filestorage", of: backup) != nil
+      copy.fileStorages.isEmpty || catalog.snapshot("filestorage", of: backup) != nil,
+      copy.base.isEmpty || catalog.snapshot("base", of: backup) != nil
     else {
       throw VolumeError(
         "the new backup cannot be read back from \(restic.settings.location); check the storage")
     }
+    if let doubt = copy.doubt {
+      // The failure to report is the doubt. The next backup tries the expiry again.
+      try? await expire(BackupExpiry(), keeping: [], in: catalog)
+      throw VolumeError(
+        "backup \(backup.label) is kept as unproven: \(doubt). Make it consistent with `before`, `stop: true` or "
+          + "`profile` in the volume's `x-backup`")
+    }
     var notes = [
       "backup \(VolumeCatalog.label(at: copy.startedMilliseconds)) of \(SizeText(bytes: copy.bytes)), \(SizeText(bytes: copy.addedBytes)) new"
     ]
+    if !copy.freezes.isEmpty {
+      let lengths = copy.freezes.map { "\(Int($0 / .milliseconds(1))) ms" }
+      notes.append("its writers were frozen for \(lengths.joined(separator: " and "))")
+    }
     var hasExpiredFormer = false
     var warnings = copy.warnings.map { FailureText($0) }
     do {
@@ -371,7 +453,7 @@ struct VolumeBackup: Sendable {
       let lastLarge = lastBeforeShrinking(in: catalog)
       notes += lastLarge.map { "\($0.label) is kept, because the volume shrank to under a tenth after it" }
       // A backup that may lack files does not replace the last complete one.
-      let lastComplete = written(in: catalog).filter { !$0.mayLackFiles }.suffix(1)
+      let lastComplete = written(in: catalog).filter { !$0.mayLackFiles && !$0.isUnproven }.suffix(1)
       try await expire(expiry, keeping: lastLarge + lastComplete, in: catalog)
       notes += [expiry.note].compactMap(\.self)
       hasExpiredFormer = job.run.removesFormerStanzas(by: expiry, among: catalog.histories.map(\.stanza))
@@ -398,19 +480,38 @@ struct VolumeBackup: Sendable {
   /// An application that finds its volume emptied fills it again, as ZEO and Postgres do, and only the size shows the
   /// loss. So a backup stays while the next has under a tenth of its size; at most three do.
   private func lastBeforeShrinking(in catalog: VolumeCatalog) -> [VolumeCatalog.Backup] {
-    let own = written(in: catalog)
+    let own = written(in: catalog).filter { !$0.isUnproven }
     return zip(own, own.dropFirst()).filter { $1.bytes < $0.bytes / 10 }.suffix(3).map(\.0)
+  }
+
+  /// The retention does not count unproven backups. A volume may have no others, so the first of each day and the newest
+  /// stay, as many as the retention's number, until a good backup expires and leaves only later ones.
+  private func unprovenToKeep(in catalog: VolumeCatalog, beside kept: [VolumeCatalog.Backup])
+    -> [VolumeCatalog.Backup]
+  {
+    let own = written(in: catalog)
+    let oldest = own.first { backup in kept.contains { $0.copy == backup.copy } }
+    let hasExpired = own.contains {
+      !$0.isUnproven && $0.startedMilliseconds < oldest?.startedMilliseconds ?? 0
+    }
+    let unproven = own.filter {
+      $0.isUnproven && (!hasExpired || $0.startedMilliseconds > oldest?.startedMilliseconds ?? 0)
+    }
+    var days = Set<Int64>()
+    let daily = unproven.filter { days.insert($0.startedMilliseconds / 86_400_000).inserted }
+    return daily.suffix(job.run.specification.backup?.retention ?? 1) + unproven.suffix(1)
   }
 
   /// It also deletes the passes that did not become backups.
   private func expire(
     _ expiry: BackupExpiry, keeping exempt: [VolumeCatalog.Backup], in catalog: VolumeCatalog
   ) async throws {
-    let kept = catalog.backups.filter {
+    var kept = catalog.proven.filter {
       exempt.map(\.copy).contains($0.copy)
         || !expiry.stanzas.contains($0.history)
           && !($0.history == history && expiry.labels.contains($0.label))
     }
+    kept += unprovenToKeep(in: catalog, beside: kept)
     let gone = catalog.snapshots.filter { snapshot in
       job.run.writtenStanzas.contains(snapshot["history"] ?? "")
         && !kept.contains { $0.copy == snapshot["copy"] }

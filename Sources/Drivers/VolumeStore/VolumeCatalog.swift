@@ -8,7 +8,7 @@ internal import Support
 /// |---|---|
 /// | `history`, `cluster`, `restored-from` | As in `BackupHistory` |
 /// | `copy`, `started` | One pass over the volume, and its start in milliseconds |
-/// | `part` | `filestorage` for the FileStorages, which are copied first; `files` for the rest; `empty` for no data |
+/// | `part` | `filestorage` for the FileStorages, which are copied first; `files` for the rest; `empty` for no data; `frozen` for a `FrozenPart`, and `base` for the snapshot that it completes |
 /// | `parts` | `2` on the `files` of a pass that has a `filestorage` too |
 /// | `root` | Owner, group and mode of the volume's directory |
 /// | `attributes` | Its extended attributes: name, zero byte and value in Base64, joined by colons |
@@ -16,6 +16,7 @@ internal import Support
 /// | `changed` | Added with those: the names of the `GrownFiles` in Base64, joined by colons, or `*` for any |
 /// | `parent` | Added with those: `yes` if the next pass may skip the files whose times are unchanged (`LivePass`) |
 /// | `gap` | Added with those: `yes` if a file may be missing, because it was renamed during the pass |
+/// | `unproven` | Added with those: `yes` if the files may never have been in this state together |
 /// | `restore-point` | Added with those: the `RestorePoint` of the volume's database |
 /// | `drill` | `passed` |
 public struct VolumeCatalog: Sendable {
@@ -46,6 +47,8 @@ public struct VolumeCatalog: Sendable {
     /// Before compression.
     public var addedBytes: UInt64
     public var hasPassedDrill = false
+    /// Files were rewritten during the pass, and no consistent copy could be made. Its run has failed.
+    public var isUnproven = false
     var hasFiles: Bool
     var mayLackFiles: Bool
     var copy: String
@@ -95,13 +98,19 @@ public struct VolumeCatalog: Sendable {
           startedMilliseconds: snapshot.startedMilliseconds, endedMilliseconds: ended,
           bytes: snapshot["bytes"].flatMap { UInt64($0) } ?? 0,
           addedBytes: snapshot["added"].flatMap { UInt64($0) } ?? 0,
-          hasPassedDrill: snapshot["drill"] == "passed", hasFiles: snapshot["content"] != "none",
+          hasPassedDrill: snapshot["drill"] == "passed", isUnproven: snapshot["unproven"] == "yes",
+          hasFiles: snapshot["content"] != "none",
           mayLackFiles: snapshot["gap"] == "yes", copy: copy,
           repository: snapshot.repository, restorePoint: point))
     }
   }
 
-  var histories: [BackupHistory] {
+  /// The backups that Tercet relies on.
+  var proven: [Backup] { backups.filter { !$0.isUnproven } }
+
+  var histories: [BackupHistory] { Self.histories(of: proven) }
+
+  static func histories(of backups: [Backup]) -> [BackupHistory] {
     Dictionary(grouping: backups, by: \.history).sorted { $0.key < $1.key }.map { name, backups in
       BackupHistory(
         stanza: name, cluster: backups[0].cluster, restoredFrom: backups[0].restoredFrom,
@@ -116,6 +125,11 @@ public struct VolumeCatalog: Sendable {
   /// The short IDs of the unreadable snapshots that could be later than a backup.
   func unreadableSnapshots(after backup: Backup?) -> [String] {
     unreadable.filter { $0.repository >= backup?.repository ?? 1 }.map(\.id)
+  }
+
+  /// The snapshot with the backup's label, which has the tags that describe the backup.
+  func mainSnapshot(of backup: Backup) -> Snapshot? {
+    snapshots.first { $0["copy"] == backup.copy && $0["label"] != nil }
   }
 
   func snapshot(_ part: String, of backup: Backup) -> Snapshot? {

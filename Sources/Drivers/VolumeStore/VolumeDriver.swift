@@ -60,6 +60,8 @@ public actor VolumeDriver {
   /// Reports the steps and the marks until it is cancelled, and then ends them without a result: the next process does them again.
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
     observer = report
+    // This does not wait for a plan, which takes a quorum.
+    for workspace in await workspaces() { await Freezer.thawLeftovers(of: workspace) }
     if !running.isEmpty { publish() }
     var last: [VolumeSighting] = []
     while !Task.isCancelled {
@@ -237,15 +239,20 @@ public actor VolumeDriver {
     return BackupOutcome(.succeeded, "")
   }
 
-  private func tidy() async {
+  /// Those of earlier processes too.
+  private func workspaces() async -> [Workspace] {
     let names = try? await blocking { [directory] in
       try FileManager.default.contentsOfDirectory(atPath: directory + "/work")
     }
-    for token in names ?? [] where plan?.tokens.contains(token) == false {
+    return (names ?? []).map { Workspace(root: directory, token: $0, host: host, stallLimit: stallLimit) }
+  }
+
+  private func tidy() async {
+    for workspace in await workspaces() where plan?.tokens.contains(workspace.token) == false {
       do {
-        try await Workspace(root: directory, token: token, host: host, stallLimit: stallLimit).delete()
+        try await workspace.delete()
       } catch {
-        logger.warning("cannot clean up after the run or move \(token): \(error)")
+        logger.warning("cannot clean up after the run or move \(workspace.token): \(error)")
       }
     }
   }

@@ -9,11 +9,28 @@ public protocol VolumeHost: Sendable {
   func directory(ofVolume storage: Mount, creating: Bool) async throws -> String?
   /// The names of the running containers that mount the volume or the directory, whoever started them.
   func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String]
+  /// The running containers that can write to the volume or the directory, whoever started them.
+  func writers(of storage: Mount, at directory: String) async throws -> [VolumeWriter]
   func fetch(_ image: ImageRequest) async -> ActionResult
   /// Runs a command in one of the service's containers on this node.
   func exec(_ command: [String], in service: ServiceName) async throws -> (code: Int, lastOutput: String)
   /// Runs a container to its end and removes it.
   func run(_ launch: TaskLaunch) async throws -> (code: Int, lastOutput: String)
+}
+
+/// A container that a backup may have to freeze.
+public struct VolumeWriter: Sendable {
+  public var name: String
+  /// The directory of its cgroup in the hierarchy that has the freezer; nil if it is unknown.
+  public var controlGroup: String?
+  /// The longest freeze that fails none of its health checks; nil if it has none.
+  public var tolerance: Swift.Duration?
+
+  public init(name: String, controlGroup: String?, tolerance: Swift.Duration?) {
+    self.name = name
+    self.controlGroup = controlGroup
+    self.tolerance = tolerance
+  }
 }
 
 /// One rsync session of a move.

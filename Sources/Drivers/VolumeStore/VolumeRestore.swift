@@ -29,6 +29,11 @@ struct VolumeRestore: Sendable {
     let (backup, origin) = try choose(from: catalog)
     let loss = loss(after: backup, in: catalog)
     if let loss, request.kind == .drill { throw VolumeError(FailureText(loss), .damaged) }
+    if backup.isUnproven, request.kind == .drill {
+      throw VolumeError(
+        "\(Self.doubt(about: backup)), which no drill can rule out; restore it with `--backup \(backup.label)`, and check the files yourself"
+      )
+    }
     let directory = try await workspace.directory(of: storage, creating: true)
     try await blocking {
       try directory.requireParent()
@@ -38,8 +43,10 @@ struct VolumeRestore: Sendable {
     }
     try await workspace.claim(directory)
     // An earlier process may have come this far.
-    for scratch in [directory.incoming, directory.staged] { try await workspace.remove(scratch) }
-    let warnings = try await build(backup, of: catalog, in: directory)
+    for scratch in [directory.incoming, directory.staged, directory.frozen] {
+      try await workspace.remove(scratch)
+    }
+    let warnings = try await build(backup, of: catalog, in: directory) + doubts(about: backup, in: catalog)
     var message: FailureText = "backup \(backup.label) restored"
     if request.kind == .drill {
       try await check(backup, in: directory)
@@ -72,22 +79,47 @@ struct VolumeRestore: Sendable {
   }
 
   private func choose(from catalog: VolumeCatalog) throws -> (VolumeCatalog.Backup, RestoreOrigin) {
-    let histories = catalog.histories
+    // An unproven backup is used only by its label.
+    let usable = job.run.request.label == nil ? catalog.proven : catalog.backups
+    let histories = VolumeCatalog.histories(of: usable)
     var choice = job.run.choose(among: histories)
     // The present data is given up with its node, so it can get no backup of its own.
     if case .onlyEarlier(let name) = choice, job.run.request.node != nil { choice = .history(name) }
     guard case .history(let name) = choice, let history = histories.first(where: { $0.stanza == name }),
-      let backup = catalog.backups.last(where: {
+      let backup = usable.last(where: {
         $0.history == name && job.run.request.fits(label: $0.label, ended: $0.endedMilliseconds / 1_000)
       })
     else {
-      let reason = job.run.explain(choice, for: job.name, kind: "volume") { utcText(milliseconds: $0) }
+      var reason = job.run.explain(choice, for: job.name, kind: "volume") { utcText(milliseconds: $0) }
+      if let label = newestUnproven(in: catalog)?.label {
+        reason += ". Backup \(label) is unproven, so only a restore with `--backup \(label)` uses it"
+      }
       guard let id = catalog.unreadableSnapshots(after: catalog.backups.last).first else {
         throw VolumeError(FailureText(reason))
       }
       throw VolumeError("snapshot \(id) is damaged, and \(reason)", .damaged)
     }
     return (backup, RestoreOrigin(cluster: job.run.writer(of: history), stanza: name, label: backup.label))
+  }
+
+  private func newestUnproven(in catalog: VolumeCatalog) -> VolumeCatalog.Backup? {
+    let request = job.run.request
+    return catalog.backups.last {
+      $0.isUnproven && request.history ?? $0.history == $0.history
+        && request.fits(label: $0.label, ended: $0.endedMilliseconds / 1_000)
+    }
+  }
+
+  /// The warnings for a restore that uses an unproven backup, or passes over one.
+  private func doubts(about backup: VolumeCatalog.Backup, in catalog: VolumeCatalog) -> [String] {
+    if backup.isUnproven { return [Self.doubt(about: backup)] }
+    guard let later = newestUnproven(in: catalog), later.startedMilliseconds > backup.startedMilliseconds
+    else { return [] }
+    return ["the later backup \(later.label) is unproven, so backup \(backup.label) was restored"]
+  }
+
+  private static func doubt(about backup: VolumeCatalog.Backup) -> String {
+    "backup \(backup.label) is unproven: files were rewritten while they were copied, so they may be corrupt"
   }
 
   /// Why a later backup than the chosen one may have fitted the request; nil if none would have.
@@ -97,7 +129,7 @@ struct VolumeRestore: Sendable {
     guard request.label == nil else { return nil }
     let unreadable = catalog.unreadableSnapshots(after: backup).first
     if let last = job.lastLabel, request.targetMilliseconds == nil,
-      !catalog.backups.contains(where: { $0.label >= last })
+      !catalog.proven.contains(where: { $0.label >= last })
     {
       return "the newest backup, \(last), is \(unreadable == nil ? "missing" : "damaged") in \(location)"
     }
@@ -112,10 +144,13 @@ struct VolumeRestore: Sendable {
     async throws -> [String]
   {
     let restic = restic.repository(backup.repository)
-    let main = catalog.snapshot("files", of: backup) ?? catalog.snapshot("empty", of: backup)
-    guard let main, let root = RootAttributes(of: main)
+    guard let main = catalog.mainSnapshot(of: backup), let root = RootAttributes(of: main)
     else { throw VolumeError("backup \(backup.label) lacks the tags that Tercet gave it", .damaged) }
-    let parts = (main["parts"] == "2" ? ["filestorage"] : []) + (main["part"] == "files" ? ["files"] : [])
+    let isFrozen = main["part"] == "frozen"
+    let parts =
+      isFrozen
+      ? ["base", "frozen"]
+      : (main["parts"] == "2" ? ["filestorage"] : []) + (main["part"] == "files" ? ["files"] : [])
     let isSparse = try await restic.restoresSparseFiles()
     try await blocking {
       // An older restic allocates each file in full at once.
@@ -123,6 +158,7 @@ struct VolumeRestore: Sendable {
         throw VolumeError.diskFull(directory)
       }
       try root.create(directory.incoming)
+      if isFrozen { try root.create(directory.frozen) }
     }
     let activity = "restoring backup \(backup.label) of \(SizeText(bytes: backup.bytes))"
     workspace.progress(activity)
@@ -132,10 +168,13 @@ struct VolumeRestore: Sendable {
     let lost = Mutex(Set<String>())
     for part in parts {
       guard let snapshot = catalog.snapshot(part, of: backup) else {
-        guard salvages else { throw damage(of: backup, "It lacks its snapshot of the \(part)") }
-        lost.withLock { _ = $0.insert("*.fs") }
+        guard salvages, part != "frozen" else {
+          throw damage(of: backup, "It lacks its snapshot of the \(part)")
+        }
+        if !isFrozen { lost.withLock { _ = $0.insert("*.fs") } }
         continue
       }
+      let target = part == "frozen" ? directory.frozen : directory.incoming
       @Sendable func written(_ bytes: UInt64) {
         workspace.progress("\(activity): \(SizeText(bytes: bytes)) of the \(part) written")
       }
@@ -143,13 +182,14 @@ struct VolumeRestore: Sendable {
         try await workspace.watchingRoom(of: directory) {
           guard salvages else {
             return try await restic.restore(
-              snapshot.id, to: directory.incoming, options: options, written: written)
+              snapshot.id, to: target, options: options, written: written)
           }
           let names = try await Salvage(
-            restic: restic, target: directory.incoming, isReadOnly: job.run.isReadOnly
+            restic: restic, target: target, isReadOnly: job.run.isReadOnly
           )
           .restore(snapshot.id, options: options, written: written)
-          lost.withLock { $0.formUnion(names) }
+          let prefix = part == "frozen" ? "/" + FrozenPart.treeName : ""
+          lost.withLock { $0.formUnion(names.map { String($0.trimmingPrefix(prefix)) }) }
         }
       } catch let error as VolumeError where error.verdict == .damaged && !salvages {
         throw damage(of: backup, error.text)
@@ -157,11 +197,17 @@ struct VolumeRestore: Sendable {
       if part == "filestorage" { try await requirePlainFiles(in: directory.incoming, of: backup) }
       restored.append(snapshot.id)
     }
-    try await GrownFiles(of: main).trim(in: directory.incoming, workspace) { name in
-      for snapshot in restored.reversed() {
-        if let length = try await restic.contentLength(of: name, in: snapshot) { return length }
+    if isFrozen {
+      let missing = try await mergeFrozenPart(in: directory)
+      if let path = missing.first, !salvages { throw damage(of: backup, "It lacks \(quoted(path))") }
+      lost.withLock { $0.formUnion(missing) }
+    } else {
+      try await GrownFiles(of: main).trim(in: directory.incoming, workspace) { name in
+        for snapshot in restored.reversed() {
+          if let length = try await restic.contentLength(of: name, in: snapshot) { return length }
+        }
+        return nil
       }
-      return nil
     }
     let refusal = try await blocking {
       if !isSparse { try directory.punchHolesInIncoming() }
@@ -169,6 +215,19 @@ struct VolumeRestore: Sendable {
       return try root.apply(to: directory.incoming)
     }
     return [try await report(lost: lost.withLock { $0.sorted() }, of: backup), refusal].compactMap(\.self)
+  }
+
+  /// Replaces the restored base by the state of the freeze, and returns the paths that the base lacks.
+  private func mergeFrozenPart(in directory: DataDirectory) async throws -> [String] {
+    let missing = try await Interruption.run {
+      try FrozenPart.merge(base: directory.incoming, into: directory.frozen, $0)
+    }
+    try await workspace.remove(directory.incoming)
+    try await blocking {
+      try directory.move("\(directory.frozen)/\(FrozenPart.treeName)", to: directory.incoming)
+    }
+    try await workspace.remove(directory.frozen)
+    return missing
   }
 
   private func damage(of backup: VolumeCatalog.Backup, _ cause: FailureText) -> VolumeError {

@@ -170,7 +170,9 @@ struct Workspace: Sendable {
   func delete() async throws {
     for claimed in try await read("directories") ?? [] {
       let directory = try await blocking { DataDirectory(claimed, token: token) }
-      for scratch in [directory.incoming, directory.staged, directory.leaving] { try await remove(scratch) }
+      for scratch in [directory.incoming, directory.staged, directory.frozen, directory.leaving] {
+        try await remove(scratch)
+      }
     }
     try await runOwedCommand()
     try await program("rm", "-rf", "--", path).output(toDo: "delete \(path)")

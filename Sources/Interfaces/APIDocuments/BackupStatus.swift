@@ -200,6 +200,8 @@ public struct BackupList: Hashable, Codable, Sendable {
     /// Whether the stanza is one of the database's own histories.
     public var own: Bool?
     public var passedDrill: Bool?
+    /// True if a volume's files were rewritten while they were copied; missing otherwise. Only its label restores such a backup.
+    public var unproven: Bool?
     /// About the latest time that a restore from this backup can reach: when the last WAL file of the unbroken run after
     /// it was stored. Missing if the backup cannot be restored, or the WAL could not be listed.
     public var restorableUntilMilliseconds: Int64?

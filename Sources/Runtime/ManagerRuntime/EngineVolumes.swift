@@ -20,6 +20,12 @@ public struct EngineVolumes: VolumeHost {
     try await engine.containers(using: storage, at: directory, writing: writing)
   }
 
+  public func writers(of storage: Mount, at directory: String) async throws -> [VolumeWriter] {
+    try await engine.writers(of: storage, at: directory).map {
+      VolumeWriter(name: $0.name, controlGroup: $0.controlGroup, tolerance: $0.tolerance)
+    }
+  }
+
   public func fetch(_ image: ImageRequest) async -> ActionResult {
     do { _ = try await engine.ensureImage(image) } catch { return .failed("\(error)") }
     return await engine.perform(fetchImage: image.from(.local))

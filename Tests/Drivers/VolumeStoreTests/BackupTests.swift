@@ -264,7 +264,8 @@ struct BackupTests {
         }
         defer { group.cancelAll() }
         for _ in 1...3 {
-          let outcome = try await node.backUp()
+          // This writer cannot be frozen.
+          let outcome = try await node.backUp { $0.specification.procedure.before = ["true"] }
           #expect(outcome.verdict == .succeeded, "\(outcome.message.encoded)")
         }
       }

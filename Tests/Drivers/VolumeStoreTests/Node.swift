@@ -13,6 +13,7 @@ final class DirectoryHost: VolumeHost {
   let commands = Mutex((ran: [[String]](), code: 0))
   /// The calls for the volume `hung`, which ignore cancellation.
   let hung = Mutex([CheckedContinuation<Void, Never>]())
+  let writers = Mutex([VolumeWriter]())
 
   init(root: String) { self.root = root }
 
@@ -26,6 +27,10 @@ final class DirectoryHost: VolumeHost {
   }
 
   func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String] { [] }
+  func writers(of storage: Mount, at directory: String) async throws -> [VolumeWriter] {
+    writers.withLock { $0 }
+  }
+
   func fetch(_ image: ImageRequest) async -> ActionResult { .done }
 
   func exec(_ command: [String], in service: ServiceName) async throws -> (code: Int, lastOutput: String) {

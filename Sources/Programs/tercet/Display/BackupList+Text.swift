@@ -30,10 +30,15 @@ extension BackupList {
         SizeText(bytes: backup.databaseBytes).description,
         SizeText(bytes: backup.storedBytes).description, backup.stanza,
         (backup.cluster ?? "unknown") + (backup.own == true ? "" : " (foreign)"),
-        backup.passedDrill == true ? "passed" : "-",
+        backup.unproven == true ? "unproven" : backup.passedDrill == true ? "passed" : "-",
       ])
     }
-    return table.lines
+    guard backups.contains(where: { $0.unproven == true }) else { return table.lines }
+    return table.lines + [
+      "",
+      "The files of an unproven backup were rewritten while they were copied, so they may be corrupt.",
+      "A restore uses such a backup only with `--backup LABEL`.",
+    ]
   }
 
   /// The table of the cluster's own exports.

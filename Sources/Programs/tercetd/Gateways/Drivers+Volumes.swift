@@ -77,5 +77,6 @@ extension BackupList.Backup {
     cluster = backup.cluster
     restoredFrom = backup.restoredFrom
     passedDrill = backup.hasPassedDrill
+    if backup.isUnproven { unproven = true }
   }
 }
