@@ -7,8 +7,10 @@ public indirect enum Action: Hashable, Sendable {
   /// Waits until the load balancer has no open requests to a task that it no longer routes to, or until the
   /// timeout.
   case drainTask(TaskID, containerName: String, timeout: Duration)
-  /// Stops the task's container with its grace period and removes it. It may be gone already.
+  /// Stops the task's container with its grace period and removes it, without its volumes. It may be gone already.
   case removeTask(TaskID, containerName: String, stopGracePeriod: Duration)
+  /// Deletes an anonymous volume whose container is gone. It may be gone already.
+  case deleteAnonymousVolume(name: String)
   /// Gets an image, so that its containers can start at once.
   case fetchImage(ImageRequest)
   case database(DatabaseAction)
@@ -30,6 +32,7 @@ extension Action {
     case .runTask(let launch): "run \(launch.task.containerName)"
     case .drainTask(_, let name, _): "drain \(name)"
     case .removeTask(_, let name, _): "remove \(name)"
+    case .deleteAnonymousVolume(let name): "delete the anonymous volume \(name)"
     case .fetchImage(let image):
       switch image.source {
       case .local: "look for the image \(image.key)"

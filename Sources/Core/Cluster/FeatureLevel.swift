@@ -35,6 +35,8 @@ extension FeatureLevel {
   static let migratesOnce = FeatureLevel(rawValue: 13)
   /// An outcome may hold a refusal's code, which earlier programs cannot read in a snapshot: `RefusalReason`.
   static let codesRefusals = FeatureLevel(rawValue: 13)
+  /// The state has `ServiceState.createdAt` and `SlotData`, and a plain deployer may set `ServiceLabel.disposableVolumes`.
+  public static let keepsAnonymousVolumes = FeatureLevel(rawValue: 13)
   /// A worker does not move to a loopback, link-local or multicast address.
   static let refusesUnroutableWorkers = FeatureLevel(rawValue: 13)
   /// Replicas that need the same files in a named volume are pinned to it, or refused: `ReplicaPlacement`.
@@ -56,6 +58,7 @@ extension Intent {
     case .deploy(let stack) where stack.isImported != nil: .pinsReplicas
     case .volume(.endSearch): .searchesVolumes
     case .volume(.forget): .forgetsVolumes
+    case .slotData: .keepsAnonymousVolumes
     default: .first
     }
   }

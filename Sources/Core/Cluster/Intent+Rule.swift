@@ -94,6 +94,10 @@ extension Intent {
       IntentRule("failed for good: " + tasks.list(\.description)) { state, _ in
         state.workloads.finish(tasks, hasFailed: true)
       }
+    case .slotData(let task, let formerNode):
+      IntentRule("task \(task) has its slot's anonymous volumes") { state, _ in
+        state.workloads.recordSlotData(of: task, formerNode: formerNode)
+      }
     case .rollout(let service, let revision, let event):
       IntentRule(
         "rollout of \(service) to \(revision): \(event.summary)"

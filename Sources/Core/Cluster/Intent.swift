@@ -61,6 +61,8 @@ public indirect enum Intent: Hashable, Sendable {
   case done([TaskID])
   /// Tasks that ended with a failure and are not to run again.
   case failed([TaskID])
+  /// The task has its slot's current anonymous volumes: see `SlotData`.
+  case slotData(TaskID, formerNode: String?)
   case rollout(ServiceName, revision: UInt64, RolloutEvent)
   /// The next step in the handovers of these routes of a service.
   case handOver(ServiceName, [KeptRoute])

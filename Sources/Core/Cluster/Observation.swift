@@ -4,6 +4,9 @@ public indirect enum Observation: Hashable, Sendable {
   case containers([ContainerObservation])
   /// The one-off containers that exist on the node or are being created; sorted.
   case oneOffs([TaskID])
+  /// The anonymous volumes of the node's tasks, and the kept ones. A container's volumes are observed no later than the
+  /// container, and their release no later than the end of `Action.removeTask`. There are none before the first.
+  case anonymousVolumes([AnonymousVolume])
   /// See `Report.memoryLimitBytes`.
   case memoryLimit(bytes: Int64)
   case database(DatabaseObservation)

@@ -16,6 +16,7 @@ extension Report: WireRecord {
     fileprivate var network = WireMemo<NetworkReport?>()
     fileprivate var ingresses = WireMemo<[IngressReport]>()
     fileprivate var tags = WireMemo<[ProblemTag]>()
+    fileprivate var anonymousVolumes = WireMemo<[AnonymousVolume]>()
 
     package init() {}
   }
@@ -48,6 +49,7 @@ extension Report: WireRecord {
     coder.field(10, &lacksEngine)
     coder.field(135, &volumeSteps)
     coder.field(150, &markedVolumes)
+    coder.field(160, &anonymousVolumes, memo: &memos.anonymousVolumes)
     coder.field(11, &network, memo: &memos.network)
     coder.field(58, &outside)
     coder.field(105, &ingresses, memo: &memos.ingresses)

@@ -31,6 +31,8 @@ public struct Report: Hashable, Sendable {
   public var routes: [UInt64] = []
   public var volumeSteps: [VolumeStepReport] = []
   public var markedVolumes: [VolumeConfirmation] = []
+  /// Those of the services that pass them on: see `ServiceState.passesOnVolumes`.
+  public var anonymousVolumes: [AnonymousVolume] = []
   /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine = false
   /// The process has just started and has not asked the engine yet, so `tasks` lacks the orphans.

@@ -61,8 +61,8 @@ extension State {
     return .refused(reason)
   }
 
-  /// Positions of caches and databases, marks of volumes, searches that found nothing, elapsed times and released
-  /// addresses stay out of the history.
+  /// Positions of caches and databases, marks and places of volumes, searches that found nothing, elapsed times and
+  /// released addresses stay out of the history.
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome) {
     if case .cachePositions = proposal.intent { return }
     if case .elapsed = proposal.intent { return }
@@ -70,6 +70,7 @@ extension State {
     if case .network(.release) = proposal.intent { return }
     if case .volume(.confirm) = proposal.intent { return }
     if case .volume(.endSearch(_, _, node: nil)) = proposal.intent { return }
+    if case .slotData = proposal.intent { return }
     if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     // An export follows every change, and would triple the history.

@@ -234,6 +234,7 @@ extension Action {
     case .runTask(let launch): RetryKey(target: .container(launch.task.containerName), word: "run")
     case .drainTask(_, let name, _): RetryKey(target: .container(name), word: "drain")
     case .removeTask(_, let name, _): RetryKey(target: .container(name), word: "remove")
+    case .deleteAnonymousVolume(let name): RetryKey(target: .anonymousVolume(name), word: "delete")
     case .fetchImage(let image):
       // `ImageSearch` paces the rounds.
       RetryKey(target: .image(image.key), word: "fetch", longestRetryDelay: .zero)

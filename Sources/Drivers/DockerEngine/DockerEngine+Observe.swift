@@ -16,6 +16,7 @@ extension DockerEngine {
     else {
       return nil
     }
+    try await noteAnonymousVolumes(of: details)
     var observation = ContainerObservation(
       task: task, identity: Labels.identity(details.config.labels ?? [:]),
       name: String(details.name.drop { $0 == "/" }), container: details.id,

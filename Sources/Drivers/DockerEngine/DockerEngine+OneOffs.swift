@@ -91,7 +91,8 @@ extension DockerEngine {
       let name = Self.oneOffName(ServiceName(stack: stack, service: service), id)
       guard container.names.contains("/" + name) else { continue }
       _ = try await stop(container, named: name, grace: .zero)
-      try await remove(container, named: name)
+      // As with `docker run --rm`: the container has no slot, and no successor.
+      try await remove(container, named: name, withVolumes: true)
       secrets.remove(id)
     }
   }

@@ -3,7 +3,7 @@ import Support
 public import Timing
 
 extension DockerEngine {
-  /// Stops a task's container with its grace period and removes it with its anonymous volumes. Succeeds if
+  /// Stops a task's container with its grace period and removes it. Its volumes stay. Succeeds if
   /// the container is already gone. Only containers with this cluster's and the task's labels are touched.
   ///
   /// - Parameters:
@@ -19,7 +19,9 @@ extension DockerEngine {
         await archive?.beginStop(of: container.id)
         let before = try await stop(container, named: containerName, grace: stopGracePeriod)
         await archiveEnd(of: container.id, beforeStop: before)
-        try await remove(container, named: containerName)
+        try await noteEnd(of: container, beforeStop: before)
+        try await remove(container, named: containerName, withVolumes: false)
+        await volumeLedger.release(container: container.id)
         // The watch may have seen the exit meanwhile.
         await archive?.forgetStart(of: task)
       }
@@ -45,9 +47,9 @@ extension DockerEngine {
     return try await client.send(request).accept(304, 404).isSuccess ? before : nil
   }
 
-  func remove(_ container: ContainerSummary, named name: String) async throws {
+  func remove(_ container: ContainerSummary, named name: String, withVolumes: Bool) async throws {
     let request = EngineRequest(
-      .delete, "/containers/\(container.id)", query: ["v": "true", "force": "true"],
+      .delete, "/containers/\(container.id)", query: ["v": String(withVolumes), "force": "true"],
       what: "remove the container \(name)")
     let answer = try await client.send(request)
     if answer.status == 409, answer.reason.contains("already in progress") {

@@ -37,7 +37,9 @@ extension DockerEngine {
       }
     }
     for holder in holders where !retained.contains(where: { $0.id == holder.labels[Labels.holds] }) {
-      do { try await remove(holder, named: holder.names.first ?? holder.id) } catch { failure = error }
+      do { try await remove(holder, named: holder.names.first ?? holder.id, withVolumes: true) } catch {
+        failure = error
+      }
     }
     let carrier = images.first { !$0.tags.isEmpty } ?? retained.first
     for image in images {

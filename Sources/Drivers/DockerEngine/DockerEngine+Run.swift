@@ -69,6 +69,7 @@ extension DockerEngine {
       throw DockerError.imageMissing(image: launch.template.imageKey)
     }
     launch.template.image = image.reference
+    launch = try await mountingInheritedVolumes(launch, imageVolumes: image.details.volumes)
     try await checkVolumes()
     try await keepingNetworks(of: launch.task.service.stack) { [launch] in
       for network in launch.networks { try await ensureNetwork(network, launch) }
@@ -99,6 +100,7 @@ extension DockerEngine {
     guard container.label(Labels.cluster) == launch.cluster,
       Labels.taskID(container.label(Labels.task)) == launch.task.id
     else { throw DockerError.nameTaken(container: name) }
+    try await noteAnonymousVolumes(of: container)
     guard container.state.status == "created" else { return }
     if launch.startsOnce { try await archive?.markStarted(launch.task, container: container.id) }
     try await connectAndStart(container, named: name, launch)

@@ -17,11 +17,12 @@ extension DockerEngine {
   /// Reports all containers of the cluster at the start and after each change. An unavailable engine is
   /// reported once for each reason. Runs until the calling task is cancelled.
   ///
-  /// - Parameter report: called from one task at a time.
+  /// - Parameter report: called from one task at a time for each kind of observation.
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
     var failures = 0
     var lastReason: String?
     var memoryLimit = MemoryLimitWatch()
+    await volumeLedger.publish(to: report)
     while !Task.isCancelled {
       let inventory = Inventory(engine: self, memoryLimit: memoryLimit)
       do {
@@ -55,6 +56,7 @@ extension DockerEngine {
     let (wakes, wake) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     let (failingChecks, noteFailingCheck) = AsyncStream.makeStream(
       of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    let (refreshes, noteRefresh) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { [client, socket = client.socket] in
         var splitter = LineSplitter()
@@ -93,10 +95,15 @@ extension DockerEngine {
           }
         }
       }
+      group.addTask { [self] in
+        // A task of its own, because reading a large volume takes a while.
+        for await _ in refreshes { await watchAnonymousVolumes(inventory) }
+      }
       group.addTask {
         func refresh() async throws {
           for changed in try await inventory.refreshed() { report(changed) }
           if await inventory.watchesProgress { noteFailingCheck.yield() }
+          noteRefresh.yield()
         }
         try await refresh()
         for await _ in wakes {

@@ -19,6 +19,7 @@ public final class DockerEngine: Sendable {
   let secrets: SecretDirectory
   let ledger: ImageLedger
   let archive: TaskArchive?
+  let volumeLedger: AnonymousVolumeLedger
   let pullPauses: [Duration]
   let processDirectory: String
   /// The one-off containers that this process runs for a client.
@@ -40,6 +41,7 @@ public final class DockerEngine: Sendable {
   ///   - node: this node's name.
   ///   - credentialsFile: Docker's own `config.json`, read anew for each pull; it need not exist.
   ///   - imagesFile: where the images that this driver fetches are listed, so that they can be pruned after a restart.
+  ///   - volumesFile: where the anonymous volumes of tasks are listed; nil lists them in memory only.
   ///   - tasks: where ended tasks and single starts are recorded, and a lasting secret of the node that
   ///     encrypts them; nil records none.
   ///   - endedTaskBytes: the most that the ended tasks and their logs take in that directory.
@@ -48,6 +50,7 @@ public final class DockerEngine: Sendable {
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
     credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,
+    volumesFile: String? = nil,
     tasks: (directory: String, secret: String)? = nil, endedTaskBytes: Int = 1 << 30,
     retriesPulls: Bool = false, processDirectory: String = "/proc"
   ) {
@@ -59,6 +62,7 @@ public final class DockerEngine: Sendable {
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)
+    volumeLedger = AnonymousVolumeLedger(file: volumesFile, logger: logger)
     archive = tasks.map {
       TaskArchive(directory: $0.directory, secret: $0.secret, budgetBytes: endedTaskBytes, logger: logger)
     }

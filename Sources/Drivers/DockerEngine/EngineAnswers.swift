@@ -117,6 +117,8 @@ package struct ContainerDetails: Decodable, Sendable {
   package let id: String
   /// Begins with a slash.
   @DefaultEmpty var name: String
+  /// RFC 3339 with nanoseconds.
+  @DefaultEmpty var created: String
   package let state: State
   package let config: Config
   let hostConfig: HostConfig?
@@ -217,7 +219,21 @@ package struct ContainerDetails: Decodable, Sendable {
 
   struct HostConfig: Decodable, Hashable, Sendable {
     let networkMode: String?
-    enum CodingKeys: String, CodingKey { case networkMode = "NetworkMode" }
+    /// The mounts that the container was created with; the container list lacks them.
+    let mounts: [RequestedMount]?
+    /// By path.
+    let temporaryFilesystems: [String: String]?
+
+    struct RequestedMount: Decodable, Hashable, Sendable {
+      let source: String?
+      enum CodingKeys: String, CodingKey { case source = "Source" }
+    }
+
+    enum CodingKeys: String, CodingKey {
+      case networkMode = "NetworkMode"
+      case mounts = "Mounts"
+      case temporaryFilesystems = "Tmpfs"
+    }
   }
 
   package struct NetworkSettings: Decodable, Hashable, Sendable {
@@ -242,6 +258,7 @@ package struct ContainerDetails: Decodable, Sendable {
   enum CodingKeys: String, CodingKey {
     case id = "Id"
     case name = "Name"
+    case created = "Created"
     case state = "State"
     case config = "Config"
     case mounts = "Mounts"

@@ -19,6 +19,15 @@ package struct ImageDetails: Decodable, Sendable {
   let layers: [String]
   /// Such as `linux/amd64`. Nil in the engine's list.
   package let platform: String?
+  /// The paths that it declares with `VOLUME`; empty in the engine's list.
+  let volumes: [String]
+
+  private struct Config: Decodable {
+    struct Empty: Decodable {}
+
+    let volumes: [String: Empty?]?
+    enum CodingKeys: String, CodingKey { case volumes = "Volumes" }
+  }
 
   private enum CodingKeys: String, CodingKey {
     case id = "Id"
@@ -27,6 +36,7 @@ package struct ImageDetails: Decodable, Sendable {
     case bytes = "Size"
     case system = "Os"
     case architecture = "Architecture"
+    case config = "Config"
   }
 
   package init(from decoder: any Decoder) throws {
@@ -55,6 +65,7 @@ package struct ImageDetails: Decodable, Sendable {
     let content = try ImageFingerprint(from: decoder)
     fingerprint = content.value
     layers = content.layers
+    volumes = try container.decodeIfPresent(Config.self, forKey: .config)?.volumes?.keys.sorted() ?? []
     platform = HostPlatforms.name(
       system: try container.decodeIfPresent(String.self, forKey: .system),
       architecture: try container.decodeIfPresent(String.self, forKey: .architecture))

@@ -32,6 +32,8 @@ actor Inventory {
   var hasReported: Bool { reported != nil }
   var watchesProgress: Bool { !progress.isEmpty }
 
+  func has(_ container: String) -> Bool { seen[container] != nil }
+
   func isFailing(_ container: String) -> Bool { seen[container]?.inspection.isFailing == true }
 
   /// Returns whether the next refresh has another stall to report.

@@ -15,6 +15,8 @@ package enum Labels {
   static let holds = "tercet.holds"
   /// The numbers of the files in the task's secret directory that are configs, separated by commas.
   static let configs = "tercet.configs"
+  /// The names of the anonymous volumes that the container has from its predecessor, separated by commas.
+  static let inheritedVolumes = "tercet.inherited-volumes"
 
   /// A container's labels: the service's own, and Tercet's, which win.
   package static func container(_ launch: TaskLaunch) -> [String: String] {
@@ -28,6 +30,8 @@ package enum Labels {
     labels[revision] = String(launch.task.revision)
     let numbers = launch.secrets.indices.filter { launch.secrets[$0].mount.id.kind == .config }
     labels[configs] = numbers.isEmpty ? nil : numbers.map(String.init).joined(separator: ",")
+    let inherited = launch.inheritableVolumes.map(\.name)
+    labels[inheritedVolumes] = inherited.isEmpty ? nil : inherited.joined(separator: ",")
     return labels
   }
 

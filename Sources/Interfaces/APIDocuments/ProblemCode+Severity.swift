@@ -54,7 +54,7 @@ extension ProblemCode {
     // Services
     case .serviceDown, .serviceErrors, .siteSplit: (.critical, 30)
     case .hostDown, .visitorsImpaired: (.critical, 40)
-    case .rolloutPaused, .rolloutRolledBack: (.warning, 0)
+    case .rolloutPaused, .rolloutRolledBack, .serviceBeganEmpty: (.warning, 0)
     case .servicePinned, .taskRestartLimit: (.warning, 60)
     case .portClosed, .taskUnplaceable, .containerFailed, .imagePullFailed: (.warning, 300)
     case .serviceDegraded: (.warning, 600)

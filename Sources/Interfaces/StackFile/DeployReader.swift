@@ -25,7 +25,9 @@ enum DeployReader {
       element.error(
         "`\(label.value)` is not a list of ports", remedy: "write container ports, such as `80,8080`")
     }
-    if ["tercet.movable", "tercet.hold"].contains(label.name), !["true", "false"].contains(label.value) {
+    if [ServiceLabel.movable, .hold, .disposableVolumes].contains(where: { $0.rawValue == label.name }),
+      !["true", "false"].contains(label.value)
+    {
       element.error("`\(label.value)` is neither `true` nor `false`")
     }
     if label.name == ServiceLabel.swarmAPI.rawValue, !["read", "write"].contains(label.value) {

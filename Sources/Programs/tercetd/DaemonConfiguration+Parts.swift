@@ -122,6 +122,7 @@ extension DaemonConfiguration {
         DockerEngine(
           socket: $0.socket, cluster: cluster, node: name, logger: logger,
           imagesFile: "\(dataDirectory)/images.json",
+          volumesFile: "\(dataDirectory)/anonymous-volumes-\(cluster).json",
           tasks: (directory: "\(dataDirectory)/tasks-\(cluster)", secret: credentials.keyPEM),
           endedTaskBytes: $0.endedTaskLogBytes,
           retriesPulls: true)

@@ -52,6 +52,8 @@ public struct Drivers: Sendable {
       // Actions run concurrently, so a drain that was asked for earlier may begin only now.
       defer { balancer?.abandonRequests(of: task) }
       return await containers.perform(removeTask: task, containerName: name, stopGracePeriod: grace)
+    case .deleteAnonymousVolume(let name):
+      return await containers?.perform(deleteAnonymousVolume: name) ?? .notManaged("containers")
     case .fetchImage(let image):
       guard let containers else { return .notManaged("containers") }
       return await containers.perform(fetchImage: image)

@@ -47,6 +47,8 @@ struct Scene {
   var volumeSteps: [VolumeStepReport] = []
   /// By node, the volumes in which it has files. Looked up only.
   var filledVolumes: [String: Set<String>] = [:]
+  /// By node.
+  var anonymousVolumes = SortedMap<String, [AnonymousVolume]>()
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
   /// The wall clock at `Instant.origin`, in milliseconds.
@@ -180,6 +182,7 @@ struct Scene {
         filledVolumes[node.name, default: []].contains(proof.source) ? .succeeded : .failed, "")
       report.volumeSteps.append(answer)
     }
+    report.anonymousVolumes = anonymousVolumes[node.name] ?? []
     report.memoryLimitBytes = memoryLimitBytes
     report.isShuttingDown = node.isDrainedForShutdown == true
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }

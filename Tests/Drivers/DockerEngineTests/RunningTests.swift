@@ -220,7 +220,7 @@ extension RealContainers {
       }
     }
 
-    @Test("volumes are made when missing and outlast their containers; anonymous ones do not")
+    @Test("volumes are made when missing and outlast their containers")
     func volumes() async throws {
       try await Lab.with { lab in
         func launch(_ id: UInt64, _ line: String) -> TaskLaunch {
@@ -240,6 +240,8 @@ extension RealContainers {
         let both = try await lab.volumes()
         #expect(both.count == 2)
         #expect(await lab.remove(writer) == .done)
+        #expect(try await lab.volumes() == both)
+        for name in both { #expect(await lab.engine.perform(deleteAnonymousVolume: name) == .done) }
         let left = try await lab.volumes()
         #expect(left == ["\(lab.stack)_data"])
         let reader = launch(2, "cat /data/file; sleep 100")

@@ -76,7 +76,7 @@ extension Intent {
   /// False for the frequent intents, which spares them the comparison.
   var mayChangeExport: Bool {
     switch self {
-    case .purge, .cachePositions, .elapsed: false
+    case .purge, .cachePositions, .elapsed, .slotData: false
     default: true
     }
   }

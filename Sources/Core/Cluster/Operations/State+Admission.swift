@@ -100,7 +100,7 @@ extension State {
     case .deploy, .remove, .scale, .rollBack, .rollBackStack, .restart, .oneOff, .label, .edit, .purge,
       .drain, .activate,
       .managers, .network, .secret, .certificate, .access, .job, .ingress, .register, .health, .shutdown,
-      .cachePositions, .raise, .clusterBackup, .settings:
+      .cachePositions, .slotData, .raise, .clusterBackup, .settings:
       return nil
     }
   }

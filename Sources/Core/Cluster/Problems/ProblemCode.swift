@@ -61,6 +61,7 @@ public enum ProblemCode: OpenEnum {
   case siteDown
   case siteCertificateExpiring
   case servicePinned
+  case serviceBeganEmpty
   case siteSplit
   case visitorsImpaired
   case portClosed
@@ -216,6 +217,7 @@ public enum ProblemCode: OpenEnum {
     .siteDown: "site_down",
     .siteCertificateExpiring: "site_certificate_expiring",
     .servicePinned: "service_pinned",
+    .serviceBeganEmpty: "service_began_empty",
     .siteSplit: "site_split",
     .visitorsImpaired: "visitors_impaired",
     .portClosed: "port_closed",

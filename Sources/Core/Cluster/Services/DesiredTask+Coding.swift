@@ -46,6 +46,8 @@ extension ServiceState: WireRecord {
     coder.field(71, &isLeaving)
     coder.field(80, &wait)
     coder.field(90, &fallback)
+    coder.field(91, &createdAt)
+    coder.field(92, &slotData)
     coder.field(100, &replicaPlacement)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
   }

@@ -83,6 +83,10 @@ public struct ServiceState: Hashable, Sendable {
   public var isLeaving = false
   /// Nil unless it has several replicas that need the same files in a named volume.
   public var replicaPlacement: ReplicaPlacement?
+  /// The entry that created it; 0 if that was below `FeatureLevel.keepsAnonymousVolumes`.
+  public var createdAt: UInt64 = 0
+  /// Sorted by slot. Only slots that have written to an anonymous volume have an entry.
+  public var slotData: [SlotData] = []
 
   /// Whether a rollout or a rollback still has to replace tasks, and is not paused.
   public var isUpdating: Bool {

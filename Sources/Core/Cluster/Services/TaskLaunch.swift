@@ -22,6 +22,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var isBackground = false
   /// The node checks these before the container mounts anything.
   public var volumes: [VolumeProof] = []
+  /// The slot's kept volumes that the task may continue with, one for each path: see `inheritedVolumes`.
+  public var inheritableVolumes: [AnonymousVolume] = []
 
   public init(
     task: DesiredTask, template: TaskTemplate, networks: [String], cluster: String,

@@ -10,7 +10,9 @@ public struct Workloads {
     let former = services[name]
     defer { deployUpdateCommands(of: name, after: former) }
     guard var state = former else {
-      services[name] = ServiceState(specification: service, revision: log.index)
+      var created = ServiceState(specification: service, revision: log.index)
+      if log.level >= .keepsAnonymousVolumes { created.createdAt = log.index }
+      services[name] = created
       return
     }
     let isRetry = log.level >= .retriesRollouts && state.rollout?.isPaused == true

@@ -24,7 +24,8 @@ struct Setbacks: Hashable, Sendable {
 /// is deterministic.
 ///
 /// Local volumes add two preferences: new data goes to a node that fits all single replicas which need it, and among
-/// nodes that are equally good for the spread a slot returns to its previous one.
+/// nodes that are equally good for the spread a slot returns to its previous one. The latter also holds for a slot with
+/// anonymous volumes.
 struct Scheduler {
   let input: ControllerInput
   let settings: ControlSettings
@@ -110,7 +111,9 @@ struct Scheduler {
         Unplaceable(service: name, reasons: ["the data of volume \(volume) is not located yet"]))
     }
     let group = input.state.pins.pinGroup(of: input.state.services.updatedService(of: name) ?? name)
-    let previous = slot.flatMap { input.state.pins.previousNode(of: name, slot: $0) }
+    let previous = slot.flatMap {
+      input.state.pins.previousNode(of: name, slot: $0) ?? input.currentVolume(of: name, slot: $0)?.node
+    }
     let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state.nodes)
     var reasons: [String] = []
     var best: Rank?

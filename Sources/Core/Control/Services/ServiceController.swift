@@ -27,6 +27,7 @@ extension Controllers {
       scheduler = plan.finish(&pass)
     }
     failingPlacements.report(input, settings, &pass)
+    decideSlotData(input, &pass)
     endSilentDeployments(input, &pass)
     decideJobs(input, &scheduler, &pass)
     scheduler.checkCounts(&pass)

@@ -74,11 +74,20 @@ extension ServicePlan {
     let preferred = revisionOfNewPlaces
     let isKept = places.contains { $0.tasks.contains { $0.task.revision == preferred } }
     let revision = fallback ?? (isKept ? preferred : service.revision)
-    var slot = 0
-    for _ in 0..<min(missing, Self.startsAtOnce) {
-      repeat { slot += 1 } while places.contains { $0.slot == slot }
+    for slot in emptySlots(min(missing, Self.startsAtOnce)) {
       if awaitsOrphan(inSlot: slot), !mayLeaveOrphans(inSlot: slot, revision: revision) { continue }
       guard start(slot: slot, on: nil, revision: revision, &pass) else { return }
     }
+  }
+
+  /// The slots to fill next: those whose anonymous volumes wait for a task, and then the lowest.
+  private func emptySlots(_ count: Int) -> [Int] {
+    var slots = Array(slotsWithWaitingVolumes.prefix(count))
+    var slot = 0
+    while slots.count < count {
+      slot += 1
+      if !slots.contains(slot), !places.contains(where: { $0.slot == slot }) { slots.append(slot) }
+    }
+    return slots
   }
 }

@@ -11,6 +11,7 @@ extension ServicePlan {
   /// Whether a failed task may run on beside its replacement, if there is room.
   var mayRunBesideFailedTask: Bool {
     survey.pinnedNode == nil && service.mayRunBesideFailedTask(listens: listens)
+      && !places.contains { $0.tasks.contains { hasOnlyCopy($0.task) } }
   }
 
   private var listens: Bool { places.contains { $0.tasks.contains(where: \.listensOnPort) } }

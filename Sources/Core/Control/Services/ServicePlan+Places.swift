@@ -303,9 +303,9 @@ extension ServicePlan {
   }
 
   /// Repeated failures may be the node's fault, such as a full disk, so other nodes are preferred for a
-  /// while.
+  /// while. Crashes alone do not take a service away from the only copy of its data.
   private mutating func noteSetback(of task: DesiredTask) {
-    if task.attempt >= 2 { avoid(task.node) }
+    if task.attempt >= 2, !hasOnlyCopy(task) { avoid(task.node) }
   }
 
   mutating func avoid(_ node: String) {

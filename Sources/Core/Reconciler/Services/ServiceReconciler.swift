@@ -10,6 +10,7 @@ struct ServiceReconciler: Sendable {
   var containers: [ContainerObservation]?
   var balancer: BalancerObservation?
   var oneOffs: [TaskID] = []
+  var anonymousVolumes: [AnonymousVolume] = []
   private var memoryLimitBytes: Int64 = 0
   var outages = Outages()
 
@@ -28,6 +29,8 @@ struct ServiceReconciler: Sendable {
   var faults = SortedMap<String, NodeFault>()
   /// The last configuration that the load balancer accepted.
   var balancing: Balancing?
+  /// The names of the anonymous volumes whose service calls them disposable, or did so until it was removed.
+  var disposableVolumes: [String] = []
 
   // MARK: Derived
   private var ownTaskLists = Memo<OwnTask.Source, [OwnTask]>()
@@ -85,6 +88,9 @@ extension ServiceReconciler: ResourceReconciler {
     case .oneOffs(let seen):
       defer { oneOffs = seen }
       return oneOffs != seen
+    case .anonymousVolumes(let seen):
+      defer { anonymousVolumes = seen }
+      return anonymousVolumes != seen
     case .memoryLimit(let bytes):
       defer { memoryLimitBytes = bytes }
       return memoryLimitBytes != bytes
@@ -122,6 +128,7 @@ extension ServiceReconciler: ResourceReconciler {
         stopOrphans(besides: needed, pass, state, &desired)
       }
     }
+    deleteUnneededVolumes(tasks, pass, state, &desired)
     desired += fetches
   }
 
@@ -165,6 +172,8 @@ extension ServiceReconciler: ResourceReconciler {
     case .removeTask(let task, _, _):
       containers?.removeAll { $0.task == task }
       lastContainers?.removeAll { $0.task == task }
+    case .deleteAnonymousVolume(let name):
+      anonymousVolumes.removeAll { $0.name == name }
     case .balance(let balancing):
       self.balancing = balancing
       for (task, record) in records where record.isPerhapsListed {
@@ -208,6 +217,7 @@ extension ServiceReconciler: ResourceReconciler {
     }
     report.refusedImages = faults.keys
     report.oneOffs = oneOffs
+    report.anonymousVolumes = reportedVolumes(state)
     report.memoryLimitBytes = memoryLimitBytes
     report.lacksEngine = isUnavailable("containers")
     report.awaitsEngine = report.description.runsContainers && containers == nil && !report.lacksEngine

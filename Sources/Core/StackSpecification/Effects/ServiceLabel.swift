@@ -4,6 +4,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case backupFirst = "tercet.backup-first"
   case beforeUpdate = "tercet.before-update"
   case cache = "tercet.cache"
+  case disposableVolumes = "tercet.disposable-volumes"
   case hold = "tercet.hold"
   case httpPorts = "tercet.http-ports"
   case jobAfterIngressMove = "tercet.job.after-ingress-move"
@@ -57,8 +58,8 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
       return service.routes.isEmpty ? .unknownLabel(label) : nil
     // `Policy` knows it from its feature level on, and checks the stack that loses a host.
     case .routeFrom: return .unknownLabel(label)
-    // `Policy` knows it from its feature level on.
-    case .uptimeRoutes: return .unknownLabel(label)
+    // `Policy` knows them from their feature levels on.
+    case .disposableVolumes, .uptimeRoutes: return .unknownLabel(label)
     // `Policy` knows them from their feature level on, and checks the `ProtectionChange`.
     case .routeAllow, .routeCanonical, .routeCompress, .routePassword, .routeUnavailablePage:
       return .unknownLabel(label)

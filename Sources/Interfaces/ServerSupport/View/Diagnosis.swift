@@ -20,7 +20,7 @@ struct Diagnosis {
   var problems: [Problem] {
     let derived = [
       reader.linkProblems, leadership, managers, outside, databases, volumes, services, reader.portProblems,
-      reader.jobProblems,
+      reader.jobProblems, reader.emptyStarts,
       caches, clusterBackup,
     ].flatMap(\.self)
     let known = derived + status.nodes.flatMap(condition(of:))
@@ -257,7 +257,7 @@ extension ProblemCode {
   fileprivate var sparesVisitors: Bool {
     switch self {
     case .featureLevelHeld, .managerChangeWaiting, .restartDue, .fallbackUsed, .receiverFailing,
-      .rolloutRolledBack,
+      .rolloutRolledBack, .serviceBeganEmpty,
       .jobFailed, .jobClockAhead, .certificateExpiring, .certificateOrderFailed, .certificateNotInUse,
       .databaseRestartPending, .databaseWarning, .databaseUnsafe, .databaseSettingsDiffer,
       .databaseMachineDiffers,

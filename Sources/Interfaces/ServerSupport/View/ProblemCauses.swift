@@ -184,6 +184,8 @@ struct ProblemCauses {
     case .volumesSplit, .taskRestartLimit, .rolloutPaused, .jobFailed, .jobKeepsFailing:
       candidates = [outage, mismatch(of: problem.subject)]
     case .jobWaiting: candidates = [outage, sibling(.volumesSplit), unlocatedVolume(of: problem.subject)]
+    // It outlasts the loss of a node that has caused it, and has remedies of its own.
+    case .serviceBeganEmpty: candidates = []
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
     case .taskUnplaceable:
       candidates = [

@@ -84,6 +84,8 @@ extension Problem {
     case .visitorsImpaired: "If this lasts, run `tercet doctor`."
     case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."
     case .siteSplit: "Repair the link. Then `tercet move` the volumes into one zone that has every database."
+    case .serviceBeganEmpty:
+      "Give the path a named volume and copy the kept files into it, or label the service `tercet.disposable-volumes=true`."
     case .servicePinned: "Bring the node back. Release the service only if it can do without its latest data."
     case .taskUnplaceable: "Add capacity, or change the service's constraints, reservations or replicas."
     case .taskRestartLimit:

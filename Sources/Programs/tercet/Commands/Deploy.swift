@@ -29,7 +29,7 @@ struct Deploy: ClusterCommand {
   @OptionGroup var file: StackArgument
   @Flag(
     help:
-      "Remove the services that are no longer in the file, with their anonymous volumes, and any such `x-backup`."
+      "Remove the services that are no longer in the file, and any such `x-backup`. Their volumes stay."
   )
   var prune = false
 

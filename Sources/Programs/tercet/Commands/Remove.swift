@@ -6,6 +6,9 @@ struct Remove: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Removes a stack's services with their containers.",
     discussion: """
+      The stack's named volumes stay on their nodes, and so do the anonymous volumes that its tasks have written to, \
+      unless their service has the label tercet.disposable-volumes. `tercet volume ls` shows them.
+
       A stack that holds a database is refused: Tercet does not delete data. To remove its services alone, deploy a \
       file that has only its x-databases, with --prune. To remove a database, see `tercet db remove`.
 

@@ -1,0 +1,93 @@
+import Cluster
+
+// MARK: Slots with anonymous volumes
+
+extension Controllers {
+  /// Keeps each `SlotData` at the task that serves its slot with a written anonymous volume. A task that never serves, as
+  /// in a crash loop on another node, does not make the earlier data stale.
+  func decideSlotData(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    guard input.state.featureLevel >= .keepsAnonymousVolumes else { return }
+    for (node, report) in input.reports where !report.anonymousVolumes.isEmpty {
+      guard input.silence(of: node) < settings.nodeHeardWithin else { continue }
+      let writers = Set(report.anonymousVolumes.filter { $0.isWritten && !$0.isKept }.map(\.task))
+      for entry in report.tasks where entry.phase == .serving && writers.contains(entry.task) {
+        guard let task = input.state.tasks[entry.task], let intent = input.slotDataChange(for: task),
+          input.state.workloads.isAloneInSlot(task)
+        else { continue }
+        pass.propose(intent)
+      }
+    }
+  }
+}
+
+extension ControllerInput {
+  /// Nil if the log says enough about a task that has its slot's data.
+  fileprivate func slotDataChange(for task: DesiredTask) -> Intent? {
+    guard let service = state.services[task.service], service.passesOnVolumes,
+      service.specification.mode != .global
+    else { return nil }
+    guard let data = service.data(ofSlot: task.slot) else { return .slotData(task.id, formerNode: nil) }
+    guard data.node == task.node else { return .slotData(task.id, formerNode: data.node) }
+    if let former = data.formerNode, let report = reports[former], !report.awaitsEngine, !report.lacksEngine,
+      !report.anonymousVolumes.contains(where: { $0.isOf(task.service, slot: task.slot) })
+    {
+      return .slotData(task.id, formerNode: nil)
+    }
+    // A replacement that was withdrawn has left its volume on another node. The new entry makes that volume stale.
+    let hasRival = currentVolumes(of: task.service).contains {
+      $0.node != task.node && $0.volume.slot == task.slot
+    }
+    return hasRival ? .slotData(task.id, formerNode: data.formerNode) : nil
+  }
+
+  /// The reported volumes that a task of the service has, or may continue with.
+  fileprivate func currentVolumes(of name: ServiceName) -> [(node: String, volume: AnonymousVolume)] {
+    var found: [(node: String, volume: AnonymousVolume)] = []
+    for (node, report) in reports {
+      for volume in report.anonymousVolumes where volume.service == name {
+        guard let service = state.services[name], service.passesOnVolumes, service.isCurrent(volume, on: node)
+        else {
+          continue
+        }
+        found.append((node, volume))
+      }
+    }
+    return found
+  }
+
+  /// The newest of a slot's current volumes, a written one if there is any. The volume of a running task may have been
+  /// written since its node's report.
+  func currentVolume(of name: ServiceName, slot: Int) -> (node: String, volume: AnonymousVolume)? {
+    currentVolumes(of: name).filter { $0.volume.slot == slot }.max {
+      ($0.volume.isWritten ? 1 : 0, $0.volume.task) < ($1.volume.isWritten ? 1 : 0, $1.volume.task)
+    }
+  }
+}
+
+extension ServicePlan {
+  /// Whether a single `stop-first` replica has written to an anonymous volume on the task's node. Its replacement then
+  /// waits there for that volume.
+  func hasOnlyCopy(_ task: DesiredTask) -> Bool {
+    guard let volumes = input.reports[task.node]?.anonymousVolumes, !volumes.isEmpty,
+      service.reliesOnOwnVolumes
+    else { return false }
+    return volumes.contains {
+      $0.isOf(name, slot: task.slot) && $0.isWritten && service.isCurrent($0, on: task.node)
+    }
+  }
+
+  /// The empty slots whose volumes should get the next tasks, the most recently emptied first. After a scale-down the slots
+  /// have gaps, so the lowest empty slot is not always the one that an update or a stop has emptied.
+  var slotsWithWaitingVolumes: [Int] {
+    // A slot's number may also be part of a named volume's name.
+    guard service.isUpdating || service.specification.isSingle && service.localVolumes.isEmpty else {
+      return []
+    }
+    let waiting = input.currentVolumes(of: name).map(\.volume)
+      .filter { volume in !places.contains { $0.slot == volume.slot } }
+      .sorted { ($0.keptMilliseconds ?? .max, $1.slot) > ($1.keptMilliseconds ?? .max, $0.slot) }
+    return waiting.reduce(into: []) { slots, volume in
+      if !slots.contains(volume.slot) { slots.append(volume.slot) }
+    }
+  }
+}
