@@ -40,6 +40,7 @@ struct ScenarioGenerator {
       .rebalanceAfter(duration()), .transferAfter(duration()), .snapshotEntries(1 + below(500)),
       .entriesKept(below(500)), .relaxAfter(chance(2) ? nil : duration()), .replicas(below(9)), .ploneCheck,
       .scheduler(pick(SchedulerKind.allCases)), .tightMemory, .deployers,
+      .anonymousVolumes(pick(AnonymousVolumeKind.allCases)),
       .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }

@@ -136,6 +136,9 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case dataStaysWithTask = "data-stays-with-task"
   /// Two copies of a volume never both take writes. The one that does has all earlier writes, unless it was restored.
   case oneVolumeWriter = "one-volume-writer"
+  /// A written anonymous volume passes to its slot's next task on the node, unless that needs a fresh one or the slot has
+  /// since worked elsewhere. It is deleted only if it is disposable, or two better ones of the slot remain.
+  case anonymousVolumesLast = "anonymous-volumes-last"
   /// No node reports a mismatch for a volume's newest data.
   case rightDataIsAccepted = "right-data-is-accepted"
   /// A container starts with the secrets of its own revision, also after a rollback.

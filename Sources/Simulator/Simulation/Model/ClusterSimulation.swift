@@ -74,6 +74,10 @@ public struct ClusterSimulation: Sendable {
   var invariants: Invariants
   var addresses = AddressRule()
   var volumes = VolumeModel()
+  /// Nil unless the images declare a `VOLUME`.
+  var anonymous: AnonymousVolumeModel?
+  /// See `AnonymousVolumeKind.disposable`.
+  var hasDisposableVolumes = false
   var cron = CronRule()
   var statusRule = StatusRule()
   /// Nil unless a stack has a certificate.

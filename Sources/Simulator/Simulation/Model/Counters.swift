@@ -94,6 +94,8 @@ extension Scenario.Measure.Counter {
     case .imageFailures: 64
     case .exports: 65
     case .watchedUpdates: 66
+    case .inheritedVolumes: 67
+    case .deletedVolumes: 68
     }
   }
 }

@@ -153,6 +153,7 @@ extension Manager {
 struct LastObservations: Sendable {
   /// The inner optional is nil for a service that did not answer.
   var containers: [ContainerObservation]??
+  var anonymousVolumes: [AnonymousVolume]?
   var serving: BalancerObservation??
   var memoryLimitBytes: Int64?
   var cache: CacheObservation?

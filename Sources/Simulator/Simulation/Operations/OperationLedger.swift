@@ -124,5 +124,6 @@ extension ClusterSimulation {
     continueCommands()
     if !operations.stopped.isEmpty { checkStoppedServices() }
     if !work.successes.isEmpty { sampleWork() }
+    sampleAnonymousVolumes()
   }
 }

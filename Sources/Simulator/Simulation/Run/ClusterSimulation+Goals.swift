@@ -124,6 +124,7 @@ extension ClusterSimulation {
   private var runsDesiredState: Bool {
     guard let state = newestState, eventShortfall == nil, updateCommandShortfall == nil else { return false }
     guard hostShortfall == nil, exportShortfall == nil, nodesHoldImages(state) else { return false }
+    guard keepsFewAnonymousVolumes(state) else { return false }
     // `volumeShortfall` judges the services that may have to wait for an operator.
     let skipsStore = isStoreRefused(in: state)
     let servers = state.services.filter { name, _ in

@@ -52,6 +52,9 @@ extension ExampleStack {
       service.update.isStopFirstWritten = kind == .stopFirst
       services.append(service)
     }
+    for place in services.indices where settings.contains(.anonymousVolumes(.disposable)) {
+      services[place].labels = [Setting(Service.disposableVolumesLabel, "true")]
+    }
     return services.isEmpty ? nil : Stack(name: backgroundStackName, services: services)
   }
 }

@@ -51,7 +51,7 @@ extension Manager.Configuration {
         node.runsDatabases = true
         node.runsBalancer = true
         node.cache = "varnish-\(node.name)"
-      case .certificate, .routes, .ploneCheck, .tightMemory, .scheduler, .deployers: break
+      case .certificate, .routes, .ploneCheck, .tightMemory, .scheduler, .deployers, .anonymousVolumes: break
       case .program(let program): featureLevel = program.featureLevel
       case .tolerance(let time): initialTolerance = Tolerance(time)
       case .events, .commands, .dependent, .awaited: break

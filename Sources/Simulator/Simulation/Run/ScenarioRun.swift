@@ -33,6 +33,10 @@ public struct ScenarioRun: Sendable {
       simulation.machines[index].containers.memoryLimitBytes = ExampleStack.memoryLimitBytes
     }
     for case .scheduler(let kind) in scenario.settings { simulation.lifecycle.scheduler = kind }
+    for case .anonymousVolumes(let kind) in scenario.settings {
+      simulation.anonymous = AnonymousVolumeModel()
+      simulation.hasDisposableVolumes = kind == .disposable
+    }
     if scenario.settings.contains(.deployers) {
       simulation.invariants.teams = TeamRule(cluster: simulation.machines[0].configuration.cluster)
     }

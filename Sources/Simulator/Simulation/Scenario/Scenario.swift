@@ -148,6 +148,8 @@ extension Scenario {
     case tightMemory
     /// A single replica that must never run twice.
     case scheduler(SchedulerKind)
+    /// The images of the example and of the background stack declare a `VOLUME`.
+    case anonymousVolumes(AnonymousVolumeKind)
   }
 
   /// `load clients 4 rate 20/s mix insert:60 scale:20 purge:20 until 90s`
@@ -349,6 +351,10 @@ extension Scenario {
       case updateCommands = "update-commands"
       /// Updates that had finished, and waited for another one to the same image.
       case watchedUpdates = "watched-updates"
+      /// Containers that got the anonymous volume of an earlier task.
+      case inheritedVolumes = "inherited-volumes"
+      /// Anonymous volumes that were deleted.
+      case deletedVolumes = "deleted-volumes"
       /// Containers of services that were removed while they answered requests.
       case stops
       /// Those of them that ran when the scenario began.

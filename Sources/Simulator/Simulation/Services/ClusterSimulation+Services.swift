@@ -13,6 +13,7 @@ extension ClusterSimulation {
       case .runTask(let launch) where !holds(launch.imageRequest, on: index): .milliseconds(2)
       case .runTask: .milliseconds(400) + machine.containers.extraTime
       case .drainTask: .milliseconds(20)
+      case .deleteAnonymousVolume: .milliseconds(30)
       case .removeTask: .milliseconds(300) + machine.containers.extraTime
       case .fetchImage(let image): .milliseconds(image.source == .local ? 2 : 100)
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
@@ -47,6 +48,7 @@ extension ClusterSimulation {
     if case .runTask(let launch) = action {
       checkInterface(of: launch, on: index)
       checkSecrets(of: launch)
+      checkInheritance(of: launch, on: index)
     }
     if case .database(let action) = action, action.step.background == nil {
       checkHolds(before: action, on: index)
@@ -92,6 +94,7 @@ extension ClusterSimulation {
       case .runTask(let launch):
         verifyVolumes(of: launch, on: index) ?? inEngine(on: index) { $0.run(launch, on: index) }
       case .drainTask: .done
+      case .deleteAnonymousVolume(let name): inEngine(on: index) { $0.deleteAnonymousVolume(name, on: index) }
       case .removeTask(let task, let name, _):
         inEngine(on: index) { $0.remove(task, named: name, on: index) }
       case .validateParameters(let specification, _): validate(specification, on: index)
@@ -152,6 +155,7 @@ extension ClusterSimulation {
     if eventJob != nil { noteForEventJob(launch, on: index) }
     if updateCommands != nil { noteForUpdateCommands(launch, on: index) }
     if volumes.isActive { mountVolumes(of: launch, on: index) }
+    mountAnonymousVolume(of: launch, on: index)
     if launch.isOfLayoutJob {
       schedule(.workEnds(machine: index, launch.task.id, succeeded: true), after: .seconds(1))
     }
@@ -170,6 +174,7 @@ extension ClusterSimulation {
     noteStop(of: task, on: index)
     checkLifecycle(beforeRemoving: task, on: index)
     let backlog = machines[index].containers.backlog(of: task, at: now)
+    releaseAnonymousVolume(of: task, on: index)
     machines[index].containers.remove(task)
     machines[index].balancer.endRequests(to: task)
     machines[index].contained[name] = nil
@@ -339,6 +344,7 @@ extension ClusterSimulation {
     if limit > 0, machines[index].lastObservations.memoryLimitBytes.change(to: limit) {
       tell(.memoryLimit(bytes: limit), on: index)
     }
+    observeAnonymousVolumes(on: index)
     let seen = machines[index].containers.isDown ? nil : machines[index].containers.running
     guard machines[index].lastObservations.containers.change(to: seen) else { return }
     tell(seen.map { .containers($0) } ?? .unavailable(.containers, reason: "no answer"), on: index)

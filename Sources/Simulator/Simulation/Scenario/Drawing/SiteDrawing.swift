@@ -99,6 +99,7 @@ struct SiteDrawing: Sendable {
     case .deployers: (has(.routes) ? 2 : 6, [.deployers])
     case .tightMemory: (8, [.tightMemory])
     case .scheduler: (5, SchedulerKind.allCases.map { .scheduler($0) })
+    case .anonymousVolumes: (4, [.kept, .kept, .kept, .disposable].map { .anonymousVolumes($0) })
     }
   }
 

@@ -41,7 +41,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .network: [.services, .routes, .ingress, .roles].contains(self)
     case .replicas, .agents, .jobs, .cron, .commands, .dependent, .awaited, .rebalanceAfter, .ploneCheck,
       .tightMemory,
-      .scheduler:
+      .scheduler, .anonymousVolumes:
       self == .services
     case .routes: self == .routes || self == .roles
     case .deployers: self == .roles

@@ -97,6 +97,7 @@ extension ScenarioLine {
       case .deployers: try flag(.deployers, "plain")
       case .tightMemory: try flag(.tightMemory, "tight")
       case .scheduler: .scheduler(try choice("a kind of scheduler"))
+      case .anonymousVolumes: .anonymousVolumes(try choice("a kind of anonymous volumes"))
       }
     try finish()
     return setting
@@ -230,6 +231,7 @@ extension Scenario.ScenarioSetting {
     case tightMemory = "memory"
     case scheduler
     case deployers
+    case anonymousVolumes = "anonymous-volumes"
   }
 
   var key: Key {
@@ -267,6 +269,7 @@ extension Scenario.ScenarioSetting {
     case .ploneCheck: .ploneCheck
     case .tightMemory: .tightMemory
     case .scheduler: .scheduler
+    case .anonymousVolumes: .anonymousVolumes
     case .deployers: .deployers
     case .program: .program
     }
@@ -303,6 +306,7 @@ extension Scenario.ScenarioSetting {
       case .tightMemory: "tight"
       case .deployers: "plain"
       case .scheduler(let kind): kind.rawValue
+      case .anonymousVolumes(let kind): kind.rawValue
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"
