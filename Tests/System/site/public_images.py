@@ -15,14 +15,14 @@ def derive(zone, base, name, changes=(), files=()):
     for source, target in files:
         lab.docker(zone, "cp", "--follow-link", str(source), f"{container}:{target}")
     lab.docker(zone, "commit", *(f"--change={change}" for change in changes), container, name)
-    lab.docker(zone, "rm", container)
+    lab.docker(zone, "rm", "--volumes", container)
 
 
 def build_common(zone):
     lab.run("exec", zone, str(lab.EXAMPLES / "plone/build-images"), "backend", "traefik", "varnish")
     derive(zone, "traefik", "traefik:v2.11", files=[("/opt/tercet-traefik-2/bin/traefik", "/bin/traefik")])
     compiler = "cc_command=exec gcc -ffreestanding -nostdlib -fpic -shared -o %o %s"
-    varnish = ["varnishd", "-F", "-n", "/data", "-f", "/app/default.vcl", "-a", ":80", "-p", compiler]
+    varnish = ["varnishd", "-F", "-n", "/var/lib/varnish", "-f", "/app/default.vcl", "-a", ":80", "-p", compiler]
     # Varnish's own image has bash.
     bash = [(path, path) for path in ("/bin/bash", *Path("/usr/lib").glob("*/libtinfo.so.6"))]
     derive(

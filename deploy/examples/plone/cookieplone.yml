@@ -71,6 +71,8 @@ services:
       labels:
         # Plone's upgrade steps, once every backend has the new code. "run" is a command of the image's entrypoint.
         - tercet.after-update=run /upgrade_site.py
+        # With RelStorage, the image's VOLUME holds only caches.
+        - tercet.disposable-volumes=true
 
   # Removes old revisions and unreferenced objects, every Sunday at 04:00 UTC.
   pack:
@@ -91,6 +93,7 @@ services:
         - swarm.cronjob.skip-running=true
         # An interrupted pack can destroy blobs.
         - tercet.backup-first=plone
+        - tercet.disposable-volumes=true
 
 configs:
   pack-site: {file: ./scripts/pack_site.py}

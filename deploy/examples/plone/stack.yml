@@ -68,6 +68,8 @@ services:
       mode: global
       update_config: *rolling
       labels:
+        # The image's VOLUME is only a working directory.
+        - tercet.disposable-volumes=true
         - traefik.enable=true
         - traefik.http.services.varnish.loadbalancer.server.port=8080
         - traefik.http.routers.public.entrypoints=https
@@ -140,6 +142,8 @@ services:
         - swarm.cronjob.skip-running=true
         # An interrupted pack can destroy blobs.
         - tercet.backup-first=plone
+        # The image's VOLUME holds only caches.
+        - tercet.disposable-volumes=true
 
   # collective.solr drops the updates that it cannot deliver, and keeps those of a save that fails in a failover.
   search-repair: &repair
@@ -165,6 +169,7 @@ services:
         # For interruptions that were too short to count as an outage.
         - swarm.cronjob.enable=true
         - swarm.cronjob.schedule=30 3 * * *
+        - tercet.disposable-volumes=true
 
   # Zone b's backend may be lost in the middle of a save. A job of its own, because a job waits for all that it names.
   search-repair-b:
@@ -175,6 +180,7 @@ services:
       labels:
         - tercet.job.after-outage=solr-follower
         - tercet.job.time-limit=30m
+        - tercet.disposable-volumes=true
 
   # Replaced by the managed database (x-databases), which keeps its networks.
   db:
@@ -185,7 +191,7 @@ services:
     image: example/plone-solr:1
     command: [leader]
     volumes:
-      - solr-leader:/data
+      - solr-leader:/var/solr
     networks: [search]
     healthcheck: &solr-check
       test: [CMD, wget, -qO/dev/null, "http://127.0.0.1:8983/solr/plone/select?q=*:*&rows=0"]
@@ -199,7 +205,7 @@ services:
     image: example/plone-solr:1
     command: [follower]
     volumes:
-      - solr-follower:/data
+      - solr-follower:/var/solr
     networks: [search]
     healthcheck: *solr-check
     deploy:
