@@ -33,14 +33,19 @@ extension DockerEngine {
   }
 
   /// The names of the running containers that mount the volume or the directory, whoever started them.
-  package func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String]
+  ///
+  /// - Parameter orAbove: a mount of a directory that contains this one counts too.
+  package func containers(using storage: Mount, at directory: String, writing: Bool, orAbove: Bool = false)
+    async throws -> [String]
   {
     let request = EngineRequest(.get, "/containers/json", what: "list containers")
     var users: [String] = []
     for container in try await client.send(request).decode([ContainerSummary].self) {
       for mount in container.mounts ?? [] where !writing || mount.isWritable != false {
         if mount.name != storage.source {
-          guard try await (path(of: mount) + "/").hasPrefix(directory + "/") else { continue }
+          let source = try await path(of: mount)
+          let isAbove = source == "/" || !source.isEmpty && directory.hasPrefix(source + "/")
+          guard (source + "/").hasPrefix(directory + "/") || orAbove && isAbove else { continue }
         }
         users.append(String(container.names.first?.dropFirst() ?? "without a name"))
         break

@@ -16,7 +16,7 @@ extension DockerEngine {
   /// Tasks, jobs, one-off containers and those that Tercet did not start.
   package func writers(of storage: Mount, at directory: String) async throws -> [WritingContainer] {
     var writers: [WritingContainer] = []
-    for name in try await containers(using: storage, at: directory, writing: true) {
+    for name in try await containers(using: storage, at: directory, writing: true, orAbove: true) {
       if let writer = try await writer(named: name), writer.controlGroup != nil {
         writers.append(writer)
       } else if let writer = try await writer(named: name) {
@@ -27,12 +27,13 @@ extension DockerEngine {
     return writers
   }
 
-  /// Nil if the container has ended.
+  /// Nil if the container has ended, or if freezing it would freeze this process.
   private func writer(named name: String) async throws -> WritingContainer? {
     let answer = try await client.send(
       EngineRequest(.get, "/containers/\(percentEncoded(name))/json", what: "inspect the container \(name)"))
     guard answer.status != 404 else { return nil }
     let details = try answer.decode(ContainerDetails.self)
+    guard !contents(of: "/proc/self/cgroup").contains(details.id) else { return nil }
     guard let id = details.state.process, id > 0,
       let process = ContainerProcess(id, container: details.id, in: processDirectory)
     else {

@@ -15,6 +15,8 @@ struct Baseline: Sendable {
     /// The paths of the new and the longer files whose end may have been rewritten after restic read it.
     var extended: [String] = []
     var extendedBytes = 0
+    /// The paths of the directories whose times would hide that they were renamed, and then renamed back.
+    var busyDirectories: [String] = []
     /// The inodes of the files that have only grown.
     var appended = Set<ino_t>()
     /// The size of the files that are new in their places.
@@ -96,12 +98,13 @@ struct Baseline: Sendable {
 
   // MARK: After the pass
 
-  /// - Parameter vanished: the paths that restic listed and then did not find.
+  /// - Parameter vanished: the paths that the snapshot is known to lack.
   mutating func changes(vanished: Set<String>) async throws -> Changes {
     let changes = try await Interruption.run { [self] interruption in
       var changes = Changes()
       changes.found = Array(repeating: false, count: places.count)
-      try compare(OpenDirectory(root: root), at: Self.rootPlace, vanished, &changes, interruption)
+      try compare(
+        OpenDirectory(root: root), at: Self.rootPlace, hasChanged: true, vanished, &changes, interruption)
       if changes.rewrite == nil, changes.found.contains(false) {
         changes.rewrite = "a file was deleted or renamed"
       }
@@ -112,7 +115,8 @@ struct Baseline: Sendable {
   }
 
   private func compare(
-    _ directory: OpenDirectory, at parent: Int, _ vanished: Set<String>, _ changes: inout Changes,
+    _ directory: OpenDirectory, at parent: Int, hasChanged: Bool, _ vanished: Set<String>,
+    _ changes: inout Changes,
     _ interruption: Interruption
   ) throws {
     try directory.allEntries(until: interruption) { entry in
@@ -120,9 +124,9 @@ struct Baseline: Sendable {
       var path: String { directory.path(of: entry.name) }
       let bytes = entry.isFile ? entry.size : 0
       changes.totalBytes += bytes
+      let isSame = stamps.sortedIndex(of: Self.stamp(of: entry, at: place)) != nil
       if let index = places.sortedIndex(of: place) {
         changes.found[index] = true
-        let isSame = stamps.sortedIndex(of: Self.stamp(of: entry, at: place)) != nil
         // A change of a directory's entries sets both of its times, and a rename only the change time.
         let mayHaveMoved =
           entry.isDirectory && !isSame && entry.status.st_ctim.seconds != entry.status.st_mtim.seconds
@@ -135,6 +139,8 @@ struct Baseline: Sendable {
           changes.unchangedBytes += bytes
         } else if !entry.isDirectory {
           try compareContent(of: entry, in: directory, at: place, isSame: isSame, &changes, interruption)
+        } else if hasChanged {
+          changes.busyDirectories.append(path)
         }
       } else if entry.isFile {
         changes.addedBytes += bytes
@@ -142,7 +148,7 @@ struct Baseline: Sendable {
         changes.extendedBytes += bytes
       }
       if entry.isDirectory, let child = try directory.child(entry.name) {
-        try compare(child, at: place, vanished, &changes, interruption)
+        try compare(child, at: place, hasChanged: !isSame, vanished, &changes, interruption)
       }
       return true
     }

@@ -41,6 +41,7 @@ struct ConsistentPass {
     self.storage = storage
     self.workspace = workspace
     scratch = try await blocking { Scratch(for: volume, workspace) }
+    workspace.progress("listing the files")
     do {
       baseline = .success(try await Baseline.take(of: volume))
     } catch let error as VolumeError {
@@ -57,7 +58,9 @@ struct ConsistentPass {
     var rewrite = ""
     do {
       var baseline = try baseline.get()
-      let changes = try await baseline.changes(vanished: vanished)
+      let seen = try await baseline.changes(vanished: vanished)
+      let absent = try await restic.absentDirectories(among: seen.busyDirectories, in: snapshot)
+      let changes = absent.isEmpty ? seen : try await baseline.changes(vanished: vanished.union(absent))
       if changes.rewrite == nil, try await holdsBeginnings(of: changes, snapshot, restic) {
         return .consistent
       }
@@ -124,6 +127,7 @@ struct ConsistentPass {
   /// Brings the copy into a state that the volume has had. Most of the copying is done before the writers are frozen.
   private mutating func settle(_ copy: LocalCopy) async throws {
     var obstacle = VolumeError("")
+    var hasTimedOut = false
     for attempt in 1...Self.mostFreezes {
       workspace.progress("copying the changed files")
       let synchronized = Date().timeIntervalSince1970
@@ -155,6 +159,9 @@ struct ConsistentPass {
         obstacle = VolumeError(
           "the changed files could not be copied within the freeze of \(DurationText(limit))"
             + FailureText(hurried.map { " that the health check's `timeout` of \($0.name) allows" } ?? ""))
+        // A busy moment explains one timeout, and further freezes would only keep visitors waiting.
+        if hasTimedOut { break }
+        hasTimedOut = true
       }
       // The writers catch up, and no health check spans two freezes.
       if attempt < Self.mostFreezes, !writers.isEmpty { try await Task.sleep(for: Self.longestFreeze) }

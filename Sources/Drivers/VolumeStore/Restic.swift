@@ -16,7 +16,7 @@ struct Restic: Sendable {
   private let firstPlace: String
   private let template: Program
   private let root: String
-  private let stallLimit: Duration
+  let stallLimit: Duration
 
   /// restic encrypts every repository, so one without a `passphrase` gets this.
   static let defaultPassphrase = "tercet"
@@ -102,7 +102,7 @@ struct Restic: Sendable {
     return program
   }
 
-  private var stall: VolumeError {
+  var stall: VolumeError {
     VolumeError(
       "restic has made no progress for \(DurationText(stallLimit)); check \(settings.location)")
   }
