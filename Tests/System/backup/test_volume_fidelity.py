@@ -196,8 +196,8 @@ def test_incomplete_search(site, tmp_path, fault):
 
 
 def test_renamed_directory(site):
-    """One rename causes another pass, and one in every pass a warning."""
-    site.deploy()
+    """With a `before` command, one rename causes another pass, and one in every pass a warning."""
+    site.deploy(before=["busybox", "true"])
     data = site.directory()
     shell(data, "mkdir z; for n in $(seq 60); do echo $n >z/$n; done; echo 1 >file")
     # restic misses a directory that leaves before restic has come to it, and arrives where restic has been.
@@ -211,6 +211,21 @@ def test_renamed_directory(site):
     with hook("backup", during):
         check("was renamed" in tercet("backup", "create", site.volume), "the command warns")
     check("backup_warning" in problems(), "the status has the warning")
+
+
+@pytest.mark.parametrize("end", ["z2", "z"], ids=["renamed", "renamed-back"])
+def test_directory_missed_by_restic(site, end):
+    """A plain backup has a directory that was away while restic ran, also if a file was added to it afterwards."""
+    site.deploy()
+    data = site.directory()
+    shell(data, "mkdir z; for n in $(seq 60); do echo $n >z/$n; done; echo 1 >file")
+    unbound = f"unshare --mount sh -c 'umount --lazy {data} && \"$@\"' sh"
+    away, back = f"{unbound} mv {data}/z {data}.away", f"{unbound} mv {data}.away {data}/{end}"
+    during = f'{away}; "$real" "$@"; {back}; {unbound} touch {data}/{end}/new; exit'
+    with hook("backup", f'if [ "$PWD" = {data} ]; then {during}; fi'):
+        tercet("backup", "create", site.volume)
+    check(listing(restore_beside(site)[0]) == listing(data), "the backup has all files")
+    check("backup_warning" not in problems(), "there is no warning")
 
 
 def test_root_attributes(site):
