@@ -106,11 +106,22 @@ struct OperatorRoutes {
     if case .storeAuthority(let key) = request.intent { _ = try authority(key: key) }
     // A plain deployer cannot change a backup, and must not make this node contact a repository.
     if !isDeployer || caller.grant?.isPrivileged == true { try await checkPassphrases(of: intent) }
+    let ending = await endingBackups(of: intent)
     var reply = IntentReply(
       try await gateway.submit(
         intent.keyingBuilds(in: state), request: request.requestID, origin: caller.origin))
-    if reply.outcome != .refused, !review.warnings.isEmpty { reply.warnings = review.warnings }
+    let warnings = review.warnings + ending.map(\.warning)
+    if reply.outcome != .refused, !warnings.isEmpty { reply.warnings = warnings }
     return reply
+  }
+
+  /// A client of the API has no `--prune`, and `tercet deploy` checks before it builds, which may take minutes.
+  private func endingBackups(of intent: Intent) async -> [EndingBackup] {
+    switch intent {
+    case .deploy(let stack): stack.endingBackups(replacing: await reader().stack(named: stack.name))
+    case .remove(let stack): await reader().stack(named: stack)?.backupsEndingWithRemoval ?? []
+    default: []
+    }
   }
 
   func body<Document: Decodable & Sendable>(

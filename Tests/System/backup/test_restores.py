@@ -159,7 +159,7 @@ def test_added_later(site):
     backup("create")
     check_restores("one")
     site.settings = {}
-    site.deploy()
+    site.deploy("--prune")
     within(20, "without `backup:` no WAL is kept", lambda: servers.setting("a", "archive_command") == "/bin/true")
 
 

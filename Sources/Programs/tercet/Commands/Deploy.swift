@@ -28,8 +28,9 @@ struct Deploy: ClusterCommand {
 
   @OptionGroup var file: StackArgument
   @Flag(
-    help:
-      "Remove the services that are no longer in the file, and any such `x-backup`. Their volumes stay."
+    help: ArgumentHelp(
+      "Remove the services that are no longer in the file, and end the backups that it lacks.",
+      discussion: "Named volumes and written anonymous volumes are kept; see `tercet volume ls`.")
   )
   var prune = false
 

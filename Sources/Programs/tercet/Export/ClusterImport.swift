@@ -7,6 +7,8 @@ struct ClusterImport {
   var export: ClusterExport
   let replaces: Bool
   let client: OperatorClient
+  /// Whether the operator has passed `--prune`.
+  var endsBackups = false
   /// The secrets that have got newer credentials since `check`.
   var renewedSecrets: [SecretID] = []
 
@@ -48,7 +50,8 @@ struct ClusterImport {
   /// Refuses an export that would overwrite something. It changes nothing.
   func check() async throws {
     try await client.requireMinimumLevel()
-    if !replaces { try await checkNothingIsOverwritten() }
+    if !replaces { return try await checkNothingIsOverwritten() }
+    if !endsBackups { try await checkNoBackupEnds() }
   }
 
   /// Sets up everything but the stacks. Call it after `check`.
@@ -78,7 +81,8 @@ struct ClusterImport {
       progress("deploying \(stack.name)")
       var deployment = try await StackSecrets(of: stack, client).upload(client)
       if stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
-      _ = try await client.submit(.deploy(deployment))
+      let reply = try await client.submit(.deploy(deployment))
+      for warning in reply.warnings ?? [] { StandardError.line("tercet: warning: \(warning)") }
       for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
     if let copies = export.soleCopies {
@@ -132,6 +136,17 @@ struct ClusterImport {
         StandardError.line("tercet: warning: there is no node \(change.node) for the labels \(labels)")
       }
     }
+  }
+
+  /// An export may be older than the backups of a stack that it replaces.
+  private func checkNoBackupEnds() async throws {
+    var ending: [EndingBackup] = []
+    for stack in export.stacks {
+      ending += stack.endingBackups(replacing: try await client.stack(named: stack.name))
+    }
+    guard !ending.isEmpty else { return }
+    let lines = ending.map { "\($0.forecast); to end them, pass --prune" }
+    throw CommandFailure(.error, "nothing was changed: " + lines.joined(separator: "\n"))
   }
 
   private func checkNothingIsOverwritten() async throws {

@@ -29,6 +29,12 @@ struct ImportOptions: ParsableArguments {
   var author: String?
   @Flag(help: "Also overwrite stacks, secrets and configs that exist and differ.")
   var replace = false
+  @Flag(help: "With --replace, also end the backups that the export's stacks lack.")
+  var prune = false
+
+  func validate() throws {
+    if prune, !replace { throw ValidationError("--prune needs --replace") }
+  }
 
   func open(_ path: String, _ client: OperatorClient, _ options: ClusterOptions) async throws -> OpenedExport
   {
@@ -58,7 +64,9 @@ struct ImportOptions: ParsableArguments {
   }
 
   func importer(of export: OpenedExport, _ client: OperatorClient) throws -> ClusterImport {
-    try ClusterImport(export.content, only: stacks, replaces: replace, client: client)
+    var importer = try ClusterImport(export.content, only: stacks, replaces: replace, client: client)
+    importer.endsBackups = prune
+    return importer
   }
 
   private func opened(_ content: ClusterExport, of cluster: String, at created: String) -> OpenedExport {

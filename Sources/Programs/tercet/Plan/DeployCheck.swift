@@ -25,33 +25,34 @@ struct DeployCheck {
     try await checkNetwork()
   }
 
-  /// Refuses to remove services or volumes' backups without `--prune`: the file may be the wrong one, or incomplete.
+  /// Refuses to remove services or to end backups without `--prune`: the file may be the wrong one, or incomplete.
   private func checkNothingIsRemoved(from deployed: Stack?) throws {
+    // `--prune` permits all of them at once, so the operator has to see all.
+    let refusals =
+      serviceRefusals(from: deployed)
+      + stack.endingBackups(replacing: deployed).map { "\($0.forecast); to end them, pass --prune" }
+    guard !refusals.isEmpty else { return }
+    throw CommandFailure(.error, "nothing was changed: " + refusals.joined(separator: "\n"))
+  }
+
+  private func serviceRefusals(from deployed: Stack?) -> [String] {
     var deployed = deployed
     deployed?.services.removeAll(where: \.isSwarmCronjob)
     let removed = Plan(from: deployed, to: stack).changes
       .filter { $0.kind == .service && $0.action == .remove }.map(\.name)
       .filter { name in !stack.providedServices.contains { $0.name == name } }
-    for name in removed {
-      guard let profile = inactiveServices[name]?.first else { continue }
-      throw CommandFailure(
-        .error,
-        "nothing was changed: \(name) of stack \(stack.name) would be removed, because its profile is not active; "
-          + "to keep it, pass --profile \(profile); to remove it, pass --prune")
+    let inactive = removed.compactMap { name in
+      inactiveServices[name]?.first.map { profile in
+        "\(name) of stack \(stack.name) would be removed, because its profile is not active; "
+          + "to keep it, pass --profile \(profile); to remove it, pass --prune"
+      }
     }
-    guard removed.isEmpty else {
-      throw CommandFailure(
-        .error,
-        "nothing was changed: \(removed.joined(separator: ", ")) of stack \(stack.name) would be removed, because the file does "
-          + "not have it; to remove it, pass --prune")
-    }
-    let kept = (stack.volumes ?? []).filter { $0.backup != nil }.map(\.name)
-    if let dropped = deployed?.volumes?.first(where: { $0.backup != nil && !kept.contains($0.name) }) {
-      throw CommandFailure(
-        .error,
-        "nothing was changed: the backups of volume \(stack.name)/\(dropped.name) would end, because the file has no "
-          + "`x-backup` for it; to end them, pass --prune")
-    }
+    let missing = removed.filter { inactiveServices[$0]?.first == nil }
+    guard !missing.isEmpty else { return inactive }
+    return inactive + [
+      "\(missing.joined(separator: ", ")) of stack \(stack.name) would be removed, because the file does "
+        + "not have it; to remove it, pass --prune"
+    ]
   }
 
   /// Refuses a stack that needs the cluster network while that network is not active. The managers would refuse it

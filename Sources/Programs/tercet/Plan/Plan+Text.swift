@@ -15,7 +15,15 @@ extension Plan {
     let summary =
       "Stack \(stack): \(count(.add)) to add, \(count(.change)) to change, \(count(.remove)) to remove\n"
     return summary + changes.map { "\n" + $0.text(terminal, showsDefaults: showsDefaults) }.joined()
-      + backupNote + forecast
+      + endingBackupsNote + backupNote + forecast
+  }
+
+  private var endingBackupsNote: String {
+    guard let endingBackups else { return "" }
+    return "\nBackups that would end: \(endingBackups.joined(separator: ", "))\n".escapingControls(keeping: [
+      "\n"
+    ])
+      + "  A deploy refuses that without --prune.\n"
   }
 
   private var backupNote: String {

@@ -19,7 +19,7 @@ struct Plan: Encodable, Equatable {
     let action: Action
     let keys: [KeyChange]
     /// The effect on running tasks.
-    let effect: String?
+    var effect: String?
     /// Why the service is down during its update, and the remedy; missing if it stays up.
     var downtime: String?
   }
@@ -41,6 +41,8 @@ struct Plan: Encodable, Equatable {
   var placement: PlacementForecast?
   /// The volumes and host paths that services write to, without `x-backup` or `x-disposable`; missing if there are none.
   var withoutBackup: [String]?
+  /// The databases, and the volumes as `stack/volume`, whose backups would end; missing if there are none.
+  var endingBackups: [String]?
 
   var isEmpty: Bool { changes.allSatisfy { $0.action == .keep } }
 
@@ -54,6 +56,8 @@ struct Plan: Encodable, Equatable {
     let desired = desired.keepingAssignedPorts(of: deployed?.services ?? [])
     stack = desired.name
     let secrets = SecretValues(of: [deployed, desired].compactMap(\.self), variables: variables)
+    let ending = desired.endingBackups(replacing: deployed)
+    if !ending.isEmpty { endingBackups = ending.map(\.name) }
     changes =
       Self.services(from: deployed?.services ?? [], to: desired, globalTasks: globalTasks, secrets)
       + Self.databases(from: deployed?.databases ?? [], to: desired.databases, secrets)
@@ -63,6 +67,19 @@ struct Plan: Encodable, Equatable {
     changes += Self.certificates(from: deployed?.certificates ?? [], to: desired.certificates ?? [], secrets)
     changes += Self.volumes(from: deployed?.volumes ?? [], to: desired.volumes ?? [], secrets)
     if case let names = desired.unprotectedStorage, !names.isEmpty { withoutBackup = names }
+    for backup in ending { note(backup) }
+  }
+
+  private mutating func note(_ backup: EndingBackup) {
+    let (kind, name): (Change.Kind, String) =
+      switch backup.subject {
+      case .database(let name): (.database, name)
+      case .volume(let name): (.volume, name)
+      }
+    for place in changes.indices where changes[place].kind == kind && changes[place].name == name {
+      let effects = ["it is no longer backed up; its data and its backups stay", changes[place].effect]
+      changes[place].effect = effects.compactMap(\.self).joined(separator: "; ")
+    }
   }
 
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }
@@ -159,11 +176,9 @@ struct Plan: Encodable, Equatable {
       let before = old.first { $0.name == name }?.asDeclared
       let after = new.first { $0.name == name }?.asDeclared
       if before == after { return nil }
-      let endsBackups = before?.backup != nil && after?.backup == nil
       return Change(
         kind: .volume, name: name, action: action(before, after),
-        keys: keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets),
-        effect: endsBackups ? "it is no longer backed up; its data and its backups stay" : nil)
+        keys: keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets), effect: nil)
     }
   }
 
