@@ -20,7 +20,7 @@ public struct VolumeCopies: Sendable {
   }
 
   /// A directory that is half deleted must not pass for data.
-  private static let trashSuffix = ".deleted"
+  static let trashSuffix = ".deleted"
 
   private let host: any VolumeHost
   private let tokens: Set<String>

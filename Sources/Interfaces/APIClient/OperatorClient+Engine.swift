@@ -108,6 +108,11 @@ extension OperatorClient {
       "/v1/volume-copies/delete", Self.json(order), at: manager, within: .minutes(30))
   }
 
+  public func delete(_ order: VolumeDeletion, at manager: Manager) async throws {
+    let _: [String: String] = try await document(
+      "/v1/volumes/delete", Self.json(order), at: manager, within: .minutes(30))
+  }
+
   /// Opens a connection in both directions to a node that receives a volume, and returns when that node has ended it
   /// properly. `read` returns nil at its end.
   public func transfer(

@@ -33,6 +33,7 @@ internal import Raft
 ///     {"move": {"service": "shop/search", "node": "b"}}               (see `MoveOrder`)
 ///     {"hold": {"stack": "shop", "held": true}}
 ///     {"acceptVolume": {"source": "shop_uploads", "node": "b"}}       (see `AcceptOrder`)
+///     {"forgetVolume": {"source": "shop_uploads"}}
 ///     {"expectData": {…`soleCopies` of GET /v1/export…}}
 ///     {"adoptDatabase": {"database": "plone"}}
 ///     {"beginRehearsal": {"name": "shop-1f2e3d4c"}}                   (the exported cluster)
@@ -93,6 +94,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case move(MoveOrder)
   case hold(HoldOrder)
   case acceptVolume(AcceptOrder)
+  case forgetVolume(source: String)
   case expectData(SoleCopies)
   case adoptDatabase(String)
   case beginRehearsal(of: String)
@@ -164,6 +166,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .hold(let order):
       .volume(.hold(stack: order.stack, order.held, owner: order.forRecovery == true ? .recovery : .unnamed))
     case .acceptVolume(let order): .volume(.accept(source: order.source, node: order.node))
+    case .forgetVolume(let source): .volume(.forget(source: source))
     case .expectData(let copies): .adoption(.expect(copies))
     case .adoptDatabase(let database): .adoption(.vouch(database: database))
     case .beginRehearsal(let source): .settings(.recovery(.rehearsal, of: source))
@@ -205,7 +208,7 @@ public enum OperatorIntent: Hashable, Sendable {
 extension OperatorIntent: Codable {
   private enum Kind: String, CodingKey, CaseIterable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
-    case backup, clusterBackup, batch, move, hold, acceptVolume
+    case backup, clusterBackup, batch, move, hold, acceptVolume, forgetVolume
     case addManager, replaceManager, removeManager
     case runJob, stopJob
     case moveIngress, cancelOperation
@@ -241,6 +244,7 @@ extension OperatorIntent: Codable {
     var database: String
     var nodes: [String]?
   }
+  private struct NamedVolume: Codable { var source: String }
   private struct NamedJob: Codable { var service: String }
   private struct Purging: Codable { var purges: [Purge] }
   private struct NodeChange: Codable { var node: String }
@@ -310,6 +314,8 @@ extension OperatorIntent: Codable {
     case .move: self = .move(try container.decode(MoveOrder.self, forKey: kind))
     case .hold: self = .hold(try container.decode(HoldOrder.self, forKey: kind))
     case .acceptVolume: self = .acceptVolume(try container.decode(AcceptOrder.self, forKey: kind))
+    case .forgetVolume:
+      self = .forgetVolume(source: try container.decode(NamedVolume.self, forKey: kind).source)
     case .cancelOperation:
       let id = ClusterOperation.ID(try container.decode(String.self, forKey: kind))
       guard let order = id.flatMap(OperationCancellation.init) else {
@@ -422,6 +428,7 @@ extension OperatorIntent: Codable {
     case .move(let order): try container.encode(order, forKey: .move)
     case .hold(let order): try container.encode(order, forKey: .hold)
     case .acceptVolume(let order): try container.encode(order, forKey: .acceptVolume)
+    case .forgetVolume(let source): try container.encode(NamedVolume(source: source), forKey: .forgetVolume)
     case .cancelOperation(let order): try container.encode(order.id.description, forKey: .cancelOperation)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)
     case .drain(let node, let allowsDowntime):

@@ -46,6 +46,11 @@ public struct VolumeCopyList: Hashable, Codable, Sendable {
   public static let maximumSeconds = 600
 
   public var copies: [VolumeCopy]
+  /// Earlier releases omit this and the following keys.
+  public var engineVolumes: [EngineVolume]?
+  public var anonymousVolumes: [KeptAnonymousVolume]?
+  /// The removed services that still have containers on the node.
+  public var stoppingServices: [String]?
 
   package init(copies: [VolumeCopy]) { self.copies = copies }
 }

@@ -23,8 +23,19 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
     public var activity: String?
     /// A service that mounts it, and has none of its tasks ready.
     public var unreadyService: String?
+    /// The stack that it belongs to, which may be removed; missing for a host path and for a volume that stacks only
+    /// borrow.
+    public var stack: String?
+    /// The nodes on which the log has seen its data, now or earlier; missing if the log has no record of it.
+    public var usedOn: [String]?
+    /// The services that would mount it again after a rollback; missing if there are none.
+    public var formerServices: [String]?
+    /// Why the cluster still needs it, so that it cannot be deleted.
+    public var obstacle: String?
     /// Only in `tercet volume ls --json`, which asks each node.
     public var copies: [VolumeCopy]?
+    /// Likewise: the volume in each Docker engine that has it.
+    public var engineVolumes: [EngineVolume]?
 
     package init(name: String, source: String) {
       self.name = name
@@ -40,6 +51,10 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
   public var volumes: [Volume]
   /// Only in `tercet volume ls --json`: by node, why its copies are missing.
   public var unreachable: [String: String]?
+  /// Likewise: the written anonymous volumes that the nodes keep, sorted by service, slot and age.
+  public var anonymousVolumes: [KeptAnonymousVolume]?
+  /// Likewise: the removed services whose containers the nodes have yet to remove; missing if there are none.
+  public var stoppingServices: [String]?
 
   package init(
     appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, unconfirmedMilliseconds: Int, volumes: [Volume]

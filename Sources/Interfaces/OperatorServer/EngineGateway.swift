@@ -30,6 +30,8 @@ public protocol EngineGateway: Sendable {
   /// The node's directories with data of the state's volumes.
   func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList
   func delete(_ order: CopyDeletion, in state: State) async throws
+  /// - Parameter currentState: returns a state with everything that was committed before it was called.
+  func delete(_ order: VolumeDeletion, currentState: () async throws -> State) async throws
 
   /// The ended tasks of the state's services, with their containers' output: the last five of each slot, and all
   /// that have ended since a time, also of removed services.

@@ -17,6 +17,7 @@ extension OperatorRoutes {
     route(router, .post, "/v1/volumes/receive", for: .node, receiveVolume)
     route(router, .get, "/v1/volume-copies", for: .viewer, getVolumeCopies)
     route(router, .post, "/v1/volume-copies/delete", for: .admin, needsQuorum: true, deleteVolumeCopy)
+    route(router, .post, "/v1/volumes/delete", for: .admin, needsQuorum: true, deleteVolume)
   }
 
   @Sendable func getVolumes(_ request: Request, _ context: OperatorContext) async throws -> Response {
@@ -61,6 +62,23 @@ extension OperatorRoutes {
       throw APIFailure(.badRequest, .badRequest, "give at most \(VolumeNames.maximumCount) names of volumes")
     }
     return try await answer { VolumeNames(try await engine.filledVolumes(among: sources)) }
+  }
+
+  @Sendable private func deleteVolume(_ request: Request, _ context: OperatorContext) async throws -> Response
+  {
+    let engine = try requireEngine()
+    let order = try await body(VolumeDeletion.self, of: request)
+    let origin = context.origin
+    context.logger.notice(
+      "an operator deletes a volume",
+      metadata: ["origin": "\(origin)", "volume": "\(order.source.prefix(255))"])
+    return try await answer {
+      try await engine.delete(order) {
+        try await gateway.barrier()
+        return await reader().state
+      }
+      return [String: String]()
+    }
   }
 
   /// A node that cannot read the repository answers 503, and the client asks the next.

@@ -11,14 +11,15 @@ extension ViewReader {
     let recorded = state.localVolumes.keys.filter { name in
       !name.contains("{") || !used.keys.contains { name.hasPrefix("\($0) of ") }
     }
-    let all = Set(recorded).union(used.keys).map { entry(for: $0, used[$0]) }
+    let uses = VolumeUses(in: state)
+    let all = Set(recorded).union(used.keys).map { entry(for: $0, used[$0], uses) }
     return VolumeList(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds,
       volumes: all.sorted { ($0.name, $0.source) < ($1.name, $1.source) })
   }
 
-  private func entry(for source: String, _ status: VolumeStatus?) -> VolumeList.Volume {
+  private func entry(for source: String, _ status: VolumeStatus?, _ uses: VolumeUses) -> VolumeList.Volume {
     var volume = VolumeList.Volume(
       name: source.hasPrefix("/") ? source : status?.name ?? source, source: source)
     let homes = state.localVolumes[source]?.homes ?? []
@@ -34,6 +35,12 @@ extension ViewReader {
     volume.marked = !homes.isEmpty && homes.allSatisfy { $0.confirmedEpoch > 0 }
     volume.activity = activity(on: source, users: users)
     volume.unreadyService = users.first(where: lacksReadyTask)?.description
+    volume.stack = uses.owner(of: source)
+    if state.localVolumes.has(source) { volume.usedOn = state.nodes(thatUsed: source) }
+    if case let former = uses.formerServices(mounting: source), !former.isEmpty {
+      volume.formerServices = former
+    }
+    volume.obstacle = uses.obstacle(toDeleting: source)
     return volume
   }
 

@@ -3,17 +3,23 @@ import Cluster
 import Quantities
 
 extension VolumeList {
-  /// A row for each volume and node, and below them the other copies.
+  /// A row for each volume and node, and below them the other copies and the kept anonymous volumes.
   func text(now: Int64) -> String {
-    guard !volumes.isEmpty else { return "no volumes" }
+    var tables = volumes.isEmpty ? [] : [namedVolumesText(now: now)]
+    if let anonymousVolumes, !anonymousVolumes.isEmpty { tables.append(anonymousVolumes.table(now: now)) }
+    return tables.isEmpty ? "no volumes" : tables.joined(separator: "\n\n")
+  }
+
+  private func namedVolumesText(now: Int64) -> String {
     var table = TextTable(["volume", "node", "size", "last backup", "users"])
     var others = TextTable(["copy of", "node", "size", "state", "path"])
     for volume in volumes {
       let users = volume.writers + volume.readers.map { "\($0) (reads)" }
+      let unused = volume.stack.map { "unused (stack \($0))" } ?? "unused"
       for node in volume.nodes.isEmpty ? ["-"] : volume.nodes {
         table.add([
           volume.name, node, volume.copy(on: node)?.size ?? (unreachable?[node] == nil ? "-" : "?"),
-          volume.lastBackup(now: now), users.isEmpty ? "unused" : users.joined(separator: ", "),
+          volume.lastBackup(now: now), users.isEmpty ? unused : users.joined(separator: ", "),
         ])
       }
       for copy in volume.copies ?? [] where copy.kind != .volume || !volume.nodes.contains(copy.node) {

@@ -146,6 +146,11 @@ final class NodeEngine: EngineGateway {
     try await NodeVolumes(engine, node: node, state: state).delete(order)
   }
 
+  func delete(_ order: VolumeDeletion, currentState: () async throws -> State) async throws {
+    try await NodeVolumes(engine, node: node, state: try await currentState())
+      .delete(order, currentState: currentState)
+  }
+
   private func list(_ images: [StoredImage]) -> ImageList {
     ImageList(
       images: images.map {

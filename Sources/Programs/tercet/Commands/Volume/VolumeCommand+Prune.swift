@@ -8,8 +8,8 @@ extension VolumeCommand {
     static let configuration = CommandConfiguration(
       abstract: "Deletes the copies that moves and restores have set aside.",
       discussion: """
-        Lists them and asks first. It never deletes a volume, also not an unused one, a restore beside a volume, or a \
-        copy that a container, a move or a restore uses.
+        Lists them and asks first. It never deletes a volume, also not an unused or a kept anonymous one, a restore beside a volume, or a \
+        copy that a container, a move or a restore uses. To delete a volume, see `tercet volume remove`.
 
         It deletes a copy that a move has sent, or that a whole backup has replaced in place. It spares any other, as \
         after `release --restore` or a salvage, and all copies of a volume that is missing, empty or on a node that does \

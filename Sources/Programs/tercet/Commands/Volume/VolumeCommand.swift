@@ -5,15 +5,16 @@ import Foundation
 
 struct VolumeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "volume", abstract: "Lists volumes, deletes their old copies, and chooses among copies.",
-    subcommands: [List.self, Prune.self, Accept.self])
+    commandName: "volume",
+    abstract: "Lists volumes, deletes unused ones and old copies, and chooses among copies.",
+    subcommands: [List.self, Remove.self, Prune.self, Accept.self])
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "ls", abstract: "Lists the volumes, with each node's copies.",
       discussion: """
-        Also lists volumes that no service uses any more, and the copies that moves and restores have set aside. \
-        A node that does not answer is named, and the exit code stays 0.
+        Also lists volumes that no service uses any more, the copies that moves and restores have set aside, and the \
+        written anonymous volumes that the nodes keep. A node that does not answer is named, and the exit code stays 0.
 
         Examples:
           tercet volume ls

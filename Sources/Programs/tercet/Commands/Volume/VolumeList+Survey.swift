@@ -6,14 +6,19 @@ extension OperatorClient {
   /// The named volumes, or else all, with the copies of every node that answers.
   func survey(volumes names: [String], measuringFor seconds: Int) async throws -> VolumeList {
     var list = try await volumes()
-    let chosen = try names.map { try list.volume(named: $0).source }
-    if !chosen.isEmpty { list.volumes.removeAll { !chosen.contains($0.source) } }
     let (answers, failures) = await EngineNodes(try await nodes(), self).ask {
       try await self.volumeCopies(at: $0, measuringFor: seconds)
     }
+    list.add(answers.flatMap { $0.value.engineVolumes ?? [] })
     list.add(
       answers.flatMap(\.value.copies),
       unreachable: Dictionary(uniqueKeysWithValues: failures.map { ($0.node, "\($0.failure)") }))
+    list.anonymousVolumes = answers.flatMap { $0.value.anonymousVolumes ?? [] }.sorted {
+      ($0.service, $0.slot, $0.keptMilliseconds) < ($1.service, $1.slot, $1.keptMilliseconds)
+    }
+    let stopping = Set(answers.flatMap { $0.value.stoppingServices ?? [] })
+    if !stopping.isEmpty { list.stoppingServices = stopping.sorted() }
+    if !names.isEmpty { try list.keep(only: names) }
     return list
   }
 }
@@ -25,6 +30,18 @@ extension VolumeList {
     return text.hasPrefix("/") ? "/" + parts.joined(separator: "/") : parts.joined(separator: "_")
   }
 
+  /// - Throws: `CommandFailure` unless each text names a volume, or a kept anonymous one by 12 or more characters.
+  mutating func keep(only names: [String]) throws {
+    func isNamed(_ volume: KeptAnonymousVolume, by text: String) -> Bool {
+      text.count >= volume.shortName.count && volume.name.hasPrefix(text)
+    }
+    let anonymous = (anonymousVolumes ?? []).filter { volume in names.contains { isNamed(volume, by: $0) } }
+    let others = names.filter { text in !anonymous.contains { isNamed($0, by: text) } }
+    let chosen = try others.map { try volume(named: $0).source }
+    volumes.removeAll { !chosen.contains($0.source) }
+    anonymousVolumes = anonymous
+  }
+
   /// - Throws: `CommandFailure` unless the text names exactly one.
   func volume(named text: String) throws -> Volume {
     let source = Self.source(named: text)
@@ -34,9 +51,36 @@ extension VolumeList {
         .error, "\(text) is ambiguous; write \(named.map(\.source).joined(separator: " or "))")
     }
     guard let volume = named.first ?? volumes.first(where: { $0.source == source }) else {
-      throw CommandFailure(.error, "there is no volume \(text); see `tercet volume ls`")
+      throw CommandFailure(.error, "there is no volume \(text)\(silence); see `tercet volume ls`")
     }
     return volume
+  }
+
+  /// Ends a sentence which says that something was not found.
+  var silence: String {
+    guard let nodes = unreachable?.keys.sorted(), !nodes.isEmpty else { return "" }
+    return ", but node \(nodes.joined(separator: " and ")) did not answer"
+  }
+
+  /// Adds the volumes of the nodes' engines. The log has no record of some: those that services only read, those with
+  /// placeholders in their names, and those on a file server.
+  mutating func add(_ found: [EngineVolume]) {
+    var bySource = Dictionary(grouping: found, by: \.source)
+    for place in volumes.indices {
+      volumes[place].engineVolumes = bySource.removeValue(forKey: volumes[place].source) ?? []
+    }
+    volumes += bySource.map { source, found in
+      var volume = Volume(name: source, source: source)
+      volume.nodes = found.map(\.node).sorted()
+      volume.writers = Set(found.flatMap(\.writers)).sorted()
+      volume.readers = Set(found.flatMap(\.readers)).sorted()
+      volume.engineVolumes = found
+      return volume
+    }
+    for place in volumes.indices where volumes[place].stack == nil {
+      volumes[place].stack = volumes[place].engineVolumes?.compactMap(\.stack).min()
+    }
+    volumes.sort { ($0.name, $0.source) < ($1.name, $1.source) }
   }
 
   /// Adds the nodes' copies, and judges the kept ones by what the other nodes have.
