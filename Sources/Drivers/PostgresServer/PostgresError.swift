@@ -57,6 +57,8 @@ public enum PostgresError: QuotingError, Hashable {
   case connectionRefused(code: String, message: String)
   case queryFailed(code: String, message: String)
   case timeout(String)
+  /// A removed directory is in use, or reaches other files.
+  case notDeleted(directory: String, reason: String)
   case file(operation: String, path: String, code: Int32)
 
   public var text: FailureText {
@@ -71,6 +73,7 @@ public enum PostgresError: QuotingError, Hashable {
       "user “\(user)” cannot enter \(directory), which is above the database's directory: name another data directory for Postgres in the configuration, such as /var/lib/tercet-postgres"
     case .staleEpoch(let database, let epoch, let seen, let directory):
       "database \(database): a step of epoch \(epoch) is refused, because epoch \(seen) has begun on this node. If \(directory) is left from an earlier cluster, move it elsewhere"
+    case .notDeleted(let directory, let reason): "\(directory) is not deleted: \(reason)"
     case .overtaken(let database):
       "database \(database): the step was cancelled, because a later one superseded it or the manager is stopping"
     case .invalid(let field, let reason):

@@ -89,7 +89,7 @@ actor Steps {
     rejected = nil
   }
 
-  /// No database can have the new name, which begins with a dot.
+  /// Sets the database's directory aside, as a `RemovedDirectory`.
   ///
   /// - Parameter supersedingCopies: whether the data has proven itself, so that the data of earlier copies may go.
   private func retire(supersedingCopies: Bool) async throws {
@@ -99,7 +99,7 @@ actor Steps {
     }
     guard Directory.exists(directory.path) else { return }
     let parent = configuration.dataDirectory
-    let prefix = ".removed-\(database)-"
+    let prefix = RemovedDirectory.prefix(of: database)
     let name = prefix + timestamp()
     let target = parent + "/" + name
     try Directory.move(directory.path, to: target)
@@ -111,7 +111,7 @@ actor Steps {
     guard supersedingCopies else { return }
     for old in CopyMark.superseded(by: name, prefix: prefix, of: database, in: parent) {
       do {
-        try Directory.remove(old)
+        try old.delete()
       } catch {
         logger.notice("database \(database): the data of an earlier copy is not deleted: \(error)")
       }

@@ -113,6 +113,17 @@ extension OperatorClient {
       "/v1/volumes/delete", Self.json(order), at: manager, within: .minutes(30))
   }
 
+  /// - Parameter seconds: how long the node may measure sizes.
+  public func removedData(at manager: Manager, measuringFor seconds: Int) async throws -> RemovedDataList {
+    try await document(
+      "/v1/removed-databases?seconds=\(seconds)", nil, at: manager, within: .seconds(Int64(seconds) + 20))
+  }
+
+  public func delete(_ order: RemovedDataDeletion, at manager: Manager) async throws {
+    let _: [String: String] = try await document(
+      "/v1/removed-databases/delete", Self.json(order), at: manager, within: .minutes(30))
+  }
+
   /// Opens a connection in both directions to a node that receives a volume, and returns when that node has ended it
   /// properly. `read` returns nil at its end.
   public func transfer(

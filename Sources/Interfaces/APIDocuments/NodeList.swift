@@ -28,6 +28,8 @@ public struct NodeList: Hashable, Codable, Sendable, ViewDocument {
     public var isWorker: Bool?
     /// As in `node.platform.arch`, such as `x86_64`; missing from earlier releases.
     public var architecture: String?
+    /// Missing from earlier releases.
+    public var runsDatabases: Bool?
     /// Only in `tercet node ls --json`, which asks each node; missing if the node does not say.
     public var programs: [ProgramVersion]?
   }
@@ -48,7 +50,8 @@ public struct NodeList: Hashable, Codable, Sendable, ViewDocument {
         runsContainers: node.description.runsContainers,
         tasks: state.tasks(on: node.name).count { !$0.isDone },
         labels: Dictionary(node.labels.map { ($0.name, $0.value) }) { $1 }, version: node.description.version,
-        isWorker: node.description.isManager ? nil : true, architecture: node.description.architecture)
+        isWorker: node.description.isManager ? nil : true, architecture: node.description.architecture,
+        runsDatabases: node.description.runsDatabases)
     }
   }
 }

@@ -29,6 +29,7 @@ struct OperatorRoutes {
     route(router, .get, "/v1/logs/{stack}/{service}/failed-requests", for: .logReader, getFailedRequests)
     addEngineRoutes(to: router)
     addVolumeRoutes(to: router)
+    addRemovedDataRoutes(to: router)
     addMonitoringRoutes(to: router)
     guard !configuration.isWorker else { return }
     route(router, .post, "/v1/intents", for: .deployer, needsQuorum: true, postIntent)

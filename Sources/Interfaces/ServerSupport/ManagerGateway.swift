@@ -55,6 +55,11 @@ public protocol ManagerGateway: Sendable {
   func interrupt(session id: String, ofDatabase name: String, ending: Bool) async throws(GatewayError)
     -> SessionInterruption
 
+  /// The directories that removed and replaced databases have left on this node.
+  func removedData(measuringFor seconds: Int) async throws -> RemovedDataList
+
+  func delete(_ order: RemovedDataDeletion) async throws
+
   /// Takes one session of a move from another node. `read` returns nil at the end of the request.
   func receiveVolume(
     _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
@@ -100,6 +105,14 @@ extension ManagerGateway {
   }
 
   public func listener(ofDatabase name: String) async -> (address: String, port: Int)? { nil }
+
+  public func removedData(measuringFor seconds: Int) async throws -> RemovedDataList {
+    throw GatewayError.unavailable(reason: "this node does not manage databases")
+  }
+
+  public func delete(_ order: RemovedDataDeletion) async throws {
+    throw GatewayError.unavailable(reason: "this node does not manage databases")
+  }
 
   public func receiveVolume(
     _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,

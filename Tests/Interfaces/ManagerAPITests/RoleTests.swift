@@ -89,10 +89,14 @@ struct RoleTests {
       ("/v1/intents", Self.request(.acceptVolume(AcceptOrder(source: "shop_files")))),
       ("/v1/intents", Self.request(.batch(.recover(stacks: ["shop"])))),
       ("/v1/volume-copies/delete", JSON.text(CopyDeletion(source: "shop_files", path: "/none"))),
+      ("/v1/volumes/delete", JSON.text(VolumeDeletion(source: "shop_files"))),
+      ("/v1/intents", Self.request(.forgetVolume(source: "shop_files"))),
+      ("/v1/removed-databases/delete", JSON.text(RemovedDataDeletion(path: "/none"))),
     ]
     try await OperatorServerTests.withOperator(Self.manager(grant)) { client async throws in
       #expect(try await client.ask("/v1/volumes").status == 200)
       #expect(try await client.ask("/v1/volume-copies?seconds=601").status == 400)
+      #expect((try await client.ask("/v1/removed-databases").status == 403) == (grant != .admin))
       for (path, body) in changes {
         let status = try await client.ask(path, post: body).status
         #expect((status == 403) == (grant != .admin), "\(path)")

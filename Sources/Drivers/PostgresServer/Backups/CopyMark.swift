@@ -21,7 +21,7 @@ struct CopyMark: Equatable {
   ///
   /// - Parameter newest: the name that the database's directory has just got: a prefix, and a time of fixed length.
   static func superseded(by newest: String, prefix: String, of database: String, in parent: String)
-    -> [String]
+    -> [RemovedDirectory]
   {
     func mark(_ name: String) -> CopyMark? {
       read(in: DatabaseDirectory(path: parent + "/" + name).data).flatMap {
@@ -31,6 +31,6 @@ struct CopyMark: Equatable {
     guard let own = mark(newest) else { return [] }
     return Directory.names(in: parent).filter { name in
       name.hasPrefix(prefix) && name.count == newest.count && mark(name).map { $0 != own } == true
-    }.map { parent + "/" + $0 }
+    }.compactMap { RemovedDirectory(name: $0, in: parent) }
   }
 }

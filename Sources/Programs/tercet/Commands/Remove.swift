@@ -12,6 +12,9 @@ struct Remove: ClusterCommand {
       A stack that holds a database is refused: Tercet does not delete data. To remove its services alone, deploy a \
       file that has only its x-databases, with --prune. To remove a database, see `tercet db remove`.
 
+      The backups of its volumes end. To delete the volumes, run `tercet volume remove --stack NAME` afterwards. \
+      `tercet db prune` deletes the data of removed databases.
+
       Example:
         tercet remove shop
       """)
@@ -28,11 +31,19 @@ struct Remove: ClusterCommand {
     let services = try await client.services(ofStack: stack).services
     let count = services.reduce(0) { $0 + $1.tasks.count }
     if !isConfirmed {
+      let volumes = try await client.volumes().volumes.filter { $0.name.hasPrefix(stack + "/") }
+      let backedUp = volumes.filter(\.backedUp).map(\.name).joined(separator: ", ")
       try Question.confirm(
-        "Remove stack \(stack) with \(services.count) service\(services.count == 1 ? "" : "s") "
+        (backedUp.isEmpty ? "" : "The backups of \(backedUp) will end. ")
+          + "Remove stack \(stack) with \(services.count) service\(services.count == 1 ? "" : "s") "
           + "and \(count) running task\(count == 1 ? "" : "s")?")
     }
-    try await cluster.submit(
-      .remove(stack: stack), with: client, saying: "removed; the nodes stop its remaining containers")
+    let reply = try await client.submit(.remove(stack: stack))
+    for warning in reply.warnings ?? [] { StandardError.line("tercet: warning: \(warning)") }
+    cluster.show(reply, or: "removed; the nodes stop its remaining containers")
+    guard !cluster.json else { return }
+    StandardError.line(
+      "No data was deleted. `tercet volume remove --stack \(stack)` deletes the stack's volumes, and "
+        + "`tercet db prune` the data of removed databases.")
   }
 }

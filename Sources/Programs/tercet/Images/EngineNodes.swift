@@ -11,6 +11,12 @@ struct EngineNodes {
     nodes = list.nodes.filter(\.runsContainers)
   }
 
+  /// For a question that concerns Postgres, and not Docker.
+  init(withDatabasesIn list: NodeList, _ client: OperatorClient) {
+    self.client = client
+    nodes = list.nodes.filter { $0.runsDatabases != false }
+  }
+
   /// - Parameter names: none for all.
   /// - Throws: `CommandFailure` for a name that is not a node with an engine, and if there is none.
   init(named names: [String], _ client: OperatorClient) async throws {

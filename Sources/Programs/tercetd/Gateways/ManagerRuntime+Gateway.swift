@@ -54,6 +54,14 @@ extension ManagerRuntime: ManagerGateway {
     await drivers.databases?.listener(of: name)
   }
 
+  public func removedData(measuringFor seconds: Int) async throws -> RemovedDataList {
+    try await NodeRemovedData(drivers, node: node, state: await view().state).list(measuringFor: seconds)
+  }
+
+  public func delete(_ order: RemovedDataDeletion) async throws {
+    try await NodeRemovedData(drivers, node: node, state: await view().state).delete(order)
+  }
+
   public func receiveVolume(
     _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
     write: @escaping @Sendable ([UInt8]) async -> Void

@@ -109,8 +109,8 @@ extension BackupCommand {
       guard let report = try await BackupCommand.run(order, client, cluster, waiting) else { return }
       let note =
         inPlace
-        ? "The old data is kept in .removed-\(database)-TIME in each node's postgres data directory. The services of "
-          + "\(stack) are starting and the secondary is being copied; see `tercet status`."
+        ? "The old data is kept in .removed-\(database)-TIME in each node's postgres data directory, until "
+          + "`tercet db prune \(database)` deletes it. The services of \(stack) are starting and the secondary is being copied; see `tercet status`."
         : "Connect with `tercet db psql \(order.copy)`; remove it with `tercet db remove \(order.copy)`."
       cluster.json ? StandardError.line("tercet: \(note)") : Terminal.standardOutput.line(note)
       if inPlace, let last = report.databases.first(where: { $0.name == database })?.backup?.lastBackup,

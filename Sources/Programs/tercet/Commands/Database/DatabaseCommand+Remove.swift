@@ -8,7 +8,8 @@ extension DatabaseCommand {
       abstract: "Stops a database and removes it from the cluster, but keeps its data.",
       discussion: """
         Asks for the database's name to be typed. No data is deleted: each node renames the database's directory to \
-        .removed-NAME-TIME. Drop the database from its stack file too, or the next deploy creates a new, empty one.
+        .removed-NAME-TIME, which `tercet db prune NAME` deletes. The database's backups end, and the existing ones stay. \
+        Drop the database from its stack file too, or the next deploy creates a new, empty one.
 
         Examples:
           tercet db remove plone
@@ -29,7 +30,8 @@ extension DatabaseCommand {
     func run(with client: OperatorClient) async throws {
       let status = try await client.operableDatabase(named: database).database
       try Question.confirm(
-        "This stops database \(database) of stack \(status.stack) and disconnects its clients.",
+        "This stops database \(database) of stack \(status.stack) and disconnects its clients."
+          + (status.backup == nil ? "" : " Its backups end."),
         byTyping: database,
         given: confirm)
       let report = try await Change(
@@ -46,7 +48,10 @@ extension DatabaseCommand {
       let lost = lostNodes.map {
         "Node \($0) is unreachable; if it has a copy, it renames the directory when it returns."
       }
-      return ["The data is kept in .removed-\(database)-TIME in each node's postgres data directory."] + lost
+      let kept =
+        "The data is kept in .removed-\(database)-TIME in each node's postgres data directory, until "
+        + "`tercet db prune \(database)` deletes it."
+      return [kept] + lost
         + [
           "If the stack file of \(stack) has \(database), drop it there, or the next deploy creates a new, empty database."
         ]

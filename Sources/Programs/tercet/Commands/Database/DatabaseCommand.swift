@@ -11,7 +11,7 @@ struct DatabaseCommand: ParsableCommand {
       Status.self, History.self, Activity.self, Psql.self, Promote.self, Restart.self, Reinit.self,
       Pause.self, Resume.self,
       Adopt.self,
-      Remove.self, Copy.self, Dump.self, Import.self, Upgrade.self, UpdateExtensions.self,
+      Remove.self, Prune.self, Copy.self, Dump.self, Import.self, Upgrade.self, UpdateExtensions.self,
       CertificateCommand.self,
     ])
 }

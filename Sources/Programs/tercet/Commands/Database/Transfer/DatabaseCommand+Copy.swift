@@ -88,7 +88,7 @@ extension DatabaseCommand {
       guard report != nil, !cluster.json else { return }
       Terminal.standardOutput.line(
         "The old data is kept in .removed-\(target)-TIME in each node's postgres data directory. If an earlier copy "
-          + "made it, the next one deletes it.")
+          + "made it, the next one deletes it. `tercet db prune \(target)` deletes it now.")
       for job in status.jobs ?? [] where job.kind == .update && job.name.hasPrefix(stack + "/") {
         Terminal.standardOutput.line("If the source runs an older version, run `tercet job run \(job.name)`.")
       }
