@@ -20,7 +20,8 @@ extension NodeVolumes {
       document.device = volume.device
       document.obstacle = uses.obstacle(toDeleting: volume.name)
       do {
-        let copies = try await localCopies(of: volume)
+        // Most volumes are the cluster's own and in use, which their files cannot change.
+        let copies = volume.isOwn && document.obstacle != nil ? [] : try await localCopies(of: volume)
         document.isForeign = try await !hasUsed(volume, copies: copies, owner: document.stack)
         if document.obstacle == nil {
           let users = self.containers(using: volume, among: containers)
@@ -60,9 +61,13 @@ extension NodeVolumes {
       }
       throw GatewayError.refused(reason: obstacle)
     }
-    let isDeleted = try await EngineDirectory(mountPoint: volume.mountPoint).discard(check: check) {
-      try await engine.removeNamedVolume(volume.name)
-    }
+    func remove() async throws -> Bool { try await engine.removeNamedVolume(volume.name) }
+    // Docker unmounts a device before it deletes the directory. After a rename it would miss that mount, and delete the
+    // device's files.
+    let isDeleted =
+      volume.device != nil
+      ? try await remove()
+      : try await EngineDirectory(mountPoint: volume.mountPoint).discard(check: check, delete: remove)
     guard isDeleted else { throw GatewayError.refused(reason: "a container uses it") }
   }
 
