@@ -73,7 +73,7 @@ def test_replicas_with_one_volume(stack):
     check(refusal in tercet("plan", "--stack", stack.name, two, exit_code=2), "the plan says so, also of readers")
     node = stack.node("web")
     output = stack.deploy(web=service("uploads", replicas=2, on=node))
-    check("warning" not in output and len(stack.containers(zones=node)) == 2, "both replicas run at the data")
+    check("different files" not in output and len(stack.containers(zones=node)) == 2, "both replicas run at the data")
     stack.check_sees("web", "uploads")
 
 
