@@ -8,8 +8,9 @@ extension Stack {
   /// The effects that name secrets. They are checked before the stack is tried, because a trial's result would tell
   /// whether a secret's content was guessed.
   package var secretEffects: [StackEffect] {
-    // `images` changes only this stack's logins and templates. The other parts have their functions below.
-    _ = Stack.init(name:services:databases:images:purger:ingress:secrets:certificates:volumes:)
+    // `images` changes only this stack's logins and templates, and `isImported` pins its replicas. The other parts have
+    // their functions below.
+    _ = Stack.init(name:services:databases:images:purger:ingress:secrets:certificates:volumes:isImported:)
     let mounted = services.flatMap { $0.template.secrets ?? [] }
     return (secrets ?? []).map { .definesSecret($0.id) } + mounted.map { .readsSecret($0.id) }
       + databases.flatMap(\.secretEffects) + certificateSecretEffects + volumeSecretEffects
