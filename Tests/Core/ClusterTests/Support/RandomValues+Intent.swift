@@ -36,7 +36,8 @@ extension RandomValues {
     case 15: bool() ? .forget(node: text()) : .endDeployment(uint(), stack: text())
     case 16: bool() ? .raise(FeatureLevel(rawValue: uint())) : .elapsed(deadline: text(), duration())
     case 17: bool() ? .done(list { $0.taskID() }) : .handOver(serviceName(), list { $0.keptRoute() })
-    case 18: .failed(list { $0.taskID() })
+    case 18:
+      bool() ? .failed(list { $0.taskID() }) : .slotData(taskID(), formerNode: optional { "n" + $0.text() })
     case 19: .takeOver(database: text(), on: text())
     case 20: .release(serviceName(), from: text())
     case 21: .network(networkChange())

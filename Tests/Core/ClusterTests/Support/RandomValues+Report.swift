@@ -23,6 +23,7 @@ extension RandomValues {
     report.challenges = list { $0.uint() }
     report.unheard = optional { $0.texts() }
     report.markedVolumes = list { $0.volumeConfirmation() }
+    report.anonymousVolumes = list { $0.anonymousVolume() }
     report.volumeSteps = list { $0.volumeStepReport() }
     let epoch = uint()
     let request = uint()

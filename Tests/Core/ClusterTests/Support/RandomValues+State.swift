@@ -12,10 +12,33 @@ extension RandomValues {
     return task
   }
 
+  mutating func slotData() -> SlotData {
+    var data = SlotData.blank
+    data.slot = int()
+    data.node = text()
+    data.task = taskID()
+    data.index = uint()
+    data.formerNode = optional { $0.text() }
+    return data
+  }
+
+  mutating func anonymousVolume() -> AnonymousVolume {
+    let identity = TaskIdentity(service: serviceName(), slot: int(), revision: 0)
+    var volume = AnonymousVolume(name: text(), target: text(), task: taskID(), identity: identity)
+    volume.task = taskID()
+    volume.isWritten = bool()
+    volume.keptMilliseconds = optional { Int64($0.uint() >> 2) + 1 }
+    volume.isSuperseded = bool()
+    volume.hasWorked = bool()
+    return volume
+  }
+
   mutating func serviceState() -> ServiceState {
     var state = ServiceState(specification: service(), revision: uint())
     state.keptRoutes = list { $0.keptRoute() }
     state.isLeaving = bool()
+    state.createdAt = uint()
+    state.slotData = list { $0.slotData() }
     state.replicaPlacement = optional { $0.bool() ? .pinned : .split }
     state.previousRevision = optional { $0.uint() }
     state.rollbackRevision = optional { $0.uint() }
