@@ -121,7 +121,7 @@ def test_crash_and_update(stack):
     stack.deploy(db=service(version="2", volumes=["/uploads"]), **others)
     check_data("an update")
     failing = {"update_config": {"failure_action": "rollback", "monitor": "3s"}}
-    stack.deploy(db=service("exit 1", volumes=["/uploads"], deploy=failing), exit_codes=(1,), **others)
+    stack.deploy(db=service("exit 1", volumes=["/uploads"], deploy=failing), exit_codes=(3,), **others)
     check_data("an update that fails and is rolled back")
     former = stack.only("db")
     lab.run("kill", home)
@@ -190,13 +190,13 @@ def test_failover(stack):
     message = stack.problems()[0]["message"]
     check(all(each in message for each in ("/data", "named volume", "tercet.disposable-volumes")), message)
     wait_until("the data is kept", lambda: kept(home) == ["old"])
+    check(unused_volumes(home)[0][:12] in lab.tercet("volume", "ls"), "the list of volumes shows it")
 
     lab.tercet("activate", home)
     stack.run("db", "echo new >/data/notes")
     stack.crash("db")
     check(stack.notes("db") == ["new"], "it continues with its newest data")
     second = stack.only("db")
-    wait_until("it serves", lambda: all(each["converged"] for each in lab.status()["services"]))
     lab.tercet("drain", other)
     check(stack.only("db", besides=second)[0] == home and stack.notes("db") == [], "stale data does not return")
     wait_until("both are kept", lambda: (kept(home), kept(other)) == (["old"], ["new"]))

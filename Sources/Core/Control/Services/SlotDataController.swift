@@ -55,12 +55,9 @@ extension ControllerInput {
     return found
   }
 
-  /// The newest of a slot's current volumes, a written one if there is any. The volume of a running task may have been
-  /// written since its node's report.
+  /// The newest of a slot's current volumes. An unwritten one counts: its task may have written just before it ended.
   func currentVolume(of name: ServiceName, slot: Int) -> (node: String, volume: AnonymousVolume)? {
-    currentVolumes(of: name).filter { $0.volume.slot == slot }.max {
-      ($0.volume.isWritten ? 1 : 0, $0.volume.task) < ($1.volume.isWritten ? 1 : 0, $1.volume.task)
-    }
+    currentVolumes(of: name).filter { $0.volume.slot == slot }.max { $0.volume.task < $1.volume.task }
   }
 }
 

@@ -10,7 +10,7 @@ extension ServiceReconciler {
     case ready([AnonymousVolume])
   }
 
-  func inheritance(of task: DesiredTask, _ state: State) -> Inheritance {
+  func inheritance(of task: DesiredTask, _ pass: Pass, _ state: State) -> Inheritance {
     let volumes = anonymousVolumes.filter { $0.isOf(task.service, slot: task.slot) }
     guard !volumes.isEmpty, let service = state.services[task.service], service.passesOnVolumes,
       !startsBesidePredecessor(task, in: service, state)
@@ -26,7 +26,21 @@ extension ServiceReconciler {
     if launching.contains(where: { $0.service == task.service && $0.slot == task.slot }) { return .pending }
     if orphans.contains(where: { !isAwaitedForVolumes($0, in: service) }) { return .ready([]) }
     guard orphans.isEmpty, volumes.allSatisfy(\.isKept) else { return .pending }
-    return .ready(volumes.filter { $0.isWritten && service.isCurrent($0, on: node) })
+    return .ready(
+      volumes.filter {
+        $0.isWritten && service.isCurrent($0, on: node) && !isOvertaken($0, in: service, pass)
+      })
+  }
+
+  /// Whether another node reports later data of the slot. The log misses a task that has left soon after its first write.
+  private func isOvertaken(_ volume: AnonymousVolume, in service: ServiceState, _ pass: Pass) -> Bool {
+    guard service.specification.mode != .global else { return false }
+    return pass.others.contains { report in
+      report.anonymousVolumes.contains {
+        $0.sharesPlace(with: volume) && $0.task > volume.task && $0.isWritten && $0.hasWorked
+          && service.isCurrent($0, on: report.description.name)
+      }
+    }
   }
 
   /// Whether the log has another task in the slot that goes on using its own volumes: one on this node, or the task

@@ -11,7 +11,7 @@ extension ServiceReconciler {
       if own.startsOnce, holdsBack(job: own.task, containers, state, at: pass.now) { continue }
       guard case .launching(let imageFailure)? = records[own.id]?.stage, !own.task.isDone,
         !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, pass, state),
-        case .ready(let volumes) = inheritance(of: own.task, state),
+        case .ready(let volumes) = inheritance(of: own.task, pass, state),
         var launch = state.launch(of: own.task, cluster: cluster)
       else { continue }
       launch.imageFailure = imageFailure

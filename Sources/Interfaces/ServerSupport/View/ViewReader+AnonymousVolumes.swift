@@ -18,7 +18,7 @@ extension ViewReader {
       return Problem(
         .serviceBeganEmpty,
         """
-        service \(name) began on \(task.node) without \(loss.text); to keep such data, mount a named volume there; \
+        service \(name) runs on \(task.node) without \(loss.text); to keep such data, mount a named volume there; \
         if it is only a cache, set the label `\(Service.disposableVolumesLabel): "true"`; \
         `tercet volume ls` shows the kept files, and `tercet volume rm` deletes them
         """, subject: "\(name)", node: loss.node)
@@ -40,6 +40,8 @@ extension ViewReader {
         state.nodes.has(node),
         service.template(of: task.revision)?.hasOwnMount(at: volume.target) == false
       else { return false }
+      // The slot has continued with an earlier volume, although a task had worked with this one.
+      if node != task.node, volume.isKept, volume.hasWorked { return true }
       return volume.firstTask < (mounted.first { $0.target == volume.target }?.firstTask ?? task.id)
     }
     if let (node, volume) = left.max(by: { $0.volume.task < $1.volume.task }) {
