@@ -16,13 +16,15 @@ extension VolumeList {
     for volume in volumes {
       let users = volume.writers + volume.readers.map { "\($0) (reads)" }
       let unused = volume.stack.map { "unused (stack \($0))" } ?? "unused"
-      for node in volume.nodes.isEmpty ? ["-"] : volume.nodes {
+      // The log has no home for a volume that services only read, or that each replica had for itself.
+      let nodes = volume.nodes.isEmpty ? volume.ownVolumes.map(\.node) : volume.nodes
+      for node in nodes.isEmpty ? ["-"] : nodes {
         table.add([
           volume.name, node, volume.copy(on: node)?.size ?? (unreachable?[node] == nil ? "-" : "?"),
           volume.lastBackup(now: now), users.isEmpty ? unused : users.joined(separator: ", "),
         ])
       }
-      for copy in volume.copies ?? [] where copy.kind != .volume || !volume.nodes.contains(copy.node) {
+      for copy in volume.copies ?? [] where copy.kind != .volume || !nodes.contains(copy.node) {
         others.add([volume.name, copy.node, copy.size, volume.state(of: copy), copy.path ?? "-"])
       }
     }

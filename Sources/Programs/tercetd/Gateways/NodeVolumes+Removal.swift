@@ -22,7 +22,7 @@ extension NodeVolumes {
       do {
         // Most volumes are the cluster's own and in use, which their files cannot change.
         let copies = volume.isOwn && document.obstacle != nil ? [] : try await localCopies(of: volume)
-        document.isForeign = try await !hasUsed(volume, copies: copies, owner: document.stack)
+        document.isForeign = try await !hasUsed(volume, copies: copies)
         if document.obstacle == nil {
           let users = self.containers(using: volume, among: containers)
           document.awaitsContainers = !users.isEmpty && users.allSatisfy(\.isOwn)
@@ -78,7 +78,7 @@ extension NodeVolumes {
 
   /// A volume that existed before its service has no label of the cluster. Another node may have an unrelated volume of
   /// the same name, as from an earlier Compose project.
-  private func hasUsed(_ volume: NamedVolume, copies: [VolumeCopies.Copy], owner: String?) async throws
+  private func hasUsed(_ volume: NamedVolume, copies: [VolumeCopies.Copy]) async throws
     -> Bool
   {
     if volume.isOwn { return true }
@@ -98,9 +98,7 @@ extension NodeVolumes {
       default: break
       }
     }
-    let nodes = state.nodes(thatUsed: volume.name)
-    // The log does not follow the tasks of a global service, which use the stack's own volume on every node.
-    return nodes.isEmpty ? owner != nil : nodes.contains(node)
+    return state.nodes(thatUsed: volume.name).contains(node)
   }
 
   private func containers(using volume: NamedVolume, among all: [MountingContainer]) -> [MountingContainer] {

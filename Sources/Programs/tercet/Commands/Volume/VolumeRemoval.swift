@@ -65,7 +65,7 @@ struct VolumeRemoval {
     for found in volume.engineVolumes ?? [] {
       let place = "\(volume.name) on \(found.node)"
       if found.isForeign {
-        lines.append("\(place) stays, because the cluster has not used that node's volume")
+        lines.append("\(place) stays, because nothing shows that the cluster has written to it there")
       } else if let device = found.device {
         lines.append("\(place), without its files in \(device)")
       } else {
