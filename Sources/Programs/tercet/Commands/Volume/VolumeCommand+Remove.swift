@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
+import Support
 
 extension VolumeCommand {
   struct Remove: ClusterCommand {
@@ -94,7 +95,10 @@ extension VolumeCommand {
       await delete(removal, into: &report, client)
       cluster.show(
         report, or: "deleted \(Self.text(count: report.deleted.count + report.deletedAnonymous.count))")
-      let failures = Self.lines(about: report.spared) + Self.lines(aboutSilent: report.unreachable)
+      var failures = Self.lines(about: report.spared) + Self.lines(aboutSilent: report.unreachable)
+      failures += (list.stoppingServices ?? []).filter(isChosen(service:)).map {
+        "a container of \($0) has not stopped, and may leave an anonymous volume"
+      }
       guard !failures.isEmpty else { return }
       throw CommandFailure(
         .error, "not everything was deleted; repeat the command later" + failures.map { "\n  \($0)" }.joined()
@@ -118,12 +122,12 @@ extension VolumeCommand {
     private func surveyOnceContainersHaveStopped(_ client: OperatorClient) async throws -> (
       VolumeList, VolumeRemoval
     ) {
-      let deadline = ContinuousClock.now + timeout.duration
-      var hasSaid = false
-      while ContinuousClock.now < deadline, try await awaitsContainers(client) {
-        if !hasSaid { StandardError.line("waiting for the containers of removed services to stop") }
-        hasSaid = true
-        try await Task.sleep(for: .seconds(1))
+      if try await awaitsContainers(client) {
+        StandardError.line("waiting for the containers of removed services to stop")
+        // After the time limit, the survey names each container that is left as an obstacle.
+        _ = try await waitUntil(every: .seconds(1), within: timeout.duration) {
+          try await !awaitsContainers(client)
+        }
       }
       let list = try await survey(client, measuringFor: 5)
       guard list.volumes.isEmpty, list.anonymousVolumes?.isEmpty != false else {
