@@ -1,4 +1,5 @@
 import Cluster
+import Foundation
 import TestTraits
 import Testing
 import VolumeStore
@@ -25,6 +26,8 @@ struct EngineDirectoryTests {
       #expect(
         try await VolumeCopies(host: node.host, plan: VolumePlan(), mounted: []).copies(of: "shop_data")
           .allSatisfy { $0.path.hasSuffix(".deleted") })
+      // The node's own checks run in the volume's directory.
+      try FileManager.default.createDirectory(atPath: node.data, withIntermediateDirectories: false)
     }
   }
 

@@ -1,12 +1,13 @@
 """Backups end only on request, and commands delete what a removed stack has left on the nodes."""
 
 import json
+import os
 import subprocess
+from contextlib import contextmanager
 
 import lab
 import pytest
 import servers
-from backed_up import meanwhile
 from checks import check, step
 from timing import within
 from volume_lab import fails, keep_export, own_lab, problems, shared_lab, shell
@@ -188,30 +189,48 @@ def test_removed_stack_is_deleted(stack):
     check(not any(stack.directory("files", stack.node("app")).iterdir()) and not stack.causes(), "it starts anew")
 
 
+@contextmanager
+def unanswered(*arguments):
+    """Runs the block while the command asks for a confirmation, and then confirms. The result gets its `output`."""
+    keyboard, terminal = os.openpty()
+    command = [lab.SCRIPT, "exec", "c", "timeout", "120", "tercet", *arguments]
+    with subprocess.Popen(command, stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        try:
+            question = b""
+            while not question.endswith(b"[y/N] ") and (byte := process.stdout.read(1)):
+                question += byte
+            check(question.endswith(b"[y/N] "), f"the command asks ({question.decode()})")
+            yield process
+            os.write(keyboard, b"y\n")
+            process.output = process.stdout.read().decode()
+        finally:
+            os.close(keyboard)
+            os.close(terminal)
+
+
 @shared_lab
-def test_removal_races_with_deploy(stack):
-    """A volume that a deploy takes back is either whole, or was deleted before the service started."""
-    for delay in range(4):
-        stack.deploy(app=service("files"))
-        stack.write("app", "files")
-        stack.wait_until_marked("files")
-        stack.remove()
-        script = f"sleep 0.{delay * 2}; tercet deploy --detach --stack {stack.name} {stack.file(app=service('files'))}"
-        with meanwhile(lab.run, "exec", "c", "sh", "-c", script):
-            command = [lab.SCRIPT, "exec", "c", "tercet", "volume", "rm", stack / "files", "--yes"]
-            removal = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-        print(removal.stdout, removal.stderr)
-        if "its record stays" in removal.stderr:
-            tercet("volume", "accept", stack / "files", "--yes")
-        stack.wait_until_ready()
-        if removal.returncode != 0 and "its record stays" not in removal.stderr:
-            stack.check_sees("app", "files")
-        stack.write("app", "files", text="second")
-        stack.check_sees("app", "files")
-        check(
-            shell(stack.directory("files", stack.node("app")).parent, "ls -d _data*").split() == ["_data"],
-            "it is whole",
-        )
+def test_removal_yields_to_a_deploy(stack):
+    """A deploy takes the volume back while `volume rm` asks. Later, a deletion is interrupted and repeated."""
+    slow = service("files") | {"stop_signal": "SIGWINCH", "stop_grace_period": "5s"}
+    stack.deploy(app=slow)
+    stack.write("app", "files")
+    stack.wait_until_marked("files")
+    directory = stack.directory("files", stack.node("app"))
+    tercet("rm", "--yes", stack.name)
+    # Without a task, only the state shows that the volume is in use.
+    with unanswered("volume", "rm", stack / "files") as removal:
+        check(not stack.containers("--all"), "it has waited for the container to stop")
+        stack.deploy(app=service("files", replicas=0))
+    check(removal.returncode == 1 and "it is used by" in removal.output, f"the node refuses ({removal.output})")
+    stack.deploy(app=service("files"))
+    stack.check_sees("app", "files")
+
+    step("A deletion is interrupted")
+    stack.remove()
+    shell(directory.parent, "mv _data _data.deleted")
+    check("is missing" in tercet("volume", "ls", stack / "files"), "the rest does not pass for data")
+    tercet("volume", "rm", stack / "files", "--yes")
+    check(not directory.parent.exists() and not docker_volumes(stack), "the next command deletes it")
 
 
 @shared_lab

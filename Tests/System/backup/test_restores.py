@@ -183,7 +183,7 @@ def test_major_upgrade(site):
     first, label = state()["stanza"], listing()[0]["label"]
     # Debian 12's pgBackRest does not know Postgres 18, so the checks pass only without `backup:`.
     settings, site.settings = site.settings, {}
-    site.deploy()
+    site.deploy("--prune")
     cluster.tercet("db", "upgrade", NAME, "--to", "18")
     site.deploy(**settings)
     within(30, "archiving needs a restart", lambda: has_problem("pending restart on a"), interval=0.2)
