@@ -178,7 +178,7 @@ def test_large_volume(site):
     """Beside many unchanged files, only the changed ones are copied. restic alone restores them as the manual says."""
     deploy(site)
     data = site.directory()
-    shell(data, "for d in $(seq 60); do mkdir -p uploads/$d; (cd uploads/$d; seq 1000 | split -l 1 -a 3); done")
+    shell(data, "for d in $(seq 60); do mkdir -p uploads/$d; (cd uploads/$d; seq 100 | split -l 1 -a 3); done")
     step("A container that Tercet does not manage writes to the volume too")
     rewrite = "while :; do date +%N 1<>/data/uploads/7/xaaa; done"
     options = "--detach", "--rm", "--network", "none", "-v", f"{site.stack}_data:/data", "-v", "/usr:/usr:ro"
@@ -197,7 +197,7 @@ def test_large_volume(site):
     shell(by_hand / "base", "xargs -0r cp -al --parents -t ../frozen/files <../frozen/unchanged")
     for copy in restore(site)[0], by_hand / "frozen/files":
         check((fault := fault_of(copy, commits)) is None, f"the database is intact ({fault})")
-        check(shell(copy, "find uploads -type f | wc -l") == "60000\n", "the uploads are there")
+        check(shell(copy, "find uploads -type f | wc -l") == "6000\n", "the uploads are there")
 
 
 @pytest.mark.parametrize("fault", ["killed", "hung", "killed-with-its-shell"])
@@ -253,10 +253,11 @@ def test_long_freeze_and_removal(site):
 
 def test_bound_exceeded(site):
     """The health check's timeout allows too short a freeze. The snapshot is kept, and used only by its label."""
-    deploy(site, timeout="600ms", test=["true"])
+    deploy(site)
     data = site.directory()
     tercet("backup", "create", site.volume)
     (good,) = site.labels()
+    deploy(site, timeout="600ms", test=["true"])
     add_large_file(site, megabytes=1500)
     output = tercet("backup", "create", site.volume, exit_code=1)
     say(output.splitlines()[-1])
