@@ -55,7 +55,9 @@ extension ClusterSimulation {
     let own = model.volumes(on: index).filter { $0.isOf(task.service, slot: task.slot) }
     // The node does not know yet of a container that its former process has asked for.
     guard !own.contains(where: { orphanedStarts.contains($0.task) }) else { return }
-    let last = own.max { $0.keptMilliseconds ?? .max < $1.keptMilliseconds ?? .max }
+    let last = own.filter { model.truths[$0.name]?.isFollowed == false }.max {
+      $0.keptMilliseconds ?? .max < $1.keptMilliseconds ?? .max
+    }
     let siblings = state.tasks.values.filter {
       $0.service == task.service && $0.slot == task.slot && $0.id != task.id
     }

@@ -148,7 +148,7 @@ extension Scenario {
     case tightMemory
     /// A single replica that must never run twice.
     case scheduler(SchedulerKind)
-    /// The images of the example and of the background stack declare a `VOLUME`.
+    /// The images of the example, the cron job and the background stack declare a `VOLUME`.
     case anonymousVolumes(AnonymousVolumeKind)
   }
 

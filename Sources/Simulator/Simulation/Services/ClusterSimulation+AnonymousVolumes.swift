@@ -9,15 +9,17 @@ public enum AnonymousVolumeKind: String, Hashable, Sendable, CaseIterable {
   case disposable
 }
 
-/// The anonymous volumes on all machines. Every image of the example and of the background stack declares one.
+/// The anonymous volumes on all machines. The images of the example, the cron job and the background stack declare one.
 struct AnonymousVolumeModel: Sendable {
   static let target = "/data"
 
   /// The facts about a volume that its driver learns late, or never.
   struct Truth: Hashable, Sendable {
     var isWritten = false
-    /// Another machine has had a container of the slot since this volume's last task began.
+    /// Since this volume's last task began, the slot has had a container on another machine.
     var isContested = false
+    /// A container of the slot that had another volume has ended later on this machine.
+    var isFollowed = false
   }
 
   struct Slot: Hashable, Comparable, Sendable {
@@ -61,8 +63,9 @@ struct AnonymousVolumeModel: Sendable {
 
 extension ClusterSimulation {
   func declaresVolume(_ launch: TaskLaunch) -> Bool {
-    anonymous != nil
-      && [ExampleStack.web.stack, ExampleStack.backgroundStackName].contains(launch.task.service.stack)
+    let stacks = [ExampleStack.web.stack, ExampleStack.cron.stack, ExampleStack.backgroundStackName]
+    return anonymous != nil && stacks.contains(launch.task.service.stack)
+      && !launch.template.hasOwnMount(at: AnonymousVolumeModel.target)
   }
 
   /// An engine is about to create a container. One version in four never writes.
@@ -106,6 +109,9 @@ extension ClusterSimulation {
       return AnonymousVolume.TaskEnd(hasFailed: !hasSucceeded, runTime: runTime)
     }
     var ledger = model.volumes(on: index)
+    for earlier in ledger where earlier.isKept && earlier.sharesPlace(with: volume) {
+      anonymous?.truths.update(earlier.name) { $0.isFollowed = true }
+    }
     ledger.noteReleased(
       volume.name, isWritten: model.isWritten(volume), after: end, atMilliseconds: now.nanoseconds / 1_000_000
     )
