@@ -97,6 +97,6 @@ private struct CheckTimes: Decodable {
     let timeout = config.healthcheck?.timeout.flatMap { $0 > 0 ? $0 : nil } ?? 30_000_000_000
     let times = (health.checks ?? []).compactMap(\.nanoseconds).sorted()
     let usual = times.isEmpty ? 0 : max(0, times[times.count / 2])
-    return .nanoseconds(max((timeout - usual) / 2, timeout / 10))
+    return .milliseconds(max(1, max((timeout - usual) / 2, timeout / 10) / 1_000_000))
   }
 }

@@ -277,7 +277,7 @@ def test_bound_exceeded(site):
 
 def test_appends_and_additions(site):
     """A log and uploads cause no freeze."""
-    upload = "while :; do n=$((n + 1)); head -c 5000 /dev/urandom >/data/upload-$n; busybox sleep 0.05; done"
+    upload = "while :; do n=$$((n + 1)); head -c 5000 /dev/urandom >/data/upload-$$n; busybox sleep 0.05; done"
     site.keys = {"command": ["sh", "-c", f"trap exit TERM; httpd -f -p {PORT} -h /srv & {upload}"]}
     site.deploy()
     site.wait_until_served()
