@@ -56,7 +56,7 @@ extension Intent {
     switch self {
     case .raise(let level): level
     case .deploy(let stack) where stack.isImported != nil: .pinsReplicas
-    case .volume(.endSearch): .searchesVolumes
+    case .volume(.endSearches): .searchesVolumes
     case .volume(.forget): .forgetsVolumes
     case .slotData: .keepsAnonymousVolumes
     default: .first

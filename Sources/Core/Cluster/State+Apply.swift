@@ -69,7 +69,9 @@ extension State {
     if case .databaseChange(_, .acknowledged) = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
     if case .volume(.confirm) = proposal.intent { return }
-    if case .volume(.endSearch(_, _, node: nil)) = proposal.intent { return }
+    if case .volume(.endSearches(let results)) = proposal.intent, results.allSatisfy({ $0.node == nil }) {
+      return
+    }
     if case .slotData = proposal.intent { return }
     if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }

@@ -18,8 +18,7 @@ extension State {
     case .accept(let name, let node): return accept(volume: name, on: node)
     case .confirm(let confirmation, let node): return storage.confirm(confirmation, from: node)
     case .forget(let name): return storage.forget(volume: name)
-    case .endSearch(let name, let index, let node):
-      return storage.endSearch(for: name, since: index, on: node)
+    case .endSearches(let results): return storage.endSearches(with: results)
     case .beginBatch(let goal): return beginBatch(goal, proposal)
     case .cancelBatch(let id):
       return cancelBatch(id, because: "an operator cancelled it", time: time)
@@ -134,10 +133,8 @@ extension State {
   ///
   /// - Parameter located: by volume, the node on which its data was found.
   public mutating func assumeSearchesEnded(located: [String: String] = [:]) {
-    for volume in localVolumes.values {
-      guard let index = volume.searchedSince else { continue }
-      _ = storage.endSearch(for: volume.name, since: index, on: located[volume.name])
-    }
+    let results = localVolumes.values.compactMap { $0.searchResult(located[$0.name]) }
+    _ = storage.endSearches(with: results)
     if !located.isEmpty { storage.locateVolumes() }
   }
 

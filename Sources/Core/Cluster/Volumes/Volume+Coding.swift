@@ -67,9 +67,7 @@ extension VolumeChange: WireRecord {
         if case .confirm(let confirmation, let node) = $0 { (confirmation, node) } else { nil }
       }
       $0.add(8, at: 1, Self.forget) { if case .forget(let source) = $0 { source } else { nil } }
-      $0.add(9, at: 1, 2, 3, Self.endSearch) {
-        if case .endSearch(let source, let index, let node) = $0 { (source, index, node) } else { nil }
-      }
+      $0.add(9, at: 1, Self.endSearches) { if case .endSearches(let results) = $0 { results } else { nil } }
       $0.add(20, Self.beginBatch) { if case .beginBatch(let goal) = $0 { goal } else { nil } }
       $0.add(21, Self.cancelBatch) { if case .cancelBatch(let id) = $0 { id } else { nil } }
       $0.add(22, at: 1, 2, Self.advanceBatch) {

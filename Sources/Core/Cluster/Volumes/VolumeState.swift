@@ -114,8 +114,7 @@ public enum VolumeChange: Hashable, Sendable {
   case cancelBatch(Index)
   // MARK: Decisions of the leader
   case confirm(VolumeConfirmation, node: String)
-  /// The result of the `VolumeSearch` that began at this entry: the node with the data, if there is one.
-  case endSearch(source: String, since: Index, node: String?)
+  case endSearches([VolumeSearch.Result])
   /// By `VolumeStep.id`.
   case endStep(String, BackupOutcome)
   /// The state decides how it goes on; the summary is only for the history.
@@ -127,7 +126,9 @@ public enum VolumeChange: Hashable, Sendable {
       "accept the data of volume \(source.prefix(255)) on \(node?.prefix(63) ?? "its node")"
     case .confirm(let confirmation, let node): "node \(node) has marked volume \(confirmation.source)"
     case .forget(let source): "forget volume \(source.prefix(255))"
-    case .endSearch(let source, _, let node): "volume \(source) has data on \(node ?? "no single node")"
+    case .endSearches(let results):
+      "found the data of "
+        + results.filter { $0.node != nil }.list { "volume \($0.source) on \($0.node ?? "")" }
     case .beginBatch(let goal): goal.summary
     case .cancelBatch(let id): "cancel batch \(id)"
     case .advanceBatch(let id, let summary): "batch \(id): \(summary)"

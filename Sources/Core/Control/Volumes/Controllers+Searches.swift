@@ -7,27 +7,35 @@ extension Controllers {
 
   /// Ends the search for each new volume's data once the nodes' answers are clear, and otherwise says what is missing.
   mutating func decideSearches(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    for search in input.state.storage.searches {
-      guard let volume = input.state.localVolumes[search.source], let index = volume.searchedSince,
-        let id = volume.searchProof?.searchID
-      else { continue }
-      let isOverdue = timers.hasHeld(.volumeSearched(volume: search.source), for: Self.searchPatience, &pass)
-      let verdict = search.verdict { node in
-        guard let answer = outcome(of: id, on: node, input) else {
-          return search.isRepeated && isOverdue ? false : nil
-        }
-        return answer.verdict == .succeeded
+    let results = input.state.storage.searches.compactMap { result(of: $0, input, &pass) }
+    if !results.isEmpty { pass.propose(.volume(.endSearches(results))) }
+  }
+
+  /// Nil while the search goes on.
+  private mutating func result(
+    of search: VolumeSearch, _ input: ControllerInput, _ pass: inout ControllerPass
+  )
+    -> VolumeSearch.Result?
+  {
+    guard let volume = input.state.localVolumes[search.source], let id = volume.searchProof?.searchID else {
+      return nil
+    }
+    let isOverdue = timers.hasHeld(.volumeSearched(volume: search.source), for: Self.searchPatience, &pass)
+    let verdict = search.verdict { node in
+      guard let answer = outcome(of: id, on: node, input) else {
+        return search.isRepeated && isOverdue ? false : nil
       }
-      switch verdict {
-      case .anywhere: pass.propose(.volume(.endSearch(source: search.source, since: index, node: nil)))
-      case .found(let node):
-        pass.propose(.volume(.endSearch(source: search.source, since: index, node: node)))
-      case .unanswered where !isOverdue: continue
-      case .unanswered, .ambiguous: break
-      }
+      return answer.verdict == .succeeded
+    }
+    switch verdict {
+    case .anywhere: return volume.searchResult(nil)
+    case .found(let node): return volume.searchResult(node)
+    case .unanswered where !isOverdue: return nil
+    case .unanswered, .ambiguous:
       if let obstacle = search.obstacle(after: verdict) {
         pass.note(.volumeUnlocated, "\(obstacle)", subject: search.source)
       }
+      return nil
     }
   }
 }

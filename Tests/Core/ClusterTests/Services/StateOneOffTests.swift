@@ -60,6 +60,9 @@ struct StateOneOffTests {
     var stored = template()
     stored.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
     replica.accept(.deploy(shop(stored, replicas: 0)))
+    #expect(replica.apply(.oneOff(.run(shopWeb, node: "b"))).isRefused, "the volume's search has not ended")
+    replica.accept(
+      .volume(.endSearches(replica.state.localVolumes.values.compactMap { $0.searchResult(nil) })))
     _ = try add(.run(shopWeb, node: "b"))
     replica.accept(.scale(shopWeb, replicas: 1))
     #expect(replica.state.oneOffNodes(for: shopWeb) == ["b"])

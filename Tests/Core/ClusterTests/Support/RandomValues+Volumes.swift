@@ -31,7 +31,9 @@ extension RandomValues {
     case 10: .cancelBatch(uint())
     case 11: .advanceBatch(uint(), summary: text())
     case 12: .forget(source: text())
-    case 13: .endSearch(source: text(), since: uint(), node: optional { $0.text() })
+    case 13:
+      .endSearches(
+        list { VolumeSearch.Result(source: $0.text(), since: $0.uint(), node: $0.optional { $0.text() }) })
     default: .endStep(text(), backupOutcome())
     }
   }

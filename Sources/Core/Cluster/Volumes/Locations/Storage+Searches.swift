@@ -24,6 +24,13 @@ extension LocalVolume {
   /// The key tells the answers to one search from those to the next.
   public var searchProof: VolumeProof? { searchedSince.map { .search(for: name, key: $0) } }
 
+  /// Nil unless a search is under way.
+  ///
+  /// - Parameter node: the node that has the data; nil if the services may start anywhere.
+  public func searchResult(_ node: String?) -> VolumeSearch.Result? {
+    searchedSince.map { VolumeSearch.Result(source: name, since: $0, node: node) }
+  }
+
   /// Whether no task has written to the volume, and nobody has said where its data is.
   fileprivate var isUnplaced: Bool {
     slots.isEmpty && releasedFrom == nil && homes.allSatisfy { $0.role == .planned }
@@ -87,15 +94,19 @@ extension Storage {
     services[service]?.mounts(anyOf: [name], writing: true) ?? false
   }
 
-  /// - Parameter node: the node that has the data; nil if the services may start anywhere.
-  mutating func endSearch(for name: String, since index: Index, on node: String?) -> Outcome {
-    guard localVolumes[name]?.searchedSince == index, node.map(nodes.has) ?? true else { return .unchanged }
-    localVolumes.update(name) { volume in
-      volume.searchedSince = nil
-      volume.wasSearched = true
-      if let node { volume.relocate(from: volume.homes.map(\.node), to: node, marked: nil) }
+  /// A result counts only for the search that it answers.
+  mutating func endSearches(with results: [VolumeSearch.Result]) -> Outcome {
+    let current = results.filter { result in
+      localVolumes[result.source]?.searchedSince == result.since && result.node.map(nodes.has) ?? true
     }
-    return .accepted
+    for result in current {
+      localVolumes.update(result.source) { volume in
+        volume.searchedSince = nil
+        volume.wasSearched = true
+        if let node = result.node { volume.relocate(from: volume.homes.map(\.node), to: node, marked: nil) }
+      }
+    }
+    return current.isEmpty ? .unchanged : .accepted
   }
 }
 

@@ -1,3 +1,5 @@
+public import WireFormat
+
 /// The question where a named volume's data is, for a volume that the cluster has not placed yet.
 ///
 /// Compose, Swarm or an operator may have filled the volume on any node. The nodes answer before its first task is
@@ -20,6 +22,15 @@ public struct VolumeSearch: Hashable, Codable, Sendable {
     case found(node: String)
     case ambiguous(nodes: [String])
     case unanswered(nodes: [String])
+  }
+
+  /// The end of a search, as the log has it.
+  public struct Result: Hashable, Sendable {
+    var source: String
+    /// See `LocalVolume.searchedSince`.
+    var since: UInt64
+    /// The node that has the data; nil if the services may start anywhere.
+    var node: String?
   }
 
   /// - Parameter hasFiles: a node's answer; nil if it has given none.
@@ -47,5 +58,15 @@ public struct VolumeSearch: Hashable, Codable, Sendable {
       "volume \(source) is new to the cluster, and may have data on \(nodes.joined(separator: " or ")), which did "
         + "not answer; wait for that, or choose the volume's node with \(command)"
     }
+  }
+}
+
+extension VolumeSearch.Result: WireRecord {
+  public static let blank = Self(source: "", since: 0)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &source)
+    coder.field(2, &since)
+    coder.field(3, &node)
   }
 }
