@@ -179,6 +179,7 @@ struct UnhealthyTaskTests {
         ]
       case .volume, .pin:
         $0.template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
+        if obstacle == .volume { $0.labels = [Setting("tercet.movable", "true")] }
         $0.update.order = obstacle == .pin ? .startFirst : .stopFirst
       }
     }

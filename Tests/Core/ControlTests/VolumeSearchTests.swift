@@ -103,7 +103,7 @@ struct VolumeSearchTests {
   @Test("a job's first run goes to the data")
   func job() {
     var scene = Self.scene(filled: "b2")
-    scene.accept(.stateful { $0.job = Job() })
+    scene.accept(.stateful { $0.job = Job(runsOnDeploy: true) })
     for _ in 1...5 { scene.act(after: .seconds(1)) }
     #expect(scene.places == ["b2"])
   }

@@ -180,7 +180,7 @@ struct VolumeTests {
 
   @Test("replicas return to their previous nodes unless that harms the spread over zones")
   func replicas() {
-    var scene = Self.scene()
+    var scene = Self.scene(.stateful { $0.labels = [Setting("tercet.movable", "true")] })
     scene.change(.scale(.web, replicas: 2), .scale(.web, replicas: 0), .scale(.web, replicas: 2))
     #expect(scene.places == ["b1", "a1"])
     scene.change(.drain(node: "a1"))

@@ -99,8 +99,9 @@ struct ReconcilerTests {
     var template = TaskTemplate(image: "shop:1")
     template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
     template.mounts[0].isReadOnly = isReadOnly
-    let service = Service(
+    var service = Service(
       name: "web", template: template, mode: .replicated(replicas), update: UpdatePolicy(order: order))
+    service.placement.constraints = [Constraint(attribute: .hostname, isEqual: true, value: "a")]
     subject.commit(.register(Self.node), .deploy(Stack(name: "shop", services: [service])))
     let revision = subject.manager.state.services[Self.web]!.revision
     subject.commit(

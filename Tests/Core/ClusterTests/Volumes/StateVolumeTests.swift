@@ -74,8 +74,8 @@ struct StateVolumeTests {
       .remove(stack: "shop"),
     ])
   func coding(intent: Intent) throws {
-    var replica = Self.replica()
-    replica.accept(intent)
+    var replica = Self.replica(level: .minimum)
+    replica.accept(intent, .raise(.current))
     #expect(try Intent(decoding: intent.encoded()) == intent)
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
   }
@@ -84,7 +84,7 @@ struct StateVolumeTests {
   func limit(excess: Int) {
     var replica = Self.replica()
     let others = (1..<LocalVolume.maximumUnused + excess).map {
-      Service(name: "s\($0)", template: Self.mounting(Self.volume("cache\($0)")), mode: .replicated(2))
+      Service(name: "s\($0)", template: Self.mounting(Self.volume("cache\($0)")), mode: .global)
     }
     replica.accept(
       .deploy(Stack(name: "shop", services: others)), .remove(stack: "shop"), .deploy(Self.stack))

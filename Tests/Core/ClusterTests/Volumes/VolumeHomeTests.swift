@@ -257,12 +257,17 @@ struct VolumeHomeTests {
     #expect(state.pins.pinGroup(of: app) == [app, proxy])
   }
 
-  @Test("a constraint does not take replicas away from a volume with backups")
-  mutating func replicas() throws {
+  @Test(
+    "a constraint does not take replicas away from a volume with backups",
+    arguments: [FeatureLevel.minimum, .current])
+  mutating func replicas(level: FeatureLevel) throws {
+    reset(to: level)
     try deploy("app data @a", backups: ["data"], replicas: 2)
     start(app, on: "a")
     try deploy("app data @b", backups: ["data"], replicas: 2)
-    #expect(state.pins.volumeSplit(of: app) != nil && !start(app, on: "b"))
+    #expect(
+      level == .current ? state.pins.pinnedNode(of: app) == "a" : state.pins.volumeSplit(of: app) != nil)
+    #expect(!start(app, on: "b"))
     replica.accept(.scale(app, replicas: 1))
     move(app, to: "b")
     replica.accept(.scale(app, replicas: 2))
