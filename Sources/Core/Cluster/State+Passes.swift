@@ -38,7 +38,9 @@ extension State {
       workloads.recordUpdateCommands(after: proposal)
     }
     // The services and tasks are final now, and give the volumes their homes.
-    if featureLevel >= .pinsReplicas, intent.mayChangeReplicaPlacements { recordReplicaPlacements() }
+    if featureLevel >= .pinsReplicas, intent.mayChangeReplicaPlacements {
+      recordReplicaPlacements(after: outcome.isRefused ? nil : intent)
+    }
     storage.recordVolumes(after: intent, isAccepted: outcome == .accepted)
     if let raise { migrateVolumes(at: raise) }
     if case .accepted = outcome { endOperations(after: proposal) }

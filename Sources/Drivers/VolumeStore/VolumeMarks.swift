@@ -1,5 +1,5 @@
 internal import CFiles
-internal import Cluster
+public import Cluster
 internal import Foundation
 internal import Support
 
@@ -16,7 +16,9 @@ struct VolumeMarks: Sendable {
       path =
         storage.kind == .bind ? storage.source : try await host.directory(ofVolume: storage, creating: false)
     } catch is VolumeError {
-      return VolumeSighting(proof: proof, mark: .unmarkable)
+      var seen = VolumeSighting(proof: proof, mark: .unmarkable)
+      seen.isUnreadable = proof.isSearch
+      return seen
     }
     guard let path else { return VolumeSighting(proof: proof, mark: .absent) }
     return try await blocking {
@@ -26,7 +28,11 @@ struct VolumeMarks: Sendable {
       }
       var seen = VolumeSighting(proof: proof, mark: try Self.read(proof, at: directory))
       guard proof.isSearch else { return seen }
-      seen.hasFiles = (try? FileManager.default.contentsOfDirectory(atPath: directory))?.isEmpty == false
+      if let names = try? FileManager.default.contentsOfDirectory(atPath: directory) {
+        seen.hasFiles = !names.isEmpty
+      } else {
+        seen.isUnreadable = seen.mark != .absent
+      }
       if case .history(_, let copied) = DataDirectory(path, token: "").mark, copied > 0 {
         seen.backupMilliseconds = copied
       }
@@ -75,12 +81,8 @@ struct VolumeMarks: Sendable {
 }
 
 extension VolumeHost {
-  /// The named volumes in which the node has files, as it would answer their searches.
-  public func filledVolumes(among sources: [String]) async throws -> [String] {
-    var filled: [String] = []
-    for source in sources where try await VolumeMarks(host: self).look(at: .search(for: source)).hasFiles {
-      filled.append(source)
-    }
-    return filled
+  /// The node's answer to a search for a named volume's data.
+  public func search(volume source: String) async throws -> VolumeSearch.Answer {
+    try await VolumeMarks(host: self).look(at: .search(for: source)).searchAnswer
   }
 }

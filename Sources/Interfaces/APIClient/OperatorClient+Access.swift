@@ -60,11 +60,10 @@ extension OperatorClient {
   /// The named volumes in which the node has files.
   ///
   /// - Throws: `NodeFailure`.
-  public func filledVolumes(among sources: [String], at node: Manager) async throws -> [String] {
-    let reply: VolumeNames = try await document(
+  public func filledVolumes(among sources: [String], at node: Manager) async throws -> VolumeNames {
+    try await document(
       "/v1/filled-volumes", .bytes(ByteBuffer(string: JSON.text(VolumeNames(sources)))), at: node,
       within: .seconds(5))
-    return reply.volumes
   }
 
   /// Has a drained node restart the programs that run replaced files.

@@ -26,7 +26,7 @@ public protocol EngineGateway: Sendable {
   func pruneImages(in state: State) async throws -> ImageList
 
   /// The named volumes in which the node has files.
-  func filledVolumes(among sources: [String]) async throws -> [String]
+  func filledVolumes(among sources: [String]) async throws -> VolumeNames
   /// The node's directories with data of the state's volumes.
   func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList
   func delete(_ order: CopyDeletion, in state: State) async throws

@@ -61,7 +61,7 @@ extension OperatorRoutes {
     else {
       throw APIFailure(.badRequest, .badRequest, "give at most \(VolumeNames.maximumCount) names of volumes")
     }
-    return try await answer { VolumeNames(try await engine.filledVolumes(among: sources)) }
+    return try await answer { try await engine.filledVolumes(among: sources) }
   }
 
   @Sendable private func deleteVolume(_ request: Request, _ context: OperatorContext) async throws -> Response

@@ -60,6 +60,17 @@ struct SlotDataTests {
     #expect(tasks.map(\.node) == ["b1"] && tasks != [task])
   }
 
+  @Test("an update does not take the replica from its data because that node cannot pull the image")
+  mutating func failedPull() throws {
+    let task = try serve()
+    scene.holdsImages = false
+    scene.images["a1"] = [ImageReport(image: "db:2", failure: nil)]
+    scene.images["b1"] = [ImageReport(image: "db:2", failure: "too many requests")]
+    deploy { $0.template.image = "db:2" }
+    scene.settle()
+    #expect(tasks == [task] && scene.state.services[Self.db]?.rollout?.isPaused == true)
+  }
+
   @Test("the slot fails over, and the log follows it once its new task has served and written")
   mutating func failover() throws {
     let first = try serve()

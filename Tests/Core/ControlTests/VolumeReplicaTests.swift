@@ -147,6 +147,20 @@ struct VolumeReplicaTests {
     #expect(scene.places == ["a1", "a1"])
   }
 
+  @Test("a label that is removed for a while does not gather split replicas for good")
+  func splitOutlastsLabel() {
+    func label(_ node: String) -> Intent {
+      .label(LabelChange(node: node, set: [Setting("web", "yes")], remove: []))
+    }
+    let labelled = [Constraint(attribute: .label("web"), isEqual: true, value: "yes")]
+    var scene = Scene(nodes: ["a1", "b1"], level: .minimum)
+    scene.change(
+      label("a1"), label("b1"), Self.replicas { $0.placement.constraints = labelled }, .raise(.current))
+    scene.change(.label(LabelChange(node: "a1", set: [], remove: ["web"])), label("a1"))
+    scene.lose("b1")
+    #expect(scene.state.pins.pinnedNode(of: .web) == nil && scene.places == ["a1", "a1"])
+  }
+
   @Test("a constraint ends a split with the copy on its node")
   func splitEnds() {
     var scene = Self.upgraded()

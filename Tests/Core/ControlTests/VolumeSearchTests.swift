@@ -67,6 +67,31 @@ struct VolumeSearchTests {
     #expect(scene.places == ["b1"])
   }
 
+  @Test("replicas that only read run at the only copy, and anywhere if every node has one")
+  func readingReplicas() {
+    let readers = Intent.stateful {
+      $0.mode = .replicated(2)
+      $0.template.mounts[0].isReadOnly = true
+    }
+    var scene = Self.scene(filled: "b2")
+    scene.change(readers)
+    #expect(scene.places == ["b2", "b2"])
+    #expect(scene.controllers.problems.map(\.code) == [.replicasShareVolume])
+    scene = Self.scene(filled: "a1", "b1", "b2")
+    scene.change(readers)
+    #expect(scene.places == ["a1", "b1"] && scene.controllers.problems == [])
+  }
+
+  @Test(
+    "a volume that cannot be read counts as data, unless every node has it",
+    arguments: [(["b2"], VolumeSearch.Verdict.found(node: "b2")), (["a1", "b1", "b2"], .anywhere)])
+  func unreadable(nodes: [String], verdict: VolumeSearch.Verdict) throws {
+    var scene = Self.scene()
+    scene.accept(.stateful())
+    let search = try #require(scene.state.storage.searches.first)
+    #expect(search.verdict { nodes.contains($0) ? .unreadable : .empty } == verdict)
+  }
+
   @Test("a lost node's silence is no evidence that it has no data")
   func silence() {
     var scene = Self.scene(filled: "b2")

@@ -135,7 +135,9 @@ extension State {
   public mutating func assumeSearchesEnded(located: [String: String] = [:]) {
     let results = localVolumes.values.compactMap { $0.searchResult(located[$0.name]) }
     _ = storage.endSearches(with: results)
-    if !located.isEmpty { storage.locateVolumes() }
+    guard !located.isEmpty, featureLevel >= .searchesVolumes else { return }
+    recordReplicaPlacements()
+    storage.locateVolumes()
   }
 
   /// Ends the tasks of the services that are held.

@@ -193,7 +193,7 @@ extension ServicePlan {
     guard !failing.isEmpty else { return nil }
     if mayMove || input.state.desiredTasks(of: service) == 1 {
       // Repeated in every pass, or the avoidance could expire while a slow predecessor stops.
-      for node in failing { avoid(node) }
+      for node in failing where !places.contains(where: { staysWithData($0) == node }) { avoid(node) }
     }
     var seen: Set<String> = []
     for place in places where place.tasks[0].standing == .outdated {
@@ -210,9 +210,15 @@ extension ServicePlan {
 
   /// The node for a place's next task. It is the same for all places on one node.
   private func nextNode(for place: Place, in trial: inout Scheduler) -> Result<String, Unplaceable> {
-    if let node = place.node { return .success(node) }
+    if let node = place.node ?? staysWithData(place) { return .success(node) }
     trial.release(place.tasks[0].task)
     return trial.place(name, service, slot: place.slot)
+  }
+
+  /// The node that an outdated place must not leave for an image, because the only copy of its data is there.
+  private func staysWithData(_ place: Place) -> String? {
+    let entry = place.tasks[0]
+    return entry.standing == .outdated && hasOnlyCopy(entry.task) ? entry.task.node : nil
   }
 
   /// A node that has not reported the image does not hold it. The update then waits, and the old tasks serve on.

@@ -23,9 +23,9 @@ extension Controllers {
     let isOverdue = timers.hasHeld(.volumeSearched(volume: search.source), for: Self.searchPatience, &pass)
     let verdict = search.verdict { node in
       guard let answer = outcome(of: id, on: node, input) else {
-        return search.isRepeated && isOverdue ? false : nil
+        return search.isRepeated && isOverdue ? .empty : nil
       }
-      return answer.verdict == .succeeded
+      return VolumeSearch.Answer(reported: answer.verdict)
     }
     switch verdict {
     case .anywhere: return volume.searchResult(nil)

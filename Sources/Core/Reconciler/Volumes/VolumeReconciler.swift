@@ -93,7 +93,7 @@ struct VolumeReconciler: ResourceReconciler {
     }
     for seen in sightings where state.localVolumes[seen.proof.source]?.searchProof == seen.proof {
       var answer = VolumeStepReport(id: seen.proof.searchID)
-      answer.outcome = BackupOutcome(seen.hasFiles ? .succeeded : .failed, "")
+      answer.outcome = BackupOutcome(seen.searchAnswer.reported, "")
       report.volumeSteps.append(answer)
     }
     report.markedVolumes = sightings.compactMap(\.confirmation)

@@ -18,6 +18,9 @@ extension ViewReader {
       stack.services.contains { $0.template.mounts(anyOf: [search.source]) }
     }
     trial.assumeSearchesEnded(located: located)
+    if let reason = trial.splitRefusal(ofStack: stack.name) {
+      return PlacementForecast(refusal: reason.description, unplaceable: [], zoneLoss: [])
+    }
     let forecast = Forecast(stack: stack.name, in: trial)
     let services = forecast.shortfalls.map {
       PlacementForecast.Finding(kind: .service, name: $0.service.service, reason: $0.reason)

@@ -77,10 +77,11 @@ struct ClusterImport {
 
   /// Call it after `prepare`.
   func deploy(progress: (String) -> Void) async throws {
+    let isCurrent = try await client.nodes().featureLevel >= FeatureLevel.current.rawValue
     for stack in inDependencyOrder() {
       progress("deploying \(stack.name)")
       var deployment = try await StackSecrets(of: stack, client).upload(client)
-      if stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
+      if isCurrent, stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
       let reply = try await client.submit(.deploy(deployment))
       for warning in reply.warnings ?? [] { StandardError.line("tercet: warning: \(warning)") }
       for name in stack.backedUpNames { try await nameHistories(of: name) }

@@ -5,15 +5,18 @@ import Cluster
 /// The nodes' answers to the question in which of some named volumes they have files.
 struct FilledVolumes {
   /// By node, for the nodes that have answered.
-  var answers: [String: Set<String>]
+  var answers: [String: VolumeNames]
   /// The nodes that the cluster counts as lost.
   var lostNodes: Set<String>
 
-  func nodes(withFilesIn source: String) -> [String] { answers.filter { $1.contains(source) }.keys.sorted() }
+  func nodes(withFilesIn source: String) -> [String] {
+    answers.filter { $1.answer(for: source) != .empty }.keys.sorted()
+  }
 
   /// A node that only this workstation cannot reach is no obstacle, because the managers ask it again.
   func verdict(on search: VolumeSearch) -> VolumeSearch.Verdict {
-    search.verdict { node in lostNodes.contains(node) ? nil : answers[node]?.contains(search.source) ?? false
+    search.verdict { node in
+      lostNodes.contains(node) ? nil : answers[node]?.answer(for: search.source) ?? .empty
     }
   }
 }
@@ -22,7 +25,7 @@ extension FilledVolumes {
   init(among sources: [String], _ client: OperatorClient) async throws {
     let hosts = EngineNodes(try await client.nodes(), client)
     let (replies, _) = await hosts.ask { try await client.filledVolumes(among: sources, at: $0) }
-    answers = Dictionary(uniqueKeysWithValues: replies.map { ($0.manager.name, Set($0.value)) })
+    answers = Dictionary(uniqueKeysWithValues: replies.map { ($0.manager.name, $0.value) })
     lostNodes = Set(hosts.nodes.filter { $0.health != .ready }.map(\.name))
   }
 }
@@ -46,6 +49,8 @@ extension OperatorClient {
       throw CommandFailure(.error, "nothing was changed: " + obstacles.joined(separator: "\n"))
     }
     if !located.isEmpty { result = try await forecast(for: stack, located: located) }
+    // The cluster would accept the deploy, because it finds the data only afterwards.
+    if let refusal = result.refusal { throw CommandFailure(.error, "nothing was changed: \(refusal)") }
     result.volumeSearches = nil
     return result
   }

@@ -134,8 +134,10 @@ final class NodeEngine: EngineGateway {
 
   // MARK: Volumes
 
-  func filledVolumes(among sources: [String]) async throws -> [String] {
-    try await EngineVolumes(engine).filledVolumes(among: sources)
+  func filledVolumes(among sources: [String]) async throws -> VolumeNames {
+    var answers: [String: VolumeSearch.Answer] = [:]
+    for source in sources { answers[source] = try await EngineVolumes(engine).search(volume: source) }
+    return VolumeNames(answers: answers)
   }
 
   func volumeCopies(in state: State, measuringFor seconds: Int) async throws -> VolumeCopyList {

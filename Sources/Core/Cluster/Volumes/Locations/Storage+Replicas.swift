@@ -28,8 +28,12 @@ extension Storage {
     else { return [] }
     return template.mounts.filter { mount in
       guard mount.kind != .bind, mount.isLocalStorage, !isMeantToDiffer(mount.source) else { return false }
-      return !mount.isReadOnly || hasWriterWithOneCopy(mount.source)
+      return !mount.isReadOnly || hasHome(mount.source) || hasWriterWithOneCopy(mount.source)
     }
+  }
+
+  private func hasHome(_ name: String) -> Bool {
+    localVolumes[name]?.homes.contains { $0.role == .sole } ?? false
   }
 
   /// A global or movable writer fills the volume on each node, so readers find files everywhere.
@@ -71,11 +75,17 @@ extension Storage {
 
   /// The value that `ServiceState.replicaPlacement` should have now.
   ///
-  /// - Parameter isMigration: the service was placed by the rules of an earlier feature level.
-  fileprivate func replicaPlacement(of name: ServiceName, isMigration: Bool) -> ReplicaPlacement? {
+  /// - Parameters:
+  ///   - isDefined: the entry has brought the service's definition.
+  ///   - isMigration: the service was placed by the rules of an earlier feature level.
+  fileprivate func replicaPlacement(of name: ServiceName, isDefined: Bool, isMigration: Bool)
+    -> ReplicaPlacement?
+  {
     guard let service = services[name], !service.specification.isSingle else { return nil }
     let mounts = service.liveTemplates.flatMap { commonVolumes(of: name, in: $0) }
     guard !mounts.isEmpty else { return nil }
+    // Only the file ends a split. A node that loses its label may get it back.
+    if service.replicaPlacement == .split, !isDefined { return .split }
     guard fitsSeveralNodes(name) else { return .pinned }
     if let known = service.replicaPlacement { return known }
     // A rollback or an import cannot be refused, so its replicas join the data if that is in one place.
@@ -84,18 +94,31 @@ extension Storage {
 
   private func isSpread(_ name: String) -> Bool {
     guard let volume = localVolumes[name] else { return false }
-    return !volume.slots.isEmpty && !volume.homes.contains { $0.role == .sole }
+    return !volume.slots.isEmpty && !hasHome(name)
   }
 }
 
 extension State {
   /// The pass that decides which replicas are pinned.
-  mutating func recordReplicaPlacements(isMigration: Bool = false) {
+  ///
+  /// - Parameter intent: the entry's intent if it was not refused.
+  mutating func recordReplicaPlacements(after intent: Intent? = nil, isMigration: Bool = false) {
     let storage = storage
     for (name, service) in storage.services {
-      let placement = storage.replicaPlacement(of: name, isMigration: isMigration)
+      let placement = storage.replicaPlacement(
+        of: name, isDefined: intent?.defines(name) ?? false, isMigration: isMigration)
       if placement != service.replicaPlacement { services.update(name) { $0.replicaPlacement = placement } }
     }
+  }
+
+  /// Why a stack could not be deployed in this state, in which a forecast has located its volumes; nil if it could.
+  public func splitRefusal(ofStack stack: String) -> RefusalReason? {
+    guard featureLevel >= .pinsReplicas else { return nil }
+    for name in services.keys where name.stack == stack {
+      guard let volume = storage.undecidedVolume(of: name) else { continue }
+      return .coded(.replicasWouldSplit(service: name, volume: volume))
+    }
+    return nil
   }
 
   /// Why an intent must not lead to this state: it has replicas whose file has not chosen where their volume is.
@@ -129,20 +152,26 @@ extension Intent {
     }
   }
 
-  /// Whether it brings the service's definition from a stack file.
-  fileprivate func declares(_ name: ServiceName) -> Bool {
+  /// Whether it brings the service's definition.
+  fileprivate func defines(_ name: ServiceName) -> Bool {
     switch self {
     case .deploy(let stack): stack.name == name.stack
-    case .edit(let edit): edit.deployment != nil && edit.object == .service(name)
+    case .edit(let edit): edit.deployedStack != nil && edit.object == .service(name)
     default: false
     }
   }
 
-  /// Whether it may change a service's replicas, mounts or labels, or the nodes that fit it.
+  /// Whether it brings that definition from a stack file.
+  fileprivate func declares(_ name: ServiceName) -> Bool {
+    if case .edit(let edit) = self, edit.deployment == nil { return false }
+    return defines(name)
+  }
+
+  /// Whether it may change a service's replicas, mounts or labels, the nodes that fit it, or a volume's first home.
   var mayChangeReplicaPlacements: Bool {
     switch self {
     case .deploy, .edit, .remove, .scale, .rollout, .rollBack, .rollBackStack, .label, .forget, .job,
-      .handOver, .endDeployment:
+      .handOver, .endDeployment, .volume(.endSearches), .volume(.accept):
       true
     default: false
     }

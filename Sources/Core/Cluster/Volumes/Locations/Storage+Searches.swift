@@ -7,7 +7,7 @@ extension Storage {
   public var searches: [VolumeSearch] {
     let hosts = nodes.values.filter(\.description.runsContainers)
     return localVolumes.values.filter { $0.searchedSince != nil }.map { volume in
-      let users = services.users(of: [volume.name]).filter { services[$0]?.followsVolumes ?? false }
+      let users = services.users(of: [volume.name]).filter { services[$0]?.awaitsSearches ?? false }
       let candidates = hosts.filter { node in users.allSatisfy { services.fits($0, on: node) } }.map(\.name)
       let asked = hosts.filter { $0.health == .ready || !volume.wasSearched && candidates.contains($0.name) }
       return VolumeSearch(
@@ -18,6 +18,14 @@ extension Storage {
 
   /// The proofs with which every node looks for the volumes' data.
   public var searchProofs: [VolumeProof] { localVolumes.values.compactMap(\.searchProof) }
+}
+
+extension ServiceState {
+  /// Whether its tasks need the files that a named volume has already. Replicas that only read a volume do not follow it
+  /// until its data is found on one node.
+  fileprivate var awaitsSearches: Bool {
+    specification.mode != .global && !specification.isMovable && replicaPlacement != .split
+  }
 }
 
 extension LocalVolume {
@@ -38,14 +46,14 @@ extension LocalVolume {
 }
 
 extension VolumeProof {
-  /// The `VolumeStepReport` with a node's answer to a volume's search, which succeeds if the node has files.
+  /// The `VolumeStepReport` with a node's answer to a volume's search.
   public var searchID: String { "\(source)/search-\(key)" }
 }
 
 extension PlanningState {
   /// A volume for whose search a new task of this version has to wait; nil if there is none.
   public func searchedVolume(of name: ServiceName, revision: UInt64) -> String? {
-    guard !localVolumes.isEmpty, let service = services[name], service.followsVolumes else { return nil }
+    guard !localVolumes.isEmpty, let service = services[name], service.awaitsSearches else { return nil }
     return service.template(of: revision)?.mounts.first { localVolumes[$0.source]?.searchedSince != nil }?
       .source
   }
@@ -77,7 +85,7 @@ extension Storage {
     // A restore brings the data, and sets aside whatever it finds.
     if let declared = volumes.backedUp(source: name), declared.awaitsRestore { return false }
     let users = services.users(of: [name]).filter { services.updatedService(of: $0) == nil }
-    let followers = users.filter { services[$0]?.followsVolumes ?? false }
+    let followers = users.filter { services[$0]?.awaitsSearches ?? false }
     // Any other writer is meant to have data on each node.
     guard !followers.isEmpty, users.allSatisfy({ followers.contains($0) || !writes($0, to: name) }),
       followers.allSatisfy({ volumeHomes.usersKeptApart(from: $0, volume: name).isEmpty })

@@ -85,11 +85,15 @@ public struct VolumeSighting: Hashable, Sendable {
   /// Only for a search: whether the directory has content, and when a backup last copied it, if it records that.
   public var hasFiles = false
   public var backupMilliseconds: Int64?
+  /// Only for a search: the volume exists, but its files cannot be listed.
+  public var isUnreadable = false
 
   public init(proof: VolumeProof, mark: VolumeMark) {
     self.proof = proof
     self.mark = mark
   }
+
+  public var searchAnswer: VolumeSearch.Answer { isUnreadable ? .unreadable : hasFiles ? .files : .empty }
 
   /// Nil if the log has nothing to learn from it.
   public var confirmation: VolumeConfirmation? {

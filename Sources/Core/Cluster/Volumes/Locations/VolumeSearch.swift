@@ -16,6 +16,28 @@ public struct VolumeSearch: Hashable, Codable, Sendable {
   /// The nodes have answered an earlier search, so this one does not have to wait for a silent node.
   public var isRepeated: Bool
 
+  /// The finding of one node.
+  public enum Answer: Hashable, Sendable, CaseIterable {
+    case empty
+    case files
+    /// The volume exists with a plugin or a file system of its own, so the node cannot look into it.
+    case unreadable
+
+    /// Its form in a `VolumeStepReport`.
+    public var reported: BackupOutcome.Verdict {
+      switch self {
+      case .empty: .failed
+      case .files: .succeeded
+      case .unreadable: .cancelled
+      }
+    }
+
+    public init?(reported: BackupOutcome.Verdict) {
+      guard let answer = Self.allCases.first(where: { $0.reported == reported }) else { return nil }
+      self = answer
+    }
+  }
+
   public enum Verdict: Hashable, Sendable {
     /// The volume's services may start on any node.
     case anywhere
@@ -33,18 +55,19 @@ public struct VolumeSearch: Hashable, Codable, Sendable {
     var node: String?
   }
 
-  /// - Parameter hasFiles: a node's answer; nil if it has given none.
-  public func verdict(_ hasFiles: (String) -> Bool?) -> Verdict {
-    let silent = nodes.filter { hasFiles($0) == nil }
+  /// - Parameter answer: a node's answer; nil if it has given none.
+  public func verdict(_ answer: (String) -> Answer?) -> Verdict {
+    let silent = nodes.filter { answer($0) == nil }
     guard silent.isEmpty else { return .unanswered(nodes: silent) }
-    let filled = nodes.filter { hasFiles($0) == true }
+    let filled = nodes.filter { answer($0) != .empty }
     // Constraints choose among copies, but never lead to an empty volume.
     let fitting = filled.filter(candidates.contains)
     let choices = fitting.isEmpty ? filled : fitting
     guard let first = choices.first else { return .anywhere }
     if choices.count == 1 { return .found(node: first) }
-    // Files that are only read may have been copied to every node on purpose.
-    return !isWritten && choices == candidates ? .anywhere : .ambiguous(nodes: choices)
+    // Every node may have the same files on purpose: copies that are only read, or the mount of a file server.
+    let areEqual = !isWritten || choices.allSatisfy { answer($0) == .unreadable }
+    return areEqual && choices == candidates ? .anywhere : .ambiguous(nodes: choices)
   }
 
   /// Why the volume's services cannot start, with the remedy; nil if the verdict ends the search.
