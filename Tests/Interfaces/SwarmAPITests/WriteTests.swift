@@ -53,7 +53,7 @@ import Timing
         configs: [page]
         deploy:
           replicas: 2
-          labels: {traefik.enable: "true"}
+          labels: {traefik.enable: "true", tercet.movable: "true"}
           resources: {limits: {cpus: "12.5", memory: 1g, pids: 9}, reservations: {cpus: "0.25"}}
           restart_policy: {condition: on-failure, delay: 0s, window: 0s}
           update_config: {parallelism: 0, monitor: 0s, max_failure_ratio: 0.3, order: start-first}

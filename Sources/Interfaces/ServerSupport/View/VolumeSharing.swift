@@ -8,6 +8,7 @@ struct VolumeSharing {
     let name: ServiceName
     let service: Service
     let writes: Bool
+    let followsVolumes: Bool
     /// The nodes that may run it.
     let nodes: Set<String>
   }
@@ -39,6 +40,7 @@ struct VolumeSharing {
       guard !fitting.isEmpty else { return nil }
       return User(
         name: name, service: service, writes: service.template.localVolumes.contains(source),
+        followsVolumes: deployed.followsVolumes,
         nodes: Set(state.pins.pinnedNode(of: name).map { [$0] } ?? fitting.map(\.name)))
     }
   }
@@ -58,13 +60,13 @@ struct VolumeSharing {
       + "`\(Service.movableLabel)` if the storage is shared, or \(otherwise)"
   }
 
-  /// Nil if all tasks end up on one node. Single replicas stay together if one of them writes, and a node fits them all.
+  /// Nil if all tasks end up on one node. Services that follow their volumes stay together if one of them writes, and a node fits them all.
   private func separateNodes(of users: [User]) -> Set<String>? {
     var nodes = Set(users.flatMap(\.nodes))
-    let singles = users.filter(\.service.isSingle)
-    let others = users.filter { !$0.service.isSingle }
-    let common = singles.reduce(nodes) { $0.intersection($1.nodes) }
-    if singles.contains(where: \.writes), !common.isEmpty {
+    let followers = users.filter(\.followsVolumes)
+    let others = users.filter { !$0.followsVolumes }
+    let common = followers.reduce(nodes) { $0.intersection($1.nodes) }
+    if followers.contains(where: \.writes), !common.isEmpty {
       guard !others.isEmpty else { return nil }
       nodes = common.union(others.flatMap(\.nodes))
     }
