@@ -30,9 +30,16 @@ package enum Labels {
     labels[revision] = String(launch.task.revision)
     let numbers = launch.secrets.indices.filter { launch.secrets[$0].mount.id.kind == .config }
     labels[configs] = numbers.isEmpty ? nil : numbers.map(String.init).joined(separator: ",")
-    let inherited = launch.inheritableVolumes.map(\.name)
-    labels[inheritedVolumes] = inherited.isEmpty ? nil : inherited.joined(separator: ",")
+    // Without a value here, an image's own label could pass a named volume off as an anonymous one.
+    labels[inheritedVolumes] = launch.inheritableVolumes.map(\.name).joined(separator: ",")
     return labels
+  }
+
+  /// The names in the label `inheritedVolumes`. A container of an earlier release may have that label from its image, so
+  /// only names that Docker gives to anonymous volumes count.
+  static func inheritedVolumes(in text: String?) -> [String] {
+    let names: [String] = (text ?? "").split(separator: ",").map(String.init)
+    return names.filter { $0.count == 64 && $0.allSatisfy(\.isHexDigit) }
   }
 
   /// The labels by which the node knows a one-off container.

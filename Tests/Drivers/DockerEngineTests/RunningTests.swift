@@ -33,7 +33,8 @@ extension RealContainers {
           labels == [
             "tercet.cluster": lab.cluster, "tercet.task": "1", "tercet.service": "web",
             "tercet.stack": lab.stack,
-            "tercet.slot": "1", "tercet.node": "a", "tercet.revision": "7", "own": "label",
+            "tercet.slot": "1", "tercet.node": "a", "tercet.revision": "7", "tercet.inherited-volumes": "",
+            "own": "label",
           ])
         try await eventually("the greeting is in the log") {
           try await lab.engine.lastLogLines(of: launch.task.id, count: 1) == ["greeting is hello world"]

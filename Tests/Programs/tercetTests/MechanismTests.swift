@@ -28,6 +28,9 @@ struct MechanismTests {
         "OperatorServer/OperatorRoutes+Streams.swift": 1,
         "Backups/BackupJob.swift": 1, "DockerEngine/DockerEngine+Logs.swift": 1,
         "DockerEngine/DockerEngine+Images.swift": 1, "DockerEngine/DockerEngine+Watch.swift": 3,
+        "VolumeStore/Baseline.swift": 1,
+        // One such pause, and one on the thread that copies while a volume's writers are frozen.
+        "VolumeStore/ConsistentPass.swift": 2,
         // A timer, a period without a task, and a module that the simulator links without `Support`.
         "VarnishCache/Repetition.swift": 1, "PostgresServer/PrimaryGuard.swift": 1,
         "LogStore/LogFile+Opening.swift": 1,

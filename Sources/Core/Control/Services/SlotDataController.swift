@@ -2,16 +2,26 @@ import Cluster
 
 // MARK: Slots with anonymous volumes
 
+typealias PlacedVolume = (node: String, volume: AnonymousVolume)
+
 extension Controllers {
   /// Keeps each `SlotData` at the task that serves its slot with a written anonymous volume. A task that never serves, as
   /// in a crash loop on another node, does not make the earlier data stale.
   func decideSlotData(_ input: ControllerInput, _ pass: inout ControllerPass) {
     guard input.state.featureLevel >= .keepsAnonymousVolumes else { return }
+    // By service; looked up only.
+    var volumes: [ServiceName: [PlacedVolume]] = [:]
+    for (node, report) in input.reports {
+      for volume in report.anonymousVolumes where input.isCurrent(volume, on: node) {
+        volumes[volume.service, default: []].append((node, volume))
+      }
+    }
     for (node, report) in input.reports where !report.anonymousVolumes.isEmpty {
       guard input.silence(of: node) < settings.nodeHeardWithin else { continue }
       let writers = Set(report.anonymousVolumes.filter { $0.isWritten && !$0.isKept }.map(\.task))
       for entry in report.tasks where entry.phase == .serving && writers.contains(entry.task) {
-        guard let task = input.state.tasks[entry.task], let intent = input.slotDataChange(for: task),
+        guard let task = input.state.tasks[entry.task],
+          let intent = input.slotDataChange(for: task, among: volumes[task.service] ?? []),
           input.state.workloads.isAloneInSlot(task)
         else { continue }
         pass.propose(intent)
@@ -22,7 +32,9 @@ extension Controllers {
 
 extension ControllerInput {
   /// Nil if the log says enough about a task that has its slot's data.
-  fileprivate func slotDataChange(for task: DesiredTask) -> Intent? {
+  ///
+  /// - Parameter volumes: the current volumes of the task's service.
+  fileprivate func slotDataChange(for task: DesiredTask, among volumes: [PlacedVolume]) -> Intent? {
     guard let service = state.services[task.service], service.passesOnVolumes,
       service.specification.mode != .global
     else { return nil }
@@ -34,29 +46,26 @@ extension ControllerInput {
       return .slotData(task.id, formerNode: nil)
     }
     // A replacement that was withdrawn has left its volume on another node. The new entry makes that volume stale.
-    let hasRival = currentVolumes(of: task.service).contains {
+    let hasRival = volumes.contains {
       $0.node != task.node && $0.volume.slot == task.slot
     }
     return hasRival ? .slotData(task.id, formerNode: data.formerNode) : nil
   }
 
-  /// The reported volumes that a task of the service has, or may continue with.
-  fileprivate func currentVolumes(of name: ServiceName) -> [(node: String, volume: AnonymousVolume)] {
-    var found: [(node: String, volume: AnonymousVolume)] = []
-    for (node, report) in reports {
-      for volume in report.anonymousVolumes where volume.service == name {
-        guard let service = state.services[name], service.passesOnVolumes, service.isCurrent(volume, on: node)
-        else {
-          continue
-        }
-        found.append((node, volume))
-      }
+  /// Whether a task has the reported volume, or may continue with it.
+  fileprivate func isCurrent(_ volume: AnonymousVolume, on node: String) -> Bool {
+    guard let service = state.services[volume.service] else { return false }
+    return service.passesOnVolumes && service.isCurrent(volume, on: node)
+  }
+
+  fileprivate func currentVolumes(of name: ServiceName) -> [PlacedVolume] {
+    reports.flatMap { node, report in
+      report.anonymousVolumes.filter { $0.service == name && isCurrent($0, on: node) }.map { (node, $0) }
     }
-    return found
   }
 
   /// The newest of a slot's current volumes. An unwritten one counts: its task may have written just before it ended.
-  func currentVolume(of name: ServiceName, slot: Int) -> (node: String, volume: AnonymousVolume)? {
+  func currentVolume(of name: ServiceName, slot: Int) -> PlacedVolume? {
     currentVolumes(of: name).filter { $0.volume.slot == slot }.max { $0.volume.task < $1.volume.task }
   }
 }

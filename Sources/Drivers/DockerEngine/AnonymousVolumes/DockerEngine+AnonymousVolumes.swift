@@ -67,7 +67,7 @@ extension DockerEngine {
   func noteAnonymousVolumes(of container: ContainerDetails) async throws {
     let mounts = (container.mounts ?? []).filter { $0.name?.isEmpty == false }
     guard !mounts.isEmpty, let task = Labels.taskID(container.label(Labels.task)) else { return }
-    let inherited = (container.label(Labels.inheritedVolumes) ?? "").split(separator: ",").map(String.init)
+    let inherited = Labels.inheritedVolumes(in: container.label(Labels.inheritedVolumes))
     let named = (container.hostConfig?.mounts ?? []).compactMap(\.source).filter { !inherited.contains($0) }
     // A stack may adopt a kept volume by its name, and Tercet never deletes a named volume.
     await volumeLedger.forget(named)

@@ -2,8 +2,9 @@ import Cluster
 import Manager
 
 extension ViewReader {
-  /// The single `stop-first` replicas that run without the data of an earlier task. Each is a problem until its file says
-  /// what the path holds, or an operator has deleted the kept volume.
+  /// The single `stop-first` replicas that run without the data of an earlier task. Each is a problem until its file calls
+  /// the data disposable or adopts the kept volume, or an operator has deleted that. A named volume at the path does not end
+  /// the problem, because it lacks the data too.
   var emptyStarts: [Problem] {
     let volumes = view.reports.flatMap { entry in
       entry.report.anonymousVolumes.map { (node: entry.report.description.name, volume: $0) }
@@ -18,7 +19,7 @@ extension ViewReader {
       return Problem(
         .serviceBeganEmpty,
         """
-        service \(name) runs on \(task.node) without \(loss.text); to keep such data, mount a named volume there; \
+        service \(name) runs on \(task.node) without \(loss.text); to keep such data, copy it into a named volume at that path; \
         if it is only a cache, set the label `\(Service.disposableVolumesLabel): "true"`; \
         `tercet volume ls` shows the kept files, and `tercet volume rm` deletes them
         """, subject: "\(name)", node: loss.node)
@@ -38,7 +39,7 @@ extension ViewReader {
       // A lost node's last report may be older than the first write.
       guard volume.isWritten || state.nodes[node]?.health == .lost, volume.slot == task.slot,
         state.nodes.has(node),
-        service.template(of: task.revision)?.hasOwnMount(at: volume.target) == false
+        let template = service.template(of: task.revision), !template.isInMemory(volume.target)
       else { return false }
       // The slot has continued with an earlier volume, although a task had worked with this one.
       if node != task.node, volume.isKept, volume.hasWorked { return true }
@@ -57,5 +58,13 @@ extension ViewReader {
       !view.reports.contains(where: { $0.report.description.name == node })
     else { return nil }
     return ("its data in \(mounted[0].target), which is in an anonymous volume on \(node)", node)
+  }
+}
+
+extension TaskTemplate {
+  /// Whether a normalized path has a `tmpfs`, whose files are meant to be lost.
+  fileprivate func isInMemory(_ target: String) -> Bool {
+    hasOwnMount(at: target)
+      && !mounts.contains { $0.kind != .temporary && AnonymousVolume.normalized($0.target) == target }
   }
 }

@@ -41,6 +41,8 @@ extension NodeVolumes {
     guard case .replicated(let replicas)? = state.services[volume.service]?.specification.mode else {
       return true
     }
-    return replicas == 0 || volume.slot <= replicas
+    // A scale-down leaves gaps, so the slot's number does not tell.
+    let slots = Set(state.tasks(of: volume.service).map(\.slot))
+    return replicas == 0 || slots.contains(volume.slot) || slots.count < replicas
   }
 }
