@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 import subprocess
 import tarfile
 
@@ -20,7 +21,7 @@ ON_A = {"constraints": ["node.hostname == a"]}
 DISPOSABLE = {"tercet.disposable-volumes": "true"}
 
 
-def build(version, volume="/data"):
+def build(version, volume="/data", *changes):
     """An image with a file in its VOLUME."""
     archive = WORK / "anonymous.tar"
     with tarfile.open(archive, "w") as tar:
@@ -33,8 +34,9 @@ def build(version, volume="/data"):
         code = tarfile.TarInfo(f"{volume[1:]}/lib/code")
         code.size, code.mtime = len(version), 1_700_000_000
         tar.addfile(code, io.BytesIO(version.encode()))
+    options = [f"--change={each}" for each in ("ENV PATH=/bin", f"VOLUME {volume}", *changes)]
     for zone in lab.DATA_ZONES:
-        lab.docker(zone, "import", "-c", "ENV PATH=/bin", "-c", f"VOLUME {volume}", str(archive), f"anon/box:{version}")
+        lab.docker(zone, "import", *options, str(archive), f"anon/box:{version}")
 
 
 def service(line=IDLE, version="1", deploy=None, **keys):
@@ -47,9 +49,9 @@ class Stack:
     def __init__(self, name):
         self.name = name
 
-    def deploy(self, exit_codes=(0,), **services):
+    def deploy(self, exit_codes=(0,), volumes=None, **services):
         file = WORK / f"{self.name}.yml"
-        file.write_text(json.dumps({"services": services}))
+        file.write_text(json.dumps({"services": services, "volumes": volumes or {}}))
         return cluster.tercet("deploy", "--prune", "--stack", self.name, str(file), exit_codes=exit_codes)
 
     def running(self, name):
@@ -215,3 +217,26 @@ def test_changed_path(stack):
     lab.tercet("rollback", f"{stack.name}/db")
     check(stack.notes("db") == ["row"], "a rollback finds the data")
     wait_until("the problem has ended", lambda: not stack.problems())
+
+
+def test_named_volume_takes_over(stack):
+    """A new named volume lacks the data too. The kept volume can be adopted by its name."""
+    stack.deploy(db=service())
+    zone, _ = stack.only("db")
+    stack.run("db", "echo row >/data/notes")
+    named = service(volumes=["db:/data"], deploy={"placement": {"constraints": [f"node.hostname == {zone}"]}})
+    stack.deploy(db=named, volumes={"db": {}})
+    wait_until("a problem says that it began empty", stack.problems)
+    (name,) = re.findall("[0-9a-f]{64}", stack.problems()[0]["message"])
+    stack.deploy(db=named, volumes={"db": {"external": True, "name": name}})
+    check(stack.notes("db") == ["row"], "it has its data again")
+    wait_until("the problem has ended", lambda: not stack.problems())
+
+
+def test_label_of_an_image(stack):
+    """An image's label does not make a named volume pass to a task that has no mount of it."""
+    build("4", "/data", f"LABEL tercet.inherited-volumes={stack.name}_files")
+    stack.deploy(db=service(version="4", volumes=["files:/data"]), volumes={"files": {}})
+    stack.run("db", "echo row >/data/notes")
+    stack.deploy(db=service(version="4"))
+    check(stack.notes("db") == [], "the task has a fresh volume")

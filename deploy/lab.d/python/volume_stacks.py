@@ -58,6 +58,7 @@ class Stack:
         backup = {"repository": str(self.repository), "passphrase_secret": "key"}
         backup |= {"schedule": "0 4 29 2 *", "drill": "never"}
         names = {mount.partition(":")[0] for each in services.values() for mount in each["volumes"]}
+        names = {name for name in names if not name.startswith("/")}
         content = {
             "services": services,
             "volumes": {name: {"x-backup": backup} if name in self.backed_up else {} for name in sorted(names)},

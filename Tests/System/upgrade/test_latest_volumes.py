@@ -1,4 +1,4 @@
-"""Replicas that the latest release has let split a volume."""
+"""The volumes that the latest release has let replicas split, and its tasks' anonymous volumes."""
 
 import lab
 import pytest
@@ -11,6 +11,12 @@ from upgrade_steps import SETTLE_SECONDS, wait_for_current_level
 from volume_stacks import Stack, service, tercet
 
 RELEASE = RELEASES[LATEST]
+
+
+def upgrade():
+    stop_all("abc")
+    start_together("abc")
+    wait_for_current_level()
 
 
 @pytest.mark.full
@@ -27,9 +33,7 @@ def test_split_replicas_go_on():
     before = stack.containers()
 
     step("The upgrade")
-    stop_all("abc")
-    start_together("abc")
-    wait_for_current_level()
+    upgrade()
     within(30, "the split is a problem", lambda: stack.causes() == {"replicas_share_volume"})
     throughout(SETTLE_SECONDS, "the containers are the same", lambda: stack.containers() == before, interval=1)
     check("would see different files" in stack.deploy(web=web, exit_code=1), "the unchanged file is refused")
@@ -46,3 +50,20 @@ def test_split_replicas_go_on():
     within(30, "the problem has ended", lambda: not stack.causes())
     notes = [(stack.directory("uploads", zone) / "note").read_text() for zone in lab.DATA_ZONES]
     check(notes == ["written on a", "written on b"], "both copies are still there")
+
+
+@pytest.mark.full
+@pytest.mark.lab(ReleasedZones(LATEST), reusable=False)
+def test_anonymous_volume_outlasts_its_task():
+    """The release has made the container, and this version replaces it."""
+    stack = Stack("files")
+    app = service() | {"volumes": ["/data"]}
+    with using(RELEASE.programs):
+        stack.deploy(app=app)
+        stack.write("app", "data")
+    before = stack.containers()
+    upgrade()
+    check(stack.containers() == before, "the container is the same")
+    stack.deploy(app=app | {"environment": {"VERSION": "2"}})
+    check(stack.containers() != before, "an update has replaced it")
+    stack.check_sees("app", "data")
