@@ -32,6 +32,20 @@ struct VolumeSearchTests {
     #expect(scene.places == ["a1"])
   }
 
+  @Test("a stack's other new services are placed with the volume's service, unless a node stays silent")
+  func order() {
+    let stack = Intent.services(
+      .stateful("app"), Service(name: "web", template: TaskTemplate(image: "web:1")))
+    var scene = Self.scene()
+    scene.change(stack)
+    #expect(scene.state.tasks.values.map(\.node) == ["a1", "b1"] && scene.places == ["b1"])
+    scene = Self.scene()
+    scene.lose("b2")
+    scene.change(stack)
+    scene.act(after: .seconds(11))
+    #expect(scene.state.tasks.values.map(\.service) == [.web])
+  }
+
   @Test("with data on two nodes nothing starts until an operator chooses")
   func ambiguous() {
     var scene = Self.scene(filled: "a1", "b2")

@@ -6,7 +6,9 @@ extension Controllers {
   mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
+    let searching = entriesAwaitingSearches(input, &pass)
     for (position, (name, service)) in input.state.services.enumerated() where !service.isJob {
+      if searching.contains(service.createdAt), input.index.tasks(of: name).isEmpty { continue }
       guard !input.state.backups.isStoppedForRestore(stack: name.stack),
         input.state.storage.volumeStop(of: name) == nil,
         let survey = taskCache.survey(

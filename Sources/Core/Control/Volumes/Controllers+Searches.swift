@@ -11,6 +11,19 @@ extension Controllers {
     if !results.isEmpty { pass.propose(.volume(.endSearches(results))) }
   }
 
+  /// The entries whose new services wait a moment for a search of their stack. Placing them first would change the spread
+  /// that `plan` has forecast.
+  mutating func entriesAwaitingSearches(_ input: ControllerInput, _ pass: inout ControllerPass) -> [UInt64] {
+    input.state.localVolumes.values.compactMap { volume in
+      guard let index = volume.searchedSince, !isOverdue(searchFor: volume.name, &pass) else { return nil }
+      return index
+    }
+  }
+
+  private mutating func isOverdue(searchFor volume: String, _ pass: inout ControllerPass) -> Bool {
+    timers.hasHeld(.volumeSearched(volume: volume), for: Self.searchPatience, &pass)
+  }
+
   /// Nil while the search goes on.
   private mutating func result(
     of search: VolumeSearch, _ input: ControllerInput, _ pass: inout ControllerPass
@@ -20,7 +33,7 @@ extension Controllers {
     guard let volume = input.state.localVolumes[search.source], let id = volume.searchProof?.searchID else {
       return nil
     }
-    let isOverdue = timers.hasHeld(.volumeSearched(volume: search.source), for: Self.searchPatience, &pass)
+    let isOverdue = isOverdue(searchFor: search.source, &pass)
     let verdict = search.verdict { node in
       guard let answer = outcome(of: id, on: node, input) else {
         return search.isRepeated && isOverdue ? .empty : nil
