@@ -112,7 +112,8 @@ package struct Freezer: Sendable {
     }
     end.finish()
     if await !run.value { await thaw() }
-    return (result, await reports.next() ?? limit)
+    let length = await reports.next() ?? limit
+    return (result, length)
   }
 
   private func thaw() async { _ = await Task { try? await shell(limit: .zero).run() }.value }
