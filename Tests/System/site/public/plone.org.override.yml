@@ -30,6 +30,11 @@ services:
         swarm.cronjob.schedule: "* * * * *"
         swarm.cronjob.skip-running: "true"
 
+# The backends' volumes are caches, so each node may have its own.
+volumes:
+  relstorage-cache: {x-disposable: true}
+  blob-cache: {x-disposable: true}
+
 configs:
   zodbpack_conf: {file: "${ZODBPACK_CONF:?}"}
 
