@@ -120,7 +120,7 @@ package struct Freezer: Sendable {
 
   // MARK: If tercetd and the shell are both killed
 
-  /// Like `whileFrozen`, and leaves a note for `thawLeftovers` meanwhile.
+  /// Like `whileFrozen`, and leaves a note for `thawOrphans` meanwhile.
   func whileFrozen<Value>(
     atMost limit: Swift.Duration, notedIn workspace: Workspace,
     _ body: (ContinuousClock.Instant) async throws -> Value
@@ -131,7 +131,7 @@ package struct Freezer: Sendable {
     return outcome
   }
 
-  static func thawLeftovers(of workspace: Workspace) async {
+  static func thawOrphans(of workspace: Workspace) async {
     guard let groups = try? await workspace.read(noteName) else { return }
     await Freezer(groups: groups).thaw()
   }

@@ -61,7 +61,7 @@ public actor VolumeDriver {
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
     observer = report
     // This does not wait for a plan, which takes a quorum.
-    for workspace in await workspaces() { await Freezer.thawLeftovers(of: workspace) }
+    for workspace in await workspaces() { await Freezer.thawOrphans(of: workspace) }
     if !running.isEmpty { publish() }
     var last: [VolumeSighting] = []
     while !Task.isCancelled {

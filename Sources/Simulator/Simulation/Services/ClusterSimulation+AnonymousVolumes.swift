@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Raft
 
-/// What the stack files say about the `VOLUME` of their images.
+/// The use that the stack files make of the `VOLUME` of their images.
 public enum AnonymousVolumeKind: String, Hashable, Sendable, CaseIterable {
   case kept
   /// The services of the background stack call their anonymous volumes disposable.

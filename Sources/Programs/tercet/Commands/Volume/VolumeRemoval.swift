@@ -1,7 +1,7 @@
 import APIDocuments
 import Cluster
 
-/// What `tercet volume remove` deletes, what it leaves, and why.
+/// The volumes that `tercet volume remove` deletes, and those that it leaves, with the reasons.
 struct VolumeRemoval {
   /// The volumes that nothing uses.
   private(set) var volumes: [VolumeList.Volume] = []
