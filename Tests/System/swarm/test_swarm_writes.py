@@ -262,7 +262,7 @@ def deployed(stack, file):
 
 
 def deploy_with_docker(file, stack, variables):
-    """Creates what the file expects to exist. False if the client itself rejects the file."""
+    """Creates what the file expects to exist. False if the client rejects the file, or it would split a volume."""
     docker = Client("29")
     for _ in range(30):
         result = docker.attempt("stack", "deploy", "--resolve-image=never", "-c", file, stack, variables=variables)
@@ -275,6 +275,10 @@ def deploy_with_docker(file, stack, variables):
         elif (found := re.search(r"open (\S+): no such file", result.stderr)) and Path(found[1]).is_relative_to(WORK):
             Path(found[1]).parent.mkdir(parents=True, exist_ok=True)
             Path(found[1]).write_text("A=placeholder\n")
+        elif "would see different files in volume" in result.stderr:
+            say(f"{file.name} has replicas with one volume: {result.stderr.strip()}")
+            docker("stack", "rm", stack)
+            return False
         elif "Error response from daemon" in result.stderr:
             break
         else:
