@@ -37,7 +37,10 @@ public struct Coverage: Sendable {
   /// Every kind of `ClusterOperation`, and every request of the scenario format that reaches a manager.
   public var rows: [(name: String, count: Count)] {
     let requests = EpisodeDrawing.everyKind.filter {
-      if case .operate(.volume(.delete, _, _), _) = $0 { false } else { $0.isRequest }
+      switch $0 {
+      case .operate(.volume(.delete, _, _), _), .operate(.volume(.fill, _, _), _): false
+      default: $0.isRequest
+      }
     }
     return (ClusterOperation.Kind.allCases.map(Self.name) + requests.map(Self.name)).map {
       ($0, counts[$0] ?? Count())
