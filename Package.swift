@@ -159,7 +159,8 @@ add(
   module(
     "LegoClient",
     ["Cluster", "ProgramRunner", x509, crypto, asn1, httpClient, nio, nioHTTP1, nioPosix, nioSSL]),
-  module("VolumeStore", ["Cluster", "ProgramRunner", "CFiles"]))
+  module("VolumeStore", ["Cluster", "ProgramRunner", "CFiles"]),
+  module("SharedMounts", ["Cluster", "Guards", "CMount", "CPostgres", nio, nioPosix, nioSSL]))
 add(
   in: "Sources/Runtime",
   module("LogStore", ["Raft", "CSQLite"]),
@@ -169,7 +170,7 @@ add(
     "ManagerRuntime",
     [
       "Manager", "LogStore", "Peers", "DockerEngine", "PostgresServer", "VolumeStore", "VarnishCache",
-      "LoadBalancer", "NodeNetwork", lifecycle,
+      "LoadBalancer", "NodeNetwork", "SharedMounts", lifecycle,
     ]))
 add(
   in: "Sources/Interfaces",
@@ -253,6 +254,7 @@ add(
     exclude: ["Rendering/example.cfg"]),
   tests("LegoClientTests", ["LegoClient", "Eventually", "FreePorts"]),
   tests("VolumeStoreTests", ["VolumeStore", "Eventually"]),
+  tests("SharedMountsTests", ["SharedMounts", "Eventually", "FreePorts"]),
   tests("NodeNetworkTests", ["NodeNetwork", "Eventually"]))
 add(
   in: "Tests/Runtime",

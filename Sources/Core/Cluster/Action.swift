@@ -9,6 +9,8 @@ public indirect enum Action: Hashable, Sendable {
   case drainTask(TaskID, containerName: String, timeout: Duration)
   /// Stops the task's container with its grace period and removes it, without its volumes. It may be gone already.
   case removeTask(TaskID, containerName: String, stopGracePeriod: Duration)
+  /// Kills the task's container, whose shared volume is gone, and leaves it as one that has crashed.
+  case killTask(TaskID, containerName: String)
   /// Deletes an anonymous volume whose container is gone. It may be gone already.
   case deleteAnonymousVolume(name: String)
   /// Gets an image, so that its containers can start at once.
@@ -18,6 +20,10 @@ public indirect enum Action: Hashable, Sendable {
   case validateParameters(DatabaseSpecification, change: Index)
   case backups(BackupPlan)
   case volumes(VolumePlan)
+  /// Starts the processes of a mount, without waiting for its database, or gives those that run the new address.
+  case mount(SharedMount)
+  /// Ends a mount's processes, so that nothing waits for them any more, and deletes its cache. It may be gone already.
+  case unmount(source: String, instance: String)
   case cache(CacheAction)
   case balance(Balancing)
   /// Sets up the node's part of the cluster network; nil removes it.
@@ -32,6 +38,9 @@ extension Action {
     case .runTask(let launch): "run \(launch.task.containerName)"
     case .drainTask(_, let name, _): "drain \(name)"
     case .removeTask(_, let name, _): "remove \(name)"
+    case .killTask(_, let name): "kill \(name), whose shared volume is no longer mounted"
+    case .mount(let mount): "mount the shared volume \(mount.id.source)"
+    case .unmount(let source, _): "unmount the shared volume \(source)"
     case .deleteAnonymousVolume(let name): "delete the anonymous volume \(name)"
     case .fetchImage(let image):
       switch image.source {

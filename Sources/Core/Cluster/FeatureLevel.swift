@@ -45,6 +45,8 @@ extension FeatureLevel {
   static let searchesVolumes = FeatureLevel(rawValue: 13)
   /// An operator can delete an unused volume's record.
   static let forgetsVolumes = FeatureLevel(rawValue: 13)
+  /// A volume's files can be in a database: `SharedVolume`.
+  public static let sharesVolumes = FeatureLevel(rawValue: 13)
 }
 
 extension Intent {
@@ -58,6 +60,9 @@ extension Intent {
     case .deploy(let stack) where stack.isImported != nil: .pinsReplicas
     case .volume(.endSearches): .searchesVolumes
     case .volume(.forget): .forgetsVolumes
+    case .deploy(let stack) where stack.sharedVolumes != nil: .sharesVolumes
+    case .volume(.shared): .sharesVolumes
+    case .backup(_, .begin(let request)) where request.source?.includesFiles ?? false: .sharesVolumes
     case .slotData: .keepsAnonymousVolumes
     default: .first
     }

@@ -14,6 +14,9 @@ public indirect enum Observation: Hashable, Sendable {
   case volumes([VolumeStepReport])
   /// One for each of `VolumePlan.watched` that the node could look at.
   case volumeMarks([VolumeSighting])
+  /// All mounts of shared volumes on the node, at most one for each volume; sorted by source. The driver observes the
+  /// result of `Action.mount` and `Action.unmount` before the action ends.
+  case sharedMounts([MountObservation])
   case cache(CacheObservation)
   /// An event, which is repeated now and then while such purges arrive.
   case droppedHeader(DroppedHeader)

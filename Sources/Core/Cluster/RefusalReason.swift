@@ -18,6 +18,7 @@ public enum RefusalReason: Hashable, Sendable {
     case replicasWouldSplit(service: ServiceName, volume: String)
     /// A volume that is to be forgotten is still needed.
     case volumeInUse(volume: String, user: String)
+    case sharing(SharingRefusal)
   }
 }
 
@@ -30,10 +31,12 @@ extension RefusalReason: CustomStringConvertible {
         + "from an address such as 10.0.1.21"
     case .coded(.replicasWouldSplit(let service, let volume)):
       "the replicas of \(service) would see different files in volume \(volume), because each node has its own copy. "
-        + "Keep one replica, or choose in the stack file: one node for all, with a constraint such as "
+        + "Keep one replica, or choose in the stack file: the same files on every node, with "
+        + "`x-shared: {database: NAME}` on the volume; one node for all, with a constraint such as "
         + "`node.hostname == NAME`; or a copy on each node, with `x-disposable: true` on the volume, the deploy label "
         + "`\(Service.movableLabel)=true`, or `{{.Task.Slot}}` in the volume's name"
     case .coded(.volumeInUse(let volume, let user)): "volume \(volume) is needed by \(user)"
+    case .coded(.sharing(let refusal)): refusal.description
     }
   }
 }
@@ -52,6 +55,7 @@ extension RefusalReason.Code: WireRecord {
       $0.add(3, at: 1, 2, Self.volumeInUse) {
         if case .volumeInUse(let volume, let user) = $0 { (volume, user) } else { nil }
       }
+      $0.add(4, Self.sharing) { if case .sharing(let refusal) = $0 { refusal } else { nil } }
     }
   }
 }

@@ -49,6 +49,7 @@ extension Report: WireRecord {
     coder.field(10, &lacksEngine)
     coder.field(135, &volumeSteps)
     coder.field(150, &markedVolumes)
+    coder.field(151, &sharedMounts)
     coder.field(160, &anonymousVolumes, memo: &memos.anonymousVolumes)
     coder.field(11, &network, memo: &memos.network)
     coder.field(58, &outside)

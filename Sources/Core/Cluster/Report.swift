@@ -31,6 +31,7 @@ public struct Report: Hashable, Sendable {
   public var routes: [UInt64] = []
   public var volumeSteps: [VolumeStepReport] = []
   public var markedVolumes: [VolumeConfirmation] = []
+  public var sharedMounts: [MountObservation] = []
   /// Those of the services that pass them on: see `ServiceState.passesOnVolumes`.
   public var anonymousVolumes: [AnonymousVolume] = []
   /// The container engine does not answer, so `tasks` may be out of date.

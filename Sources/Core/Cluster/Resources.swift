@@ -8,6 +8,7 @@ public typealias TaskMap = SortedMap<TaskID, DesiredTask>
 public typealias JobMap = SortedMap<ServiceName, JobState>
 public typealias LocalVolumeMap = SortedMap<String, LocalVolume>
 public typealias VolumeMap = SortedMap<String, VolumeState>
+public typealias SharedVolumeMap = SortedMap<String, SharedVolume>
 public typealias DatabaseMap = SortedMap<String, Database>
 public typealias SecretMap = SortedMap<SecretID, StoredSecret>
 public typealias CertificateMap = SortedMap<String, CertificateState>
@@ -32,7 +33,8 @@ extension State {
       Storage(
         volumes: volumes, localVolumes: localVolumes, volumeRecords: volumeRecords, volumeMoves: volumeMoves,
         staleCopies: staleCopies, log: log, nodes: nodes, services: services, jobs: jobs, tasks: tasks,
-        oneOffs: oneOffs, heldStacks: heldStacks, vacatedNodes: vacatedNodes, batches: batches)
+        oneOffs: oneOffs, sharedVolumes: sharedVolumes, heldStacks: heldStacks, vacatedNodes: vacatedNodes,
+        batches: batches)
     }
     set {
       volumes = newValue.volumes

@@ -53,6 +53,7 @@ extension State: WireRecord {
     coder.field(177, entries: &completions)
     coder.field(178, entries: &vacatedNodes)
     coder.field(150, &localVolumes, by: \.name)
+    coder.field(151, &sharedVolumes, by: \.source)
     coder.field(192, &formerLogins)
     coder.field(193, &groups)
     coder.field(194, &lastUpdates)

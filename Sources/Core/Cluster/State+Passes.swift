@@ -18,6 +18,7 @@ extension State {
   ) {
     let intent = proposal.intent
     let time = proposal.wallClockMilliseconds
+    let hadSharedVolumes = databases.values.contains { $0.specification.fileStores != nil }
     // Access records what the intent itself has declared.
     if !outcome.isRefused, featureLevel >= .recordsStackVolumes { recordStacks(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersWithheldSecrets { recordWithheldSecrets(after: intent) }
@@ -43,6 +44,8 @@ extension State {
     }
     storage.recordVolumes(after: intent, isAccepted: outcome == .accepted)
     if let raise { migrateVolumes(at: raise) }
+    // A fill needs its volume's home. A new generation only ends tasks, which moves no home.
+    if hadSharedVolumes || !sharedVolumes.isEmpty { followSharedVolumes() }
     if case .accepted = outcome { endOperations(after: proposal) }
     // Nothing changes tasks or revisions any more. These two passes keep only what those need.
     if intent.movesTasks { setServiceCaches() }

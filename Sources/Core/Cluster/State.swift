@@ -44,6 +44,9 @@ public struct State: Hashable, Sendable {
   /// By `stack/volume`.
   /// Invariant: each is stored under its name, and has a run or awaits a restore only if it has `backup`.
   public internal(set) var volumes = VolumeMap()
+  /// By source.
+  /// Invariant: each is in a database of its stack, which lists its store. Exactly the mounts of those in force are shared.
+  public internal(set) var sharedVolumes = SharedVolumeMap()
   /// The running or the last move of each service.
   /// Invariant: a running move's services are pinned to its `from`.
   public internal(set) var volumeMoves = SortedMap<ServiceName, VolumeMove>()

@@ -8,6 +8,7 @@ public protocol PlanningState {
   var tasks: TaskMap { get }
   var oneOffs: TaskMap { get }
   var localVolumes: LocalVolumeMap { get }
+  var sharedVolumes: SharedVolumeMap { get }
   var registryLogins: SortedMap<String, StackLogins> { get }
   var databases: DatabaseMap { get }
   var certificates: CertificateMap { get }
@@ -31,6 +32,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package let tasks: TaskMap
   package let oneOffs: TaskMap
   package let localVolumes: LocalVolumeMap
+  package let sharedVolumes: SharedVolumeMap
   package let registryLogins: SortedMap<String, StackLogins>
   package let databases: DatabaseMap
   package let certificates: CertificateMap
@@ -48,6 +50,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
     tasks = state.tasks
     oneOffs = state.oneOffs
     localVolumes = state.localVolumes
+    sharedVolumes = state.sharedVolumes
     registryLogins = state.registryLogins
     databases = state.databases
     certificates = state.certificates

@@ -60,6 +60,7 @@ public struct Controllers: Hashable, Sendable {
       decideBackups(input, &pass)
       decideVolumes(input, &pass)
       decideBatches(input, &pass)
+      decideSharedVolumes(input, &pass)
       decideExports(input, &pass)
       decideIngresses(input, &pass)
       decideNetwork(input, &pass)

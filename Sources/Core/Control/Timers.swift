@@ -55,6 +55,12 @@ enum Condition: Hashable, Comparable, Sendable {
   case volumeSteady(volume: String, node: String)
   /// The search for a new volume's data has not ended.
   case volumeSearched(volume: String)
+  /// A mount of a shared volume in force finds no files.
+  case volumeUnfilled(volume: String)
+  /// Something keeps a shared volume's fill from beginning.
+  case fillHeldUp(volume: String)
+  /// The next attempt of a fill could begin.
+  case fillFailed(volume: String, failures: Int)
   /// The cluster's backup lacks a change, or has failed, since this run.
   case exportDue(after: Index)
   case exportRuns(Index)

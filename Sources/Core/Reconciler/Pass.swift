@@ -42,6 +42,12 @@ struct LocalFacts {
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
   var volumeSteps: [VolumeStepReport] = []
+  /// Nil until the driver has looked.
+  var sharedMounts: [MountObservation]?
+  /// Why the node cannot mount a shared volume, by its source.
+  var mountRefusals = SortedMap<String, FailureText>()
+  /// The orphans that the engine has failed to stop.
+  var unstoppableTasks: [TaskID] = []
   /// The tokens of the backups and drills that wait for their turn.
   var waitingRuns: [String] = []
   var holds = HoldReport()

@@ -11,6 +11,7 @@ package struct Reconciler: Sendable {
   private var ingress: IngressReconciler
   private var services: ServiceReconciler
   private var volumes: VolumeReconciler
+  private var mounts: MountReconciler
   private var databases: DatabaseReconciler
   private var backupTurns: BackupTurns
   /// It starts no actions: the load balancer gets its plan with the driver settings.
@@ -37,6 +38,7 @@ package struct Reconciler: Sendable {
     ingress = IngressReconciler(node: node)
     services = ServiceReconciler(node: node, cluster: cluster)
     volumes = VolumeReconciler(node: node)
+    mounts = MountReconciler(node: node)
     databases = DatabaseReconciler(node: node)
     backupTurns = BackupTurns(node: node)
     holds = RequestHolds(node: node)
@@ -48,6 +50,7 @@ package struct Reconciler: Sendable {
     network.share(&facts)
     services.share(&facts)
     volumes.share(&facts)
+    mounts.share(&facts)
     databases.share(&facts)
     return facts
   }
@@ -76,6 +79,7 @@ package struct Reconciler: Sendable {
     ingress.run(pass, state, into: &batch)
     batch.nextPass = min(batch.nextPass, ingress.nextPass)
     network.run(pass, state, into: &batch)
+    mounts.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
     pass.facts.waitingRuns = backupTurns.decide(state, pass.facts, at: now)
     volumes.run(pass, state, into: &batch)
@@ -154,6 +158,7 @@ package struct Reconciler: Sendable {
     if let ending = ingress.finish(id, result, at: now) { return ending }
     if let ending = services.finish(id, result, at: now) { return ending }
     if let ending = volumes.finish(id, result, at: now) { return ending }
+    if let ending = mounts.finish(id, result, at: now) { return ending }
     if let ending = databases.finish(id, result, at: now) { return ending }
     return Ending()
   }
@@ -187,6 +192,7 @@ package struct Reconciler: Sendable {
       || ingress.take(observation, at: now)
       || services.take(observation, at: now)
       || volumes.take(observation, at: now)
+      || mounts.take(observation, at: now)
       || databases.take(observation, at: now)
   }
 
@@ -200,6 +206,7 @@ package struct Reconciler: Sendable {
     databases.contribute(to: &report, &problems, state, facts)
     services.contribute(to: &report, &problems, state, facts)
     volumes.contribute(to: &report, &problems, state, facts)
+    mounts.contribute(to: &report, &problems, state, facts)
     backupTurns.fill(&report)
     network.contribute(to: &report, &problems, state, facts)
     ingress.contribute(to: &report, &problems, state, facts)
@@ -234,6 +241,9 @@ extension Action {
     case .runTask(let launch): RetryKey(target: .container(launch.task.containerName), word: "run")
     case .drainTask(_, let name, _): RetryKey(target: .container(name), word: "drain")
     case .removeTask(_, let name, _): RetryKey(target: .container(name), word: "remove")
+    case .killTask(_, let name): RetryKey(target: .container(name), word: "kill")
+    case .mount(let mount): RetryKey(target: .mount(of: mount.id.source), word: "mount")
+    case .unmount(let source, _): RetryKey(target: .mount(of: source), word: "unmount")
     case .deleteAnonymousVolume(let name): RetryKey(target: .anonymousVolume(name), word: "delete")
     case .fetchImage(let image):
       // `ImageSearch` paces the rounds.

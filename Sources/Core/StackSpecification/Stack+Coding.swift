@@ -13,6 +13,7 @@ extension Stack: WireRecord {
     coder.field(40, &images)
     coder.field(110, nonEmpty: &certificates)
     coder.field(115, nonEmpty: &volumes)
+    coder.field(116, nonEmpty: &sharedVolumes)
     coder.field(120, &isImported)
     guard coder.isReading else { return }
     services.sort { $0.name < $1.name }

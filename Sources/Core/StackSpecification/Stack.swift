@@ -18,6 +18,8 @@ public struct Stack: Hashable, Codable, Sendable {
   public var certificates: [CertificateSpecification]?
   /// Those with `x-backup` or `x-disposable`, sorted by name; nil if there are none.
   public var volumes: [VolumeSpecification]?
+  /// Those with `x-shared`, sorted by name; nil if there are none.
+  public var sharedVolumes: [SharedVolumeSpecification]?
   /// True if the stack comes from an export and has replicas with a named volume. An earlier release may have accepted
   /// those without a choice in the file, and a recovery must not fail for that.
   public var isImported: Bool?
@@ -154,6 +156,12 @@ public struct Mount: Hashable, Codable, Sendable {
   public var isReadOnly: Bool
   /// Nil if everything in it has its default.
   public var options: MountOptions?
+  /// The source is a shared volume in force. The state derives this for the mounts of every stack, so JSON lacks it.
+  public var isShared = false
+
+  private enum CodingKeys: String, CodingKey {
+    case kind, source, target, isReadOnly, options
+  }
 }
 
 extension Mount {

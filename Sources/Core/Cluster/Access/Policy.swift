@@ -304,6 +304,9 @@ public struct Policy {
     case .volume(let volume, let isWritable):
       let object = isWritable ? "\(volume), as a writable volume," : volume.description
       return firstUse(of: object, isOwn: isPrivileged || ownership.owns(volume, as: stack))
+    case .sharesVolume(let volume):
+      return firstUse(
+        of: "\(volume), as a shared volume,", isOwn: isPrivileged || ownership.owns(volume, as: stack))
     case .network(let network):
       return firstUse(of: network, isOwn: isPrivileged || ownership.owns(network: network, as: stack))
     case .isolatesNetwork(let network):

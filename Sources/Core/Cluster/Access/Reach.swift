@@ -71,6 +71,9 @@ struct Reach {
     for volume in state.volumes.specifications(ofStack: stack) ?? [] {
       desired += Self.items(state.secrets.withSecretValues(volume).effects, of: "volume \(volume.name)")
     }
+    for volume in state.sharedVolumes.values where volume.stack == stack {
+      desired += Self.items(volume.specification.effects, of: "volume \(volume.specification.name)")
+    }
     desired += Self.items(state.purgers[stack]?.effects ?? [], of: "the purger")
     desired += Self.items(state.ingresses[stack]?.specification.effects ?? [], of: "x-ingress")
   }

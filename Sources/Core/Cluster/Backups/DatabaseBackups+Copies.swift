@@ -10,6 +10,11 @@ public struct CopySource: Hashable, Sendable {
   public var repository: BackupSettings?
   /// SQL that the target's owner runs on the data before it serves; empty for none.
   public var script: String
+  /// The files of shared volumes are copied despite the script, which cannot anonymise them.
+  public var includesFiles = false
+
+  /// Whether the target gets the source's files, for each shared volume whose key both have.
+  public var copiesFiles: Bool { script.isEmpty || includesFiles }
 
   /// The script is in every manager's state until the run ends.
   public static let maximumScriptBytes = 256 << 10
@@ -28,6 +33,7 @@ extension CopySource: WireRecord {
     coder.field(1, &database)
     coder.field(2, &repository)
     coder.field(3, &script)
+    coder.field(4, &includesFiles)
   }
 }
 

@@ -69,7 +69,9 @@ extension State {
   private func usesData(of origin: String, in stack: String) -> Bool {
     let databaseNetworks = databases.values.filter { $0.stack == origin }
       .flatMap { $0.specification.service?.networks ?? [] }
-    let sources = volumes.values.filter { $0.stack == origin }.map(\.specification.source)
+    let sources =
+      volumes.values.filter { $0.stack == origin }.map(\.specification.source)
+      + sharedVolumes.values.filter { $0.stack == origin }.map(\.source)
     return !networks(ofStack: stack).isDisjoint(with: databaseNetworks)
       || services.users(of: sources).contains { $0.stack == stack }
   }

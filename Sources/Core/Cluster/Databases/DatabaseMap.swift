@@ -53,6 +53,7 @@ extension DatabaseMap {
     let inForce = known?.specification.parameters ?? []
     let desired = specification.parameters
     database.specification = specification
+    database.specification.fileStores = known?.specification.fileStores
     if log.level < .validatesParameters || desired == inForce || desired.isEmpty {
       database.parameterChange = nil
     } else {

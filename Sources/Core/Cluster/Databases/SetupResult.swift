@@ -1,6 +1,6 @@
 public import WireFormat
 
-/// The result of a primary's last attempt to provide a specification's extensions, roles and locale.
+/// The result of a primary's last attempt to provide a specification's extensions, roles, locale and file stores.
 public struct SetupResult: Hashable, Sendable {
   /// Tells a report from before a deploy from one after it.
   private var fingerprint: UInt64
@@ -12,6 +12,7 @@ public struct SetupResult: Hashable, Sendable {
     var words = [specification.locale ?? ""]
     for entry in specification.extensions ?? [] { words += [entry.name, entry.schema ?? ""] }
     for role in specification.roles ?? [] { words += [role.name, role.access.rawValue, role.password] }
+    for store in specification.fileStores ?? [] { words += [store.login, "\(store.isDeleted)"] }
     self.init(fingerprint: fnv1a(words.joined(separator: "\0").utf8), failure: failure)
   }
 

@@ -27,6 +27,10 @@ extension State {
       refusal = database.complete(id, on: node)
       if let request = before.request, refusal == nil { record(request, of: database, endedOn: node) }
     case .remove:
+      if let volume = sharedVolumes.inDatabase(name).first(where: { !$0.isDeleted }) {
+        return SharingRefusal(.inDatabase, volume: volume.source, subject: name).outcome
+      }
+      sharedVolumes.removeAll { $1.specification.database == name }
       databases[name] = nil
       removedDatabases[name] = RemovedDatabase(epoch: database.epoch + 1)
       allocateAddresses()

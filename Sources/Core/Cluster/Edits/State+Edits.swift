@@ -60,7 +60,8 @@ extension State {
       return .refused(reason: "the options have more than \(Self.maximumObjectLabelBytes) bytes")
     }
     switch edit.change {
-    case .service(let service, let stack, let login, let restarts):
+    case .service(let written, let stack, let login, let restarts):
+      let service = sharedVolumes.marking(written)
       let name = ServiceName(stack: stack, service: service.name)
       if isReplaced(name) { return .unchanged }
       if let refusal = conflict("service \(name)", version(ofService: name)) { return refusal }

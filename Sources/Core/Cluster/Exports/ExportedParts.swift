@@ -19,6 +19,7 @@ struct ExportedParts: Equatable {
   private let services: [Service]
   private let databases: [DatabaseSpecification]
   private let volumes: [VolumeSpecification]
+  private let sharedVolumes: [[SharedVolumeSpecification]?]
   private let histories: [Histories]
   private let soleCopies: SoleCopies?
   private let restrictedOperators: [String]
@@ -41,6 +42,7 @@ struct ExportedParts: Equatable {
     services = declared.map(\.1.specification)
     databases = state.databases.values.map(\.specification)
     volumes = state.volumes.values.map(\.specification)
+    sharedVolumes = state.stacks.map(state.sharedVolumes(ofStack:))
     histories = (state.databases.values.map(\.backups) + state.volumes.values.map(\.backups)).map {
       Histories(owners: $0.owners(in: state.cluster), hasBackup: $0.lastGoodBackup != nil)
     }

@@ -19,6 +19,7 @@ package struct KnownSecrets: Equatable, Sendable {
       addKeys([], database.specification.backup)
     }
     for volume in state.volumes.values { addKeys([], volume.specification.backup) }
+    addKeys(state.sharedVolumes.values.map(\.secret), nil)
     for known in state.registryLogins.values { addKeys(known.logins.map(\.secret), nil) }
     addKeys(state.settings.secrets, state.clusterBackup.settings)
     addKeys([], state.clusterBackup.candidate)

@@ -7,6 +7,9 @@ extension State {
     case .disable:
       guard network != nil else { return .unchanged }
       if let reason = networkUse ?? services.forwardedPortUse { return .refused(reason: reason) }
+      if let volume = sharedVolumes.values.first {
+        return SharingRefusal(.noNetwork, volume: volume.source).outcome
+      }
       network = nil
     case .join: return joinNetwork()
     case .activate(let settings):

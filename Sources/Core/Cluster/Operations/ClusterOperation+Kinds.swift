@@ -7,7 +7,7 @@ extension ClusterOperation.Kind {
     switch self {
     case .databaseRestart, .databaseReinit, .databaseUpgrade, .upgradeRollback, .databaseBackup,
       .databaseDrill, .databaseRestore, .databaseCopy, .volumeBackup, .volumeDrill, .volumeRestore,
-      .jointRestore, .volumeMove, .recovery, .evacuation, .restoreBatch, .moveBatch:
+      .jointRestore, .volumeMove, .volumeSharing, .recovery, .evacuation, .restoreBatch, .moveBatch:
       true
     case .rollout, .jobRun, .switchover, .failover, .parameterCheck, .vacuum, .stackHold, .ingressMove,
       .certificateOrder, .managerChange, .drain:
@@ -44,6 +44,7 @@ extension ClusterOperation.ID {
     case .volumeRestore: "the restore of volume \(subject)"
     case .jointRestore: "the restore of volume \(subject) with its database"
     case .volumeMove: "the move of \(subject)"
+    case .volumeSharing: "the copy of volume \(subject) into its database"
     case .recovery: "the recovery of \(subject)"
     case .evacuation: "the move of the data off \(subject)"
     case .restoreBatch: "the restore of the volumes \(subject)"
@@ -70,7 +71,7 @@ extension ClusterOperation.ID {
     // The end of a hold may start a stack without its data, so it has a command of its own.
     case .stackHold: nil
     case .rollout, .switchover, .failover, .databaseRestart, .upgradeRollback, .parameterCheck, .vacuum,
-      .ingressMove, .certificateOrder, .managerChange:
+      .volumeSharing, .ingressMove, .certificateOrder, .managerChange:
       nil
     }
   }

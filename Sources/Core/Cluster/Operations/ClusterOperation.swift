@@ -25,6 +25,8 @@ public struct ClusterOperation: Hashable, Sendable {
     /// Of a volume, which is the subject, and its database.
     case jointRestore = "joint-restore"
     case volumeMove = "volume-move"
+    /// One attempt to fill a shared volume.
+    case volumeSharing = "volume-sharing"
     /// The goals of a `DataBatch`. Commas separate several subjects.
     case recovery, evacuation
     case restoreBatch = "restore-batch"

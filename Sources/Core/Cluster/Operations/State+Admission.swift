@@ -24,7 +24,7 @@ private struct Applicant {
       !isScheduled && !other.isIrreversible
       && [.databaseRestore, .databaseCopy, .jointRestore].contains(other.kind)
     switch kind {
-    case .databaseUpgrade: return false
+    case .databaseUpgrade, .volumeSharing: return false
     case .volumeBackup, .volumeDrill: return onlyAwaitsServices && !isScheduled
     case .switchover, .databaseRestart: return yields || other.kind == .databaseRestart && !isScheduled
     case .databaseReinit: return yields || isRepair
@@ -90,6 +90,8 @@ extension State {
       let group = pins.pinGroup(of: name, on: storage.departure(of: name, to: node))
       return Applicant(
         kind: .volumeMove, resources: pins.storageNames(of: group, on: nil).map { .volume($0) })
+    case .volume(.shared(let source, .beginAttempt)):
+      return Applicant(kind: .volumeSharing, resources: [.volume(source)])
     case .volume(.accept(let source, _)): return Applicant(resources: [.volume(source)])
     // The remedies of last resort, and the steps and cancellations of operations.
     case .takeOver, .release, .forget, .recovery, .database, .backup, .volume, .rollout, .assign, .done,

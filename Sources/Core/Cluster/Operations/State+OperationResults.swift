@@ -62,6 +62,10 @@ extension State {
       let own = volumes[id.subject]?.backups.result(of: id.number)
       return own == .succeeded ? databases.values.compactMap { $0.backups.result(of: id.number) }.first : own
     case .volumeMove: return volumeMoves.values.first { $0.id == id.number }?.outcome?.result
+    case .volumeSharing:
+      guard let volume = sharedVolumes[id.subject], !volume.isDeleted else { return nil }
+      guard let fill = volume.fill else { return .succeeded }
+      return fill.lastFailure.map { .failed($0) }
     case .recovery, .evacuation, .restoreBatch, .moveBatch:
       return batches.first { $0.id == id.number }?.outcome?.result
     case .stackHold: return stacks.contains(id.subject) ? .succeeded : nil

@@ -7,7 +7,7 @@ extension State {
   /// Everything that is under way. It is derived at each call, so a controller asks only when it has something to begin.
   public var operations: [ClusterOperation] {
     var list = serviceOperations + databases.values.flatMap(operations(of:)) + runOperations
-    list += volumeMoves.compactMap(operation) + batchOperations + nodeOperations
+    list += volumeMoves.compactMap(operation) + fillOperations + batchOperations + nodeOperations
     for stack in heldStacks where !list.contains(where: { $0.heldStacks.contains(stack) }) {
       var hold = ClusterOperation(id: .init(.stackHold, stack), phase: "held", claims: [.stack(stack)])
       hold.owner = holdOwners[stack].map { "\($0)" }
@@ -122,6 +122,19 @@ extension State {
     moving.isIrreversible = move.isInstalled
     if move.stopsServices { addStop(of: services.users(of: move.storage.map(\.source)), to: &moving) }
     return moving
+  }
+
+  private var fillOperations: [ClusterOperation] {
+    sharedVolumes.values.compactMap { volume in
+      guard let attempt = volume.fill?.attempt else { return nil }
+      var filling = operation(
+        .volumeSharing, volume.source, since: attempt.id, "\(attempt.phase)",
+        claims: [.volume(volume.source)],
+        on: [attempt.node])
+      filling.deadline = deadline(of: attempt)
+      if attempt.stopsServices { addStop(of: services.users(of: [volume.source]), to: &filling) }
+      return filling
+    }
   }
 
   // MARK: Backups, drills and restores

@@ -131,6 +131,9 @@ public enum ProblemCode: OpenEnum {
   case volumesSplit
   case volumeUnlocated
   case replicasShareVolume
+  case sharingFailed
+  case mountFailed
+  case mountRestarted
 
   // Certificates
   case certificateNotIssued
@@ -283,6 +286,9 @@ public enum ProblemCode: OpenEnum {
     .volumesSplit: "volumes_split",
     .volumeUnlocated: "volume_unlocated",
     .replicasShareVolume: "replicas_share_volume",
+    .sharingFailed: "sharing_failed",
+    .mountFailed: "mount_failed",
+    .mountRestarted: "mount_restarted",
     .certificateNotIssued: "certificate_not_issued",
     .certificateOrderFailed: "certificate_order_failed",
     .certificateExpiring: "certificate_expiring",

@@ -37,6 +37,9 @@ public struct ContainerObservation: Hashable, Sendable {
   /// For how long the unhealthy container has been watched without a sign of progress, such as an answer to a request.
   /// Nil if it is not unhealthy, or the driver cannot see its progress.
   public var stall: Duration?
+  /// The `MountObservation.instance` of each shared volume that it was created with. The driver observes an instance before
+  /// any container that has it.
+  public var sharedMounts: [String] = []
 
   public init(
     task: TaskID, identity: TaskIdentity, name: String, container: String, condition: Condition,

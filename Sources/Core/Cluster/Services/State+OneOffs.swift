@@ -36,8 +36,10 @@ extension State {
       return "the data of \(name) is on node \(pinned)"
     }
     if let reason = storage.volumeHold(on: name) { return reason }
-    if let volume = searchedVolume(of: name, revision: services[name]?.revision ?? 0) {
-      return "the node with the data of volume \(volume) is not known yet; see `tercet status`"
+    if let volume = awaitedVolume(of: name, revision: services[name]?.revision ?? 0) {
+      // The history stores the reason.
+      guard case .searched(let source) = volume else { return "\(volume); see `tercet status`" }
+      return "the node with the data of volume \(source) is not known yet; see `tercet status`"
     }
     if services[name].map({ storage.mountsStaleCopy($0.specification.template, on: node) }) == true {
       return "node \(node) has not set its old data aside yet"

@@ -16,7 +16,9 @@ extension State {
       return .refused(reason: reason)
     }
     if let reason = volumes.refusal(of: stack) { return .refused(reason: reason) }
-    let changesVolumes = storage.declareVolumes(of: stack)
+    if let refusal = sharingRefusal(of: stack) { return refusal.outcome }
+    let changesVolumes = [storage.declareVolumes(of: stack), declareSharedVolumes(of: stack)].contains(true)
+    stack.services = stack.services.map(sharedVolumes.marking)
     let images = (registryLogins, stackBuilds)
     stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers, jobs)

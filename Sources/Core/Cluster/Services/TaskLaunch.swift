@@ -22,6 +22,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var isBackground = false
   /// The node checks these before the container mounts anything.
   public var volumes: [VolumeProof] = []
+  /// The mounts that serve the template's shared volumes. The container gets no other generation.
+  public var sharedMounts: [SharedMount.ID] = []
   /// The slot's kept volumes that the task may continue with, one for each path: see `inheritedVolumes`.
   public var inheritableVolumes: [AnonymousVolume] = []
 
@@ -70,6 +72,7 @@ extension State {
       }
     }
     launch.volumes = storage.proofs(for: launch.template, on: task.node)
+    launch.sharedMounts = template.sharedSources.compactMap { sharedVolumes[$0]?.mountID }
     launch.login = login(forImage: template.image, ofStack: task.service.stack)
     launch.startsOnce = !task.isOneOff && startsOnce(task.service)
     let trigger = workloads.run(of: task)?.trigger

@@ -1,7 +1,7 @@
 extension Mount {
   /// Whether the source is storage on one node that outlives a task: a named local volume or a data directory.
   public var isLocalStorage: Bool {
-    guard !source.isEmpty, !Placeholder.differsByTask(source) else { return false }
+    guard !source.isEmpty, !isShared, !Placeholder.differsByTask(source) else { return false }
     switch kind {
     case .temporary: return false
     case .bind: return !Self.isSystemPath(source)

@@ -18,6 +18,7 @@ extension State {
     case .accept(let name, let node): return accept(volume: name, on: node)
     case .confirm(let confirmation, let node): return storage.confirm(confirmation, from: node)
     case .forget(let name): return storage.forget(volume: name)
+    case .shared(let source, let change): return self.change(sharedVolume: source, change, time: time)
     case .endSearches(let results): return storage.endSearches(with: results)
     case .beginBatch(let goal): return beginBatch(goal, proposal)
     case .cancelBatch(let id):

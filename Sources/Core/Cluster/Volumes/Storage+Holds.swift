@@ -14,6 +14,9 @@ extension Storage {
     where move.stopsServices && service.mounts(anyOf: move.storage.map(\.source)) {
       return "the data of \(moved) is moving to node \(move.to)"
     }
+    for volume in sharedVolumes.values where volume.stopsServices && service.mounts(anyOf: [volume.source]) {
+      return "the files of volume \(volume.source) are moving into its database"
+    }
     for volume in volumes.values {
       let source = [volume.specification.source]
       if volume.awaitsRestore, service.mounts(anyOf: source) {
@@ -41,6 +44,7 @@ extension Storage {
 
   private var mayHoldServices: Bool {
     volumeMoves.values.contains(where: \.stopsServices)
+      || sharedVolumes.values.contains(where: \.stopsServices)
       || volumes.values.contains { $0.awaitsRestore || $0.backups.run != nil }
   }
 

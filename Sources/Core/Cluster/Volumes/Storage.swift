@@ -11,6 +11,7 @@ public struct Storage {
   let jobs: JobMap
   let tasks: TaskMap
   let oneOffs: TaskMap
+  let sharedVolumes: SharedVolumeMap
   let heldStacks: [String]
   let vacatedNodes: SortedMap<ServiceName, Vacancies>
   let batches: [DataBatch]

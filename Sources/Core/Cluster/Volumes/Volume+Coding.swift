@@ -68,6 +68,9 @@ extension VolumeChange: WireRecord {
       }
       $0.add(8, at: 1, Self.forget) { if case .forget(let source) = $0 { source } else { nil } }
       $0.add(9, at: 1, Self.endSearches) { if case .endSearches(let results) = $0 { results } else { nil } }
+      $0.add(10, at: 1, 2, Self.shared) {
+        if case .shared(let source, let change) = $0 { (source, change) } else { nil }
+      }
       $0.add(20, Self.beginBatch) { if case .beginBatch(let goal) = $0 { goal } else { nil } }
       $0.add(21, Self.cancelBatch) { if case .cancelBatch(let id) = $0 { id } else { nil } }
       $0.add(22, at: 1, 2, Self.advanceBatch) {

@@ -27,6 +27,8 @@ public struct VolumeStep: Hashable, Sendable {
     case findRepository(directory: String, volume: String)
     /// Backs the cluster itself up, or checks that backup. It has no storage.
     case export(ExportJob)
+    /// Copies the storage into a shared volume's file system. Without storage the shared volume begins empty.
+    case fill(FillJob)
   }
 
   public enum BackupPass: Hashable, Sendable {
@@ -133,6 +135,9 @@ extension State {
   public func volumePlan(on node: String) -> VolumePlan {
     var plan = storage.plan(on: node, job: job(for:_:), image: imageRequest(of:))
     plan.addExportSteps(of: self, on: node)
+    let fills = fillSteps(on: node)
+    plan.steps += fills
+    plan.tokens += fills.map(\.token)
     return plan
   }
 
@@ -153,6 +158,7 @@ extension State {
       cluster: cluster)
     job.check?.networks = ["none"]
     job.check?.volumes = []
+    job.check?.sharedMounts = []
     job.check?.template.mounts.removeAll { $0.kind != .temporary && $0.source != volume.specification.source }
     return job
   }
@@ -162,6 +168,7 @@ extension Storage {
   /// Whether any node has had work on volumes, or may get some.
   public var hasVolumeData: Bool {
     !volumes.isEmpty || !volumeMoves.isEmpty || !staleCopies.isEmpty || !localVolumes.isEmpty
+      || !sharedVolumes.isEmpty
   }
 
   /// - Parameters:

@@ -110,6 +110,7 @@ public enum VolumeChange: Hashable, Sendable {
   case accept(source: String, node: String?)
   /// Deletes the record of an unused volume, whose files an operator deletes. A later task begins with a new volume.
   case forget(source: String)
+  case shared(source: String, SharingChange)
   case beginBatch(DataBatch.Goal)
   case cancelBatch(Index)
   // MARK: Decisions of the leader
@@ -126,6 +127,7 @@ public enum VolumeChange: Hashable, Sendable {
       "accept the data of volume \(source.prefix(255)) on \(node?.prefix(63) ?? "its node")"
     case .confirm(let confirmation, let node): "node \(node) has marked volume \(confirmation.source)"
     case .forget(let source): "forget volume \(source.prefix(255))"
+    case .shared(let source, let change): change.summary(of: source)
     case .endSearches(let results):
       "found the data of "
         + results.filter { $0.node != nil }.list { "volume \($0.source) on \($0.node ?? "")" }

@@ -27,6 +27,11 @@ public struct WorkerProjection: Sendable {
     shared.oneOffs = state.oneOffs
     shared.localVolumes = state.localVolumes
     shared.localVolumes.updateAll { $0.formerBackups = nil }
+    shared.sharedVolumes = state.sharedVolumes
+    shared.sharedVolumes.updateAll {
+      $0.secret = ""
+      $0.fill?.lastFailure = nil
+    }
     shared.jobs.updateAll { $0.removeMessages() }
     shared.caches = state.caches
     shared.purgers = state.purgers
@@ -144,6 +149,13 @@ public struct WorkerProjection: Sendable {
     for (id, copy) in full.staleCopies where copy.node == node {
       result.staleCopies[id] = copy
       storage += copy.storage
+    }
+    for source in full.sharedSources(on: node) {
+      guard let volume = full.sharedVolumes[source] else { continue }
+      result.sharedVolumes.update(source) { $0.secret = volume.secret }
+      if let attempt = volume.fill?.attempt, attempt.node == node {
+        storage.append(Mount(storageNamed: source))
+      }
     }
     for name in started {
       guard let service = full.services[name] else { continue }

@@ -27,6 +27,7 @@ public struct Forecast {
   public init(stack: String, in state: State) {
     var state = state
     state.assumeSearchesEnded()
+    state.assumeVolumesFilled()
     var input = ControllerInput(
       state: state, reports: SortedMap(), heard: SortedMap(), listeningSince: .origin, leadingSince: .origin,
       now: .origin)

@@ -119,7 +119,7 @@ extension ServicePlan {
   private mutating func replaceOutdated(
     among present: Int, updated: Int, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
-    guard input.state.searchedVolume(of: name, revision: service.revision) == nil else { return }
+    guard input.state.awaitedVolume(of: name, revision: service.revision) == nil else { return }
     var idle = 0
     var serving = 0
     for place in places where place.isOutdated {

@@ -106,9 +106,9 @@ struct Scheduler {
     >
   {
     let revision = revision ?? service.revision
-    if let volume = input.state.searchedVolume(of: name, revision: revision) {
+    if let volume = input.state.awaitedVolume(of: name, revision: revision) {
       return .failure(
-        Unplaceable(service: name, reasons: ["the data of volume \(volume) is not located yet"]))
+        Unplaceable(service: name, reasons: [volume.description]))
     }
     let group = input.state.pins.pinGroup(of: input.state.services.updatedService(of: name) ?? name)
     let previous = slot.flatMap {

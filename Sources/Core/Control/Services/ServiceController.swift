@@ -96,7 +96,7 @@ struct ServicePlan: ~Copyable {
     slot: Int, on fixed: String?, revision: UInt64, attempt: Int = 0, _ pass: inout ControllerPass
   ) -> Bool {
     // A search ends in a moment, or has a problem of its own.
-    guard input.state.searchedVolume(of: name, revision: revision) == nil else { return false }
+    guard input.state.awaitedVolume(of: name, revision: revision) == nil else { return false }
     if let fixed {
       if let shortage = scheduler.addressShortage(on: fixed)
         ?? scheduler.takenPort(of: name, service, on: fixed)

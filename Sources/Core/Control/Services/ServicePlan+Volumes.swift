@@ -18,7 +18,7 @@ extension ServicePlan {
 
   /// Whether no task of the current revision can start until its volumes are located or brought together.
   var lacksVolumes: Bool {
-    input.state.searchedVolume(of: name, revision: service.revision) != nil
+    input.state.awaitedVolume(of: name, revision: service.revision) != nil
       || input.state.pins.volumeSplit(of: name) != nil
   }
 

@@ -24,7 +24,8 @@ extension ServiceReconciler {
     guard !awaitsNetwork(task.id, state, pass.facts), let service = state.services[task.service],
       let template = service.template(of: task.revision),
       !state.secrets.awaitsCertificate(template), !state.storage.mountsStaleCopy(template, on: node),
-      state.pins.hasData(for: task.service, revision: task.revision, on: node)
+      state.pins.hasData(for: task.service, revision: task.revision, on: node),
+      hasSharedVolumes(for: task, template, pass, state)
     else { return false }
     for orphan in runningOrphans {
       if isInTheWay(orphan, of: task, template, in: service, state) { return false }

@@ -62,6 +62,7 @@ struct ServiceReconciler: Sendable {
     facts.containers = containers
     facts.lastContainers = lastContainers
     facts.avoidedTasks = avoidedTasks
+    facts.unstoppableTasks = unstoppableTasks
     facts.balancing = balancing
     facts.isBalancerDown = isUnavailable("balancer")
     facts.launching = attempts.compactMapUnderWay {
@@ -120,6 +121,7 @@ extension ServiceReconciler: ResourceReconciler {
     forgetFaults(state, at: now)
     watchPorts(of: tasks, pass, state)
     noteContainers(of: tasks, pass, state)
+    killContainersWithoutMount(pass, &desired)
     if !awaitsBalancer(state, at: now) {
       let needed = orphansNeeded(pass, state)
       balance(pass.excerpt, with: needed, &desired)
@@ -172,6 +174,10 @@ extension ServiceReconciler: ResourceReconciler {
     case .removeTask(let task, _, _):
       containers?.removeAll { $0.task == task }
       lastContainers?.removeAll { $0.task == task }
+    case .killTask(let task, _):
+      // The next pass must not kill it again while the engine's report is on its way.
+      guard let place = containers?.firstIndex(where: { $0.task == task }) else { break }
+      containers?[place].sharedMounts = []
     case .deleteAnonymousVolume(let name):
       anonymousVolumes.removeAll { $0.name == name }
     case .balance(let balancing):

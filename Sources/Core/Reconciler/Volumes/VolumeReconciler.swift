@@ -34,8 +34,21 @@ struct VolumeReconciler: ResourceReconciler {
     plan.steps.removeAll {
       pass.facts.waitingRuns.contains($0.token) || !hasEnded($0.awaitedServices, state, pass.facts)
     }
+    plan.steps = plan.steps.compactMap { withMount($0, pass.facts) }
     plan.steps += state.storage.repositorySteps(on: node)
     if plan != applied { desired.append(.volumes(plan)) }
+  }
+
+  /// A fill begins once its mount answers, and goes on while the mount waits for the database. Other steps need no mount.
+  private func withMount(_ step: VolumeStep, _ facts: LocalFacts) -> VolumeStep? {
+    guard case .fill(var job) = step.work else { return step }
+    guard let mount = facts.sharedMounts?.first(where: { $0.id == job.mount }),
+      mount.answers || mount.condition == .waiting
+    else { return nil }
+    job.root = mount.root
+    var located = step
+    located.work = .fill(job)
+    return located
   }
 
   /// Whether no container of these services runs here, or is about to.

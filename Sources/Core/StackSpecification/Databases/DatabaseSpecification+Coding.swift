@@ -22,6 +22,7 @@ extension DatabaseSpecification: WireRecord {
     coder.field(60, nonEmpty: &extensions)
     coder.field(61, nonEmpty: &roles)
     coder.field(62, &locale)
+    coder.field(63, nonEmpty: &fileStores)
   }
 }
 

@@ -34,13 +34,20 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var roles: [DatabaseRole]?
   /// A `DatabaseLocale`; nil for `C.UTF-8`.
   public var locale: String?
+  /// Those of its shared volumes; nil if there are none. The state derives them, so JSON lacks them.
+  public var fileStores: [FileStore]?
+
+  private enum CodingKeys: String, CodingKey {
+    case name, zones, port, owner, password, passwordSecret, parameters, clientNetworks, relaxAfter, profile
+    case vacuumSchedule, service, backup, extensions, roles, locale
+  }
 }
 
 extension DatabaseSpecification {
   public static let standardPort = 5432
 
   /// Whether it has keys that the superuser carries out inside the server.
-  public var hasSetup: Bool { extensions != nil || roles != nil || locale != nil }
+  public var hasSetup: Bool { extensions != nil || roles != nil || locale != nil || fileStores != nil }
 
   public init(
     name: String, zones: [String], port: Int = 5432, owner: String, password: String = "",

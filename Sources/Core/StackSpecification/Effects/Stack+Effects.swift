@@ -10,7 +10,9 @@ extension Stack {
   package var secretEffects: [StackEffect] {
     // `images` changes only this stack's logins and templates, and `isImported` pins its replicas. The other parts have
     // their functions below.
-    _ = Stack.init(name:services:databases:images:purger:ingress:secrets:certificates:volumes:isImported:)
+    _ =
+      Stack.init(
+        name:services:databases:images:purger:ingress:secrets:certificates:volumes:sharedVolumes:isImported:)
     let mounted = services.flatMap { $0.template.secrets ?? [] }
     return (secrets ?? []).map { .definesSecret($0.id) } + mounted.map { .readsSecret($0.id) }
       + databases.flatMap(\.secretEffects) + certificateSecretEffects + volumeSecretEffects
@@ -90,7 +92,8 @@ extension Mount {
   }
 
   fileprivate func effects(volumeName: (String) -> VolumeName) -> [StackEffect] {
-    _ = Mount.init(kind:source:target:isReadOnly:options:)
+    // A shared volume has the effects of a local one with its name.
+    _ = Mount.init(kind:source:target:isReadOnly:options:isShared:)
     _ = MountOptions.init(driver:labels:skipsCopy:propagation:sizeBytes:permissions:)
     switch kind {
     case .temporary: return []
@@ -111,7 +114,7 @@ extension DatabaseSpecification {
     _ =
       DatabaseSpecification.init(
         name:zones:port:owner:password:passwordSecret:parameters:clientNetworks:relaxAfter:profile:
-        vacuumSchedule:service:backup:extensions:roles:locale:)
+        vacuumSchedule:service:backup:extensions:roles:locale:fileStores:)
     let settings: [StackEffect] = [
       .parameters(database: name, parameters), .backup(database: name, backup),
       .databaseSetup(database: name, extensions ?? [], roles ?? []),
@@ -130,6 +133,14 @@ extension VolumeSpecification {
     _ = VolumeSpecification.init(name:source:backup:procedure:awaitsRestore:)
     _ = BackupProcedure.init(profile:service:before:after:check:stops:timeLimit:excludedJobs:database:)
     return backup == nil ? [] : usedSecrets.map { StackEffect.usesSecret($0) } + [.volumeBackup(self)]
+  }
+}
+
+extension SharedVolumeSpecification {
+  package var effects: [StackEffect] {
+    // The database has to be the stack's own.
+    _ = SharedVolumeSpecification.init(name:source:database:secret:)
+    return [.sharesVolume(VolumeName(source))]
   }
 }
 

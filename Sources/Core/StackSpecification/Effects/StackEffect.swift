@@ -1,6 +1,8 @@
 /// Something outside its own containers that a part of a stack reaches or changes. Roles are defined over these.
 package enum StackEffect: Hashable, Sendable {
   case volume(VolumeName, isWritable: Bool)
+  /// The volume's files go into the stack's database, and all stacks that mount the name get them from there.
+  case sharesVolume(VolumeName)
   case network(String)
   /// The network is `internal`, for the containers of all stacks.
   case isolatesNetwork(String)

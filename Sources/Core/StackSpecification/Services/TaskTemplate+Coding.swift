@@ -50,6 +50,7 @@ extension Mount: WireRecord {
     coder.field(3, &target)
     coder.field(4, &isReadOnly)
     coder.field(46, &options)
+    coder.field(47, &isShared)
   }
 }
 

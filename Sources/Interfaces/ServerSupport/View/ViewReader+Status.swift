@@ -127,6 +127,7 @@ extension ViewReader {
     stack.secrets = secretDefinitions(ofStack: name)
     stack.certificates = state.certificates.specifications(ofStack: name)
     stack.volumes = state.volumes.specifications(ofStack: name)
+    stack.sharedVolumes = state.sharedVolumes(ofStack: name)
     return stack
   }
 

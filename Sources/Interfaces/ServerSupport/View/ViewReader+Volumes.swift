@@ -43,7 +43,7 @@ extension ViewReader {
   /// The leader's report that it cannot tell where the data of one of the service's volumes is.
   func unlocatedVolume(of name: ServiceName, in state: State) -> Problem? {
     guard let service = state.services[name],
-      state.searchedVolume(of: name, revision: service.revision) != nil
+      state.awaitedVolume(of: name, revision: service.revision) != nil
     else { return nil }
     return state.nodes.keys.flatMap { freshReport(of: $0)?.problems ?? [] }.first { problem in
       guard problem.code == .volumeUnlocated, let source = problem.subject else { return false }

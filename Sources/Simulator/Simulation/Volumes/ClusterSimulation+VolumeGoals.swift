@@ -80,7 +80,7 @@ extension ClusterSimulation {
   /// Whether several machines really have data in one of its volumes, and the status asks which one counts.
   private func hasAmbiguousVolume(_ name: ServiceName, in state: State) -> Bool {
     guard let revision = state.services[name]?.revision,
-      let volume = state.searchedVolume(of: name, revision: revision),
+      case .searched(let volume)? = state.awaitedVolume(of: name, revision: revision),
       volumes.hosts.count(where: { $0.content(of: volume) != VolumeHistory.empty }) > 1
     else { return false }
     return reportedProblems.contains { $0.code == .volumeUnlocated && $0.subject == volume }

@@ -21,6 +21,11 @@ extension Storage {
       && volumes.values.contains { $0.specification.source == source }
   }
 
+  /// Whether the volume has `x-shared`, and is still local. Its replicas run at the data until the copy has ended.
+  func isBeingShared(_ source: String) -> Bool {
+    sharedVolumes[source].map { !$0.isInForce && !$0.isDeleted } ?? false
+  }
+
   /// The template's named volumes in which all replicas have to see the same files; none for a single replica.
   private func commonVolumes(of name: ServiceName, in template: TaskTemplate) -> [Mount] {
     guard let service = services[name]?.specification, service.mode != .global, !service.isSingle,
@@ -56,7 +61,7 @@ extension Storage {
   /// constraints the file has not chosen, even in a cluster of one machine.
   func undecidedVolume(of name: ServiceName) -> String? {
     guard let service = services[name]?.specification,
-      let mount = commonVolumes(of: name, in: service.template).first
+      let mount = commonVolumes(of: name, in: service.template).first(where: { !isBeingShared($0.source) })
     else { return nil }
     return service.placement.constraints.isEmpty || fitsSeveralNodes(name) ? mount.source : nil
   }
@@ -125,6 +130,9 @@ extension State {
   ///
   /// - Parameter former: the state before the intent.
   func splitRefusal(of intent: Intent, after former: State) -> RefusalReason? {
+    if let refusal = scatteredVolumeRefusal, refusal != former.scatteredVolumeRefusal {
+      return .coded(.sharing(refusal))
+    }
     let storage = storage
     for (name, service) in services {
       guard let volume = storage.undecidedVolume(of: name) else { continue }
@@ -171,7 +179,7 @@ extension Intent {
   var mayChangeReplicaPlacements: Bool {
     switch self {
     case .deploy, .edit, .remove, .scale, .rollout, .rollBack, .rollBackStack, .label, .forget, .job,
-      .handOver, .endDeployment, .volume(.endSearches), .volume(.accept):
+      .handOver, .endDeployment, .volume(.endSearches), .volume(.accept), .volume(.shared):
       true
     default: false
     }

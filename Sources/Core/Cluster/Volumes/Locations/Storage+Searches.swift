@@ -12,7 +12,8 @@ extension Storage {
       let asked = hosts.filter { $0.health == .ready || !volume.wasSearched && candidates.contains($0.name) }
       return VolumeSearch(
         source: volume.name, candidates: candidates, nodes: asked.map(\.name),
-        isWritten: !services.users(of: [volume.name], writing: true).isEmpty, isRepeated: volume.wasSearched)
+        isWritten: isBeingShared(volume.name) || !services.users(of: [volume.name], writing: true).isEmpty,
+        isRepeated: volume.wasSearched)
     }
   }
 
@@ -23,7 +24,7 @@ extension Storage {
 extension ServiceState {
   /// Whether its tasks need the files that a named volume has already. Replicas that only read a volume do not follow it
   /// until its data is found on one node.
-  fileprivate var awaitsSearches: Bool {
+  var awaitsSearches: Bool {
     specification.mode != .global && !specification.isMovable && replicaPlacement != .split
   }
 }
@@ -50,12 +51,33 @@ extension VolumeProof {
   public var searchID: String { "\(source)/search-\(key)" }
 }
 
+/// A volume that no new task may mount yet.
+public enum AwaitedVolume: Hashable, Sendable, CustomStringConvertible {
+  /// See `VolumeSearch`.
+  case searched(source: String)
+  /// See `SharedVolume.Fill`.
+  case unfilled(source: String)
+
+  public var description: String {
+    switch self {
+    case .searched(let source): "the data of volume \(source) is not located yet"
+    case .unfilled(let source): "shared volume \(source) is not ready yet"
+    }
+  }
+}
+
 extension PlanningState {
-  /// A volume for whose search a new task of this version has to wait; nil if there is none.
-  public func searchedVolume(of name: ServiceName, revision: UInt64) -> String? {
-    guard !localVolumes.isEmpty, let service = services[name], service.awaitsSearches else { return nil }
-    return service.template(of: revision)?.mounts.first { localVolumes[$0.source]?.searchedSince != nil }?
-      .source
+  /// The volume for which a new task of this version has to wait; nil if there is none.
+  public func awaitedVolume(of name: ServiceName, revision: UInt64) -> AwaitedVolume? {
+    guard !localVolumes.isEmpty || !sharedVolumes.isEmpty, let service = services[name],
+      let template = service.template(of: revision)
+    else { return nil }
+    if service.awaitsSearches,
+      let mount = template.mounts.first(where: { localVolumes[$0.source]?.searchedSince != nil })
+    {
+      return .searched(source: mount.source)
+    }
+    return unfilledVolume(of: template).map { .unfilled(source: $0) }
   }
 }
 
@@ -82,6 +104,10 @@ extension Storage {
 
   private func needsSearch(_ name: String) -> Bool {
     guard localVolumes[name]?.isUnplaced ?? true, !isMeantToDiffer(name) else { return false }
+    // A shared volume must not begin empty, whichever services use it. Its fill is not held up by further deploys.
+    if isBeingShared(name) {
+      return sharedVolumes[name]?.fill?.attempt == nil && !services.users(of: [name]).isEmpty
+    }
     // A restore brings the data, and sets aside whatever it finds.
     if let declared = volumes.backedUp(source: name), declared.awaitsRestore { return false }
     let users = services.users(of: [name]).filter { services.updatedService(of: $0) == nil }

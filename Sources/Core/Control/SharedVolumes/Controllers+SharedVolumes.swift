@@ -1,0 +1,149 @@
+import Cluster
+import Timing
+
+extension Controllers {
+  /// A mount notices a fill within a moment, so only a longer absence of the volume's directory counts.
+  private static let unfilledPatience = Duration.seconds(2)
+  /// A new database or a new cluster network needs a few seconds, so only a longer wait is a problem.
+  private static let fillPatience = Duration.seconds(60)
+  private static let fillRetries = RetryPolicy<Duration>(first: .seconds(2), limit: .seconds(300))
+  /// Each of these attempts stops a site.
+  private static let stoppingFillRetries = RetryPolicy<Duration>(first: .seconds(60), limit: .seconds(3_600))
+
+  /// Fills the shared volumes that lack their files, and ends the deletions that a primary has carried out.
+  mutating func decideSharedVolumes(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    for volume in input.state.sharedVolumes.values {
+      guard let change = change(of: volume, input, &pass) else { continue }
+      let intent = Intent.volume(.shared(source: volume.source, change))
+      if case .beginAttempt = change { pass.schedule(intent, input) } else { pass.propose(intent) }
+    }
+  }
+
+  private mutating func change(
+    of volume: SharedVolume, _ input: ControllerInput, _ pass: inout ControllerPass
+  )
+    -> SharingChange?
+  {
+    if volume.isDeleted { return isStoreCurrent(volume, input) ? .deleted : nil }
+    let conditions = input.reports.keys.compactMap { mount(of: volume, on: $0, input)?.condition }
+    if volume.isInForce, conditions.contains(.ready) {
+      return volume.fill == nil ? nil : .found(generation: volume.generation, isFilled: true)
+    }
+    guard let fill = volume.fill else {
+      let isMissing =
+        conditions.contains(.unfilled)
+        && timers.hasHeld(.volumeUnfilled(volume: volume.source), for: Self.unfilledPatience, &pass)
+      return isMissing ? .found(generation: volume.generation, isFilled: false) : nil
+    }
+    guard !input.state.services.users(of: [volume.source]).isEmpty || fill.attempt != nil else { return nil }
+    if let failure = fill.lastFailure {
+      pass.note(
+        .sharingFailed, "volume \(volume.source) could not be shared, which is tried again: \(failure)",
+        subject: volume.source)
+    }
+    guard let attempt = fill.attempt else { return nextAttempt(of: fill, volume, input, &pass) }
+    return end(of: attempt, volume, input, &pass).map { .endStep(attempt.stepID, $0) }
+  }
+
+  private func mount(of volume: SharedVolume, on node: String, _ input: ControllerInput) -> MountObservation?
+  {
+    input.report(of: node, within: settings.nodeHeardWithin)?.sharedMounts.first { $0.id == volume.mountID }
+  }
+
+  /// Whether the primary has created and dropped the stores that its specification names.
+  private func isStoreCurrent(_ volume: SharedVolume, _ input: ControllerInput) -> Bool {
+    guard let database = input.state.databases[volume.specification.database], let primary = database.primary,
+      let report = input.report(of: primary, within: settings.nodeHeardWithin),
+      let seen = report.databases.first(where: { $0.database == database.specification.name })
+    else { return false }
+    return seen.isSetUp(for: database.specification)
+  }
+
+  // MARK: Beginning
+
+  private mutating func nextAttempt(
+    of fill: SharedVolume.Fill, _ volume: SharedVolume, _ input: ControllerInput, _ pass: inout ControllerPass
+  ) -> SharingChange? {
+    let state = input.state
+    // A restore may bring the files, and the search reports its own obstacles.
+    guard !state.heldStacks.contains(volume.stack), !state.isRestoringInPlace(stack: volume.stack),
+      state.localVolumes[volume.source]?.searchedSince == nil
+    else { return nil }
+    let node = fillingNode(for: volume, after: fill.failures, input)
+    if let obstacle = obstacle(toFilling: volume, on: node, input) {
+      if timers.hasHeld(.fillHeldUp(volume: volume.source), for: Self.fillPatience, &pass) {
+        pass.note(
+          .sharingFailed, "volume \(volume.source) is not shared yet: \(obstacle)", subject: volume.source)
+      }
+      return nil
+    }
+    if fill.failures > 0 {
+      let policy = fill.hasStoppedInVain ? Self.stoppingFillRetries : Self.fillRetries
+      let condition = Condition.fillFailed(volume: volume.source, failures: fill.failures)
+      guard timers.hasHeld(condition, for: policy.delay(afterFailures: fill.failures), &pass) else {
+        return nil
+      }
+    }
+    return state.isReadyForFill(volume) ? node.map { .beginAttempt(node: $0) } : nil
+  }
+
+  /// The node with the local data. A volume without any is created on a node of its services, another after each failure.
+  private func fillingNode(for volume: SharedVolume, after failures: Int, _ input: ControllerInput) -> String?
+  {
+    let state = input.state
+    if let origin = state.originNode(of: volume) { return origin }
+    let users = state.services.users(of: [volume.source])
+    let candidates = state.nodes.values.filter { node in
+      node.takesTasks && !input.isAbsent(node.name, settings)
+        && users.contains { state.services.fits($0, on: node) }
+    }
+    return candidates.isEmpty ? nil : candidates[failures % candidates.count].name
+  }
+
+  private func obstacle(toFilling volume: SharedVolume, on node: String?, _ input: ControllerInput) -> String?
+  {
+    let state = input.state
+    if state.hasSeveralCopies(volume) { return "its services no longer keep it on one node" }
+    guard let node else { return "no node can run its services" }
+    guard !input.isAbsent(node, settings), !input.reportsEngineFailure(node) else {
+      return "node \(node), which has its local files, is lost or has no container engine"
+    }
+    guard state.sharedMount(of: volume.source) != nil else { return "the cluster network is not active" }
+    guard isStoreCurrent(volume, input) else {
+      return "database \(volume.specification.database) is not ready"
+    }
+    guard !volume.isInForce, state.hasLiveOrigin(volume),
+      let command = state.storage.runningCommand(on: [volume.source]),
+      state.services.users(of: [volume.source]).allSatisfy({
+        state.isJob($0) || input.index.tasks(of: $0).isEmpty
+      })
+    else { return nil }
+    return "a container of \(command) is using it"
+  }
+
+  // MARK: Ending
+
+  /// How the attempt's present phase has ended; nil while it goes on.
+  private mutating func end(
+    of attempt: SharedVolume.Attempt, _ volume: SharedVolume, _ input: ControllerInput,
+    _ pass: inout ControllerPass
+  ) -> BackupOutcome? {
+    let node = attempt.node
+    if input.isAbsent(node, settings) { return BackupOutcome(.failed, "node \(node) was lost meanwhile") }
+    if hasExpired(input.state.deadline(of: attempt), input, &pass) {
+      return BackupOutcome(.failed, "its services were stopped for 30 minutes")
+    }
+    guard let outcome = outcome(of: attempt.stepID, on: node, input) else {
+      let problems = input.report(of: node, within: settings.nodeHeardWithin)?.problems ?? []
+      let failure = problems.first { $0.code == .mountFailed && $0.subject == volume.source }
+      return failure.map { BackupOutcome(.failed, "on node \(node): \($0.message)") }
+    }
+    guard outcome.verdict == .succeeded else {
+      return BackupOutcome(.failed, "on node \(node): \(outcome.message)")
+    }
+    guard attempt.phase == .copying else { return outcome }
+    // The stop is next. It waits for jobs, and must not begin while it could not end.
+    let isSteady = mount(of: volume, on: node, input)?.answers ?? false
+    return isSteady && input.state.storage.runningCommand(on: [volume.source]) == nil ? outcome : nil
+  }
+}

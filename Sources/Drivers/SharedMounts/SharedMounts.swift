@@ -1,0 +1,1 @@
+// SharedMounts: runs the JuiceFS mounts of shared volumes, which outlive `tercetd`.
