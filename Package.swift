@@ -150,7 +150,10 @@ add(
   in: "Sources/Drivers",
   module(
     "DockerEngine",
-    ["Cluster", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation]),
+    [
+      "Cluster", "ImageFingerprint", "ProgramRunner", "CMount", httpClient, nio, nioPosix, nioHTTP1,
+      nioFoundation,
+    ]),
   module("PostgresServer", ["Cluster", "Guards", "CPostgres", "CProcess", crypto]),
   module("VarnishCache", ["Cluster", "ProgramRunner", nio, nioPosix, crypto]),
   module(

@@ -1,5 +1,6 @@
 public import Cluster
 import Support
+internal import Synchronization
 public import Timing
 
 extension DockerEngine {
@@ -22,11 +23,32 @@ extension DockerEngine {
         try await noteEnd(of: container, beforeStop: before)
         try await remove(container, named: containerName, withVolumes: false)
         await volumeLedger.release(container: container.id)
+        killedContainers.withLock { _ = $0.remove(container.id) }
         // The watch may have seen the exit meanwhile.
         await archive?.forgetStart(of: task)
       }
       secrets.remove(task)
       try await removeOrphanedSecrets()
+      return .done
+    } catch {
+      return .failed("\(error)")
+    }
+  }
+
+  /// Kills a task's container, because a mount of its shared volumes has ended. The container stays, as one that has
+  /// failed. Succeeds if it has ended or is gone already.
+  ///
+  /// - Parameter containerName: for messages.
+  public func perform(killTask task: TaskID, containerName: String) async -> ActionResult {
+    do {
+      for container in try await containers(labels: [Labels.task: task.description])
+      where container.isRunning {
+        killedContainers.withLock { _ = $0.insert(container.id) }
+        let request = EngineRequest(
+          .post, "/containers/\(container.id)/kill", what: "kill the container \(containerName)")
+        // 409: it has ended meanwhile.
+        try await client.send(request).accept(404, 409)
+      }
       return .done
     } catch {
       return .failed("\(error)")

@@ -1,7 +1,7 @@
 /// DockerEngine: carries out a node's container actions on its Docker engine and reports the containers'
 /// state. Placement is decided elsewhere.
 
-internal import Cluster
+public import Cluster
 public import Logging
 internal import Synchronization
 package import Timing
@@ -9,6 +9,11 @@ package import Timing
 /// One Docker engine, reached through its unix socket. The cluster's containers are identified by their
 /// labels and names; no others are touched.
 public final class DockerEngine: Sendable {
+  /// Waits until the node's mount of a shared volume is ready, and throws if it does not get ready.
+  ///
+  /// - Returns: `MountObservation.instance` and `MountObservation.root`.
+  public typealias SharedRoot = @Sendable (SharedMount.ID) async throws -> (instance: String, root: String)
+
   package let client: EngineClient
   let cluster: String
   let node: String
@@ -22,6 +27,9 @@ public final class DockerEngine: Sendable {
   let volumeLedger: AnonymousVolumeLedger
   let pullPauses: [Duration]
   let processDirectory: String
+  let sharedRoot: SharedRoot?
+  /// The IDs of the containers that this process has killed because their mounts had ended.
+  let killedContainers = Mutex<Set<String>>([])
   /// The one-off containers that this process runs for a client.
   let oneOffSessions = Mutex<Set<TaskID>>([])
   /// An image has arrived since `retainImages` last began.
@@ -47,18 +55,20 @@ public final class DockerEngine: Sendable {
   ///   - endedTaskBytes: the most that the ended tasks and their logs take in that directory.
   ///   - retriesPulls: whether `ensureImage` waits up to 15 s for a registry that fails.
   ///   - processDirectory: the `/proc` of the engine's PID namespace.
+  ///   - sharedRoot: finds the mounts of shared volumes; with nil, a task that has such a volume is refused.
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
     credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,
     volumesFile: String? = nil,
     tasks: (directory: String, secret: String)? = nil, endedTaskBytes: Int = 1 << 30,
-    retriesPulls: Bool = false, processDirectory: String = "/proc"
+    retriesPulls: Bool = false, processDirectory: String = "/proc", sharedRoot: SharedRoot? = nil
   ) {
     client = EngineClient(socket: socket)
     self.cluster = cluster
     self.node = node
     self.logger = logger
     self.processDirectory = processDirectory
+    self.sharedRoot = sharedRoot
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)

@@ -60,6 +60,8 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
   /// A manual copy has the labels, but not the name.
   var isOfTask: Bool { names.contains("/" + Labels.containerName(labels)) }
 
+  var isRunning: Bool { ["running", "paused", "restarting"].contains(state) }
+
   /// The state and health from the container list, used to detect changes.
   var condition: String {
     let health = status.lastIndex(of: "(").map { String(status[$0...]) } ?? ""
