@@ -163,7 +163,7 @@ add(
     "LegoClient",
     ["Cluster", "ProgramRunner", x509, crypto, asn1, httpClient, nio, nioHTTP1, nioPosix, nioSSL]),
   module("VolumeStore", ["Cluster", "ProgramRunner", "CFiles"]),
-  module("SharedMounts", ["Cluster", "Guards", "CMount", "CPostgres", nio, nioPosix, nioSSL]))
+  module("SharedMounts", ["Cluster", "Guards", "CMount", crypto, nio, nioPosix, nioSSL]))
 add(
   in: "Sources/Runtime",
   module("LogStore", ["Raft", "CSQLite"]),
