@@ -128,7 +128,7 @@ add(
   module("StandardStreams", []),
   module("Support", [logging]),
   module("ProgramRunner", ["Support", subprocess, system]),
-  module("Guards", ["ProgramRunner"]),
+  module("Guards", ["ProgramRunner", "CProcess"]),
   module("ImageFingerprint", ["Support", crypto]))
 add(
   in: "Sources/Core",
@@ -154,7 +154,7 @@ add(
       "Cluster", "ImageFingerprint", "ProgramRunner", "CMount", httpClient, nio, nioPosix, nioHTTP1,
       nioFoundation,
     ]),
-  module("PostgresServer", ["Cluster", "Guards", "CPostgres", "CProcess", crypto]),
+  module("PostgresServer", ["Cluster", "Guards", "CPostgres", crypto]),
   module("VarnishCache", ["Cluster", "ProgramRunner", nio, nioPosix, crypto]),
   module(
     "LoadBalancer", ["Cluster", "ProgramRunner", nio, nioPosix, crypto], exclude: ["Rendering/README.md"]),

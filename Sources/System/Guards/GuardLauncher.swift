@@ -1,6 +1,6 @@
 import Glibc
 package import Logging
-import ProgramRunner
+package import ProgramRunner
 import Support
 import Synchronization
 
@@ -29,6 +29,11 @@ package final class GuardLauncher: Sendable {
     self.directory = directory
     self.risk = risk
     self.logger = logger
+  }
+
+  /// A program that starts the command as the leader of a new session, and ends at once. Nothing restarts the command.
+  package static func detaching(_ command: [String]) -> Program {
+    Program(["/usr/bin/setsid", "--fork"] + command, in: "/")
   }
 
   /// Reads the directory on the caller's actor, because a stalled disk blocks the thread.
@@ -63,7 +68,7 @@ package final class GuardLauncher: Sendable {
   }
 
   private nonisolated(nonsending) func start() async {
-    var launcher = Program(["/usr/bin/setsid", "--fork", "/bin/sh", "-c", Self.supervisor], in: "/")
+    var launcher = Self.detaching(["/bin/sh", "-c", Self.supervisor])
     launcher.environment = ["GUARD_PROGRAM": program, "GUARD_COMMAND": command, "GUARD_DIRECTORY": directory]
     do {
       _ = try await launcher.run()

@@ -20,7 +20,9 @@ package enum GuardProcess {
 
   /// Makes this process the directory's guard for the rest of its life. Returns false if there is one
   /// already.
-  package static func become(in directory: String) -> Bool {
+  ///
+  /// - Parameter name: the name in process lists, of at most 15 bytes.
+  package static func become(in directory: String, name: String = "tercet-guard") -> Bool {
     var action = sigaction()
     action.sa_flags = SA_SIGINFO | SA_RESTART
     action.__sigaction_handler.sa_sigaction = { _, signal, _ in
@@ -29,9 +31,9 @@ package enum GuardProcess {
     }
     sigaction(SIGUSR1, &action, nil)
     // `killall tercetd` must not end it.
-    let name = open("/proc/self/comm", O_WRONLY | O_CLOEXEC)
-    _ = write(name, "tercet-guard", 12)
-    close(name)
+    let nameFile = open("/proc/self/comm", O_WRONLY | O_CLOEXEC)
+    _ = write(nameFile, name, name.utf8.count)
+    close(nameFile)
     let file = open(lockPath(in: directory), O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     var lock = flock()
     lock.l_type = Int16(F_WRLCK)

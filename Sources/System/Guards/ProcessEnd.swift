@@ -1,13 +1,13 @@
 internal import CProcess
 internal import Dispatch
-internal import Glibc
+package import Glibc
 
 /// Calls a handler once when a process exits, without polling: pidfd_open(2).
-final class ProcessEnd {
+package final class ProcessEnd {
   private let source: any DispatchSourceRead
 
   /// Nil when there is no such process, or the kernel is older than 5.3.
-  init?(of pid: pid_t, then tell: @escaping @Sendable () -> Void) {
+  package init?(of pid: pid_t, then tell: @escaping @Sendable () -> Void) {
     let descriptor = pidfd_open(pid, 0)
     guard descriptor >= 0 else { return nil }
     let source = DispatchSource.makeReadSource(fileDescriptor: descriptor, queue: .global())
