@@ -14,6 +14,7 @@ import OperatorServer
 import Peers
 import PostgresServer
 import Raft
+import SharedMounts
 import SwarmAPI
 import VarnishCache
 import VolumeStore
@@ -117,6 +118,9 @@ extension DaemonConfiguration {
   }
 
   func drivers(group: any EventLoopGroup, logger: Logger) -> Drivers {
+    let mounts = SharedMountDriver(
+      cluster: cluster, caches: "\(dataDirectory)/mount-caches", keeperProgram: Self.guardProgram,
+      logger: logger)
     var drivers = Drivers(
       containers: docker.map {
         DockerEngine(
@@ -125,7 +129,7 @@ extension DaemonConfiguration {
           volumesFile: "\(dataDirectory)/anonymous-volumes-\(cluster).json",
           tasks: (directory: "\(dataDirectory)/tasks-\(cluster)", secret: credentials.keyPEM),
           endedTaskBytes: $0.endedTaskLogBytes,
-          retriesPulls: true)
+          retriesPulls: true, sharedRoot: { try await mounts.readyRoot(of: $0) })
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },
       caches: caches(group: group, logger: logger),
@@ -139,6 +143,7 @@ extension DaemonConfiguration {
     drivers.volumes = drivers.containers.map {
       VolumeDriver(directory: "\(dataDirectory)/volumes", host: EngineVolumes($0), logger: logger)
     }
+    drivers.mounts = docker == nil ? nil : mounts
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
     drivers.ingress = IngressDriver(
       guardProgram: Self.guardProgram,

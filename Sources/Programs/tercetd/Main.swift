@@ -2,6 +2,7 @@ import ArgumentParser
 import Glibc
 import NodeNetwork
 import PostgresServer
+import SharedMounts
 import StandardStreams
 
 /// tercetd: the daemon. It reads its configuration, wires the parts together, and runs until SIGTERM.
@@ -16,6 +17,9 @@ struct Main {
       return await IngressGuard.run(directory: CommandLine.arguments[2])
     }
     Memory.configure()
+    if CommandLine.arguments.count == 3, CommandLine.arguments[1] == MountKeeper.command {
+      return await MountKeeper.run(directory: CommandLine.arguments[2])
+    }
     StandardStream.fillGaps()
     // A closed log pipe must not kill the manager, even before NIO has been set up.
     signal(SIGPIPE, SIG_IGN)

@@ -4,6 +4,7 @@ public import LoadBalancer
 internal import Logging
 public import NodeNetwork
 public import PostgresServer
+public import SharedMounts
 internal import Support
 public import VarnishCache
 public import VolumeStore
@@ -13,6 +14,7 @@ public struct Drivers: Sendable {
   public var containers: DockerEngine?
   public var databases: PostgresServer?
   public var volumes: VolumeDriver?
+  public var mounts: SharedMountDriver?
   public var caches: VarnishCaches?
   public var balancer: LoadBalancer?
   public var network: NodeNetwork?
@@ -52,6 +54,8 @@ public struct Drivers: Sendable {
       // Actions run concurrently, so a drain that was asked for earlier may begin only now.
       defer { balancer?.abandonRequests(of: task) }
       return await containers.perform(removeTask: task, containerName: name, stopGracePeriod: grace)
+    case .killTask(let task, let name):
+      return await containers?.perform(killTask: task, containerName: name) ?? .notManaged("containers")
     case .deleteAnonymousVolume(let name):
       return await containers?.perform(deleteAnonymousVolume: name) ?? .notManaged("containers")
     case .fetchImage(let image):
@@ -69,6 +73,10 @@ public struct Drivers: Sendable {
     case .volumes(let plan):
       await volumes?.apply(plan)
       return volumes == nil ? .notManaged("volumes") : .done
+    case .mount(let mount):
+      return await mounts?.perform(mount: mount) ?? .notManaged("shared volumes")
+    case .unmount(_, let instance):
+      return await mounts?.perform(unmount: instance) ?? .notManaged("shared volumes")
     case .cache(let action):
       guard let caches else { return .notManaged("caches") }
       do throws(VarnishError) {
@@ -119,6 +127,7 @@ public struct Drivers: Sendable {
       if let containers { group.addTask { await containers.run(report) } }
       if let databases { group.addTask { await databases.run(report) } }
       if let volumes { group.addTask { await volumes.run(report) } }
+      if let mounts { group.addTask { await mounts.run(report) } }
       if let caches { group.addTask { await caches.run { report(.cache($0)) } } }
       if let network { group.addTask { await network.run(report) } }
       if let network { group.addTask { await network.dataPath.run(report) } }

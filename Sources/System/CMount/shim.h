@@ -69,6 +69,20 @@ static inline int tercet_detach_mount(const char *target) {
   return syscall(SYS_umount2, target, 2 /* MNT_DETACH; its header conflicts with linux/mount.h */);
 }
 
+/* Aborts a FUSE mount's connection, which fails all its requests in every namespace, and detaches the mount. It does not
+   wait for the file system. */
+static inline int tercet_abort_mount(const char *target) {
+  return syscall(SYS_umount2, target, 1 | 2 | 8 /* MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW */);
+}
+
+/* Returns 1 and the used bytes if the path is on a FUSE file system, and 0 if it is not. It waits for the file system. */
+static inline int tercet_fuse_usage(const char *path, long long *used_bytes) {
+  struct statfs status;
+  if (statfs(path, &status) < 0) return -1;
+  *used_bytes = (long long)(status.f_blocks - status.f_bfree) * status.f_bsize;
+  return status.f_type == 0x65735546 /* FUSE_SUPER_MAGIC, which older headers lack */;
+}
+
 /* Attaches a cloned mount with private propagation, as Docker does. */
 static inline int tercet_attach_mount(int descriptor, const char *target) {
   int flags = MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_SYMLINKS;

@@ -54,6 +54,8 @@ package struct JuiceFS: Sendable {
       ["--metrics", "127.0.0.1:-1"],
       // A heartbeat is a commit. `runUpkeep` takes its place.
       ["--heartbeat", "0"],
+      // The keeper's probe needs a request that JuiceFS answers without the database.
+      ["--fast-statfs"],
       // Other nodes see a change at once.
       ["--attr-cache", "0", "--entry-cache", "0", "--dir-entry-cache", "0"],
       ["--cache-dir", cacheDirectory, "--cache-size", "\(Self.cacheMebibytes)M"],

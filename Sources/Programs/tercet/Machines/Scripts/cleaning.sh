@@ -28,7 +28,7 @@ clean() {
   delete_keys "$@"
 }
 
-# Postgres, the guards, Unbound and wireguard-go outlive the daemon in its control group.
+# Postgres, the guards, the mounts, Unbound and wireguard-go outlive the daemon in its control group.
 end_processes() {
   systemctl disable --quiet --now tercetd
   group=$(sed -n 's,/init.scope$,/system.slice/tercetd.service,p' /proc/1/cgroup | tail -n 1)
@@ -66,7 +66,7 @@ delete_keys() {
   rm -rf --one-file-system /run/tercet /run/tercet-*/ /etc/unbound/tercet.conf \
     "$data"/raft.* "$data"/invitation-* \
     "$data/wireguard.key" "$data/access" "$data/managers.json" "$data/tasks-$cluster" "$data/requests-$cluster" \
-    "$data/volumes/work" "$data/export-$cluster"
+    "$data/volumes/work" "$data/mount-caches" "$data/export-$cluster"
   [ -z "$postgres" ] || rm -f "$postgres"/*/tls/*.pem
   [ "$(readlink /root/.tercet)" != /etc/tercet/operator ] || rm /root/.tercet
   rm -f -- "$@" postgres.key operator/operator.key authority/authority.key

@@ -1,1 +1,0 @@
-// SharedMounts: runs the JuiceFS mounts of shared volumes, which outlive `tercetd`.
