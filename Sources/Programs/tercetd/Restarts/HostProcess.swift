@@ -1,5 +1,6 @@
 import Cluster
 import Foundation
+import SharedMounts
 import Support
 
 /// A long-lived process that the node depends on. Postgres is not among them: its driver observes and restarts it.
@@ -12,10 +13,12 @@ struct HostProcess: Sendable {
     case dockerProxy = "docker-proxy"
     case haproxy, varnishd, unbound
     case wireguard = "wireguard-go"
+    case juicefs
+    case tercetMount = "tercet-mount"
     case tercetGuard = "tercet-guard"
     case tercetd
 
-    /// Nil for other programs, and for an Unbound or a shim that serves something else.
+    /// Nil for other programs, and for an Unbound, a JuiceFS or a shim that serves something else.
     init?(executable: String, arguments: @autoclosure () -> [String]) {
       let name = String(executable.split(separator: "/").last ?? "")
       guard let program = name.hasPrefix(Self.shim.rawValue) ? .shim : Self(rawValue: name) else {
@@ -25,11 +28,18 @@ struct HostProcess: Sendable {
       case .shim: guard arguments().contains("moby") else { return nil }
       case .unbound: guard arguments().last?.hasSuffix("/tercet.conf") == true else { return nil }
       case .wireguard: guard arguments().last == ClusterNetwork.tunnelDevice else { return nil }
-      case .tercetd, .tercetGuard:
-        guard arguments().dropFirst().first?.hasPrefix("guard-") == true else { return nil }
+      case .juicefs:
+        guard arguments().contains(where: { $0.contains(SharedMountDriver.standardDirectory) }) else {
+          return nil
+        }
+      case .tercetd, .tercetGuard, .tercetMount:
+        let command = arguments().dropFirst().first ?? ""
+        guard command == MountKeeper.command || command.hasPrefix("guard-") else { return nil }
+        self = command == MountKeeper.command ? .tercetMount : .tercetGuard
+        return
       case .containerd, .dockerd, .dockerProxy, .haproxy, .varnishd: break
       }
-      self = program == .tercetd ? .tercetGuard : program
+      self = program
     }
   }
 
@@ -73,7 +83,7 @@ struct HostProcess: Sendable {
       case .haproxy: ["haproxy"]
       case .varnishd: ["varnish"]
       case .tercetd: ["tercet"]
-      case .shim, .dockerProxy, .unbound, .wireguard, .tercetGuard: []
+      case .shim, .dockerProxy, .unbound, .wireguard, .juicefs, .tercetMount, .tercetGuard: []
       }
     return controlGroups.split(separator: "\n").filter { $0.contains(":/system.slice/") }
       .compactMap { $0.split(separator: "/").first { $0.hasSuffix(".service") }.map(String.init) }

@@ -46,6 +46,8 @@ enum Restart: Hashable {
       let master = all.first { $0.program == .haproxy && $0.pid == process.parent } ?? process
       return process.unit.map { master.isDue ? .reload(unit: $0) : .restart(unit: $0) }
     case .unbound, .wireguard: return .terminate(process.pid)
+    // A mount ends when its tasks have left the drained node. An earlier end would fail their writes.
+    case .juicefs, .tercetMount: return nil
     // Their launchers replace them.
     case .tercetGuard: return nil
     }

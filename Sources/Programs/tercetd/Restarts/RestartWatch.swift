@@ -25,6 +25,7 @@ struct RestartWatch: ServiceLifecycle.Service {
       HostProcess.Program.allCases.filter {
         switch $0 {
         case .containerd, .shim, .dockerd, .dockerProxy: drivers.containers != nil
+        case .juicefs, .tercetMount: drivers.mounts != nil
         case .haproxy: drivers.balancer != nil
         case .varnishd: managesVarnish
         case .unbound, .wireguard: drivers.network != nil
