@@ -49,6 +49,8 @@ struct Scene {
   var filledVolumes: [String: Set<String>] = [:]
   /// By node.
   var anonymousVolumes = SortedMap<String, [AnonymousVolume]>()
+  /// By node.
+  var sharedMounts = SortedMap<String, [MountObservation]>()
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
   /// The wall clock at `Instant.origin`, in milliseconds.
@@ -183,6 +185,7 @@ struct Scene {
       report.volumeSteps.append(answer)
     }
     report.anonymousVolumes = anonymousVolumes[node.name] ?? []
+    report.sharedMounts = sharedMounts[node.name] ?? []
     report.memoryLimitBytes = memoryLimitBytes
     report.isShuttingDown = node.isDrainedForShutdown == true
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }

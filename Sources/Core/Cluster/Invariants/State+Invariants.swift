@@ -69,6 +69,7 @@ extension State {
     if changed.volumes {
       check(old.stackRecords.keys.allSatisfy(stackRecords.has), "a stack's record is never removed")
     }
+    if changed.volumes { checkSharedVolumeTransition(from: old, check) }
     if changed.databases { backups.checkTransition(from: old.backups, check) }
     if changed.network || changed.tasks { checkNetworkTransition(from: old, check) }
     if changed.ingresses {
@@ -89,6 +90,7 @@ extension State {
     if changed.tasks || changed.services || changed.nodes { checkTasks(check) }
     if changed.jobs || changed.services { workloads.checkInvariants(check) }
     if changed.volumes || changed.services || changed.nodes { storage.checkInvariants(check) }
+    if changed.volumes || changed.services || changed.databases { checkSharedVolumes(check) }
     if changed.databases { backups.checkInvariants(check) }
     if changed.secrets || changed.services { tls.checkInvariants(check) }
     if changed.network || changed.nodes || changed.tasks || changed.services || changed.databases
@@ -134,7 +136,7 @@ private struct ChangedParts {
     volumes =
       old.volumeRecords != new.volumeRecords || old.stackRecords != new.stackRecords
       || old.volumes != new.volumes || old.localVolumes != new.localVolumes
-      || old.volumeMoves != new.volumeMoves
+      || old.volumeMoves != new.volumeMoves || old.sharedVolumes != new.sharedVolumes
     databases = old.databases != new.databases || old.removedDatabases != new.removedDatabases
     secrets = old.secrets != new.secrets || old.certificates != new.certificates
     network = old.network != new.network

@@ -46,7 +46,7 @@ public struct MountObservation: Hashable, Sendable {
   public var condition: Condition
   /// The reason for `failed`, or the last obstacle in `starting` and `waiting`; empty if there is none.
   public var message: FailureText = ""
-  /// The root of the file system on the node. Reports leave it out.
+  /// The root of the file system on the node.
   public var root = ""
   /// The size of all files; nil until it is known.
   public var usedBytes: Int64?

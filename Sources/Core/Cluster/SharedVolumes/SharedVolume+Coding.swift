@@ -79,6 +79,7 @@ extension MountObservation: WireRecord {
     coder.field(5, &condition)
     coder.field(6, &message)
     coder.field(7, &usedBytes)
+    coder.field(8, &root)
     coder.skipUnknownFields()
   }
 }

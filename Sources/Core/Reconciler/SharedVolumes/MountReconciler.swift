@@ -120,11 +120,7 @@ struct MountReconciler: ResourceReconciler {
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {}
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
-    report.sharedMounts = (mounts ?? []).map { mount in
-      var reported = mount
-      reported.root = ""
-      return reported
-    }
+    report.sharedMounts = mounts ?? []
   }
 
   // MARK: Problems

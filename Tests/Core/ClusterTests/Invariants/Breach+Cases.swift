@@ -5,7 +5,7 @@ import Raft
 
 extension Breach {
   /// Changes of `State.populated` that leave a state which is wrong by itself.
-  static let ofStates = ofMembers + ofServices + ofTasks + ofData + ofNetwork + ofLists
+  static let ofStates = ofMembers + ofServices + ofTasks + ofData + ofSharedVolumes + ofNetwork + ofLists
 
   private static let ofMembers: [Breach] = [
     Breach("a node is stored under its name") { $0.nodes["c"] = $0.nodes["b"] },
@@ -24,6 +24,18 @@ extension Breach {
     },
     Breach("removed workers are sorted, and their identities are not in use") {
       $0.access.removedWorkers = $0.access.workers.keys
+    },
+  ]
+
+  private static let ofSharedVolumes: [Breach] = [
+    Breach("a shared volume's store is in a database of its stack") {
+      $0.databases["db"]?.specification.fileStores = nil
+    },
+    Breach("a shared volume is in force, deleted or about to be filled") {
+      $0.sharedVolumes["data_files"]?.fill = nil
+    },
+    Breach("exactly the mounts of the shared volumes in force are shared") {
+      $0.services[shopWeb]?.specification.template.mounts[0].isShared = true
     },
   ]
 
@@ -188,6 +200,7 @@ extension Breach {
 
   private static let ofMemberSteps: [Breach] = [
     Breach("the feature level never falls") { $0.featureLevel = .first },
+    Breach("a shared volume's generation never falls") { $0.sharedVolumes["data_files"]?.generation = 0 },
     Breach("the number of recoveries never falls") { $0.recoveries = 0 },
     Breach("a refused or repeated intent has no effect", isIgnored: true) { $0.nodes["b"]?.health = .lost },
     Breach("a removed manager stays removed") { $0.managers.removed = [] },

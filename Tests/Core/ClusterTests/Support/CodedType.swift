@@ -41,6 +41,7 @@ struct CodedType: Sendable, CustomTestStringConvertible {
     CodedType(name: "Intent.certificate") { Intent.certificate($0.text(), $0.certificateChange()) },
     CodedType(name: "CertificateState") { $0.certificateState() },
     CodedType(name: "StoredSecret") { $0.storedSecret() },
+    CodedType(name: "SharedVolume") { $0.sharedVolume() },
     CodedType(name: "Port") { $0.port() },
     CodedType(name: "Healthcheck") { $0.healthcheck() },
     CodedType(name: "Resources") { $0.resources() },

@@ -133,7 +133,9 @@ extension RandomValues {
     request.isJoint = bool()
     request.point = restorePoint()
     request.source = optional {
-      CopySource(database: $0.text(), repository: $0.backupSettings(), script: $0.text())
+      var source = CopySource(database: $0.text(), repository: $0.backupSettings(), script: $0.text())
+      source.includesFiles = $0.bool()
+      return source
     }
     return request
   }

@@ -24,6 +24,7 @@ extension RandomValues {
     report.unheard = optional { $0.texts() }
     report.markedVolumes = list { $0.volumeConfirmation() }
     report.anonymousVolumes = list { $0.anonymousVolume() }
+    report.sharedMounts = list { $0.mountObservation() }
     report.volumeSteps = list { $0.volumeStepReport() }
     let epoch = uint()
     let request = uint()

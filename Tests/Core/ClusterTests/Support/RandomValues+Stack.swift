@@ -12,6 +12,7 @@ extension RandomValues {
     stack.images = optional { $0.stackImages() }
     stack.certificates = optional { [$0.certificateSpecification()] }
     stack.volumes = optional { [$0.volumeSpecification()] }
+    stack.sharedVolumes = optional { [$0.sharedVolumeSpecification()] }
     stack.isImported = optional { $0.bool() }
     return stack
   }
@@ -105,6 +106,7 @@ extension RandomValues {
   mutating func mount() -> Mount {
     var mount = Mount(kind: mountKind(), source: text(), target: text(), isReadOnly: bool())
     mount.options = optional { $0.mountOptions() }
+    mount.isShared = bool()
     return mount
   }
 
@@ -169,6 +171,7 @@ extension RandomValues {
       return [role]
     }
     database.locale = optional { $0.text() }
+    database.fileStores = optional { [$0.fileStore()] }
     return database
   }
 }

@@ -1,6 +1,7 @@
-import Cluster
 import Raft
 import WireFormat
+
+@testable import Cluster
 
 extension RandomValues {
   mutating func task() -> DesiredTask {
@@ -208,12 +209,13 @@ extension RandomValues {
   }
 
   mutating func outcome() -> Outcome {
-    switch below(6) {
+    switch below(7) {
     case 0: .accepted
     case 1: .unchanged
     case 2: .refused(.coded(.unroutableAddress(worker: text(), address: text())))
     case 3: .refused(.coded(.replicasWouldSplit(service: serviceName(), volume: text())))
     case 4: .refused(.coded(.volumeInUse(volume: text(), user: text())))
+    case 5: .refused(.coded(.sharing(SharingRefusal(raw(17), volume: text(), subject: text()))))
     default: .refused(reason: text())
     }
   }

@@ -17,7 +17,7 @@ extension RandomValues {
   }
 
   mutating func volumeChange() -> VolumeChange {
-    switch below(15) {
+    switch below(16) {
     case 0: .backup(text(), backupChange())
     case 1: .move(serviceName(), to: optional { $0.text() })
     case 2: .cancelMove(serviceName())
@@ -34,6 +34,7 @@ extension RandomValues {
     case 13:
       .endSearches(
         list { VolumeSearch.Result(source: $0.text(), since: $0.uint(), node: $0.optional { $0.text() }) })
+    case 14: .shared(source: text(), sharingChange())
     default: .endStep(text(), backupOutcome())
     }
   }

@@ -60,11 +60,16 @@ extension Replica {
   }
 
   fileprivate mutating func addDatabases() {
-    let databases = [
+    var databases = [
       DatabaseSpecification(name: "db", zones: ["a", "b"], owner: "ana"),
       DatabaseSpecification(name: "old", zones: ["a"], port: 5_433, owner: "ana"),
     ]
-    accept(.deploy(Stack(name: "data", databases: databases)), .databaseChange("old", .remove))
+    databases[0].service = ProvidedService(name: "db")
+    var stack = Stack(name: "data", databases: databases)
+    if state.featureLevel >= .sharesVolumes {
+      stack.sharedVolumes = [SharedVolumeSpecification(name: "files", source: "data_files", database: "db")]
+    }
+    accept(.deploy(stack), .databaseChange("old", .remove))
     let modes: [Database.Mode] = [
       .initializing(primary: "a"), .solo(primary: "a"), .syncing(primary: "a", secondary: "b"),
     ]
