@@ -99,7 +99,7 @@ struct SharedVolumeTests {
     let former = try #require(scene.shared)
     scene.take(.promoting(primary: "b", from: "a"), .solo(primary: "b"))
     #expect(scene.shared == former && scene.state.tasks.count == 3, "a failover loses no commit")
-    scene.accept(.health(node: "b", .lost), .takeOver(database: "db", node: "a"))
+    scene.accept(.health(node: "b", .lost), .takeOver(database: "db", on: "a"))
     let store = try #require(scene.database.specification.fileStores?.first)
     #expect(store.name == former.store.name && store.login != former.store.login)
     #expect(store.password != former.store.password && scene.state.tasks.isEmpty)
@@ -180,8 +180,8 @@ struct SharedVolumeTests {
   }
 
   @Test("a backed-up volume is shared only in a database with backups")
-  func backups() {
-    let backup = BackupSettings(repository: "/backups")
+  func backups() throws {
+    let backup = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
     var local = Stack.withLocalVolume
     local.volumes = [VolumeSpecification(name: "data", source: "shop_data", backup: backup)]
     var scene = Scene.deployed(local)

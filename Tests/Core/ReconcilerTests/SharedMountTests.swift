@@ -139,7 +139,7 @@ struct SharedMountTests {
     serve()
     var other = Subject.described("c")
     other.runsDatabases = true
-    subject.commit(.register(other), .health(node: "b", .lost), .takeOver(database: "db", node: "c"))
+    subject.commit(.register(other), .health(node: "b", .lost), .takeOver(database: "db", on: "c"))
     #expect(actions().contains("unmount one"))
   }
 
