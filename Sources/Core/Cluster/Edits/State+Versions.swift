@@ -76,7 +76,7 @@ extension ObjectRecordMap {
     for (name, new) in services {
       let known = old[name]?.specification
       let isWritten = write?.object == .service(name)
-      let isChanged = known != new.specification
+      let isChanged = !new.specification.isDeclared(like: known)
       guard isWritten || isChanged || old[name]?.revision != new.revision else { continue }
       touch(.service(name), isNew: known == nil, at: entry) {
         let earlier = $0
@@ -136,11 +136,11 @@ extension ObjectRecord {
   /// Records a change of a service that no client of Docker's has written.
   fileprivate mutating func follow(from old: Service, to new: ServiceState) {
     let replaced = document
-    if new.specification == previous {
+    if new.specification.isDeclared(like: previous) {
       document = previousDocument
     } else if let replaced {
       let basis = replaced.service ?? old
-      document?.service = basis == new.specification ? nil : basis
+      document?.service = new.specification.isDeclared(like: basis) ? nil : basis
     }
     previous = old
     previousDocument = replaced

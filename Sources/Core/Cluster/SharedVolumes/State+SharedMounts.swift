@@ -29,6 +29,15 @@ extension TaskTemplate {
   public var sharedSources: [String] { mounts.filter(\.isShared).map(\.source) }
 }
 
+extension Service {
+  /// Whether the two are equal but for `Mount.isShared`, which no operator has written.
+  func isDeclared(like other: Service?) -> Bool {
+    guard let other else { return false }
+    let unshared = SharedVolumeMap()
+    return self == other || unshared.marking(self) == unshared.marking(other)
+  }
+}
+
 extension State {
   /// Sharing belongs to the volume, so every revision follows it. A rollback cannot return to the local copy.
   mutating func markSharedMounts(of source: String) {
