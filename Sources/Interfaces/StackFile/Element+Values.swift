@@ -31,12 +31,17 @@ extension Element {
 
   /// - Parameter text: the element's value, or a part of it.
   func bool(_ text: String) -> Bool? {
+    if let value = Self.boolean(text) { return value }
+    error("`\(text)` is neither true nor false")
+    return nil
+  }
+
+  /// Nil if the text is neither true nor false.
+  static func boolean(_ text: String) -> Bool? {
     switch text.lowercased() {
-    case "true", "yes", "on", "y": return true
-    case "false", "no", "off", "n": return false
-    default:
-      error("`\(text)` is neither true nor false")
-      return nil
+    case "true", "yes", "on", "y": true
+    case "false", "no", "off", "n": false
+    default: nil
     }
   }
 

@@ -70,6 +70,9 @@ enum Merging {
   private static func merge(_ base: Element, _ override: Element, at path: [String]) -> Element {
     if override.node.tag == "!override" || base.isNull { return override }
     let isDefinition = path.count == 2 && ["networks", "volumes"].contains(path[0])
+    if isDefinition, path[0] == "volumes", !path[1].hasPrefix("x-") {
+      SharedVolumeReader.checkOverride(override, of: base)
+    }
     let isSetting = ["labels", "sysctls", "options"].contains(path.dropLast().last) && path.count > 3
     if override.isNull { return isDefinition || isSetting ? override : base }
     var merged = override

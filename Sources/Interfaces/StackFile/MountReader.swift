@@ -67,7 +67,10 @@ struct MountReader {
 
   private static let keys = Keys(
     known: ["type", "source", "target", "read_only", "bind", "volume", "tmpfs", "consistency"],
-    unsupported: ["image": "copy the files into the service's image with `COPY --from`"])
+    unsupported: [
+      "image": "copy the files into the service's image with `COPY --from`",
+      "x-shared": "write it in the volume's definition, under the top-level `volumes`",
+    ])
 
   private static let bindKeys = Keys(
     known: ["propagation"],

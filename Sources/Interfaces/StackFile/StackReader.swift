@@ -67,6 +67,10 @@ struct StackReader {
       databases: databases.map(\.value), purger: purger)
     stack.ingress = IngressReader.read(record, services: stack.services)
     stack.volumes = VolumeBackupReader.read(surroundings.volumes, in: stack, secrets: surroundings.secrets)
+    stack.sharedVolumes = SharedVolumeReader(
+      definitions: surroundings.volumes, databaseNames: (record["x-databases"]?.fields() ?? []).map(\.key),
+      databases: stack.databases
+    ).read()
     for service in services {
       BackupReader.checkLabel(of: service.field, in: stack)
       MonitoringLabelCheck.check(service.value, at: service.field)

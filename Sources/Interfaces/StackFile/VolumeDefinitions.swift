@@ -13,7 +13,7 @@ struct VolumeDefinitions {
     var bytes = 0
   }
 
-  /// A volume that has keys, for `VolumeBackupReader`.
+  /// A volume that has keys, for `VolumeBackupReader` and `SharedVolumeReader`.
   struct Declaration {
     let field: Field
     let record: Record
@@ -24,11 +24,13 @@ struct VolumeDefinitions {
   private(set) var declarations: [Declaration] = []
 
   private static let keys = Keys(
-    known: ["name", "driver", "driver_opts", "external", "labels", "x-backup", "x-disposable"])
+    known: ["name", "driver", "driver_opts", "external", "labels", "x-backup", "x-disposable", "x-shared"])
 
   init(_ element: Element?, stackName: String) {
     var volumes: [String: Volume] = [:]
-    for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") || field.value.isNull {
+    for field in element?.fields() ?? [] {
+      SharedVolumeReader.checkIndentation(of: field)
+      guard !field.key.hasPrefix("x-") || field.value.isNull else { continue }
       let record = field.value.isNull ? nil : Record(field.value, Self.keys)
       var volume = Self.volume(field, record, stackName: stackName)
       if let record {
