@@ -52,6 +52,23 @@ extension OperatorClient {
     needsLevelCheck.store(false, ordering: .relaxed)
   }
 
+  /// Returns if the cluster would carry out all of the stack. A manager of the previous release would ignore `x-shared`,
+  /// and run the volume as a local one. No such manager takes part in a cluster that has the level.
+  ///
+  /// - Throws: `ClientError.refused`, and the errors of `requireMinimumLevel`.
+  public func requireLevel(for stack: Stack) async throws(ClientError) {
+    try await requireMinimumLevel()
+    guard let volume = stack.sharedVolumes?.first else { return }
+    if try await featureLevel() ?? .first >= .sharesVolumes { return }
+    // The manager may not have applied the raise yet. It has after this request.
+    _ = try await askInTurn(Question("/v1/status?current=1"))
+    if try await featureLevel() ?? .first >= .sharesVolumes { return }
+    throw .refused(
+      reason:
+        "volume \(stack.name)/\(volume.name) has `x-shared`, which the cluster does not know until all its "
+        + "managers run this version of Tercet; finish the upgrade first, as with `tercet machine upgrade`")
+  }
+
   /// The error to report in place of a failure that an old manager may have caused; nil if the level is not the cause.
   public func levelRefusal() async -> ClientError? {
     do throws(ClientError) {

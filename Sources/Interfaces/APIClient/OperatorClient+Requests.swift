@@ -13,6 +13,7 @@ extension OperatorClient {
   public func submit(
     _ intent: OperatorIntent, request: RequestID = .random()
   ) async throws(ClientError) -> IntentReply {
+    if case .deploy(let stack) = intent { try await requireLevel(for: stack) }
     let body = ByteBuffer(string: JSON.text(IntentRequest(requestID: request, intent: intent)))
     let reply = try await document(IntentReply.self, Question("/v1/intents", body: body))
     if reply.outcome == .refused { throw .refused(reason: reply.reason ?? "no reason was given") }

@@ -50,6 +50,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
   public var routes: [RouteStatus]?
   /// Sorted by name. Older managers omit it.
   public var volumes: [VolumeStatus]?
+  /// Sorted by name; missing if there are none. `volumes` lacks these.
+  public var sharedVolumes: [SharedVolumeStatus]?
   /// The moves that are running; missing if there are none.
   public var moves: [MoveStatus]?
   /// Older managers omit it.

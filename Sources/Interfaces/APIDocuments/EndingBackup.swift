@@ -49,6 +49,8 @@ extension Stack {
     }
     let kept = backedUpVolumes
     let volumes = deployed.backedUpVolumes.compactMap { old -> EndingBackup? in
+      // The database's backups take over. The cluster refuses the deploy if there are none.
+      if (sharedVolumes ?? []).contains(where: { $0.source == old.source }) { return nil }
       var reason = "the file has no `x-backup` for it"
       if let new = kept.first(where: { $0.name == old.name }) {
         guard new.source != old.source else { return nil }

@@ -4,7 +4,7 @@
 /// Debian's control file.
 package enum HostProgram: String, CaseIterable, Sendable {
   case docker, haproxy, unbound, nftables, iptables, conntrack, wireguard, wireguardGo
-  case varnish, postgres, pgbackrest, restic, rsync, lego, curl, authorities
+  case varnish, postgres, pgbackrest, restic, rsync, juicefs, lego, curl, authorities
 
   /// The work of a node that needs the program.
   package enum Duty: Sendable {
@@ -16,7 +16,7 @@ package enum HostProgram: String, CaseIterable, Sendable {
     package let title: String
     package let duty: Duty
     package let feature: String
-    /// Debian's.
+    /// Debian's; none if only its makers have it.
     package let packages: [String]
     /// A machine with this on its search path has the program, from whichever source. Nil for a server that has a
     /// section in tercetd.yaml.
@@ -57,6 +57,7 @@ package enum HostProgram: String, CaseIterable, Sendable {
     case .restic:
       Row("restic", .tasks, "volume backups", ["restic"], command: "restic", tested: ("0.14", "0.18"))
     case .rsync: Row("rsync", .tasks, "volume moves", ["rsync"], command: "rsync")
+    case .juicefs: Row("JuiceFS", .tasks, "shared volumes", [], command: "juicefs", tested: ("1.4", "1.4"))
     case .lego: Row("lego", .manager, "certificates", ["lego"], command: "lego", tested: ("4.9", "4.35"))
     case .curl: Row("curl", .manager, "alerts by mail", ["curl"], command: "curl")
     case .authorities:
@@ -67,9 +68,9 @@ package enum HostProgram: String, CaseIterable, Sendable {
   /// Whether Tercet runs it when it needs it. The others are servers, whose packages and versions an operator chooses.
   package var isHelper: Bool { row.command != nil }
 
-  /// The programs of a node.
+  /// The programs of a node that Debian has.
   package static func all(isManager: Bool, runsTasks: Bool, runsDatabases: Bool, runsCache: Bool) -> [Self] {
-    allCases.filter {
+    allCases.filter { !$0.row.packages.isEmpty }.filter {
       switch $0.row.duty {
       case .node: true
       case .manager: isManager

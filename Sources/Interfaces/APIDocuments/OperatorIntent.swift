@@ -34,6 +34,7 @@ internal import Raft
 ///     {"hold": {"stack": "shop", "held": true}}
 ///     {"acceptVolume": {"source": "shop_uploads", "node": "b"}}       (see `AcceptOrder`)
 ///     {"forgetVolume": {"source": "shop_uploads"}}
+///     {"deleteSharedVolume": {"source": "shop_uploads"}}
 ///     {"expectData": {…`soleCopies` of GET /v1/export…}}
 ///     {"adoptDatabase": {"database": "plone"}}
 ///     {"beginRehearsal": {"name": "shop-1f2e3d4c"}}                   (the exported cluster)
@@ -95,6 +96,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case hold(HoldOrder)
   case acceptVolume(AcceptOrder)
   case forgetVolume(source: String)
+  case deleteSharedVolume(source: String)
   case expectData(SoleCopies)
   case adoptDatabase(String)
   case beginRehearsal(of: String)
@@ -167,6 +169,7 @@ public enum OperatorIntent: Hashable, Sendable {
       .volume(.hold(stack: order.stack, order.held, owner: order.forRecovery == true ? .recovery : .unnamed))
     case .acceptVolume(let order): .volume(.accept(source: order.source, node: order.node))
     case .forgetVolume(let source): .volume(.forget(source: source))
+    case .deleteSharedVolume(let source): .volume(.shared(source: source, .delete))
     case .expectData(let copies): .adoption(.expect(copies))
     case .adoptDatabase(let database): .adoption(.vouch(database: database))
     case .beginRehearsal(let source): .settings(.recovery(.rehearsal, of: source))
@@ -208,7 +211,7 @@ public enum OperatorIntent: Hashable, Sendable {
 extension OperatorIntent: Codable {
   private enum Kind: String, CodingKey, CaseIterable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
-    case backup, clusterBackup, batch, move, hold, acceptVolume, forgetVolume
+    case backup, clusterBackup, batch, move, hold, acceptVolume, forgetVolume, deleteSharedVolume
     case addManager, replaceManager, removeManager
     case runJob, stopJob
     case moveIngress, cancelOperation
@@ -316,6 +319,8 @@ extension OperatorIntent: Codable {
     case .acceptVolume: self = .acceptVolume(try container.decode(AcceptOrder.self, forKey: kind))
     case .forgetVolume:
       self = .forgetVolume(source: try container.decode(NamedVolume.self, forKey: kind).source)
+    case .deleteSharedVolume:
+      self = .deleteSharedVolume(source: try container.decode(NamedVolume.self, forKey: kind).source)
     case .cancelOperation:
       let id = ClusterOperation.ID(try container.decode(String.self, forKey: kind))
       guard let order = id.flatMap(OperationCancellation.init) else {
@@ -429,6 +434,8 @@ extension OperatorIntent: Codable {
     case .hold(let order): try container.encode(order, forKey: .hold)
     case .acceptVolume(let order): try container.encode(order, forKey: .acceptVolume)
     case .forgetVolume(let source): try container.encode(NamedVolume(source: source), forKey: .forgetVolume)
+    case .deleteSharedVolume(let source):
+      try container.encode(NamedVolume(source: source), forKey: .deleteSharedVolume)
     case .cancelOperation(let order): try container.encode(order.id.description, forKey: .cancelOperation)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)
     case .drain(let node, let allowsDowntime):

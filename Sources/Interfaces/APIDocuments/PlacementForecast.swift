@@ -17,6 +17,10 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var passwordWarnings: [String]?
   /// Certificates that clients may refuse, and routes that pause; missing if there are none.
   public var routeWarnings: [String]?
+  /// Those that the stack declares or mounts, sorted by name; missing if there are none.
+  public var sharedVolumes: [Sharing]?
+  /// The local volumes that stop a service in `zoneLoss`, and could have `x-shared`; sorted. Missing if there are none.
+  public var shareableVolumes: [String]?
 
   package init(refusal: String? = nil, unplaceable: [Finding], zoneLoss: [ZoneLoss]) {
     self.refusal = refusal
@@ -43,6 +47,30 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
       self.kind = kind
       self.name = name
       self.reason = reason
+    }
+  }
+
+  /// A shared volume as the deploy would leave it.
+  public struct Sharing: Hashable, Codable, Sendable {
+    /// `stack/volume`.
+    public var name: String
+    public var source: String
+    public var database: String
+    /// Whether its database has `backup`.
+    public var backedUp = false
+    /// Whether the database has yet to get its files.
+    public var isNew = false
+    /// The node whose local files would be copied; missing if there is nothing to copy.
+    public var copiedFrom: String?
+    /// Whether running services would stop for the end of that copy.
+    public var stopsServices = false
+    /// By `stack/service`, the nodes that may have to mount it.
+    public var hosts: [String: [String]] = [:]
+
+    package init(name: String, source: String, database: String) {
+      self.name = name
+      self.source = source
+      self.database = database
     }
   }
 

@@ -90,6 +90,10 @@ extension ProblemCode {
     case .volumesSplit, .volumeUnlocated, .replicasShareVolume: (.warning, 30)
     case .backupArchiveFailed, .backupRepositoryNotShared, .backupOverdue: (.warning, 60)
     case .volumeFailed: (.warning, 600)
+    case .mountFailed: (.warning, 60)
+    case .sharingFailed: (.warning, 300)
+    // The node has repaired it, and a mount that keeps failing has its own code.
+    case .mountRestarted: (.advice, nil)
     case .recoveryUnconfirmed: (.warning, nil)
     case .restoreAwaited: (.warning, 3_600)
     case .backupMissing: (.warning, 86_400)

@@ -22,6 +22,11 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
       + (stack.certificates ?? []).compactMap { of($0) } + ofRoutes(in: stack)
   }
 
+  /// It depends on the cluster which nodes have this need, so `all(of:inZone:)` lacks it: see `PlacementForecast.Sharing`.
+  package static func sharedVolume(_ name: String) -> Self {
+    Self(.juicefs, for: "the shared volume \(name)")
+  }
+
   private static let ordersOfRoutes = Self(.lego, for: "the certificates of routes")
 
   private static func ofRoutes(in stack: Stack) -> [Self] {
@@ -39,6 +44,12 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
     needs += state.volumes.values.compactMap { of($0.specification) }
     for need in state.certificates.values.compactMap({ of($0.specification) }) where !needs.contains(need) {
       needs.append(need)
+    }
+    for volume in state.sharedVolumes.values {
+      let hosts = state.possibleHosts(of: volume).values.joined()
+      if hosts.contains(node.name) || state.copyingNode(of: volume) == node.name {
+        needs.append(.sharedVolume(volume.name))
+      }
     }
     if state.settings[.mailServer] != nil { needs.append(Self(.curl, for: "alerts by mail")) }
     guard let network = state.network, node.runsContainers else { return needs }
@@ -76,6 +87,16 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
 extension NodeInspection {
   /// One for each program that the node lacks or has too old. A node of an older version has none.
   package func shortfalls(for needs: [ProgramNeed]) -> [(message: String, remedy: String)] {
+    let mounts = needs.filter { $0.program == HostProgram.juicefs.rawValue }.map(\.feature)
+    guard lacksFuse ?? false, !mounts.isEmpty else { return missingPrograms(for: needs) }
+    let fuse = (
+      message: "\(node) lacks /dev/fuse, which is needed for \(mounts.joined(separator: ", "))",
+      remedy: "run `modprobe fuse` there; a node that is a container has to get the device from its host"
+    )
+    return missingPrograms(for: needs) + [fuse]
+  }
+
+  private func missingPrograms(for needs: [ProgramNeed]) -> [(message: String, remedy: String)] {
     (helpers ?? []).compactMap { helper -> (message: String, remedy: String)? in
       let unmet = needs.filter { $0.program == helper.name && !helper.meets($0) }
       guard let row = HostProgram(rawValue: helper.name)?.row, !unmet.isEmpty else { return nil }
@@ -83,7 +104,7 @@ extension NodeInspection {
       else {
         return (
           "\(node) lacks \(row.title), which is needed for \(unmet.map(\.feature).joined(separator: ", "))",
-          "run `tercet machine upgrade`, or `apt install \(row.packages.joined(separator: " "))` there"
+          row.remedy
         )
       }
       let has = helper.version.map { "has \(row.title) \($0)" } ?? "lacks \(row.title)"
@@ -92,6 +113,16 @@ extension NodeInspection {
         "install that from its makers, as a package or in /usr/local/bin"
       )
     }
+  }
+}
+
+extension HostProgram.Row {
+  fileprivate var remedy: String {
+    guard packages.isEmpty else {
+      return "run `tercet machine upgrade`, or `apt install \(packages.joined(separator: " "))` there"
+    }
+    return "install its makers' release there as /usr/local/bin/\(command ?? ""), or put that archive beside "
+      + "Tercet's packages and run `tercet machine upgrade --packages DIRECTORY`"
   }
 }
 

@@ -1,6 +1,6 @@
 /// A program that a node manages, with the version that it runs now. Property names are the JSON keys.
 public struct ProgramVersion: Hashable, Codable, Sendable {
-  /// `docker`, `haproxy`, `varnish`, `postgres`, `pgbackrest`, `lego` or `restic`.
+  /// `docker`, `haproxy`, `varnish`, `postgres`, `pgbackrest`, `lego`, `restic` or `juicefs`.
   public var name: String
   /// Its numbers, such as `20.10.24`; missing if there is an `error`.
   public var version: String?
@@ -31,7 +31,8 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
   package init(_ program: HostProgram, error: String) {
     name = program.rawValue
     self.error = error
-    tested = program.row.tested.map { "\($0.oldest) to \($0.newest)" } ?? "any"
+    tested =
+      program.row.tested.map { $0.oldest == $0.newest ? $0.oldest : "\($0.oldest) to \($0.newest)" } ?? "any"
   }
 
   /// - Parameter installed: the words of the program on the disk, if they are known.

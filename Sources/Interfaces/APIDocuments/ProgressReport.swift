@@ -35,6 +35,8 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var routes: [RouteStatus]?
   /// Those with `x-backup`, sorted by name; missing if there are none.
   public var volumes: [VolumeStatus]?
+  /// In the report of one stack, those that it declares or mounts. Sorted by name; missing if there are none.
+  public var sharedVolumes: [SharedVolumeStatus]?
   /// The cluster's backup of itself; missing in the report of one stack. Its `repository` is empty while it is disabled.
   public var clusterBackup: BackupStatus?
   /// Those that run, and the last that have ended; missing if there are none, and in the report of one stack.

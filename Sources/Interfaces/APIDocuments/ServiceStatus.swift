@@ -53,6 +53,8 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   /// Missing when the service may run on any node.
   public var pin: PinStatus?
   public var volumeObstacle: VolumeObstacle?
+  /// Why no task starts until a shared volume has its files; missing if the service waits for none.
+  public var volumeWait: String?
   /// Missing when every node that may run the service holds its images.
   public var missingImages: [MissingImage]?
   /// Missing unless the service is a job; `desired` and `serving` are 0 then.
@@ -74,7 +76,7 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
 
   private enum CodingKeys: String, CodingKey {
     case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle, missingImages
-    case stopsFirst, build, inLastDeploy
+    case stopsFirst, build, inLastDeploy, volumeWait
     case desired = "wanted"
   }
 

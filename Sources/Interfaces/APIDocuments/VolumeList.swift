@@ -5,7 +5,7 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
     public var name: String
     /// Docker's name for it, or the host path.
     public var source: String
-    /// The nodes that should have its data; sorted.
+    /// The nodes that should have its data, or the local copy of a shared volume; sorted.
     public var nodes: [String] = []
     /// As `stack/service`; sorted.
     public var writers: [String] = []
@@ -13,7 +13,7 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
     public var disposable = false
     /// Whether it has `x-backup`.
     public var backedUp = false
-    /// The end of the last good backup.
+    /// The end of the last good backup, which for a shared volume is its database's.
     public var lastBackupMilliseconds: Int64?
     /// The identity of its data, which rises with each move and restore; missing if the data is not checked.
     public var epoch: UInt64?
@@ -32,6 +32,9 @@ public struct VolumeList: Hashable, Codable, Sendable, ViewDocument {
     public var formerServices: [String]?
     /// Why the cluster still needs it, so that it cannot be deleted.
     public var obstacle: String?
+    /// Missing for a local volume. Once the files are in the database, `copies` are the kept local ones, which no service
+    /// uses.
+    public var shared: SharedVolumeStatus?
     /// Only in `tercet volume ls --json`, which asks each node.
     public var copies: [VolumeCopy]?
     /// Likewise: the volume in each Docker engine that has it.

@@ -150,8 +150,9 @@ extension String {
 }
 
 extension Stack {
-  /// The storage that its services write to and that has neither `x-backup` nor `x-disposable`; sorted.
+  /// The storage that its services write to and that has no `x-backup`, `x-disposable` or `x-shared`; sorted.
   public var unprotectedStorage: [String] {
-    Set(services.flatMap(\.template.localVolumes)).subtracting((volumes ?? []).map(\.source)).sorted()
+    let declared = (volumes ?? []).map(\.source) + (sharedVolumes ?? []).map(\.source)
+    return Set(services.flatMap(\.template.localVolumes)).subtracting(declared).sorted()
   }
 }

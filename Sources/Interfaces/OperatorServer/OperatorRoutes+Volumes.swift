@@ -91,6 +91,9 @@ extension OperatorRoutes {
     let reader = configuration.isWorker ? await reader() : await confirmedReader()
     guard let volume = reader.state.volumes[name], volume.specification.backup != nil else {
       guard reader.isCurrent else { throw GatewayError.noQuorum }
+      if let shared = reader.sharedVolumes().first(where: { $0.name == name }) {
+        throw APIFailure(.notFound, .notFound, shared.backupAdvice)
+      }
       throw APIFailure(.notFound, .notFound, "there is no volume \(name.prefix(127)) with `x-backup`")
     }
     // The same path on another node may be another directory.

@@ -257,6 +257,14 @@ function drawWork() {
     return [job.name, job.schedule ?? job.kind, run ? span(tone, `${run.state}, ${ago(run.dueMilliseconds)}`) : "–",
       job.nextDueMilliseconds ? ago(job.nextDueMilliseconds) : "–"];
   }));
+  const mountChip = ({ node, condition }) =>
+    span(`chip ${{ ready: "good", failed: "bad" }[condition] ?? "warn"}`, node, condition !== "ready" && ` · ${condition}`);
+  section("shared-volumes", "Shared volumes", ["Volume", "Database", "Size", "State", "Mounted on"],
+    (cluster.status.sharedVolumes ?? []).map((volume) => [
+      volume.name, volume.database, volume.bytes == null ? "–" : size(volume.bytes),
+      span({ ready: "good", unused: "muted" }[volume.state] ?? "warn", volume.progress ?? volume.state),
+      volume.mounts.length ? volume.mounts.map(mountChip) : "–",
+    ]));
   const result = (last) => (last ? span(last.outcome === "succeeded" ? "good" : "bad", `${last.outcome}, ${ago(last.endedMilliseconds)}`) : "none yet");
   section("backups", "Backups", ["Database", "Last backup", "Last restore drill", "Now"],
     cluster.status.databases.filter((database) => database.backup).map(({ name, backup }) => [

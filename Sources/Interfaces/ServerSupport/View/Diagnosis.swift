@@ -265,7 +265,7 @@ extension ProblemCode {
       .databaseParametersRejected, .backupArchiveFailed, .backupGap, .backupBadPages, .backupFailed,
       .backupOverdue,
       .backupWarning, .backupDrillFailed, .backupRepositoryNotShared, .volumeFailed, .cacheNameConflict,
-      .purgeIneffective,
+      .purgeIneffective, .sharingFailed,
       .ingressUnguarded, .networkNotEncrypted, .networkNotJoined, .dataPathUnknown:
       true
     default: false
@@ -278,7 +278,7 @@ extension ProblemCode {
     case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .jobWaiting,
       .databaseUnplaceable, .databaseNotReplicated, .databaseCopyBehind, .databaseHistoriesConflict,
       .siteSplit, .ingressMoveDelayed, .networkNotActive, .networkNotEncrypted, .volumesSplit,
-      .volumeUnlocated, .replicasShareVolume:
+      .volumeUnlocated, .replicasShareVolume, .sharingFailed:
       true
     default: false
     }

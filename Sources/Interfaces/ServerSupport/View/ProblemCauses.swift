@@ -166,6 +166,7 @@ struct ProblemCauses {
     case .serviceDegraded:
       candidates = [
         mismatch(of: problem.subject), unlocatedVolume(of: problem.subject),
+        sharingFault(of: problem.subject),
         sibling(.volumesSplit, .servicePinned, .taskRestartLimit, .rolloutPaused, .taskUnplaceable),
         problem.subject.flatMap(awaitedRestore(of:)),
         lossOfTasks(of: problem),
@@ -183,7 +184,21 @@ struct ProblemCauses {
       ]
     case .volumesSplit, .taskRestartLimit, .rolloutPaused, .jobFailed, .jobKeepsFailing:
       candidates = [outage, mismatch(of: problem.subject)]
-    case .jobWaiting: candidates = [outage, sibling(.volumesSplit), unlocatedVolume(of: problem.subject)]
+    case .jobWaiting:
+      candidates = [
+        outage, sibling(.volumesSplit), unlocatedVolume(of: problem.subject),
+        sharingFault(of: problem.subject),
+      ]
+    case .mountFailed:
+      candidates = [
+        outage, databaseOutage(behind: problem.subject), local(.balancerFailed, .dataPathBroken), cut,
+      ]
+    case .sharingFailed:
+      let volume = problem.subject.flatMap { reader.state.sharedVolumes[$0] }
+      let origin = volume.flatMap(reader.state.copyingNode(of:))
+      candidates = [
+        outage, sibling(.mountFailed), origin.flatMap(outage(of:)), databaseOutage(behind: problem.subject),
+      ]
     // It outlasts the loss of a node that has caused it, and has remedies of its own.
     case .serviceBeganEmpty: candidates = []
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
@@ -199,6 +214,7 @@ struct ProblemCauses {
       candidates = [
         outage, local(.dockerUnavailable, .dockerNetworkMissing, .nodeFailing),
         mismatch(of: task?.service.description),
+        sharingFault(of: task?.service.description, on: problem.node),
       ]
     case .certificateNotIssued, .certificateExpiring: candidates = [sibling(.certificateOrderFailed)]
     case .cacheUnreachable: candidates = [outage, local(.varnishUnavailable)]
@@ -227,6 +243,27 @@ struct ProblemCauses {
   private func unlocatedVolume(of service: String?) -> Int? {
     service.flatMap { ServiceName($0) }.flatMap { reader.unlocatedVolume(of: $0, in: reader.state) }
       .flatMap { first([.volumeUnlocated], about: $0.subject) }
+  }
+
+  /// The problem of a shared volume without which the service starts no task.
+  private func sharingFault(of service: String?, on node: String? = nil) -> Int? {
+    guard let name = service.flatMap({ ServiceName($0) }),
+      let template = reader.state.services[name]?.specification.template
+    else { return nil }
+    if let source = reader.state.unfilledVolume(of: template) {
+      return first([.sharingFailed], about: source)
+    }
+    let hosts = node.map { [$0] } ?? reader.state.tasks(of: name).map(\.node)
+    return problems.firstIndex { problem in
+      problem.code == .mountFailed && template.sharedSources.contains { $0 == problem.subject }
+        && hosts.contains { $0 == problem.node }
+    }
+  }
+
+  /// The problem that keeps the database of a shared volume from taking writes.
+  private func databaseOutage(behind source: String?) -> Int? {
+    source.flatMap { reader.state.sharedVolumes[$0] }
+      .flatMap { first([.databaseNotWritable, .databaseWritesBlocked], about: $0.specification.database) }
   }
 
   /// The wait of a service's stack or of one of its volumes.

@@ -86,7 +86,9 @@ extension Problem {
     case .siteSplit: "Repair the link. Then `tercet move` the volumes into one zone that has every database."
     case .serviceBeganEmpty:
       "Give the path a named volume and copy the kept files into it, or label the service `tercet.disposable-volumes=true`."
-    case .servicePinned: "Bring the node back. Release the service only if it can do without its latest data."
+    case .servicePinned:
+      "Bring the node back. Release the service only if it can do without its latest data. With `x-shared`, a "
+        + "volume of uploads pins no service."
     case .taskUnplaceable: "Add capacity, or change the service's constraints, reservations or replicas."
     case .taskRestartLimit:
       "Read `tercet logs \(subject)`, then deploy a fix or run `tercet restart \(subject)`."
@@ -171,12 +173,21 @@ extension Problem {
     case .restoreOverdue: "Repair that node, or repeat the restore with `--node`."
     case .volumeMismatch:
       "Mount its disk, restore it with `tercet backup restore --in-place`, or choose a copy with `tercet volume accept`."
-    case .volumesSplit: "Bring its volumes to one node with `tercet move`."
+    case .volumesSplit:
+      "Bring its volumes to one node with `tercet move`, or give those with uploads `x-shared`."
     case .volumeUnlocated:
       "Compare the copies in `tercet volume ls`, and choose one with `tercet volume accept`."
     case .replicasShareVolume:
-      "Merge the copies, and constrain the service to one node; or mark the volume with `x-disposable`."
+      "Merge the copies, and constrain the service to one node. Giving the volume `x-shared` then lets it run "
+        + "anywhere. Mark a cache with `x-disposable` instead."
     case .volumeFailed: "Remove that cause; the node tries again by itself."
+    case .sharingFailed: "Remove that cause; Tercet tries again by itself. The local files are unchanged."
+    case .mountFailed:
+      "Check the volume's database with `tercet db status`, and JuiceFS on \(node) with `tercet doctor`. The node "
+        + "tries again by itself."
+    case .mountRestarted:
+      "Nothing, unless it repeats: then look for killed processes in `journalctl -k` on \(node). It is shown for "
+        + "five minutes."
     case .certificateNotIssued: "Watch `tercet certificate ls`. If it has no issuer, name one."
     case .certificateUnfit: "Replace the secrets that `tercet.route.certificate` names, or remove that label."
     case .certificateOrderFailed:

@@ -75,7 +75,7 @@ extension ViewReader {
       backedUp.filter { $0.backups.lastGoodBackup == nil }.map {
         ClusterExport.omission(ofFirstBackup: $0.name)
       },
-      omittedFiles, omittedNetworks,
+      omittedFiles, omittedSharedVolumes, omittedNetworks,
     ].flatMap(\.self)
   }
 
@@ -87,12 +87,24 @@ extension ViewReader {
     }
   }
 
+  /// A shared volume returns with its database.
+  private var omittedSharedVolumes: [String] {
+    state.sharedVolumes.values.filter { !$0.isDeleted }.compactMap { volume in
+      let database = volume.specification.database
+      guard state.databases[database]?.specification.backup != nil else {
+        return "volume \(volume.source) has no backup, because database \(database) has none"
+      }
+      return state.hasLiveOrigin(volume) ? "volume \(volume.source) is not in database \(database) yet" : nil
+    }
+  }
+
   private var omittedFiles: [String] {
     let unprotected = volumes().filter(\.isUnprotected).map(\.source)
     let mounts = state.services.values.flatMap(\.specification.template.mounts)
     let read = Set(mounts.filter { $0.isReadOnly && $0.isLocalStorage }.map(\.source))
     return unprotected.map { "\($0.hasPrefix("/") ? "host path" : "volume") \($0) has no backup" }
-      + read.filter { state.services.users(of: [$0], writing: true).isEmpty }.sorted().map {
+      + read.filter { !state.isShared($0) && state.services.users(of: [$0], writing: true).isEmpty }.sorted()
+      .map {
         "\($0) is mounted from the nodes"
       }
   }

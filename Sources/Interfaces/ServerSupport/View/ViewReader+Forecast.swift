@@ -21,6 +21,10 @@ extension ViewReader {
     if let reason = trial.splitRefusal(ofStack: stack.name) {
       return PlacementForecast(refusal: reason.description, unplaceable: [], zoneLoss: [])
     }
+    let sharing = trial.sharedVolumes(concerning: stack.name).filter { !$0.isDeleted }.map {
+      self.sharing(of: $0, in: trial)
+    }
+    trial.assumeVolumesFilled()
     let forecast = Forecast(stack: stack.name, in: trial)
     let services = forecast.shortfalls.map {
       PlacementForecast.Finding(kind: .service, name: $0.service.service, reason: $0.reason)
@@ -37,7 +41,12 @@ extension ViewReader {
     }
     var result = PlacementForecast(
       unplaceable: services + databases,
-      zoneLoss: Set(state.nodes.values.map(\.zone)).sorted().map { loss(of: $0, forecast, stack.databases) })
+      zoneLoss: Set(state.nodes.values.map(\.zone)).sorted().map { zone in
+        loss(of: zone, for: stack, forecast: forecast, in: trial)
+      })
+    if !sharing.isEmpty { result.sharedVolumes = sharing.sorted { $0.name < $1.name } }
+    let shareable = shareableVolumes(of: stack, in: trial)
+    if !shareable.isEmpty { result.shareableVolumes = shareable }
     if !searches.isEmpty { result.volumeSearches = searches }
     let passwords = passwordWarnings(for: stack, in: trial)
     if !passwords.isEmpty { result.passwordWarnings = passwords }
@@ -53,8 +62,34 @@ extension ViewReader {
     return blocked + VolumeSharing(state: trial).warnings(for: stack.name)
   }
 
+  private func sharing(of volume: SharedVolume, in trial: State) -> PlacementForecast.Sharing {
+    let database = volume.specification.database
+    var sharing = PlacementForecast.Sharing(name: volume.name, source: volume.source, database: database)
+    sharing.backedUp = trial.databases[database]?.specification.backup != nil
+    sharing.isNew = volume.fill != nil
+    sharing.hosts = trial.possibleHosts(of: volume)
+    sharing.copiedFrom = sharing.hosts.isEmpty ? nil : trial.copyingNode(of: volume)
+    sharing.stopsServices =
+      trial.hasLiveOrigin(volume) && state.storage.mountingUser(ofVolume: volume.source) != nil
+    return sharing
+  }
+
+  /// The named volumes that pin a service of the stack, although another zone could run it.
+  private func shareableVolumes(of stack: Stack, in trial: State) -> [String] {
+    let hosts = trial.nodes.values.filter(\.description.runsContainers)
+    guard Set(hosts.map(\.zone)).count > 1 else { return [] }
+    let pinned = trial.services.filter { $0.0.stack == stack.name && $0.1.needsPin }
+    let mounts = pinned.flatMap(\.1.specification.template.mounts).filter { mount in
+      mount.kind != .bind && mount.isLocalStorage && mount.isPlainDirectory && !mount.isReadOnly
+        && !mount.source.contains("{") && !trial.storage.isMeantToDiffer(mount.source)
+    }
+    // A backup's profile says that the files are a database's.
+    let databases = (stack.volumes ?? []).filter { $0.procedure.profile != nil }.map(\.source)
+    return Set(mounts.map(\.source)).subtracting(databases).sorted()
+  }
+
   private func loss(
-    of zone: String, _ forecast: Forecast, _ databases: [DatabaseSpecification]
+    of zone: String, for stack: Stack, forecast: Forecast, in trial: State
   ) -> PlacementForecast.ZoneLoss {
     let voters = view.managers.filter(\.isVoter)
     let keepsQuorum = voters.count { $0.zone != zone && $0.isReachable } * 2 > voters.count
@@ -65,7 +100,19 @@ extension ViewReader {
       case .stops(let reason): loss.stops.append(.init(kind: .service, name: name.service, reason: reason))
       }
     }
-    for database in databases where database.zones.contains(zone) && runsDatabases(zone) {
+    for (name, service) in trial.services
+    where name.stack == stack.name && trial.services.updatedService(of: name) == nil {
+      let volumes = service.specification.template.sharedSources.compactMap { trial.sharedVolumes[$0] }
+      let lost = volumes.first { volume in
+        guard let database = trial.databases[volume.specification.database] else { return false }
+        return outage(of: database.specification, without: zone, keepsQuorum: keepsQuorum) != nil
+      }
+      guard let lost, !loss.stops.contains(where: { $0.name == name.service }) else { continue }
+      loss.restarts.removeAll { $0 == name.service }
+      let reason = "its volume \(lost.source) stops with database \(lost.specification.database)"
+      loss.stops.append(.init(kind: .service, name: name.service, reason: reason))
+    }
+    for database in stack.databases {
       if let reason = outage(of: database, without: zone, keepsQuorum: keepsQuorum) {
         loss.stops.append(.init(kind: .database, name: database.name, reason: reason))
       }
@@ -75,6 +122,7 @@ extension ViewReader {
 
   private func outage(of database: DatabaseSpecification, without zone: String, keepsQuorum: Bool) -> String?
   {
+    guard database.zones.contains(zone), runsDatabases(zone) else { return nil }
     guard database.zones.contains(where: { $0 != zone && runsDatabases($0) }) else {
       return "it has no copy in another available zone"
     }

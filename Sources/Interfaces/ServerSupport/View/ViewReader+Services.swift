@@ -35,6 +35,7 @@ extension ViewReader {
     }
     status.build = state.build(of: service.specification.template, inStack: name.stack).map(BuildStatus.init)
     status.volumeObstacle = volumeObstacle(of: name, in: state)
+    status.volumeWait = volumeWait(of: service)
     status.stopsFirst = stopReason(of: service, tasks: tasks)
     let missing = missingImages(of: name, service)
     if !missing.isEmpty { status.missingImages = missing }
@@ -95,9 +96,9 @@ extension ViewReader {
     guard freshReport(of: task.node) != nil else {
       return (task.hasFailed ? .failed : task.isDone ? .completed : .unknown, nil)
     }
-    guard let report = report(of: task.id) else { return (.pending, nil) }
+    guard let report = report(of: task.id) else { return (.pending, mountWait(of: task)) }
     return switch report.phase {
-    case .preparing: (.preparing, nil)
+    case .preparing: (.preparing, mountWait(of: task))
     case .starting: (.starting, nil)
     case .healthy: (.healthy, closedPortMessage(of: task))
     case .serving: (.serving, closedPortMessage(of: task))

@@ -31,6 +31,7 @@ extension ViewReader {
     status.certificates = certificates
     status.routes = routes()
     status.volumes = volumes()
+    if !state.sharedVolumes.isEmpty { status.sharedVolumes = sharedVolumes() }
     status.operations = operations
     if case let running = moves.filter({ $0.succeeded == nil }), !running.isEmpty { status.moves = running }
     if state.isRehearsal { status.rehearsal = true }
@@ -91,6 +92,10 @@ extension ViewReader {
     // In a rehearsal no command waits for a holder.
     if !state.ingresses.isEmpty, !state.isRehearsal { report.ingresses = ingresses }
     if !state.volumes.isEmpty { report.volumes = volumes(ofStack: stack).filter { $0.backup != nil } }
+    var shared = sharedVolumes(ofStack: stack)
+    // Each upload would make the report a change.
+    for place in shared.indices { shared[place].bytes = nil }
+    if !shared.isEmpty { report.sharedVolumes = shared }
     if stack == nil, !state.batches.isEmpty {
       report.batches = state.batches.map { BatchStatus($0, in: state) }
     }

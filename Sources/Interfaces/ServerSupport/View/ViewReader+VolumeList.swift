@@ -12,7 +12,7 @@ extension ViewReader {
       !name.contains("{") || !used.keys.contains { name.hasPrefix("\($0) of ") }
     }
     let uses = VolumeUses(in: state)
-    let all = Set(recorded).union(used.keys).map { entry(for: $0, used[$0], uses) }
+    let all = Set(recorded + state.sharedVolumes.keys).union(used.keys).map { entry(for: $0, used[$0], uses) }
     return VolumeList(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds,
@@ -41,7 +41,27 @@ extension ViewReader {
       volume.formerServices = former
     }
     volume.obstacle = uses.obstacle(toDeleting: source)
+    if let shared = state.sharedVolumes[source] { add(shared, to: &volume) }
     return volume
+  }
+
+  private func add(_ shared: SharedVolume, to volume: inout VolumeList.Volume) {
+    volume.name = shared.name
+    volume.stack = shared.stack
+    volume.shared = status(of: shared)
+    guard !shared.isDeleted else { return }
+    // The nodes of its tasks have no data of their own.
+    let homes = state.localVolumes[shared.source]?.homes ?? []
+    volume.nodes = homes.filter { $0.role != .planned }.map(\.node).sorted()
+    if let user = state.storage.mountingUser(ofVolume: shared.source) {
+      volume.obstacle = "it is used by \(user)"
+    } else if shared.isDeclared {
+      volume.obstacle = "stack \(shared.stack) declares it; deploy the stack without it first"
+    }
+    guard shared.isInForce, let database = state.databases[shared.specification.database],
+      database.specification.backup != nil
+    else { return }
+    volume.lastBackupMilliseconds = database.backups.lastGoodBackup?.endedMilliseconds
   }
 
   private func lacksReadyTask(_ name: ServiceName) -> Bool {

@@ -61,6 +61,7 @@ extension ViewReader {
       for problem in freshReport(of: node)?.problems ?? [] where problem.code == .volumeMismatch {
         // Without a confirmed mark an operator has accepted the data, and the report is out of date.
         guard let source = problem.subject, template.mounts(anyOf: [source]),
+          !template.sharedSources.contains(source),
           state.localVolumes[source]?.home(on: node)?.confirmedEpoch ?? 0 > 0,
           state.pins.pinnedNode(of: name) == node || state.pins.volumeSplit(of: name) != nil
             || state.tasks(of: name).contains(where: { $0.node == node })
@@ -84,14 +85,14 @@ extension ViewReader {
 // MARK: Volumes and moves
 
 extension ViewReader {
-  /// Sorted by name.
+  /// The local volumes, without those that are being shared; sorted by name.
   func volumes(ofStack only: String? = nil) -> [VolumeStatus] {
     var all = state.volumes.values.map(status(of:))
     var known = Set(all.filter { $0.backup != nil }.map(\.source))
     for (name, service) in state.services {
       for source in service.specification.template.localVolumes
       where !all.contains(where: { $0.source == source && $0.stack == name.stack })
-        && known.insert(source).inserted
+        && !state.isShared(source) && known.insert(source).inserted
       {
         let key = source.hasPrefix(name.stack + "_") ? String(source.dropFirst(name.stack.count + 1)) : source
         all.append(status(named: "\(name.stack)/\(key)", name.stack, source))

@@ -32,6 +32,7 @@ struct VisitorOutlook {
     let failing = problems.filter { $0.code == .serviceErrors || $0.code == .hostDown }.compactMap(\.subject)
     doubts += Set(failing).sorted().map { "requests to \($0) fail" }
     doubts += status.databases.compactMap(doubt(about:)) + failedProbes
+    doubts += reader.stalledMounts.map { "volume \($0.volume) does not answer on \($0.node)" }
     doubts += (status.routes ?? []).hosts.compactMap(\.fault).prefix(3)
     doubts += (status.ingresses ?? []).filter { !$0.held }.map { "no node holds the ingress of \($0.stack)" }
     doubts += reader.state.ingresses.filter { stack, ingress in

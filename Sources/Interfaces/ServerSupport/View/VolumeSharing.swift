@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 
 /// Finds the host paths and volumes whose tasks may run on several nodes, and then see different files under one name.
@@ -54,7 +55,8 @@ struct VolumeSharing {
     let names = users.map(\.name.description).joined(separator: ", ")
     let otherwise =
       isPath
-      ? "mount it read-only if nothing writes" : "give the volume `x-disposable: true` if it is a cache"
+      ? "mount it read-only if nothing writes"
+      : "give the volume `x-disposable: true` if it is a cache, and \(SharedVolumeSpecification.remedy) if it is not"
     return "the tasks of \(names) may see different files in \(source), because each of the nodes "
       + "\(nodes.sorted().joined(separator: ", ")) has its own copy. Constrain them to one node, label them "
       + "`\(Service.movableLabel)` if the storage is shared, or \(otherwise)"

@@ -1,13 +1,14 @@
 package import Cluster
 
 /// Answers who uses a volume, by its name in Docker or its host path. Placeholders are filled in, so it also knows the
-/// volumes of single slots and nodes.
+/// volumes of single slots and nodes. The services of a shared volume do not use its kept local copy.
 package struct VolumeUses {
   private struct Use {
     let service: ServiceName
     let isWriter: Bool
     /// Only `tercet rollback` would mount the volume again.
     let isFormer: Bool
+    let isShared: Bool
   }
 
   /// Stands for every slot. A service that was scaled down may be scaled up again, so each slot's volume is in use.
@@ -41,7 +42,7 @@ package struct VolumeUses {
 
   /// The services with a version that runs or can come to run by itself, or with a one-off container; sorted.
   package func services(mounting source: String) -> (writers: [String], readers: [String]) {
-    let uses = uses(of: source).filter { !$0.isFormer }
+    let uses = uses(of: source).filter { !$0.isFormer && !$0.isShared }
     let writers = Set(uses.filter(\.isWriter).map(\.service.description))
     return (writers.sorted(), Set(uses.map(\.service.description)).subtracting(writers).sorted())
   }
@@ -104,7 +105,8 @@ package struct VolumeUses {
 
   private mutating func add(_ template: TaskTemplate, of service: ServiceName, isFormer: Bool) {
     for mount in template.mounts where mount.kind != .temporary && !mount.source.isEmpty {
-      let use = Use(service: service, isWriter: !mount.isReadOnly, isFormer: isFormer)
+      let use = Use(
+        service: service, isWriter: !mount.isReadOnly, isFormer: isFormer, isShared: mount.isShared)
       let source =
         mount.kind == .bind ? "/" + mount.source.split(separator: "/").joined(separator: "/") : mount.source
       let parts = source.split(separator: String(Self.anySlot), omittingEmptySubsequences: false)

@@ -63,7 +63,7 @@ extension ClientSession {
     var attemptsLeft = swarm.deployment == nil ? 0 : 5
     while let edit = write.edit {
       let (outcome, warnings) = try await submit(.edit(edit), by: swarm.author.get())
-      guard let reason = outcome.refusalText else {
+      guard let reason = outcome.refusalForDockerClient else {
         write.add(warnings)
         break
       }
@@ -131,5 +131,15 @@ extension ClientSession {
     let login = image.login.flatMap(RegistryCredentials.header).map { ["X-Registry-Auth: \($0)"] } ?? []
     let answer = try? await askEngine("GET /distribution/\(image.name)/json", headers: login)
     return answer.flatMap { JSON(parsing: $0.body) }?["Descriptor"]?["digest"]?.text
+  }
+}
+
+extension Outcome {
+  /// The refusal names `x-` keys as its remedy, and the user's file may have them already.
+  fileprivate var refusalForDockerClient: String? {
+    guard case .refused(.coded(.replicasWouldSplit)) = self else { return refusalText }
+    return refusalText.map {
+      $0 + ". Docker's client drops `x-` keys, so deploy a file that has them with `tercet deploy`"
+    }
   }
 }
