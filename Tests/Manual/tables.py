@@ -55,8 +55,12 @@ def stack_keys():
 def programs():
     nodes = {"node": "all", "manager": "managers", "tasks": "data", "databases": "database", "cache": "`--varnish`"}
     return {
-        ", ".join(f"`{name}`" for name in packages): (nodes[duty], feature, " to ".join(tested))
-        for _, duty, feature, packages, tested in sources.programs()
+        ", ".join(f"`{name}`" for name in packages) or f"{title}, from its makers": (
+            nodes[duty],
+            feature,
+            " to ".join(dict.fromkeys(tested)),
+        )
+        for title, duty, feature, packages, tested in sources.programs()
     }
 
 

@@ -16,6 +16,19 @@ extension Inspector {
     return missing ?? []
   }
 
+  /// None if JuiceFS is not installed.
+  static func juiceFSVersion() async -> [ProgramVersion] {
+    guard let path = Program.find("juicefs", fallback: "/usr/local/bin:/usr/bin") else { return [] }
+    do {
+      let ending = try await withDeadline(.seconds(1)) {
+        try await Program([path, "--no-agent", "version"]).run()
+      }
+      return [ProgramVersion(.juicefs, text: String(decoding: ending.output, as: UTF8.self))]
+    } catch {
+      return [ProgramVersion(.juicefs, error: "\(error)")]
+    }
+  }
+
   /// Nil if the machine makes none.
   static func unattendedUpgrades() async -> NodeInspection.UnattendedUpgrades? {
     guard Program.find("unattended-upgrade", fallback: "/usr/bin") != nil,

@@ -62,21 +62,27 @@ struct Inspector: Sendable {
 
   private func addPrograms(to result: inout NodeInspection, in view: ClusterView) async {
     let processes = await restarts.scan()
-    let versions = await drivers.programVersions(of: processes, isManager: !view.isWorker)
-    let own = HostProgram.all(
+    var versions = await drivers.programVersions(of: processes, isManager: !view.isWorker)
+    let node = view.state.nodes[configuration.name]?.description
+    let allNeeds = node.map { ProgramNeed.all(in: view.state, on: $0) } ?? []
+    var own = HostProgram.all(
       isManager: !view.isWorker, runsTasks: drivers.containers != nil,
       runsDatabases: drivers.databases != nil,
       runsCache: false)
+    if drivers.containers != nil {
+      own.append(.juicefs)
+      if !FileManager.default.fileExists(atPath: "/dev/fuse") { result.lacksFuse = true }
+      if allNeeds.contains(where: { $0.program == HostProgram.juicefs.rawValue }) {
+        versions += await Self.juiceFSVersion()
+      }
+    }
     // Only the network driver can tell whether the kernel needs wireguard-go, and it reports that itself.
     let helpers = own.filter { $0.isHelper && $0 != .wireguardGo }.map { program in
       let version = versions.first { $0.name == program.rawValue }?.version
       return NodeInspection.Helper(
         program, isInstalled: version != nil || Self.isOnSearchPath(program), version: version)
     }
-    let node = view.state.nodes[configuration.name]?.description
-    let needs = (node.map { ProgramNeed.all(in: view.state, on: $0) } ?? []).filter { need in
-      helpers.contains { $0.name == need.program }
-    }
+    let needs = allNeeds.filter { need in helpers.contains { $0.name == need.program } }
     // Clients warn of every listed program whose version is unknown or untested.
     let unused = Set([HostProgram.lego, .restic].map(\.rawValue)).subtracting(needs.map(\.program))
     result.programs = versions.filter { !unused.contains($0.name) }

@@ -82,7 +82,8 @@ struct Checkup {
     case .alerts where nodes.contains { $0.settings == nil }: ([], [])
     case .alerts: either(receiverProblems, "they go to \(receivers.joined(separator: ", "))")
     case .volumes where status?.volumes?.isEmpty ?? true: ([], [])
-    case .volumes: either(unprotectedVolumes, "each has `x-backup`, or is disposable")
+    case .volumes:
+      either(unprotectedVolumes + unprotectedSharedVolumes, "each has a backup, or is disposable")
     case .certificates:
       either(
         certificates,
@@ -229,7 +230,18 @@ struct Checkup {
       let isPath = volume.source.hasPrefix("/")
       return (
         .warning, message,
-        isPath ? "bind a volume to it with `driver_opts`, and give that \(keys)" : "give it \(keys)"
+        isPath
+          ? "bind a volume to it with `driver_opts`, and give that \(keys)"
+          : "give it \(keys); with `x-shared`, a database's backups include it"
+      )
+    }
+  }
+
+  private var unprotectedSharedVolumes: [Problem] {
+    (status?.sharedVolumes ?? []).filter { !$0.backedUp && !$0.services.isEmpty }.map { volume in
+      (
+        .warning, "\(volume.source) has no backup, because database \(volume.database) has none",
+        "give that database a `backup`"
       )
     }
   }

@@ -36,6 +36,9 @@ extension MachineAddition {
     say("installing what it lacks of tercetd, \(programs.map(\.row.title).joined(separator: ", "))")
     let requests = programs.map { $0.request(packages: $0 == .postgres ? postgres : nil) }
     try await machine.change(.installMissing, "installing packages", requests + ["--"] + own)
+    if runsTasks, let version = try await source.installJuiceFS(on: machine, survey) {
+      say("installed JuiceFS \(version)")
+    }
     try await machine.change(.excludeServers, "excluding the servers from unattended upgrades", [])
   }
 

@@ -5,6 +5,7 @@ enum MachineScript: String, CaseIterable {
   case listen, stopListening, probe
   case repack, receive, addRepository, download, installMissing, excludeServers, upgrade
   case checkPackages, unpack, stopAndInstall
+  case needsJuicefs, installJuicefs
   case setUp, start, invite, inviteAsRoot
   case readSetup, clean
 
@@ -21,7 +22,7 @@ enum MachineScript: String, CaseIterable {
     case .identify, .resolve, .survey, .version, .awaitApt, .sections: PackageResources.facts_sh
     case .listen, .stopListening, .probe: PackageResources.ports_sh
     case .repack, .receive, .addRepository, .download, .installMissing, .excludeServers, .upgrade,
-      .checkPackages, .unpack, .stopAndInstall:
+      .checkPackages, .unpack, .stopAndInstall, .needsJuicefs, .installJuicefs:
       PackageResources.packages_sh
     case .setUp, .start, .invite, .inviteAsRoot: PackageResources.joining_sh
     case .readSetup, .clean: PackageResources.cleaning_sh

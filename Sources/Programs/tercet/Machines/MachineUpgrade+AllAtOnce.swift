@@ -34,12 +34,12 @@ extension MachineUpgrade {
       let deliveries = try await deliverAndCheck(report.version, from: source, to: targets)
       // apt first configures what an interrupted run has unpacked, which would restart that one daemon early.
       for target in targets where target.survey.version != nil {
-        try await installPrograms(on: target, &report)
+        try await installPrograms(on: target, from: source, &report)
       }
       try check(await run(.unpack, "unpacking the packages", on: deliveries.filter { !$0.packages.isEmpty }))
       try await restart(deliveries)
       for target in targets where target.survey.version == nil {
-        try await installPrograms(on: target, &report)
+        try await installPrograms(on: target, from: source, &report)
       }
       try await awaitCompletion(of: plan, on: targets.map(\.name), since: before)
     } catch let failure as CommandFailure {

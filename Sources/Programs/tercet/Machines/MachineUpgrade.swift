@@ -77,7 +77,7 @@ struct MachineUpgrade {
         options.cluster.say("\(target.name): the last manager; a higher feature level cannot be undone")
       }
       do {
-        try await installPrograms(on: target, &report)
+        try await installPrograms(on: target, from: source, &report)
         if let source { try await upgrade(target, to: report.version, from: source, before) }
       } catch let failure as CommandFailure {
         let rest = targets.dropFirst(place + 1).map(\.name).joined(separator: ", ")
@@ -131,7 +131,7 @@ struct MachineUpgrade {
   }
 
   /// A node that cannot reach a mirror is upgraded all the same: it has worked without these programs.
-  func installPrograms(on target: Target, _ report: inout Report) async throws {
+  func installPrograms(on target: Target, from source: PackageSource?, _ report: inout Report) async throws {
     let output = try await target.shell.change(.sections, "reading tercetd.yaml")
     let sections = Facts(output).all("section")
     let programs = HostProgram.all(
@@ -140,10 +140,15 @@ struct MachineUpgrade {
     let requests = programs.filter(\.isHelper).map { $0.request() }
     options.cluster.say("\(target.name): installing the programs that it lacks")
     do {
+      if sections.contains("docker"),
+        let version = try await source?.installJuiceFS(on: target.shell, target.survey)
+      {
+        report.installed[target.name] = ["juicefs \(version)"]
+      }
       let output = try await target.shell.change(
         .installMissing, "installing programs", requests + ["--"])
       let packages = Facts(output).all("installed")
-      if !packages.isEmpty { report.installed[target.name] = packages }
+      if !packages.isEmpty { report.installed[target.name, default: []] += packages }
     } catch let failure as CommandFailure {
       StandardError.line("tercet: warning: \(failure.message ?? target.name)")
       report.incomplete.append(target.name)

@@ -116,7 +116,10 @@ enum PackageSource {
 struct PackageOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "The output of deploy/package: a directory, or its URL on a web server.", valueName: "place"))
+      "The output of deploy/package: a directory, or its URL on a web server.",
+      discussion:
+        "Nodes with Docker also get JuiceFS if the directory has juicefs-VERSION-linux-ARCH.tar.gz.",
+      valueName: "place"))
   var packages: String?
 
   @Option(help: ArgumentHelp("The public key that has signed the repository at that URL.", valueName: "file"))

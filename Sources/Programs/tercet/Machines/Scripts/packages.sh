@@ -133,6 +133,37 @@ install_missing() {
   [ $# = 0 ] || rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
 }
 
+# Prints whether the machine needs a release of JuiceFS, whose version is the argument. A JuiceFS outside
+# /usr/local/bin is an operator's own.
+needs_juicefs() {
+  if found=$(PATH=/usr/local/sbin:/usr/local/bin:$PATH command -v juicefs); then
+    [ "$found" = /usr/local/bin/juicefs ] || exit 0
+    present=$("$found" --no-agent version 2>/dev/null | sed -n 's/^juicefs version \([0-9][0-9.]*\).*/\1/p')
+    dpkg --compare-versions "${present:-0}" lt "$1" || exit 0
+  fi
+  echo needed=yes
+}
+
+# The standard input is the makers' archive. Running mounts keep the file that the rename replaces.
+install_juicefs() {
+  mkdir -p /usr/local/bin
+  work=$(mktemp -d /usr/local/bin/.juicefs.XXXXXX)
+  trap 'rm -rf "$work"' EXIT
+  cat >"$work/archive"
+  member=$(tar --list --gzip --file "$work/archive" | grep -x -m 1 -e juicefs -e '\./juicefs') || {
+    echo "it is not a release of JuiceFS, which has the file juicefs" >&2
+    exit 1
+  }
+  tar --extract --gzip --to-stdout --file "$work/archive" "$member" >"$work/juicefs"
+  chmod 755 "$work/juicefs"
+  "$work/juicefs" --no-agent version 2>/dev/null | grep -q '^juicefs version' || {
+    echo "its juicefs does not run on this machine" >&2
+    exit 1
+  }
+  sync "$work/juicefs"
+  mv "$work/juicefs" /usr/local/bin/juicefs
+}
+
 # Keeps unattended upgrades from restarting the servers. An operator's own file stays.
 exclude_servers() {
   set -- /usr/share/tercet/apt/unattended-upgrades.conf /etc/apt/apt.conf.d/52tercet
