@@ -24,7 +24,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
       abstract: "Creates the secrets and configs of an export, and deploys its stacks.",
       discussion: """
         It enables the cluster network if the export had it. Without --stack, it restores the cluster's settings and \
-        receivers. Databases start empty, and services whose volumes have \
+        receivers. Databases and their shared volumes start empty, and services whose volumes have \
         `x-backup` wait: restore both with `tercet backup restore`, or use `tercet cluster recover`. The command does \
         not wait for the services, and can be repeated after an interruption.
         """)

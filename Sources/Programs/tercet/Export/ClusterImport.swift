@@ -11,6 +11,8 @@ struct ClusterImport {
   var endsBackups = false
   /// The secrets that have got newer credentials since `check`.
   var renewedSecrets: [SecretID] = []
+  /// By source, the owners of the shared volumes that the chosen stacks mount, and do not declare.
+  private(set) var borrowedVolumes: [String: String] = [:]
 
   /// - Parameter names: the stacks to import, with the secrets that they use; empty for everything.
   init(_ whole: ClusterExport, only names: [String], replaces: Bool, client: OperatorClient) throws {
@@ -25,6 +27,11 @@ struct ClusterImport {
       let defined = whole.stacks.filter { names.contains($0.name) }.flatMap { $0.secrets ?? [] }
       export.secrets += whole.stacks.flatMap { $0.secrets ?? [] }.filter { !defined.contains($0) }
       export.stacks.removeAll { !names.contains($0.name) }
+      for owner in whole.stacks where !names.contains(owner.name) {
+        for source in export.stacks.flatMap({ $0.sharedSources(of: owner) }) {
+          borrowedVolumes[source] = owner.name
+        }
+      }
       let used = export.stacks.flatMap(\.usedSecrets)
       export.secrets.removeAll { !used.contains($0.id) }
       export.earlierSecrets.removeAll { !used.contains($0.id) }
@@ -50,6 +57,8 @@ struct ClusterImport {
   /// Refuses an export that would overwrite something. It changes nothing.
   func check() async throws {
     try await client.requireMinimumLevel()
+    for stack in export.stacks { try await client.requireLevel(for: stack) }
+    try await checkBorrowedVolumes()
     if !replaces { return try await checkNothingIsOverwritten() }
     if !endsBackups { try await checkNoBackupEnds() }
   }
@@ -78,8 +87,10 @@ struct ClusterImport {
   /// Call it after `prepare`.
   func deploy(progress: (String) -> Void) async throws {
     let isCurrent = try await client.nodes().featureLevel >= FeatureLevel.current.rawValue
-    for stack in inDependencyOrder() {
+    let stacks = inDependencyOrder()
+    for (place, stack) in stacks.enumerated() {
       progress("deploying \(stack.name)")
+      try await declareVolumes(mountedBy: stack, among: stacks.dropFirst(place + 1))
       var deployment = try await StackSecrets(of: stack, client).upload(client)
       if isCurrent, stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
       let reply = try await client.submit(.deploy(deployment))
@@ -169,14 +180,16 @@ struct ClusterImport {
     }
   }
 
-  /// A stack that defines a secret comes before those that declare it `external`. In a cycle, the order is kept.
-  private func inDependencyOrder() -> [Stack] {
+  /// A stack that defines a secret or a shared volume comes before those that declare it `external`. In a cycle, secrets
+  /// decide, and then the order is kept.
+  func inDependencyOrder() -> [Stack] {
     var rest = export.stacks
     var ordered = [Stack]()
     while !rest.isEmpty {
       let pending = rest.flatMap { $0.secrets ?? [] }.map(\.id) + rest.flatMap(\.certificateFiles)
-      let next = rest.firstIndex { !$0.externalSecrets.contains(where: pending.contains) } ?? 0
-      ordered.append(rest.remove(at: next))
+      let possible = rest.indices.filter { !rest[$0].externalSecrets.contains(where: pending.contains) }
+      let next = possible.first { place in rest.allSatisfy { rest[place].sharedSources(of: $0).isEmpty } }
+      ordered.append(rest.remove(at: next ?? possible.first ?? 0))
     }
     return ordered
   }

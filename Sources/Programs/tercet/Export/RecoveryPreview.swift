@@ -59,6 +59,9 @@ struct RecoveryPreview {
           item.asOfMilliseconds = time
           item.detail = "restored to match volume \(volume.name)"
         }
+        for volume in stack.sharedVolumes ?? [] where volume.database == name {
+          item.detail += "; it stores volume \(stack.name)/\(volume.name)"
+        }
         items.append(item)
       }
     }

@@ -1,0 +1,42 @@
+import APIClient
+import APIDocuments
+import Cluster
+
+// A service that mounts another stack's shared volume would get an empty local volume until that stack has declared it.
+
+extension ClusterImport {
+  /// - Throws: `CommandFailure` if neither the cluster nor the import has a shared volume that a chosen stack mounts.
+  func checkBorrowedVolumes() async throws {
+    guard !borrowedVolumes.isEmpty else { return }
+    let present = try await client.volumes().volumes.compactMap(\.shared).filter { $0.state != .deleting }
+    for (source, owner) in borrowedVolumes.sorted(by: { $0.key < $1.key })
+    where !present.contains(where: { $0.source == source }) {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: the chosen stacks mount the shared volume \(source) of stack \(owner), which this "
+          + "cluster lacks; add --stack \(owner)")
+    }
+  }
+
+  /// Deploys only the databases and shared volumes of the later stacks whose volumes a stack mounts. There are such stacks
+  /// only where stacks depend on each other.
+  func declareVolumes(mountedBy stack: Stack, among later: some Sequence<Stack>) async throws {
+    for owner in later where !stack.sharedSources(of: owner).isEmpty {
+      guard try await client.stack(named: owner.name) == nil else { continue }
+      var outline = Stack(name: owner.name, databases: owner.databases)
+      outline.secrets = owner.secrets
+      outline.sharedVolumes = owner.sharedVolumes
+      _ = try await client.submit(.deploy(StackSecrets(of: outline, client).upload(client)))
+    }
+  }
+}
+
+extension Stack {
+  /// The shared volumes of another stack that this one mounts.
+  func sharedSources(of other: Stack) -> [String] {
+    guard other.name != name else { return [] }
+    return (other.sharedVolumes ?? []).map(\.source).filter { source in
+      services.contains { $0.template.mounts(anyOf: [source]) }
+    }
+  }
+}
