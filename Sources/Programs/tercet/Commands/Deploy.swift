@@ -9,7 +9,8 @@ struct Deploy: ClusterCommand {
     abstract: "Creates or updates a stack from its stack files.",
     discussion: """
       Waits until all tasks are ready, all rollouts have ended, and every database is writable and has \
-      validated its parameters. Exit codes: 1 if Postgres rejects a parameter or an update command fails, 3 if \
+      validated its parameters. It also waits until new shared volumes have their files. Exit codes: 1 if Postgres \
+      rejects a parameter, an update command fails or a volume cannot be shared, 3 if \
       a service was rolled back, 4 if the wait timed out, a rollout is paused or a service lacks its volumes.
 
       Ends with the URLs of the stack's routes. It waits up to 30 s for their first certificates, and warns of any \
@@ -40,7 +41,7 @@ struct Deploy: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let contents = try file.read(withBuilds: images.build)
-    try await client.requireMinimumLevel()
+    try await client.requireLevel(for: contents.stack)
     let network = NetworkLookup(client)
     let stack = try await contents.stack.fitted(to: network)
     try await DeployCheck(
@@ -76,6 +77,8 @@ struct Deploy: ClusterCommand {
   /// Submits the deployment and waits for it. If an update command fails, its output is shown.
   private func submit(_ upload: Upload, of stack: Stack, _ client: OperatorClient) async throws {
     let commands = UpdateCommandGoal.all(in: stack)
+    let shared = stack.sharedVolumes == nil ? [] : try await client.volumes().volumes.compactMap(\.shared)
+    let sharingFailures = Dictionary(shared.map { ($0.source, $0.failures) }, uniquingKeysWith: max)
     let change = Change(
       client: client, cluster: cluster, waiting: waiting, stack: stack.name,
       pushes: upload.pushes, review: ResponseReview(stack: stack, client: client))
@@ -88,7 +91,7 @@ struct Deploy: ClusterCommand {
           services: ServicesGoal(
             index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
           databases: stack.databases.map(\.name), ingress: stack.ingress == nil ? nil : stack.name,
-          commands: commands)
+          commands: commands, sharingFailures: sharingFailures)
       }
     } catch let failure as CommandFailure where failure.code == .error {
       for command in commands where !cluster.json { await command.showFailure(client) }
@@ -96,7 +99,7 @@ struct Deploy: ClusterCommand {
     }
   }
 
-  /// Prints the forecast's warnings, and refuses a stack whose volumes cannot be located.
+  /// Prints the forecast's warnings, and refuses a stack whose volumes cannot be located or mounted.
   private func checkForecast(for stack: Stack, _ client: OperatorClient) async throws {
     guard
       !stack.databases.isEmpty || stack.secrets != nil
@@ -105,7 +108,13 @@ struct Deploy: ClusterCommand {
       return
     }
     do {
-      for warning in try await client.forecast(locatingVolumesOf: stack).warnings {
+      let forecast = try await client.forecast(locatingVolumesOf: stack)
+      let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)
+      guard mounts.refusals.isEmpty else {
+        throw CommandFailure(
+          .error, "nothing was changed: " + (mounts.refusals + mounts.warnings).joined(separator: "\n"))
+      }
+      for warning in forecast.warnings + mounts.warnings {
         StandardError.line("tercet: warning: \(warning)")
       }
     } catch is ClientError {

@@ -43,6 +43,13 @@ struct MoveCommand: ClusterCommand {
       return
     }
     let homes = status.services.first { $0.name == name }?.pin?.nodes ?? []
+    if homes.isEmpty, let shared = status.sharedVolumes?.first(where: { $0.services.contains(name) }) {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: \(name) has no data to move, because volume \(shared.name) is stored in database "
+          + "\(shared.database). Constraints and `tercet node drain` move its tasks, and "
+          + "`tercet db promote \(shared.database)` moves the database's primary")
+    }
     let order = MoveOrder(service: name, node: node ?? (homes.count > 1 ? homes[0] : nil))
     // One move takes the volumes of one node.
     if let target = order.node, homes.count(where: { $0 != target }) > 1 {

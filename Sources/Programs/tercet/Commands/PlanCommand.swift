@@ -30,7 +30,7 @@ struct PlanCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
     let contents = try file.read(variables: variables, withBuilds: images.build)
-    try await client.requireMinimumLevel()
+    try await client.requireLevel(for: contents.stack)
     let stack = try await contents.stack.fitted(to: NetworkLookup(client))
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).planned()
@@ -44,7 +44,11 @@ struct PlanCommand: ClusterCommand {
     let globalTasks = try await deployed?.globalTasks(client) ?? [:]
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables, globalTasks: globalTasks)
     plan.changes += secrets.changes
-    plan.placement = try await client.forecast(locatingVolumesOf: secrets.planned)
+    let forecast = try await client.forecast(locatingVolumesOf: secrets.planned)
+    let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)
+    for warning in mounts.warnings { StandardError.line("warning: \(warning)") }
+    for refusal in mounts.refusals { StandardError.line("warning: a deploy would be refused: \(refusal)") }
+    plan.add(forecast)
     // The forecast has then seen placeholders for the passwords.
     if !secrets.obstacles.isEmpty { plan.placement?.passwordWarnings = nil }
     let terminal = Terminal.standardOutput

@@ -63,7 +63,8 @@ struct Ps: ClusterCommand {
       table.add([
         service.name, "-", image(service.image, service.build), "waiting", "",
         "\(service.desired - service.tasks.count) of \(service.desired) tasks have no place yet"
-          + ((service.volumeObstacle?.message ?? service.pin?.summary).map { "; \($0)" } ?? ""),
+          + ((service.volumeObstacle?.message ?? service.volumeWait ?? service.pin?.summary).map { "; \($0)" }
+            ?? ""),
       ])
     }
     // A task that has ended is listed above until it is replaced.

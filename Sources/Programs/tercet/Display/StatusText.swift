@@ -11,7 +11,7 @@ struct StatusText {
       + [
         managers, workers, (status.ingresses ?? []).table, routes, services,
         JobText.overview(status.jobs ?? []),
-        databases,
+        databases, (status.sharedVolumes ?? []).table,
         status.databases.backupTable(with: status.volumes ?? [], cluster: status.clusterBackup), moves,
         operations,
         caches, recoverability,

@@ -22,8 +22,17 @@ extension PlacementForecast {
     let warned = (warnings + (routeWarnings ?? [])).map {
       terminal.paint("! Warning: \($0)".escapingControls, .yellow)
     }
-    return [unplaced + warned, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
+    return [unplaced + warned, zoneLoss.flatMap { $0.lines(terminal) }, sharingAdvice].filter { !$0.isEmpty }
       .map { "\n" + $0.joined(separator: "\n") + "\n" }.joined()
+  }
+
+  private var sharingAdvice: [String] {
+    guard let shareableVolumes else { return [] }
+    return [
+      "Volumes that tie services to one node: \(shareableVolumes.joined(separator: ", "))".escapingControls,
+      "  With \(SharedVolumeSpecification.remedy), uploads survive the loss of a zone.",
+      "  Do not share the files of a database or a search index.",
+    ]
   }
 }
 

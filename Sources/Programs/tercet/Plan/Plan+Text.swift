@@ -28,8 +28,15 @@ extension Plan {
 
   private var backupNote: String {
     guard let withoutBackup else { return "" }
+    let shared = (placement?.sharedVolumes ?? []).filter { withoutBackup.contains($0.source) }
+    var remedies = shared.map { "  Give database \($0.database), which stores \($0.source), a `backup`.\n" }
+    if shared.count < withoutBackup.count {
+      remedies.append(
+        "  Give each \(shared.isEmpty ? "" : "other ")volume `x-backup`, or `x-disposable: true`.\n"
+          + "  A volume with `x-shared` is backed up with its database.\n")
+    }
     return "\nWithout a backup: \(withoutBackup.joined(separator: ", "))\n".escapingControls(keeping: ["\n"])
-      + "  Give each volume `x-backup`, or `x-disposable: true`.\n"
+      + remedies.joined()
   }
 }
 

@@ -39,7 +39,8 @@ struct Plan: Encodable, Equatable {
   var changes: [Change]
   /// The cluster's forecast, which only `tercet plan` asks for.
   var placement: PlacementForecast?
-  /// The volumes and host paths that services write to, without `x-backup` or `x-disposable`; missing if there are none.
+  /// The volumes and host paths that services write to, without `x-backup`, `x-disposable` or the backup of a
+  /// database that stores them; missing if there are none.
   var withoutBackup: [String]?
   /// The databases, and the volumes as `stack/volume`, whose backups would end; missing if there are none.
   var endingBackups: [String]?
@@ -65,9 +66,23 @@ struct Plan: Encodable, Equatable {
     changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, secrets)
     changes += Self.routes(from: deployed?.hostAttributes ?? [:], to: desired.hostAttributes, secrets)
     changes += Self.certificates(from: deployed?.certificates ?? [], to: desired.certificates ?? [], secrets)
-    changes += Self.volumes(from: deployed?.volumes ?? [], to: desired.volumes ?? [], secrets)
+    changes += Self.volumes(from: deployed ?? Stack(name: stack), to: desired, secrets)
     if case let names = desired.unprotectedStorage, !names.isEmpty { withoutBackup = names }
     for backup in ending { note(backup) }
+  }
+
+  /// Adds the forecast, which knows where the data of a new shared volume is, and the shared volumes of other stacks.
+  mutating func add(_ forecast: PlacementForecast) {
+    placement = forecast
+    guard let shared = forecast.sharedVolumes else { return }
+    let used = shared.filter { !$0.hosts.isEmpty }
+    let unprotected = Set(withoutBackup ?? []).subtracting(shared.map(\.source))
+      .union(used.filter { !$0.backedUp }.map(\.source))
+    withoutBackup = unprotected.isEmpty ? nil : unprotected.sorted()
+    for (place, change) in changes.enumerated() where change.kind == .volume && change.action != .remove {
+      guard let volume = shared.first(where: { $0.name == "\(stack)/\(change.name)" }) else { continue }
+      changes[place].effect = [volume.effect, change.effect].compactMap(\.self).joined(separator: "; ")
+    }
   }
 
   private mutating func note(_ backup: EndingBackup) {
@@ -169,16 +184,14 @@ struct Plan: Encodable, Equatable {
     }
   }
 
-  private static func volumes(
-    from old: [VolumeSpecification], to new: [VolumeSpecification], _ secrets: SecretValues
-  ) -> [Change] {
-    names(old.map(\.name), new.map(\.name)).compactMap { name -> Change? in
-      let before = old.first { $0.name == name }?.asDeclared
-      let after = new.first { $0.name == name }?.asDeclared
-      if before == after { return nil }
-      return Change(
-        kind: .volume, name: name, action: action(before, after),
-        keys: keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets), effect: nil)
+  private static func volumes(from old: Stack, to new: Stack, _ secrets: SecretValues) -> [Change] {
+    let old = old.volumeDeclarations
+    let new = new.volumeDeclarations
+    return names(Array(old.keys), Array(new.keys)).filter { old[$0] != new[$0] }.map { name in
+      Change(
+        kind: .volume, name: name, action: action(old[name], new[name]),
+        keys: keys(from: old[name]?.attributes, to: new[name]?.attributes, defaults: [], secrets),
+        effect: old[name]?.effect(ofReplacementBy: new[name]))
     }
   }
 

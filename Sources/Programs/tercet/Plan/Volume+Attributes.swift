@@ -1,5 +1,53 @@
+import APIDocuments
 import Cluster
 import Timing
+
+/// A top-level volume with one of Tercet's keys.
+enum VolumeDeclaration: Equatable {
+  case local(VolumeSpecification)
+  case shared(SharedVolumeSpecification)
+
+  var attributes: [Attribute] {
+    switch self {
+    case .local(let volume): volume.attributes
+    case .shared(let volume):
+      [Attribute("name", volume.source), Attribute("x-shared.database", volume.database)]
+    }
+  }
+
+  /// - Parameter new: nil if the file no longer declares the volume.
+  func effect(ofReplacementBy new: VolumeDeclaration?) -> String? {
+    switch (self, new) {
+    case (.shared, .shared?), (.local, .local?), (.local, nil): nil
+    case (.shared(let old), _):
+      "its files stay in database \(old.database) until `tercet volume remove \(old.source)`"
+    case (.local(let old), .shared(let new)?):
+      old.backup != nil && old.source == new.source
+        ? "the database's backups replace its own, whose repository stays" : nil
+    }
+  }
+}
+
+extension Stack {
+  /// By the volumes' keys.
+  var volumeDeclarations: [String: VolumeDeclaration] {
+    var all: [String: VolumeDeclaration] = [:]
+    for volume in volumes ?? [] { all[volume.name] = .local(volume.asDeclared) }
+    for volume in sharedVolumes ?? [] { all[volume.name] = .shared(volume) }
+    return all
+  }
+}
+
+extension PlacementForecast.Sharing {
+  /// The effect of the deploy that declares the volume.
+  var effect: String {
+    guard isNew else { return "it has the files that database \(database) has kept" }
+    guard let copiedFrom else { return "it is created in database \(database); no local files are copied" }
+    let stop = stopsServices ? ", with a short stop of its services" : ""
+    return
+      "its files on node \(copiedFrom) are copied into database \(database)\(stop); the local copy is kept"
+  }
+}
 
 extension VolumeSpecification {
   var attributes: [Attribute] {

@@ -8,11 +8,16 @@ struct DeployGoal: Goal {
   /// The stack's name, if it has an ingress.
   var ingress: String?
   var commands: [UpdateCommandGoal] = []
+  /// See `SharingGoal.earlierFailures`.
+  var sharingFailures: [String: Int] = [:]
 
   var index: UInt64 { services.index }
   var sequel: (any Goal)? { RoutesGoal(index: index) }
 
   private var images: ImagesGoal { ImagesGoal(index: index, names: services.names) }
+  private var volumes: SharingGoal {
+    SharingGoal(index: index, services: services.names, earlierFailures: sharingFailures)
+  }
 
   func warnings(in report: ProgressReport) -> [String] { images.warnings(in: report) }
   func urls(in report: ProgressReport) -> [String]? { report.routes?.map(\.url) }
@@ -29,6 +34,8 @@ struct DeployGoal: Goal {
     for database in own {
       if let failure = database.setupFailure { return .halted("database \(database.name): \(failure)") }
     }
+    // The end of a copy stops the services and starts them again, so their present state says nothing.
+    if case let sharing = volumes.progress(in: report), sharing != .done { return sharing }
     // A failed command also pauses its rollout, and is the cause to report.
     let commands = commands.map { $0.progress(in: report) }
     if let failure = commands.first(where: { $0 != .done && $0 != .moving }) { return failure }
@@ -59,12 +66,13 @@ struct DeployGoal: Goal {
 
   func startingServices(in report: ProgressReport) -> [ServiceStatus] {
     let own = report.databases.filter { databases.contains($0.name) }
-    return own.allSatisfy { $0.writable && $0.awaitsSetup != true }
+    return own.allSatisfy { $0.writable && $0.awaitsSetup != true } && volumes.progress(in: report) == .done
       ? services.startingServices(in: report) : []
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     services.items(in: report) + images.items(in: report) + commands.flatMap { $0.items(in: report) }
       + report.databases.filter { databases.contains($0.name) }.map(\.progressItem)
+      + volumes.items(in: report)
   }
 }

@@ -58,7 +58,9 @@ struct DrainGoal: Goal {
     func list(_ names: [String]) -> String? { names.isEmpty ? nil : names.joined(separator: ", ") }
     let reasons = [
       list(tasks).map { "no other node takes \($0) (see ports, constraints, limits and reservations)" },
-      list(pinned).map { "\(node) holds the data of \($0) (see `tercet release --help`)" },
+      list(pinned).map {
+        "\(node) holds the data of \($0) (see `tercet release --help`, or `x-shared` for uploads)"
+      },
       list(databases).map { "no other zone has a copy of \($0)" },
       list(stacks).map { "no other node can hold the ingress of \($0)" },
     ].compactMap(\.self)

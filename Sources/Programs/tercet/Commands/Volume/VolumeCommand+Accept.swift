@@ -41,6 +41,14 @@ extension VolumeCommand {
     func run(with client: OperatorClient) async throws {
       if let node { _ = try await EngineNodes(named: [node], client) }
       var list = try await client.volumes()
+      for name in volumes {
+        guard let shared = (try? list.volume(named: name))?.shared, shared.inDatabase else { continue }
+        throw CommandFailure(
+          .error,
+          "nothing was changed: the files of volume \(shared.name) are in database \(shared.database), and on no "
+            + "single node; see `tercet db status \(shared.database)` and `tercet backup restore \(shared.database)`"
+        )
+      }
       let unknown = volumes.filter { node != nil && !list.has(volumeNamed: $0) }
       let known = volumes.filter { !unknown.contains($0) }
       list.volumes = []

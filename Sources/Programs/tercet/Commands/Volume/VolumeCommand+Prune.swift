@@ -9,7 +9,8 @@ extension VolumeCommand {
       abstract: "Deletes the copies that moves and restores have set aside.",
       discussion: """
         Lists them and asks first. It never deletes a volume, also not an unused or a kept anonymous one, a restore beside a volume, or a \
-        copy that a container, a move or a restore uses. To delete a volume, see `tercet volume remove`.
+        copy that a container, a move or a restore uses. To delete a volume, or the kept local copy of a shared one, see \
+        `tercet volume remove`.
 
         It deletes a copy that a move has sent, or that a whole backup has replaced in place. It spares any other, as \
         after `release --restore` or a salvage, and all copies of a volume that is missing, empty or on a node that does \
@@ -51,6 +52,11 @@ extension VolumeCommand {
       for copy in report.spared {
         let remedy = copy.obstacle == nil ? "; `tercet volume prune \(copy.source) --force` deletes it" : ""
         StandardError.line("tercet: spared \(copy.summary)\(remedy)")
+      }
+      for volume in list.volumes where volume.isInDatabase && !volume.ownVolumes.isEmpty {
+        StandardError.line(
+          "tercet: spared the local copy of shared volume \(volume.name); "
+            + "`tercet volume remove \(volume.name) --local-copy` deletes it")
       }
       let chosen = list.keptCopies.filter(mayDelete)
       if !isConfirmed, !chosen.isEmpty { try await confirm(chosen, client) }

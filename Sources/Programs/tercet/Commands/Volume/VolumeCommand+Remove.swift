@@ -17,11 +17,15 @@ extension VolumeCommand {
         has not used. --stack takes the stack's own volumes and its kept anonymous volumes, and leaves those that it \
         has only borrowed.
 
+        A shared volume is deleted from its database, with its kept local copy. Deploy its stack without it first. \
+        --local-copy deletes only that copy, also while services use the shared volume.
+
         The exit code is 1 if a node did not answer or a volume was not deleted. Repeat the command then.
 
         Examples:
           tercet volume remove shop/uploads shop/index
           tercet volume remove --stack shop
+          tercet volume remove shop/uploads --local-copy
           tercet volume remove --service shop/redis
           tercet volume remove 3f2a9c41d7e0
         """)
@@ -39,13 +43,17 @@ extension VolumeCommand {
       help: ArgumentHelp("Delete the kept anonymous volumes of this service.", valueName: "stack/service"))
     var service: String?
 
+    @Flag(help: "Delete only the kept local copies of the named shared volumes.")
+    var localCopy = false
+
     @Flag(help: "Only list what would be deleted.")
     var dryRun = false
 
     @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
     var isConfirmed = false
 
-    @Option(help: ArgumentHelp("How long to wait for containers to stop.", valueName: "time"))
+    @Option(
+      help: ArgumentHelp("How long to wait for containers to stop, and for a database.", valueName: "time"))
     var timeout = TimeLimit(duration: .seconds(120), description: "2m")
 
     @OptionGroup var cluster: ClusterOptions
@@ -63,6 +71,9 @@ extension VolumeCommand {
     func validate() throws {
       guard [!volumes.isEmpty, stack != nil, service != nil].count(where: \.self) == 1 else {
         throw ValidationError("Name volumes, or pass one of --stack and --service.")
+      }
+      if localCopy, volumes.isEmpty {
+        throw ValidationError("--local-copy needs the names of shared volumes")
       }
       if let service, ServiceName(service) == nil {
         throw ValidationError("--service must read STACK/SERVICE")
@@ -86,15 +97,15 @@ extension VolumeCommand {
       guard !dryRun else {
         report.deleted = removal.volumes
         report.deletedAnonymous = removal.anonymousVolumes
-        return cluster.show(report, or: "would delete \(Self.text(count: removal.count))")
+        return cluster.show(report, or: "would delete \(text(count: removal.count))")
       }
       if !isConfirmed, removal.count > 0 {
-        try Question.confirm("Delete \(Self.text(count: removal.count)) for good?")
+        try Question.confirm("Delete \(text(count: removal.count)) for good?")
       }
       Interrupt.announce("some volumes may be deleted; repeat the command")
       await delete(removal, into: &report, client)
       cluster.show(
-        report, or: "deleted \(Self.text(count: report.deleted.count + report.deletedAnonymous.count))")
+        report, or: "deleted \(text(count: report.deleted.count + report.deletedAnonymous.count))")
       var failures = Self.lines(about: report.spared) + Self.lines(aboutSilent: report.unreachable)
       failures += (list.stoppingServices ?? []).filter(isChosen(service:)).map {
         "a container of \($0) has not stopped, and may leave an anonymous volume"
@@ -154,6 +165,12 @@ extension VolumeCommand {
       if let warning = list.freshness.warning {
         throw CommandFailure(.noQuorum, "nothing was changed: \(warning)")
       }
+      if localCopy {
+        guard list.anonymousVolumes?.isEmpty ?? true else {
+          throw CommandFailure(.error, "nothing was deleted: --local-copy is only for shared volumes")
+        }
+        list.volumes = list.volumes.map(\.localCopy)
+      }
       guard volumes.isEmpty else { return list }
       list.volumes.removeAll { stack == nil || $0.stack != stack }
       list.anonymousVolumes?.removeAll { !isChosen(service: $0.service) }
@@ -170,6 +187,8 @@ extension VolumeCommand {
           } else if volume.usedOn != nil {
             throw NodeFailure("a node that did not answer may have its data")
           }
+          // A local copy that outlived the shared volume would pass for its present data.
+          if let shared = volume.shared { try await delete(shared, client) }
           report.deleted.append(volume)
         } catch {
           report.spared[volume.name] = "\(error)"
@@ -193,6 +212,20 @@ extension VolumeCommand {
       }
     }
 
+    /// The cluster lists the volume until the primary has dropped its files.
+    private func delete(_ shared: SharedVolumeStatus, _ client: OperatorClient) async throws {
+      let index = try await client.submit(.deleteSharedVolume(source: shared.source)).index
+      let isGone = try await waitUntil(every: .milliseconds(200), within: timeout.duration) {
+        let list = try await client.volumes()
+        return list.appliedIndex >= index
+          && !list.volumes.contains { $0.source == shared.source && $0.shared?.state == .deleting }
+      }
+      guard !isGone else { return }
+      throw NodeFailure(
+        "database \(shared.database) has not dropped its files yet; see `tercet db status \(shared.database)`"
+      )
+    }
+
     private func forget(_ volume: VolumeList.Volume, _ client: OperatorClient) async throws {
       do {
         _ = try await client.submit(.forgetVolume(source: volume.source))
@@ -212,6 +245,8 @@ extension VolumeCommand {
       nodes.map { "node \($0) did not answer, and keeps its copies: \($1)" }.sorted()
     }
 
-    private static func text(count: Int) -> String { count == 1 ? "1 volume" : "\(count) volumes" }
+    private func text(count: Int) -> String {
+      (localCopy ? "the local copy of " : "") + (count == 1 ? "1 volume" : "\(count) volumes")
+    }
   }
 }

@@ -16,6 +16,8 @@ struct VolumeCommand: ParsableCommand {
         Also lists volumes that no service uses any more, the copies that moves and restores have set aside, and the \
         written anonymous volumes that the nodes keep. A node that does not answer is named, and the exit code stays 0.
 
+        A shared volume has a size while a node mounts it. The local copy that it was filled from is kept, and unused.
+
         Examples:
           tercet volume ls
           tercet volume ls shop/uploads --timeout 2m

@@ -48,7 +48,10 @@ struct VolumeRemoval {
   }
 
   private static func obstacle(toDeleting volume: VolumeList.Volume) -> String? {
-    if let obstacle = volume.obstacle ?? volume.activity { return obstacle }
+    if let obstacle = volume.obstacle ?? volume.activity {
+      let hasLocalCopy = volume.isInDatabase && !volume.ownVolumes.isEmpty
+      return obstacle + (hasLocalCopy ? "; to delete only its kept local copy, add --local-copy" : "")
+    }
     if let found = volume.ownVolumes.first(where: { $0.obstacle != nil }) {
       return "on node \(found.node), \(found.obstacle ?? "")"
     }
@@ -62,6 +65,7 @@ struct VolumeRemoval {
 
   private static func lines(about volume: VolumeList.Volume) -> [String] {
     var lines: [String] = []
+    if let shared = volume.shared { lines.append("\(volume.name) in database \(shared.database)") }
     for found in volume.engineVolumes ?? [] {
       let place = "\(volume.name) on \(found.node)"
       if found.isForeign {
@@ -74,7 +78,7 @@ struct VolumeRemoval {
           .map { "  with its copy \($0.path ?? "") (\($0.size))" }
       }
     }
-    if volume.ownVolumes.isEmpty {
+    if volume.ownVolumes.isEmpty, volume.shared == nil {
       lines.append(
         "\(volume.name): only the cluster's record" + (volume.isHostPath ? "; its files stay" : ""))
     }
@@ -88,6 +92,30 @@ extension VolumeList.Volume {
   var ownVolumes: [EngineVolume] {
     let own = (engineVolumes ?? []).filter { !$0.isForeign }
     return own.filter { !nodes.contains($0.node) } + own.filter { nodes.contains($0.node) }
+  }
+
+  /// The kept local copy of a shared volume, as a volume of its own.
+  var localCopy: VolumeList.Volume {
+    var copy = self
+    copy.shared = nil
+    copy.writers = []
+    copy.readers = []
+    copy.formerServices = nil
+    copy.lastBackupMilliseconds = nil
+    copy.obstacle = obstacleToDeletingLocalCopy
+    return copy
+  }
+
+  private var obstacleToDeletingLocalCopy: String? {
+    guard let shared else { return "it is not shared, so its local files are the only ones" }
+    guard shared.inDatabase, !shared.isFilling else {
+      return "database \(shared.database) does not have its files"
+    }
+    // A restore may have taken the files from the database, which only a mount finds out.
+    guard shared.mounts.contains(where: { $0.condition == .ready }) else {
+      return "no node has it mounted, so it is not known whether database \(shared.database) has its files"
+    }
+    return ownVolumes.isEmpty && usedOn == nil ? "it has no local copy" : nil
   }
 
   fileprivate var isHostPath: Bool { source.hasPrefix("/") }
