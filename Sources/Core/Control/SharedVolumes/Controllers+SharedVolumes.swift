@@ -56,7 +56,7 @@ extension Controllers {
       let report = input.report(of: primary, within: settings.nodeHeardWithin),
       let seen = report.databases.first(where: { $0.database == database.specification.name })
     else { return false }
-    return seen.isSetUp(for: database.specification)
+    return seen.hasFileStores(of: database.specification)
   }
 
   // MARK: Beginning
