@@ -32,6 +32,8 @@ public struct SharingRefusal: Hashable, Sendable {
     case unknown = 15
     /// A decision of the leader rests on an earlier state.
     case outdated = 16
+    /// The name of the database or of its owner.
+    case reservedName = 17
   }
 
   public var cause: Cause
@@ -39,7 +41,7 @@ public struct SharingRefusal: Hashable, Sendable {
   public var volume: String
   public var subject: String
 
-  init(_ cause: Cause, volume: String, subject: String = "") {
+  package init(_ cause: Cause, volume: String, subject: String = "") {
     self.cause = cause
     self.volume = String(volume.prefix(255))
     self.subject = String(subject.prefix(255))
@@ -87,6 +89,9 @@ extension SharingRefusal: CustomStringConvertible {
     case .tooMany:
       "database \(subject) has no room for volume \(volume): it may hold "
         + "\(SharedVolumeSpecification.maximumPerDatabase) shared volumes"
+    case .reservedName:
+      "shared volume \(volume) needs the names that begin with \(FileStore.prefix), and its database uses \(subject); "
+        + "choose a database with another name and owner"
     case .unknown: "there is no shared volume \(volume); see `tercet volume ls`"
     case .outdated: "shared volume \(volume) has moved on"
     }

@@ -36,6 +36,9 @@ extension State {
     guard let database = database(named: new.database, in: stack) else {
       return refuse(.unknownDatabase, new.database)
     }
+    if let name = [database.name, database.owner].first(where: { $0.hasPrefix(FileStore.prefix) }) {
+      return refuse(.reservedName, name)
+    }
     guard network != nil else { return refuse(.noNetwork) }
     if let known = others.first(where: { $0.source == new.source }) {
       if known.isDeleted { return refuse(.beingDeleted) }
