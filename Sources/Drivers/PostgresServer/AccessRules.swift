@@ -1,4 +1,4 @@
-internal import Cluster
+package import Cluster
 
 /// The contents of a server's `pg_hba.conf` and `pg_ident.conf`. A client that matches no line is refused.
 package struct AccessRules: Hashable, Sendable {
@@ -14,6 +14,8 @@ package struct AccessRules: Hashable, Sendable {
   package var members: [String]
   /// Networks in CIDR form whose clients log in with a password.
   var clientNetworks: [String]
+  /// The stores whose current login may connect.
+  package var fileStores: [FileStore] = []
 
   package init(
     database: String, usesTLS: Bool, localUsers: [String], members: [String], clientNetworks: [String]
@@ -49,10 +51,28 @@ package struct AccessRules: Hashable, Sendable {
     // These roles have no password, and must not log in with one if it is ever set.
     lines.append("host all postgres,\(replicationRole) all reject")
     lines.append("host all @\(FenceFile.name) all reject")
-    lines += try clientNetworks.map { "host all all \(try Self.checked(network: $0)) scram-sha-256" }
     // Behind NAT, the node's own connections do not come from its advertised address.
-    lines.append("host all all samehost scram-sha-256")
+    let sources = try clientNetworks.map(Self.checked(network:)) + ["samehost"]
+    lines += try storeRules(from: sources)
+    lines += sources.map { "host all all \($0) scram-sha-256" }
     return lines.joined(separator: "\n") + "\n"
+  }
+
+  /// These rules lock out the mounts of former generations. They hold from the server's start, while restored data still
+  /// has the former logins with their passwords.
+  private func storeRules(from sources: [String]) throws -> [String] {
+    var lines: [String] = []
+    for store in fileStores {
+      guard isValidName(store.name), isValidName(store.login) else {
+        throw PostgresError.invalid(field: "the file store “\(store.name)”", reason: "has an invalid name")
+      }
+      if !store.isDeleted, !store.password.isEmpty {
+        lines += sources.map { "host \"\(store.name)\" \"\(store.login)\" \($0) scram-sha-256" }
+      }
+      lines.append("host \"\(store.name)\" all all reject")
+    }
+    // A database without stores needs this too, because a restore may bring it another database's.
+    return lines + ["host all +\(FileStore.loginGroup) all reject"]
   }
 
   package func identities() throws -> String {

@@ -52,10 +52,12 @@ extension Steps {
   }
 
   func accessRules(_ action: DatabaseAction) throws -> AccessRules {
-    AccessRules(
+    var rules = AccessRules(
       database: database, usesTLS: configuration.tls != nil, localUsers: try localUsers(),
       members: action.members.map(\.node),
       clientNetworks: action.ownNetworks.map(\.description) + action.specification.clientNetworks)
+    rules.fileStores = action.specification.fileStores ?? []
+    return rules
   }
 
   /// Makes the server reload its configuration. The postmaster signals its children before it accepts the

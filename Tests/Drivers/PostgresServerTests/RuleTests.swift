@@ -114,6 +114,7 @@ import Testing
         "local all postgres peer map=tercet",
         "hostssl replication,postgres,\"all\" tercet_replication all cert map=tercet_members",
         "host all postgres,tercet_replication all reject", "host all @tercet.fence all reject",
+        "host all +tercet_volume_logins all reject",
         "host all all 10.0.0.0/8 scram-sha-256", "host all all fd00::/8 scram-sha-256",
         "host all all samehost scram-sha-256",
       ])

@@ -84,7 +84,7 @@ struct DeclaredRoles {
           connection.values(Self.corrections, [role.name, role.access.group ?? owner, mark]))
         // An open session would go on acting as the owner.
         if role.access != .owner, secondLogins.contains(role.name) {
-          try endSessions(of: role.name, connection)
+          try connection.endSessions(of: role.name)
         }
         let password = RolePassword(role: role.name, text: role.password)
         if try !password.matches(password.storedVerifier(connection)) { try password.set(connection) }
@@ -114,7 +114,7 @@ struct DeclaredRoles {
   private func remove(_ name: String, _ connection: Connection) throws {
     let role = try connection.quoted(identifier: name)
     try changing(name, connection) { try connection.run(["ALTER ROLE \(role) NOLOGIN PASSWORD NULL"]) }
-    try endSessions(of: name, connection)
+    try connection.endSessions(of: name)
     do {
       try connection.run(["DROP ROLE \(role)"])
     } catch PostgresError.queryFailed(code: "2BP01", _) {
@@ -129,16 +129,18 @@ struct DeclaredRoles {
     do {
       try change()
     } catch PostgresError.queryFailed(code: "55P03", _) {
-      try endSessions(of: name, connection)
+      try connection.endSessions(of: name)
       try change()
     }
   }
+}
 
-  private func endSessions(of name: String, _ connection: Connection) throws {
+extension Connection {
+  func endSessions(of role: String) throws {
     // The second round waits for those that have not ended yet.
     for wait in ["0", "1000"] {
-      _ = try connection.values(
-        "SELECT pg_terminate_backend(pid, $2) FROM pg_stat_activity WHERE usename = $1", [name, wait])
+      _ = try values(
+        "SELECT pg_terminate_backend(pid, $2) FROM pg_stat_activity WHERE usename = $1", [role, wait])
     }
   }
 }

@@ -1,15 +1,19 @@
 internal import Cluster
 
-/// The last attempt to give the primary a specification's extensions, roles and locale.
+/// The last attempt to give the primary a specification's extensions, roles, locale and file stores.
 struct AppliedSetup: Hashable, Sendable {
   let specification: DatabaseSpecification
   var failure: FailureText?
   /// `DeclaredRoles.snapshot` afterwards.
   var roles: [Connection.Row] = []
+  /// `FileStores.snapshot` afterwards; nil if the stores have failed.
+  var stores: [Connection.Row]?
   /// An audit has found that it has to be applied again.
   var isOutdated = false
 
-  var result: SetupResult? { SetupResult(of: specification, failure: failure) }
+  var result: SetupResult? {
+    SetupResult(of: specification, failure: failure, sparingFileStores: stores != nil)
+  }
 
   /// Data from the backups of an earlier database of this name keeps its locale.
   func findings(_ connection: Connection) throws -> [ServerFinding] {
@@ -31,11 +35,13 @@ struct AppliedSetup: Hashable, Sendable {
     let roles = DeclaredRoles(specification)
     return try !extensions.missing(connection).isEmpty || !extensions.missingGrants(connection).isEmpty
       || roles.snapshot(connection) != self.roles || !roles.missingGrants(connection).isEmpty
+      || FileStores(specification).snapshot(connection) != stores
   }
 }
 
 extension Steps {
-  /// Roles come first, so that nothing in the site's database can delay the end of a login.
+  /// Roles come first, so that nothing in the site's database can delay the end of a login. The stores and the site
+  /// are each set up even if the other fails.
   ///
   /// - Parameter connection: to the database `postgres`.
   func setUp(_ specification: DatabaseSpecification, on server: ServerProcess, _ connection: Connection)
@@ -43,8 +49,10 @@ extension Steps {
   {
     let extensions = DeclaredExtensions(specification)
     let roles = DeclaredRoles(specification)
-    try recordingFailure(of: specification) {
-      try roles.apply(connection)
+    let appliedRoles = Result { try roles.apply(connection) }
+    let stores = Result { try FileStores(specification).apply(connection) }
+    try recordingFailure(of: specification, stores: try? stores.get()) {
+      try appliedRoles.get()
       if specification.extensions != nil || specification.roles != nil {
         let site = try connectToSite(of: server, searchPath: "pg_catalog")
         try site.run(roles.missingGrants(site))
@@ -59,7 +67,8 @@ extension Steps {
         try site.run(extensions.missingGrants(site) + roles.missingGrants(site))
         for result in results { try result.get() }
       }
-      settingsRecord.setup = AppliedSetup(specification: specification, roles: try roles.snapshot(connection))
+      settingsRecord.setup = AppliedSetup(
+        specification: specification, roles: try roles.snapshot(connection), stores: try stores.get())
     }
   }
 
@@ -113,7 +122,10 @@ extension Steps {
     }
   }
 
-  private func recordingFailure(of specification: DatabaseSpecification, _ body: () throws -> Void) throws {
+  /// - Parameter stores: see `AppliedSetup.stores`.
+  private func recordingFailure(
+    of specification: DatabaseSpecification, stores: [Connection.Row]? = nil, _ body: () throws -> Void
+  ) throws {
     do {
       try body()
     } catch PostgresError.queryFailed(code: "55P03", let message) where specification.hasSetup {
@@ -121,7 +133,8 @@ extension Steps {
       if settingsRecord.setup?.failure != nil { settingsRecord.setup = nil }
       throw PostgresError.queryFailed(code: "55P03", message: message)
     } catch let error as PostgresError where specification.hasSetup || settingsRecord.setup?.result != nil {
-      settingsRecord.setup = AppliedSetup(specification: specification, failure: "\(error)", isOutdated: true)
+      settingsRecord.setup = AppliedSetup(
+        specification: specification, failure: "\(error)", stores: stores, isOutdated: true)
       throw error
     }
   }
