@@ -5,10 +5,12 @@ public struct ServerActivity: Hashable, Codable, Sendable {
   public struct Session: Hashable, Codable, Sendable {
     public enum Kind: OpenEnum {
       case client, tercet, background
+      /// A node's mount of a shared volume, which `application` names.
+      case mount
       case unrecognized(String)
 
       public static let names: KeyValuePairs<Self, String> = [
-        .client: "client", .tercet: "tercet", .background: "background",
+        .client: "client", .tercet: "tercet", .background: "background", .mount: "mount",
       ]
     }
 

@@ -29,7 +29,7 @@ package struct LockWatch {
   package mutating func note(_ sessions: [ServerSession], at now: ContinuousClock.Instant) {
     let byID = Dictionary(sessions.map { ($0.id, $0) }) { first, _ in first }
     let waiters = sessions.filter {
-      $0.kind == .client && $0.lockWaitMilliseconds != nil
+      $0.isClient && $0.lockWaitMilliseconds != nil
         && !Self.deliberateWaits.contains($0.waitEvent ?? "")
     }
     incident = nil
@@ -79,7 +79,7 @@ package struct LockWatch {
     case .own: return "Tercet's session \(blocker.id)"
     case .background where blocker.type == "startup": return "the replay of a lock on the primary"
     case .background: return "the \(printable(blocker.type)) \(blocker.id)"
-    case .client:
+    case .client, .mount:
       let role = printable(blocker.user ?? "unknown")
       return "session \(blocker.id) (role \(role), \(blocker.state ?? "starting"))"
     }
@@ -88,6 +88,6 @@ package struct LockWatch {
   private func remedy(for blocker: ServerSession?) -> String {
     guard let blocker else { return "find it in pg_prepared_xacts, and commit it or roll it back" }
     let listing = "`tercet db activity \(database)` shows the queries"
-    return blocker.kind == .client ? "\(listing), and `--end \(blocker.id)` ends that session" : listing
+    return blocker.isClient ? "\(listing), and `--end \(blocker.id)` ends that session" : listing
   }
 }

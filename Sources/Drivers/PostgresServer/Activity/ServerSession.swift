@@ -1,9 +1,13 @@
+internal import Cluster
+
 /// One process of a server, from `pg_stat_activity`.
 package struct ServerSession: Hashable, Sendable {
   package enum Kind: Sendable {
     case client
     /// A session of the manager, its guard, its backups or a standby.
     case own
+    /// A session of a node's mount of a shared volume.
+    case mount
     /// A process of Postgres itself, such as autovacuum.
     case background
   }
@@ -39,6 +43,9 @@ package struct ServerSession: Hashable, Sendable {
     self.kind = kind
     self.type = type
   }
+
+  /// Whether it works for an application, directly or through a shared volume.
+  var isClient: Bool { kind == .client || kind == .mount }
 
   /// Its commit waits for the secondary.
   var awaitsSecondary: Bool { waitEvent == "IPC:SyncRep" }
@@ -86,6 +93,12 @@ extension ServerSession {
     return rows.map { ServerSession($0, ids: ids) }
   }
 
+  /// Nil unless a store's login has the session.
+  private var volumeKey: String? {
+    guard let database, let user, user.hasPrefix(database + "_") else { return nil }
+    return FileStore.key(inName: database)
+  }
+
   /// - Parameter ids: by pid.
   private init(_ row: Connection.Row, ids: [String: String]) {
     func milliseconds(_ column: Int) -> Int64? { row[column].flatMap { Int64($0) }.map { max(0, $0) } }
@@ -102,8 +115,12 @@ extension ServerSession {
     stateMilliseconds = milliseconds(12)
     lockWaitMilliseconds = milliseconds(13)
     blockedBy = Set((row[14] ?? "").split(separator: " ").compactMap { ids[String($0)] }).sorted()
-    // One of the manager's statements holds a password's verifier.
-    guard kind != .own else { return }
+    if kind == .client, let key = volumeKey {
+      self.kind = .mount
+      application = "volume \(key)"
+    }
+    // One of the manager's statements holds a password's verifier, and a mount's are about the users' files.
+    guard self.kind != .own, self.kind != .mount else { return }
     query = row[15].map { String(decoding: $0.utf8.prefix(Self.longestQueryBytes), as: UTF8.self) }
   }
 }

@@ -5,7 +5,7 @@ extension ServerActivity {
 
   /// The blockers first, then the sessions that wait, and the idle ones last.
   ///
-  /// - Parameter showsAll: otherwise Tercet's and Postgres' own processes are listed only if they block or wait.
+  /// - Parameter showsAll: otherwise the processes of Tercet, its mounts and Postgres itself are listed only if they block or wait.
   func lines(showsAll: Bool) -> [String] {
     let blockers = Set(sessions.flatMap(\.blockedBy))
     func rank(_ session: Session) -> (Int, Int64) {
@@ -21,7 +21,7 @@ extension ServerActivity {
     ])
     for session in shown {
       table.add([
-        session.id, session.kind == .tercet ? "(Tercet)" : session.user ?? "-", session.application ?? "-",
+        session.id, Self.user(of: session), session.application ?? "-",
         session.lockWaitMilliseconds == nil ? session.state ?? session.type : "waits for a lock",
         Self.age(session.lockWaitMilliseconds ?? session.stateMilliseconds),
         Self.age(session.transactionMilliseconds), Self.list(session.blockedBy),
@@ -29,6 +29,14 @@ extension ServerActivity {
       ])
     }
     return table.lines
+  }
+
+  private static func user(of session: Session) -> String {
+    switch session.kind {
+    case .tercet: "(Tercet)"
+    case .mount: "(mount)"
+    default: session.user ?? "-"
+    }
   }
 
   private static func age(_ milliseconds: Int64?) -> String { Ps.age(milliseconds.map { -$0 }, now: 0) }

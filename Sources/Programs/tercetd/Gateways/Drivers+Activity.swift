@@ -36,6 +36,7 @@ extension ServerSession {
       switch kind {
       case .client: .client
       case .own: .tercet
+      case .mount: .mount
       case .background: .background
       }
     var session = ServerActivity.Session(id: id, pid: pid, kind: name, type: type)

@@ -19,7 +19,7 @@ extension DatabaseCommand {
     @Argument(help: "The database's name.")
     var database: String
 
-    @Flag(help: "Also list Tercet's sessions and Postgres' background processes.")
+    @Flag(help: "Also list Tercet's sessions, those of shared volumes, and Postgres' background processes.")
     var all = false
 
     @Option(help: ArgumentHelp("End this session, which rolls back its transaction.", valueName: "session"))
