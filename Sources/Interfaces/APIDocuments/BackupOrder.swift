@@ -43,6 +43,8 @@ public struct BackupOrder: Hashable, Codable, Sendable {
   public var repository: BackupSettings?
   /// For `copy`: statements to run on the data before it serves.
   public var sql: String?
+  /// For `copy` with `sql`: also copy the files of shared volumes, which the statements cannot anonymise.
+  public var files: Bool?
 
   public init(database: String, action: Action) {
     self.database = database
@@ -82,6 +84,8 @@ public struct BackupOrder: Hashable, Codable, Sendable {
       }
       if action == .copy {
         request.source = CopySource(database: source ?? "", repository: repository, script: sql ?? "")
+        // Without `sql` the files are always copied.
+        request.source?.includesFiles = files == true && sql != nil
       }
     }
     return .begin(request)

@@ -49,7 +49,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var vacuumFinishedMilliseconds: Int64?
   /// Deployed parameters that are not in force; missing when there are none.
   public var parameterChange: ParameterChange?
-  /// True until the primary has the deployed extensions, roles and locale; otherwise missing.
+  /// True until the primary has the deployed extensions, roles, locale and shared volumes; otherwise missing.
   public var awaitsSetup: Bool?
   /// Why the last attempt at that has failed.
   public var setupFailure: String?
@@ -60,6 +60,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   /// The copy that is replacing its data, and the last copy or restore that has ended; with or without `backup:`.
   public var runningCopy: BackupStatus.Run?
   public var lastRestore: BackupStatus.Result?
+  /// The shared volumes whose files it holds, by the names that services mount; missing when there are none.
+  public var sharedVolumes: [String]?
 
   package init(
     name: String, stack: String, zones: [String], mode: Mode, summary: String, primary: String? = nil,

@@ -2,18 +2,21 @@ internal import Cluster
 
 /// Turns the data of a scratch server into that of another database than the one that it came from.
 struct Adoption {
-  private let source: DatabaseSpecification
-  private let script: String
+  let source: DatabaseSpecification
+  let script: String
   private let token: String
+  /// The names of the stores that a copy keeps.
+  private let desiredStores: [String]
   private let scratch: ScratchServer
-  private let server: ServerProcess
+  let server: ServerProcess
 
-  private var session: BackupSession { scratch.session }
+  var session: BackupSession { scratch.session }
 
   init(_ work: BackupWork, _ scratch: ScratchServer, _ server: ServerProcess) {
     source = work.specification
     script = work.request.source?.script ?? ""
     token = work.token
+    desiredStores = work.restoredStores.map(\.name)
     self.scratch = scratch
     self.server = server
   }
@@ -45,7 +48,11 @@ struct Adoption {
   func prepare(for target: DatabaseSpecification, progress: (String) -> Void) throws -> [String] {
     progress("adapting the data to \(target.name)")
     try rollBackPreparedTransactions()
-    var notes = try dropOtherDatabases()
+    let stores = try presentStores(session.connect(to: server))
+    let keptStores = stores.filter(desiredStores.contains)
+    let others = try dropDatabases(except: [source.name] + keptStores).filter { !stores.contains($0) }
+    var notes = others.isEmpty ? [] : ["the server's other databases are left out"]
+    notes += try release(stores: stores, keeping: keptStores, for: target)
     notes += try rename(to: target.name)
     notes += try compareLocale(with: target)
     notes += try dropUserMappings(of: target.name)
@@ -53,7 +60,7 @@ struct Adoption {
     try CopyMark(database: target.name, token: token).write(in: scratch.data, owner: scratch.owner)
     guard !script.isEmpty else { return notes }
     progress("running the SQL file")
-    try runScript(as: target)
+    try closing(stores: keptStores) { try runScript(as: target) }
     return notes + ["the SQL file has run"]
   }
 
@@ -79,22 +86,22 @@ struct Adoption {
     }
   }
 
-  /// The target's owner could read them, and the SQL file cannot reach them.
-  private func dropOtherDatabases() throws -> [String] {
+  /// The target's owner could read them, and the SQL file cannot reach them. Returns their names.
+  private func dropDatabases(except kept: [String]) throws -> [String] {
     let connection = try session.connect(to: server)
     let others = try connection.query(
       """
       UPDATE pg_database SET datistemplate = false
-      WHERE datname NOT IN ($1, 'postgres', 'template0', 'template1') RETURNING quote_ident(datname)
-      """, [source.name], within: .seconds(30)
+      WHERE datname <> ALL (string_to_array($1, ' ') || '{postgres,template0,template1}') RETURNING datname
+      """, [kept.joined(separator: " ")], within: .seconds(30)
     ).compactMap { $0[0] }
     // A database with a subscription cannot be dropped.
     _ = try connection.query(
       "DELETE FROM pg_subscription WHERE subdbid <> (SELECT oid FROM pg_database WHERE datname = $1)",
       [source.name],
       within: .seconds(30))
-    for name in others { try run("DROP DATABASE \(name)", connection) }
-    return others.isEmpty ? [] : ["the server's other databases are left out"]
+    for name in others { try run("DROP DATABASE \(try connection.quoted(identifier: name))", connection) }
+    return others
   }
 
   /// They hold passwords with which the copy would write to the systems that the source uses.

@@ -87,22 +87,22 @@ extension BackupJob {
     }
   }
 
-  /// Whether a `DROP DATABASE` has destroyed the site's database, and has not committed.
+  /// Whether a `DROP DATABASE` has destroyed the site's database or one of its stores, and has not committed.
   func isInsideDrop(_ connection: Connection) throws -> Bool {
-    try !connection.query(
-      "SELECT FROM pg_database WHERE datname = $1 AND datconnlimit = -2", [work.specification.name],
-      within: .seconds(30)
-    ).isEmpty
+    let destroyed = try connection.query(
+      "SELECT datname FROM pg_database WHERE datconnlimit = -2", within: .seconds(30))
+    return ([work.specification.name] + work.restoredStores.map(\.name)).contains { destroyed.contains([$0]) }
   }
 
   func insideDrop(after lastCommit: String?) -> BackupError {
     let time = lastCommit.map { "'\($0)'" } ?? "the drop"
+    let stores = work.restoredStores.isEmpty ? "" : " or of one of its shared volumes"
     return BackupError(
-      "the restored data ends inside a DROP DATABASE of \(work.specification.name); "
+      "the restored data ends inside a DROP DATABASE of \(work.specification.name)\(stores); "
         + "restore with `--to` and a time before \(time)")
   }
 
-  /// Opens the site's database and reads from each of its tables. Returns notes for the operator.
+  /// Opens the site's database and its stores, and reads from each of their tables. Returns notes for the operator.
   func checkDatabase(of scratch: ScratchServer, _ server: ServerProcess, lastCommit: String?) throws
     -> [FailureText]
   {
@@ -125,7 +125,9 @@ extension BackupJob {
     }
     let unreadable: FailureText?
     do {
-      unreadable = try scratch.session.connect(to: server, database: name).firstUnreadableTable()
+      unreadable =
+        try scratch.session.connect(to: server, database: name).firstUnreadableTable()
+        ?? firstUnreadableStore(of: scratch, server)
     } catch let error as PostgresError {
       throw BackupError(
         "the restored database \(name) cannot be opened: \(error); choose an earlier backup or time", .damaged
@@ -138,7 +140,23 @@ extension BackupJob {
       "\(unreadable); choose an earlier backup, or restore with --into to save the other tables", .damaged)
   }
 
-  /// Reads every table and B-tree index, which also verifies their pages' checksums.
+  /// A store that the data lacks is not damage: its volume was shared later, and is filled again.
+  private func firstUnreadableStore(of scratch: ScratchServer, _ server: ServerProcess) throws -> FailureText?
+  {
+    let present = try scratch.session.connect(to: server).query(
+      "SELECT datname FROM pg_database WHERE datallowconn", within: .seconds(30))
+    for store in work.restoredStores where present.contains([store.name]) {
+      do {
+        let connection = try scratch.session.connect(to: server, database: store.name)
+        if let table = try connection.firstUnreadableTable() { return "in \(store.subject), \(table)" }
+      } catch let error as PostgresError {
+        return "the restored \(store.subject) cannot be opened: \(error)"
+      }
+    }
+    return nil
+  }
+
+  /// Reads every table and B-tree index of all databases, which also verifies their pages' checksums.
   func checkAllPages(
     of scratch: ScratchServer, _ server: ServerProcess, from backup: BackupCatalog.Backup, _ tools: Tools
   ) async throws {

@@ -102,8 +102,10 @@ extension BackupCommand {
       let stack = subject.stack
       if inPlace {
         let target = order.toMilliseconds.map { "its state at \(ClockTime.text($0))" } ?? "a restored state"
+        let files = try await noticeOfFiles(in: database, client)
         try Question.confirm(
-          "This replaces the data of database \(database) with \(target) and restarts stack \(stack).",
+          "This replaces the data of database \(database) with \(target) and restarts stack \(stack)."
+            + files,
           byTyping: database, given: confirm)
       }
       guard let report = try await BackupCommand.run(order, client, cluster, waiting) else { return }
@@ -151,6 +153,11 @@ extension BackupCommand {
       restoration.finish(at: try await client.status(isCurrent: true).appliedIndex)
     }
 
+    private func noticeOfFiles(in database: String, _ client: OperatorClient) async throws -> String {
+      let found = try await client.status(isCurrent: true).databases.first { $0.name == database }
+      return found?.noticeOfFiles("are replaced too") ?? ""
+    }
+
     private func restore(_ volume: VolumeStatus, _ order: BackupOrder, _ client: OperatorClient) async throws
     {
       var order = order
@@ -166,10 +173,12 @@ extension BackupCommand {
           .error, "nothing was changed: volume \(other.name) is restored too; leave out --detach")
       }
       if inPlace {
+        var files = ""
+        if let joined { files = try await noticeOfFiles(in: joined, client) }
         let also = others.map { "volume \($0.name)" } + (joined.map { ["database \($0)"] } ?? [])
         try Question.confirm(
           "This replaces the data of volume \(database)\(also.map { " and that of \($0)" }.joined()) with a backup "
-            + "and restarts stack \(volume.stack).", byTyping: database, given: confirm)
+            + "and restarts stack \(volume.stack).\(files)", byTyping: database, given: confirm)
       }
       if inPlace, node != nil, !waiting.detach {
         try await restore(volume, order, andThen: others, restoration)

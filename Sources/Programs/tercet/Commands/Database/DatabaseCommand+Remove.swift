@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 
 extension DatabaseCommand {
   struct Remove: ClusterCommand {
@@ -9,7 +10,8 @@ extension DatabaseCommand {
       discussion: """
         Asks for the database's name to be typed. No data is deleted: each node renames the database's directory to \
         .removed-NAME-TIME, which `tercet db prune NAME` deletes. The database's backups end, and the existing ones stay. \
-        Drop the database from its stack file too, or the next deploy creates a new, empty one.
+        Drop the database from its stack file too, or the next deploy creates a new, empty one. A database that holds a \
+        shared volume cannot be removed.
 
         Examples:
           tercet db remove plone
@@ -29,6 +31,10 @@ extension DatabaseCommand {
 
     func run(with client: OperatorClient) async throws {
       let status = try await client.operableDatabase(named: database).database
+      if let volume = status.sharedVolumes?.first {
+        let refusal = SharingRefusal(.inDatabase, volume: volume, subject: database)
+        throw CommandFailure(.error, "nothing was changed: \(refusal)")
+      }
       try Question.confirm(
         "This stops database \(database) of stack \(status.stack) and disconnects its clients."
           + (status.backup == nil ? "" : " Its backups end."),

@@ -14,6 +14,9 @@ extension DatabaseCommand {
         target's stack is stopped, its data is replaced, its caches are flushed and its services start again. The \
         target keeps its owner, password, service name and backups.
 
+        Each of the target's shared volumes gets the files of the source's volume with the same key. SQL cannot \
+        anonymise files, so with --sql they are copied only with --files. Otherwise the target's files are discarded too.
+
         With --repository the source is another cluster's. Its secrets are read from the variables \
         TERCET_REPOSITORY_ACCESS_KEY, TERCET_REPOSITORY_SECRET_KEY and TERCET_REPOSITORY_PASSPHRASE.
 
@@ -40,6 +43,9 @@ extension DatabaseCommand {
         "SQL that the target's owner runs on the copy before any service sees it.", valueName: "file"))
     var sql: String?
 
+    @Flag(help: "With --sql, also copy the files of shared volumes.")
+    var files = false
+
     @Option(help: ArgumentHelp("The source's history to read, if there are several.", valueName: "stanza"))
     var history: String?
 
@@ -56,6 +62,9 @@ extension DatabaseCommand {
       if source == target, foreign.repository == nil {
         throw ValidationError("the source is the target; for an earlier state, use `tercet backup restore`")
       }
+      if files, sql == nil {
+        throw ValidationError("--files needs --sql; without --sql, the files are always copied")
+      }
       try to?.time?.check()
     }
 
@@ -64,14 +73,18 @@ extension DatabaseCommand {
       order.source = source
       order.history = history
       order.sql = try sql.map(Self.script)
+      if files { order.files = true }
       order.toBackup = to == .endOfBackup
       order.toMilliseconds = to?.time?.milliseconds
       order.repository = try foreign.settings(environment: ProcessInfo.processInfo.environment)
       let status = try await client.status(isCurrent: true)
-      let stack = try status.database(named: target).stack
+      let replaced = try status.database(named: target)
+      let stack = replaced.stack
       if order.repository == nil { _ = try status.database(named: source) }
       try Question.confirm(
-        "This replaces the data of database \(target) with a copy of \(source), and restarts stack \(stack).",
+        "This replaces the data of database \(target) with a copy of \(source), and restarts stack \(stack)."
+          + replaced.noticeOfFiles(
+            sql == nil || files ? "are replaced too" : "are discarded; --files copies the source's"),
         byTyping: target, given: confirm)
       var change = Change(database: target, client: client, cluster: cluster, waiting: waiting.options)
       change.patience = .seconds(600)
