@@ -1,18 +1,16 @@
 internal import Glibc
 internal import Synchronization
 
-/// JuiceFS's output, in two files of limited size, and its last error.
+/// JuiceFS's output, in two files of limited size, and the error that has ended it.
 final class KeeperLog: Sendable {
   static let fileLimitBytes = 128 << 10
   private static let lineLimitBytes = 2_000
-  /// An older error does not explain why JuiceFS has ended.
-  private static let errorLasts = Duration.seconds(30)
-  /// JuiceFS's levels, and the first words of a crash of Go's runtime.
-  private static let errorMarks = ["<ERROR>: ", "<FATAL>: ", "<PANIC>: ", "panic: ", "fatal error: "]
+  /// JuiceFS's levels and the words of Go's runtime for an error that ends the program. It survives an `<ERROR>`.
+  private static let errorMarks = ["<FATAL>: ", "<PANIC>: ", "panic: ", "fatal error: "]
 
   private struct Guarded {
     var writtenBytes = 0
-    var error: (text: String, at: ContinuousClock.Instant)?
+    var fatalError: String?
   }
 
   private let path: String
@@ -20,9 +18,7 @@ final class KeeperLog: Sendable {
 
   init(path: String) { self.path = path }
 
-  var lastError: String? {
-    guarded.withLock { $0.error }.flatMap { .now - $0.at < Self.errorLasts ? $0.text : nil }
-  }
+  var fatalError: String? { guarded.withLock { $0.fatalError } }
 
   func append(_ line: String) {
     let bytes = Array(line.utf8.prefix(Self.lineLimitBytes)) + [UInt8(ascii: "\n")]
@@ -30,7 +26,7 @@ final class KeeperLog: Sendable {
       line[$0.upperBound...]
     }
     guarded.withLock { guarded in
-      if let error { guarded.error = (String(error.prefix(300)), .now) }
+      if let error { guarded.fatalError = String(error.prefix(300)) }
       if guarded.writtenBytes + bytes.count > Self.fileLimitBytes {
         rename(path, path + ".1")
         guarded.writtenBytes = 0

@@ -88,7 +88,7 @@ public final class MountKeeper: Sendable {
       do {
         try await fileSystem.format()
         let ending = try await mount(fileSystem)
-        let error = log.lastError ?? (ending.wasKilled || probe.wasAttached ? nil : ending.errorLines.last)
+        let error = log.fatalError ?? (ending.wasKilled || probe.wasAttached ? nil : ending.errorLines.last)
         failure = "JuiceFS has ended with \(ending.status)" + (error.map { ": \(quoting: $0)" } ?? "")
         if ending.wasKilled { break }
       } catch {
