@@ -348,7 +348,9 @@ if let store = Context.environment["TERCET_TEST_INDEX"] {
 // SwiftPM builds one product or all, and links all test targets into one program. TERCET_TARGETS=tercet,tercetd or
 // TERCET_TARGETS=ControlTests leaves out everything that these do not need.
 if let only = Context.environment["TERCET_TARGETS"], !only.isEmpty {
-  let programs = ["tercetdTests": ["tercetd"], "tercetTests": ["tercetd", "tercet-sim"]]
+  let programs = [
+    "SharedMountsTests": ["tercetd"], "tercetdTests": ["tercetd"], "tercetTests": ["tercetd", "tercet-sim"],
+  ]
   var needed: Set<String> = []
   var open = only.split(separator: ",").map(String.init) + ["Raft"]
   while let name = open.popLast() {
