@@ -44,11 +44,12 @@ extension InstanceDirectory {
     }
     // A starting JuiceFS may have mounted meanwhile.
     while tercet_abort_mount(root) == 0 {}
-    // The kernel refuses to remove a mount point, so the deletion below cannot reach the volume's files.
-    guard rmdir(root) == 0 || errno == ENOENT else { throw MountError(failedTo: "remove \(root)") }
-    for name in (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] {
-      unlink("\(path)/\(name)")
+    // A mount point gives EBUSY, so the deletion below cannot reach the volume's files. The bare directory has files if
+    // somebody has written there after the mount's end.
+    guard rmdir(root) == 0 || errno == ENOENT || errno == ENOTEMPTY else {
+      throw MountError(failedTo: "remove \(root)")
     }
+    await deleteTrees([path])
     guard rmdir(path) == 0 || errno == ENOENT else { throw MountError(failedTo: "remove \(path)") }
   }
 

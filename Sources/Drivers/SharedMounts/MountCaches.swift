@@ -1,10 +1,9 @@
 internal import FoundationEssentials
-internal import ProgramRunner
 internal import Support
 internal import Synchronization
 
 /// The directory that has a cache of blocks for each instance. No instance reads another's cache, so a cache that is
-/// deleted late only takes space.
+/// deleted late only takes space. The next start of tercetd deletes what stays.
 struct MountCaches: Sendable {
   let directory: String
 
@@ -14,7 +13,7 @@ struct MountCaches: Sendable {
   func delete(_ instance: String) async {
     let isDone = Atomic(false)
     Task {
-      await Self.delete(paths: [path(of: instance)])
+      await deleteTrees([path(of: instance)])
       isDone.store(true, ordering: .relaxed)
     }
     _ = try? await waitUntil(every: .milliseconds(5), within: .milliseconds(500)) {
@@ -26,11 +25,6 @@ struct MountCaches: Sendable {
   func deleteAll(except instances: Set<String>) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     let orphans = names.filter { !instances.contains($0) }.map(path)
-    if !orphans.isEmpty { Task { await Self.delete(paths: orphans) } }
-  }
-
-  /// The next start of tercetd deletes what stays.
-  static func delete(paths: [String]) async {
-    _ = try? await Program(["rm", "-rf", "--one-file-system", "--"] + paths).run()
+    if !orphans.isEmpty { Task { await deleteTrees(orphans) } }
   }
 }

@@ -231,7 +231,7 @@ public actor SharedMountDriver {
     for instance in InstanceDirectory.all(in: directory) {
       let cache = instance.record?.cache
       do { try await instance.remove() } catch { result = .failed(error.text) }
-      if let cache { await MountCaches.delete(paths: [cache]) }
+      if let cache { await deleteTrees([cache]) }
     }
     return result
   }

@@ -108,7 +108,7 @@ struct MountFaultTests {
       try await node.shell("echo kept >\(mount.root)/volume/file")
       let writer = try await write(on: node, to: mount)
       let known = node.history.count
-      try await node.shell("umount --lazy \(mount.root)")
+      try await node.shell("umount --lazy \(mount.root); touch \(mount.root)/stray")
       let failed = try await node.wait(for: .failed)
       #expect(failed.message == "another program has unmounted it")
       #expect(!node.history[known...].joined().contains { $0.condition == .unfilled })
