@@ -25,7 +25,7 @@ struct ScenarioDrawnTests {
 
   @Test("a short story is a file too, ends its faults, and has either tolerance")
   func shortStories() throws {
-    let stories = (UInt64(1)...200).map(Scenario.shortStory)
+    let stories = (UInt64(1)...200).map { Scenario.shortStory(seed: $0) }
     for story in stories {
       #expect(try Scenario(parsing: story.text, file: story.name) == story)
       #expect(FaultLedger(story).lasting.isEmpty)

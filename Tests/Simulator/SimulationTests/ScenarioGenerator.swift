@@ -40,7 +40,7 @@ struct ScenarioGenerator {
       .rebalanceAfter(duration()), .transferAfter(duration()), .snapshotEntries(1 + below(500)),
       .entriesKept(below(500)), .relaxAfter(chance(2) ? nil : duration()), .replicas(below(9)), .ploneCheck,
       .scheduler(pick(SchedulerKind.allCases)), .tightMemory, .deployers,
-      .anonymousVolumes(pick(AnonymousVolumeKind.allCases)),
+      .anonymousVolumes(pick(AnonymousVolumeKind.allCases)), .sharing(pick(SharingStart.allCases)),
       .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }
@@ -101,7 +101,7 @@ struct ScenarioGenerator {
   private mutating func incident() -> Incident {
     let (one, other) = ends()
     let target = target()
-    switch below(36) {
+    switch below(37) {
     case 0: return .cut(one, other, direction())
     case 1: return .isolate(target)
     case 2: return .healLink(one, other)
@@ -135,6 +135,7 @@ struct ScenarioGenerator {
     case 33: return .thaw(target)
     case 34: return .spike(target, duration())
     case 35: return .diskLatency(target, duration())
+    case 36: return .mount(target, pick(MountFault.allCases))
     case 30: return .snapshot(target)
     case 31: return .revert(target, pick(RevertScope.allCases))
     default: return .operate(operation(), via: chance(2) ? nil : self.target())
@@ -161,7 +162,8 @@ struct ScenarioGenerator {
             ? .admin(pick(TeamRequest.AdminAction.allCases))
             : .deployer(pick(TeamRequest.DeployerAction.allCases)),
           failure: chance(2) ? nil : pick(TeamRequest.Failure.allCases))),
-      .takeOver(target()), .tolerance(.milliseconds(600 + below(9_401))),
+      .shared(pick(SharingRequest.allCases)), .takeOver(target()),
+      .tolerance(.milliseconds(600 + below(9_401))),
     ])
   }
 

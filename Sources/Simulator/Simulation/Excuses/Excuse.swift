@@ -15,13 +15,13 @@ public enum Excuse: String, CaseIterable, Sendable {
   // Databases
   case acceptedLoss, undetectableRevert, replacedData, abandonedPrimary, onlyCopy
   // Recoveries
-  case excludedManagers, lostFailover, lostTask, lostRecords
+  case excludedManagers, lostFailover, lostTask, lostRecords, lostSharing
   // Volumes
   case releasedData, unconfirmedMark, uncertainMark, earlyReader
   // The ingress
   case addressInUse, dampedIngress, rateLimit, routedByProvider, routedNodeFailed
   // Intended waits
-  case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate
+  case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate, fillRetry
   // The models
   case lateStart, shortCertificate
 
@@ -219,7 +219,7 @@ public enum Excuse: String, CaseIterable, Sendable {
       )
     case .undetectableRevert:
       Terms(
-        scope: [.noLostRow, .successHasEffect],
+        scope: [.noLostRow, .successHasEffect, .staleMountsAreLockedOut],
         reason: "A revert took data that no manager knew of, and no other copy could be compared.",
         end: "At once; the remaining rows count.", manual: "databases.md#snapshots")
     case .replacedData:
@@ -262,6 +262,12 @@ public enum Excuse: String, CaseIterable, Sendable {
         ],
         reason: "A recovery has lost requests, runs, orders and addresses.",
         end: "At once; the checks go on from the recovered log.", manual: "nodes.md#after-a-recovery")
+    case .lostSharing:
+      Terms(
+        scope: [.tasksStartWithFiles, .sharedFilesAreKept],
+        reason:
+          "A recovery has lost the entry that put a shared volume in force, so its local copy counts again.",
+        end: "The volume is in force again.", manual: "nodes.md#after-a-recovery")
     case .releasedData:
       Terms(
         scope: [.dataStaysWithTask, .oneVolumeWriter],
@@ -320,6 +326,11 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.convergence],
         reason: "A node is avoided after its Docker disk was full.",
         end: "After 2 minutes.", manual: "services.md#nodes-that-cannot-start-tasks")
+    case .fillRetry:
+      Terms(
+        scope: [.convergence],
+        reason: "A shared volume's fill has failed, and the status says that it is tried again.",
+        end: "After 5 minutes.")
     case .delayedTransfer:
       Terms(
         scope: [.convergence],

@@ -99,6 +99,7 @@ extension ClusterSimulation {
   private func differsOnlyInParameters(_ specification: DatabaseSpecification) -> Bool {
     var present = newestDatabases?[specification.name]?.specification
     present?.parameters = specification.parameters
+    present?.fileStores = specification.fileStores
     return present == specification
   }
 

@@ -141,6 +141,13 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case anonymousVolumesLast = "anonymous-volumes-last"
   /// No node reports a mismatch for a volume's newest data.
   case rightDataIsAccepted = "right-data-is-accepted"
+  /// A shared volume comes into force with the newest files of its local volume. Neither a fill nor a deletion takes
+  /// acknowledged files from a volume in force. `noLostRow` covers the commits of those files.
+  case sharedFilesAreKept = "shared-files-are-kept"
+  /// No container is started on a bare mount point, on an unfilled shared volume, or on the local copy of one in force.
+  case tasksStartWithFiles = "tasks-start-with-files"
+  /// No server admits a mount that has read commits which its data lacks.
+  case staleMountsAreLockedOut = "stale-mounts-are-locked-out"
   /// A container starts with the secrets of its own revision, also after a rollback.
   case secretsMatchRevision = "secrets-match-revision"
   /// The database accepts the password of the version that a service runs, returns to, or keeps during a pause.

@@ -200,7 +200,7 @@ extension Machine {
       !uplink.isUp, network.fault != .healthy, containers.isDown, containers.isFailing, containers.isHalfDone,
       containers.isFull, containers.images.registry != .working, containers.extraTime > .zero,
       balancer.isDown, balancer.isFailing,
-      balancer.isHalfDone, balancer.isSlow, process?.isShuttingDown == true,
+      balancer.isHalfDone, balancer.isSlow, sharing.hasFault, process?.isShuttingDown == true,
     ]
     return faults.contains(true) || databases.values.contains(where: \.hasFault)
   }

@@ -132,6 +132,8 @@ extension ClusterSimulation {
       return each(eligible(target) { $0.node.runsContainers }) { $0.machines[$1].network.inject(fault) }
     case .file(let target, let fault):
       return volumes.isActive && each(target) { $0.volumes.hosts[$1].lacksFile = fault == .missing }
+    case .mount(let target, let fault):
+      return !machines(target).filter { inject(fault, on: $0) }.isEmpty
     case .repository(let fault):
       setRepository(fault)
       return true
@@ -166,6 +168,7 @@ extension ClusterSimulation {
     machines[index].network.inject(.healthy)
     setInternet(.up, on: index)
     if volumes.isActive { volumes.hosts[index].lacksFile = false }
+    machines[index].sharing.fault = nil
     machines[index].isUnheard = false
     machines[index].isUnanswered = false
     switchOn(index)

@@ -105,6 +105,7 @@ extension ClusterSimulation {
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.read({ $0.state }) {
       noteSwitchovers(in: state)
       if volumes.isActive { noteVolumes(in: state) }
+      if sharing.isActive { noteSharedVolumes(in: state) }
       tolerances.note(state.settings.toleranceInForce, at: now)
       if !work.successes.isEmpty { noteRecordedWork(in: state) }
       checkCron(in: state)
@@ -317,6 +318,7 @@ extension ClusterSimulation {
     kill(index, keeping: 0)
     thaw(index)
     machines[index].containers.losePower()
+    machines[index].sharing.mounts = SmallMap()
     machines[index].cache.restart()
     for name in machines[index].databases.keys {
       crashServer(name, on: index, keeping: 0)

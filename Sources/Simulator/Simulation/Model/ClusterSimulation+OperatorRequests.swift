@@ -62,6 +62,7 @@ extension ClusterSimulation {
     case .volume(let operation, let subject, let node):
       return operate(operation, of: subject, on: node, via: index)
     case .stack(let operation): return [operate(operation, via: index)]
+    case .shared(let request): return operate(request, via: index)
     case .team(let request): return operate(request, via: index)
     case .exports(let request): return operate(request, via: index)
     case .route(let request): return hasRoutes ? [submit(.deploy(request.stack), to: index)] : []

@@ -67,6 +67,7 @@ extension ClusterSimulation {
     let tasks = (operations.launched.map(\.id) + operations.tasks.keys).filter { $0.placedAt > last }
     recovery?.lostTasks = Set(tasks)
     noteLostSteps(after: last)
+    noteRecoveryOfSharedVolumes(after: last)
     grant(.lostRecords, for: .linearizable)
     provider?.forgetCalls()
     issuer?.forgetOrders(after: last)

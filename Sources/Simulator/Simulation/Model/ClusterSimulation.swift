@@ -74,6 +74,7 @@ public struct ClusterSimulation: Sendable {
   var invariants: Invariants
   var addresses = AddressRule()
   var volumes = VolumeModel()
+  @Indirect var sharing = SharingModel()
   /// Nil unless the images declare a `VOLUME`.
   var anonymous: AnonymousVolumeModel?
   /// See `AnonymousVolumeKind.disposable`.
@@ -323,6 +324,7 @@ public struct ClusterSimulation: Sendable {
       step(index, .wallClock(milliseconds: wallMilliseconds(of: index)))
       runHealthChecks(on: index)
       observe(index)
+      if sharing.isActive { writeFiles(on: index) }
       observeNetwork(on: index)
       probeOutside(on: index)
       wakeGuards(on: index)

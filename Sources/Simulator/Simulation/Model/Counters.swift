@@ -96,6 +96,14 @@ extension Scenario.Measure.Counter {
     case .watchedUpdates: 66
     case .inheritedVolumes: 67
     case .deletedVolumes: 68
+    case .files: 69
+    case .fills: 70
+    case .failedFills: 71
+    case .mountStarts: 72
+    case .mountKills: 73
+    case .mounts: 74
+    case .generations: 75
+    case .droppedStores: 76
     }
   }
 }

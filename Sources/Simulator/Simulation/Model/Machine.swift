@@ -54,6 +54,7 @@ public struct Machine: Sendable {
   var network = NodeNetworkModel()
   var uplink = UplinkModel()
   var ingress = IngressModel()
+  @Indirect var sharing = MountHost()
   @Indirect var snapshot: MachineSnapshot? = nil
   /// The last process generation before a revert: none of its steps reaches the reverted data.
   var revertedInLife = 0
@@ -161,6 +162,7 @@ struct LastObservations: Sendable {
   var databases = SmallMap<String, DatabaseObservation>()
   var hold: HoldObservation?
   var volumes: [VolumeStepReport]?
+  var sharedMounts: [MountObservation]?
   var ingress: IngressObservation?
   var outside: OutsideReport?
 }

@@ -40,7 +40,10 @@ extension ClusterSimulation {
       guard operation == .copy, !state.databases.has(ExampleStack.staging) else {
         return [submit(begin, to: index)]
       }
-      return [submit(.deploy(ExampleStack.stagingStack(zones: zones)), then: [begin], to: index)]
+      let staging =
+        sharing.isActive
+        ? ExampleStack.sharingStagingStack(zones: zones) : ExampleStack.stagingStack(zones: zones)
+      return [submit(.deploy(staging), then: [begin], to: index)]
     case .backupFirst:
       let chosen = desk.files[database.stack]?.databases.first { $0.name == name }
       guard (chosen ?? database.specification).backup != nil else { return [] }

@@ -25,7 +25,7 @@ extension State {
     case .vacuum: return [.maintenance(.vacuum(startedAt: Int64(number)), of: subject)]
     // `lack(after:in:)` judges these by the state at their end.
     case .rollout, .jobRun, .switchover, .failover, .upgradeRollback, .recovery, .evacuation, .restoreBatch,
-      .moveBatch:
+      .moveBatch, .volumeSharing:
       return []
     // These have invariants of their own.
     case .parameterCheck, .stackHold, .ingressMove, .certificateOrder, .managerChange, .drain: return []
@@ -43,6 +43,7 @@ extension ClusterSimulation {
     case .databaseDrill, .volumeDrill: counters[.drills] += 1
     case .databaseCopy: counters[.copies] += 1
     case .jointRestore: counters[.jointRestores] += 1
+    case .volumeSharing: counters[.fills] += 1
     case .recovery, .evacuation, .restoreBatch, .moveBatch: counters[.batches] += 1
     default: break
     }
@@ -71,6 +72,7 @@ extension ClusterSimulation {
     case .switchover, .failover:
       return state.databases[subject]?.primary.flatMap { lack(of: [.promotion(of: subject, on: $0)]) }
     case .upgradeRollback: return lackOfOldData(of: subject, in: state)
+    case .volumeSharing: return lackOfDirectory(of: subject, in: state)
     case .jointRestore:
       guard case .run(let token, _)? = operations.promises[operation.id]?.first else { return nil }
       return operations.databasePoints[token] == operations.volumePoints[token]

@@ -45,6 +45,7 @@ extension State {
     stack.ingress = ingresses[name]?.specification
     stack.certificates = certificates.specifications(ofStack: name)
     stack.volumes = volumes.specifications(ofStack: name)
+    stack.sharedVolumes = sharedVolumes(ofStack: name)
     return stack
   }
 }
@@ -55,6 +56,8 @@ extension ClusterSimulation {
     guard let file = desk.files[stack.name] else { return stack }
     var stack = stack
     stack.volumes = file.volumes
+    stack.sharedVolumes = file.sharedVolumes
+    stack.scaleSharedStore()
     for chosen in file.databases {
       stack.update(database: chosen.name) {
         $0.zones = chosen.zones
@@ -83,9 +86,13 @@ extension ClusterSimulation {
 extension ClusterSimulation {
   mutating func submit(_ first: Intent, then others: [Intent], to index: Int) -> UInt64 {
     let token = submit(first, to: index)
-    desk.commands.append(
-      .init(machine: index, givesUpAt: now + .seconds(20), awaited: token, intents: others[...]))
+    follow(token, with: others, at: index)
     return token
+  }
+
+  mutating func follow(_ token: UInt64, with intents: [Intent], at index: Int) {
+    desk.commands.append(
+      .init(machine: index, givesUpAt: now + .seconds(20), awaited: token, intents: intents[...]))
   }
 
   /// A command waits while its next intent would be refused, and ends with a failed request.

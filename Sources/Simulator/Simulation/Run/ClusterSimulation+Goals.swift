@@ -24,7 +24,7 @@ extension ClusterSimulation {
   private static let nodeAvoidedFor = Duration.seconds(120)
 
   /// Whether an intended wait holds the cluster up, and has not exceeded its length: a provider's rate limit, the
-  /// retention of an orphan, or the avoidance of a node.
+  /// retention of an orphan, the avoidance of a node, or the delay after a failed fill.
   mutating func waitsByDesign(for goals: [Scenario.Goal], since start: Instant) -> Bool {
     let isRetained =
       now - start < .seconds(300) && hasActiveNetwork && hasIrreplaceableOrphan
@@ -36,7 +36,7 @@ extension ClusterSimulation {
       .convergence,
       by: [
         .rateLimit: now - start < rateLimitWait && isRateLimited, .retainedOrphan: isRetained,
-        .avoidedNode: isAvoided,
+        .avoidedNode: isAvoided, .fillRetry: now - start < .seconds(300) && awaitsFillRetry,
       ])
   }
 

@@ -40,6 +40,7 @@ extension ClusterSimulation {
       machines.indices.compactMap { machines[$0].process?.read { $0.raft.term } }.max() ?? 0
     case .counter(.waitingServices):
       UInt64(newestState.map { state in waitingServices(in: state).count { !state.isJob($0.name) } } ?? 0)
+    case .counter(.mounts): UInt64(machines.reduce(0) { $0 + $1.sharing.mounts.keys.count })
     case .counter(.lostMessages): UInt64(network.lost)
     case .counter(.tolerance): UInt64(tolerances.present.duration.milliseconds)
     case .counter(let counter): counters[counter] &- start[counter]

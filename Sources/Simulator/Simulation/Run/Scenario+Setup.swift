@@ -56,7 +56,7 @@ extension Manager.Configuration {
       case .tolerance(let time): initialTolerance = Tolerance(time)
       case .events, .commands, .dependent, .awaited: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
-        .provider, .addressInUse, .stacks, .mortalGuards, .rehearsal:
+        .provider, .addressInUse, .stacks, .mortalGuards, .rehearsal, .sharing:
         break
       }
     }

@@ -30,7 +30,9 @@ extension ScenarioRun {
     simulation.run(within: limit) { simulation in
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
-    if scenario.settings.contains(.network) || simulation.hasRoutes { enableNetwork(within: limit) }
+    if scenario.settings.contains(.network) || simulation.hasRoutes || simulation.sharing.isActive {
+      enableNetwork(within: limit)
+    }
     if scenario.settings.contains(.rehearsal) { beginRehearsal(within: limit) }
     deploy(jobs: 0)
     deploySiteStacks(within: limit)
@@ -147,10 +149,14 @@ extension ScenarioRun {
   }
 
   private mutating func deploy(jobs: Int) {
-    let stack = ExampleStack.stack(
+    var stack = ExampleStack.stack(
       replicas: scenario.replicas, zones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
       hasAgents: simulation.hasAgents, agentsAreCaches: simulation.agentsAreCaches, jobs: jobs,
       hasStore: simulation.hasStore, namesDatabase: simulation.hasActiveNetwork)
+    if scenario.settings.contains(.sharing(.fromStart)) {
+      stack.shareStore(secret: "first")
+      simulation.desk.files[stack.name] = stack
+    }
     load.note([simulation.submit(.deploy(simulation.addingExtras(to: stack)), to: 0)])
   }
 }

@@ -45,7 +45,10 @@ public struct ScenarioRun: Sendable {
     for case .tolerance in scenario.settings { simulation.network.reconnectsWithin = .milliseconds(300) }
     simulation.databaseNames += scenario.stacks.map(\.name.rawValue)
     for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
-    simulation.hasStore = scenario.settings.contains(.volume) || scenario.settings.contains(.events)
+    simulation.sharing.isActive = scenario.settings.contains { $0.key == .sharing }
+    simulation.hasStore =
+      scenario.settings.contains(.volume) || scenario.settings.contains(.events)
+      || simulation.sharing.isActive
     let hasLayout = scenario.steps.flatMap(\.incidents).contains {
       switch $0 {
       case .operate(.stack, _), .operate(.database(.copy, _), _): true

@@ -10,7 +10,7 @@ public struct FaultLedger: Sendable {
   private enum Fault: Hashable {
     case link, manager, frozen, machineFrozen, diskStalled, diskFull, drift
     case engineDown, engineOdd, serverFrozen, serverOdd, cacheUnreachable, cacheOdd
-    case balancerDown, balancerOdd, clientsCutOff, firewall, internet, file, repository
+    case balancerDown, balancerOdd, clientsCutOff, firewall, internet, file, repository, mount
     case image(String)
   }
 
@@ -87,6 +87,8 @@ public struct FaultLedger: Sendable {
     case .firewall(let target, _): begin(.firewall, target, at: place)
     case .file(let target, .missing): begin(.file, target, at: place)
     case .file(let target, .present): end([.file], of: target)
+    case .mount(let target, .healthy): end([.mount], of: target)
+    case .mount(let target, let fault): if fault.isLasting { begin(.mount, target, at: place) }
     case .repository(.down), .repository(.hang): begin(.repository, .all, at: place)
     case .repository(.up): open.removeAll { $0.fault == .repository }
     case .clients(let target, .healthy): end([.clientsCutOff], of: target)

@@ -7,7 +7,7 @@ extension Incident {
     case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): false
     case .postgres(_, .thaw), .postgres(_, .healthy), .varnish(_, .reachable), .varnish(_, .healthy): false
     case .haproxy(_, .up), .haproxy(_, .healthy), .clients(_, .healthy), .firewall(_, .healthy): false
-    case .internet(_, .up), .file(_, .present), .repository(.up): false
+    case .internet(_, .up), .file(_, .present), .repository(.up), .mount(_, .healthy): false
     case .clockDrift(_, let drift): drift != 0
     default: true
     }
@@ -39,7 +39,8 @@ extension Incident {
       .disk(let target, _), .diskLatency(let target, _), .clockJump(let target, _),
       .clockDrift(let target, _), .wallClock(let target, _), .docker(let target, _),
       .container(let target, _), .spike(let target, _), .postgres(let target, _), .varnish(let target, _),
-      .haproxy(let target, _), .firewall(let target, _), .file(let target, _), .clients(let target, _):
+      .haproxy(let target, _), .firewall(let target, _), .file(let target, _), .clients(let target, _),
+      .mount(let target, _):
       [target]
     case .image, .repository, .operate: []
     }
@@ -64,11 +65,13 @@ extension Incident {
     case .clients(_, let fault): "clients \(fault.rawValue)"
     case .internet(_, let fault): "internet \(fault.rawValue)"
     case .file(_, let fault): "file \(fault.rawValue)"
+    case .mount(_, let fault): "mount \(fault.rawValue)"
     case .repository: text
     case .operate(.evacuate, _): "drain move-volumes"
     case .operate(.purgeBy, _): "purge by"
     case .operate(.database, _), .operate(.volume, _), .operate(.stack, _), .operate(.network, _),
-      .operate(.cluster, _), .operate(.cancel, _), .operate(.route, _), .operate(.exports, _):
+      .operate(.cluster, _), .operate(.cancel, _), .operate(.route, _), .operate(.exports, _),
+      .operate(.shared, _):
       text.split(separator: " ").prefix(2).joined(separator: " ")
     case .clockJump: "clock jump"
     case .clockDrift: "clock drift"

@@ -48,7 +48,7 @@ extension Incident {
     case .operate(.stack(.deploy(let layout)), _):
       layout.imported.isEmpty && !layout.hasReplicas ? .both : .simulated
     case .operate(.label, _), .operate(.route, _), .operate(.exports, _), .operate(.purgeBy, _): .simulated
-    case .operate(.team, _): .simulated
+    case .operate(.team, _), .operate(.shared, _), .mount: .simulated
     case .operate(.rollBack, _), .operate(.rollBackStack, _), .operate(.restart, _),
       .operate(.deploy(_, _, pauses: true), _):
       .simulated

@@ -20,7 +20,7 @@ extension Incident {
       .postgres(_, .raiseLimit), .postgres(_, .corruptPage):
       return .harmless
     case .spike, .diskLatency: return .slowness
-    case .container: return .destructive([.services, .capacity])
+    case .container, .mount(_, .crash), .mount(_, .hang): return .destructive([.services, .capacity])
     // The ingress follows the primary. A jump of the clock looks like a silence of all other nodes.
     case .postgres(_, .crash), .postgres(_, .fill), .postgres(_, .damage), .clockJump:
       return .destructive([.databases, .services])

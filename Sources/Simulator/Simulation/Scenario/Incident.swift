@@ -79,6 +79,8 @@ public enum Incident: Hashable, Sendable {
   case firewall(Target, FirewallFault)
   /// `file b missing`: the machine lacks the file that services bind.
   case file(Target, FileFault)
+  /// `mount b hang`: a fault of the machine's mounts of shared volumes.
+  case mount(Target, MountFault)
   /// `repository down`: no machine can read or write backups.
   case repository(RepositoryFault)
 
@@ -385,6 +387,8 @@ public enum Operation: Hashable, Sendable {
   case volume(VolumeOperation, of: String? = nil, on: Target? = nil)
   /// `stack deploy app(data)`
   case stack(StackOperation)
+  /// `shared attach`
+  case shared(SharingRequest)
   /// `network enable`, `network join`
   case network(NetworkRequest)
   /// `route split`

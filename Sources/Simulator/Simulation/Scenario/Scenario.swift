@@ -150,6 +150,8 @@ extension Scenario {
     case scheduler(SchedulerKind)
     /// The images of the example, the cron job and the background stack declare a `VOLUME`.
     case anonymousVolumes(AnonymousVolumeKind)
+    /// The run has shared volumes, the store's among them. It implies `volume` and `network`.
+    case sharing(SharingStart)
   }
 
   /// `load clients 4 rate 20/s mix insert:60 scale:20 purge:20 until 90s`
@@ -355,6 +357,15 @@ extension Scenario {
       case inheritedVolumes = "inherited-volumes"
       /// Anonymous volumes that were deleted.
       case deletedVolumes = "deleted-volumes"
+      /// Acknowledged files of shared volumes, fills that succeeded, and new generations.
+      case files, fills, generations
+      case failedFills = "failed-fills"
+      /// The mounts that exist now.
+      case mounts
+      case mountStarts = "mount-starts"
+      /// Containers that were killed because their mount had ended.
+      case mountKills = "mount-kills"
+      case droppedStores = "dropped-stores"
       /// Containers of services that were removed while they answered requests.
       case stops
       /// Those of them that ran when the scenario began.

@@ -37,6 +37,7 @@ extension ClusterSimulation {
     addProbes(to: &seen, of: model, on: index, source: source)
     addMaintenance(to: &seen, of: model)
     seen.backup = backupObservation(of: database, on: index)
+    seen.setup = setupResult(of: model)
     return seen
   }
 

@@ -262,6 +262,7 @@ extension ClusterSimulation {
     let last = Acknowledged(mark: wal.lastMark(in: losses[name].acknowledged), machine: index)
     if acknowledgedRows[name]?.mark != last.mark {
       grant(excuse, for: .noLostRow)
+      if excuse == .undetectableRevert { excuseMounts(of: name) }
       counters[excuse == .undetectableRevert ? .undetectedLosses : .acceptedLosses] += 1
     }
     acknowledgedRows[name] = last

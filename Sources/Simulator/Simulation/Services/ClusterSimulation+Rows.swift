@@ -151,6 +151,7 @@ extension ClusterSimulation {
     let done = model.waiting.prefix { $0.count <= count }
     guard let last = done.last else { return }
     machines[index].databases[database]?.waiting.removeFirst(done.count)
+    let rows = acknowledgeFiles(among: done)
     guard !isExcused(.oneWriter, by: [.replacedData: isRolledBack(model)]) else { return }
     for commit in done { losses[database].acknowledged.insert(model.wal.mark(at: commit.count)) }
     noteRecoveredPrimary(of: database, on: index)
@@ -160,8 +161,8 @@ extension ClusterSimulation {
     acknowledgedRows[database] = Acknowledged(mark: model.wal.mark(at: last.count), machine: index)
     let longest = UInt64((now - done[done.startIndex].since).milliseconds)
     counters[.longestCommit] = max(counters[.longestCommit], longest)
-    counters[.rows] += UInt64(done.count)
-    lastAcknowledgedRow = last.row
+    counters[.rows] += UInt64(rows.count)
+    lastAcknowledgedRow = rows.last?.row ?? lastAcknowledgedRow
     availability?.writes.append(now)
   }
 

@@ -14,11 +14,12 @@ extension ClusterSimulation {
       case .runTask: .milliseconds(400) + machine.containers.extraTime
       case .drainTask: .milliseconds(20)
       case .deleteAnonymousVolume: .milliseconds(30)
-      case .removeTask: .milliseconds(300) + machine.containers.extraTime
+      case .removeTask, .killTask: .milliseconds(300) + machine.containers.extraTime
       case .fetchImage(let image): .milliseconds(image.source == .local ? 2 : 100)
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
       case .backups, .volumes: .milliseconds(1)
+      case .mount, .unmount: .milliseconds(100)
       case .ingress: .milliseconds(10)
       case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
       case .balance: .milliseconds(50)
@@ -49,6 +50,7 @@ extension ClusterSimulation {
       checkInterface(of: launch, on: index)
       checkSecrets(of: launch)
       checkInheritance(of: launch, on: index)
+      if sharing.isActive { checkSharedMounts(of: launch, on: index) }
     }
     if case .database(let action) = action, action.step.background == nil {
       checkHolds(before: action, on: index)
@@ -69,7 +71,7 @@ extension ClusterSimulation {
       isAlive || chance.below(2, .action, UInt64(index), id ^ UInt64(life) << 32) == 0
     else { return }
     if case .database = action, life <= machines[index].revertedInLife { return }
-    if awaitsTask(action, on: index) {
+    if awaitsTask(action, on: index) || awaitsMount(action, on: index) {
       if isAlive { schedule(.finished(machine: index, life: life, id, action), after: Self.lockRetry) }
       return
     }
@@ -92,11 +94,16 @@ extension ClusterSimulation {
       case .network(let plan): machines[index].network.apply(plan, life: life)
       case .ingress(let plan): apply(plan, on: index)
       case .runTask(let launch):
-        verifyVolumes(of: launch, on: index) ?? inEngine(on: index) { $0.run(launch, on: index) }
+        verifyVolumes(of: launch, on: index) ?? verifyMounts(of: launch, on: index)
+          ?? inEngine(on: index) { $0.run(launch, on: index) }
       case .drainTask: .done
       case .deleteAnonymousVolume(let name): inEngine(on: index) { $0.deleteAnonymousVolume(name, on: index) }
       case .removeTask(let task, let name, _):
-        inEngine(on: index) { $0.remove(task, named: name, on: index) }
+        failureToStop(task, on: index) ?? inEngine(on: index) { $0.remove(task, named: name, on: index) }
+      case .killTask(let task, _):
+        failureToStop(task, on: index) ?? inEngine(on: index) { $0.killContainer(of: task, on: index) }
+      case .mount(let desired): mount(desired, on: index)
+      case .unmount(let source, let instance): unmount(source, instance: instance, on: index)
       case .validateParameters(let specification, _): validate(specification, on: index)
       case .backups(let plan): apply(plan, on: index, life: life)
       case .volumes(let plan): apply(plan, on: index, life: life)
@@ -161,7 +168,11 @@ extension ClusterSimulation {
     }
     let nature = launch.template.isCrashingRelease ? .broken : images[launch.template.image] ?? .healthy
     let ports = launch.template.ports.map(\.target) + routedPorts(of: launch) + undeclaredPorts(of: launch)
-    guard let started = machines[index].containers.run(launch, as: nature, listeningOn: ports, at: now) else {
+    let mounts = instances(for: launch, on: index)
+    guard
+      let started = machines[index].containers.run(
+        launch, as: nature, listeningOn: ports, mounting: mounts, at: now)
+    else {
       return
     }
     if agentsAreCaches, launch.task.service == ExampleStack.agent {
@@ -311,9 +322,11 @@ extension ClusterSimulation {
     guard machines[index].isOn else { return }
     let databases = machines[index].process?.drivers.databases ?? []
     for name in databases { resumeStreaming(of: name, standby: index) }
+    if sharing.isActive { refreshMounts(on: index) }
     let runsContainers = machines[index].configuration.node.runsContainers
     let runsDatabases = machines[index].configuration.node.runsDatabases
     guard runsContainers || runsDatabases, machines[index].process != nil else { return }
+    if runsContainers, sharing.isActive { observeMounts(on: index) }
     if runsContainers { observeContainers(on: index) }
     observeCaches(on: index)
     observeHold(on: index)
@@ -324,6 +337,7 @@ extension ClusterSimulation {
   }
 
   private mutating func observeServers(of databases: [String], on index: Int) {
+    if sharing.isActive { dropStores(on: index) }
     // The real driver's trouble with one database hides them all.
     if machines[index].databases.values.contains(where: \.isUnobserved) {
       guard !machines[index].lastObservations.databases.isEmpty else { return }

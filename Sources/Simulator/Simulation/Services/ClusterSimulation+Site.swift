@@ -90,7 +90,7 @@ extension ClusterSimulation {
   private func lists(_ service: ServiceName, on host: Int) -> Bool {
     machines[host].containers.running.contains { container in
       container.isOf(service) && machines[host].containers.answers(container)
-        && machines[host].balancer.has(container.task)
+        && machines[host].balancer.has(container.task) && machines[host].sharing.serves(container)
     }
   }
 

@@ -48,10 +48,13 @@ public struct ContainerModel: Sendable {
 
   /// Starts a task's container, unless it is there.
   ///
-  /// - Parameter ports: those on which its program listens.
-  mutating func run(_ launch: TaskLaunch, as nature: ImageNature, listeningOn ports: [Int], at now: Instant)
-    -> Started?
-  {
+  /// - Parameters:
+  ///   - ports: those on which its program listens.
+  ///   - instances: the mounts of its shared volumes.
+  mutating func run(
+    _ launch: TaskLaunch, as nature: ImageNature, listeningOn ports: [Int], mounting instances: [String] = [],
+    at now: Instant
+  ) -> Started? {
     guard !has(launch.task.id) else { return nil }
     starts += 1
     let isChecked = launch.template.healthcheck != nil
@@ -63,6 +66,7 @@ public struct ContainerModel: Sendable {
     container.address = launch.network?.address.description ?? "172.17.0.2"
     if launch.network?.isTransitional == false { joined.insert(launch.task.id) }
     container.startedMilliseconds = now.nanoseconds / 1_000_000
+    container.sharedMounts = instances
     if nature == .broken { container.condition = .exited(code: 1, outOfMemory: false, message: "broken") }
     let isLocal = nature == .loopback && !launch.template.ports.isEmpty
     container.listeners = ports.map { ListeningSocket(address: isLocal ? .loopback : .wildcard, port: $0) }
@@ -211,6 +215,11 @@ public struct ContainerModel: Sendable {
       if running[place].health != .unhealthy { setSuspect(true, at: place) }
     }
     return task
+  }
+
+  mutating func kill(_ task: TaskID) {
+    guard let place = running.firstIndex(where: { $0.task == task && $0.isRunning }) else { return }
+    running[place].condition = .exited(code: 137, outOfMemory: false, message: "")
   }
 
   /// The kernel kills a service's containers for their memory.

@@ -17,7 +17,7 @@ extension ClusterSimulation {
     let isUnseen = orphanedStarts.contains(task.id) && newestState?.tasks.has(task.id) != true
     if isExcused(.dataStaysWithTask, by: [.lateStart: isUnseen]) { return }
     let user = VolumeUser(
-      task: task, machine: index, mounts: launch.template.mounts.filter { $0.kind != .bind },
+      task: task, machine: index, mounts: launch.template.mounts.filter { $0.kind != .bind && !$0.isShared },
       placedAt: volumes.placements[task.id] ?? now
     )
     volumes.hosts[index].users[task.id] = user

@@ -85,6 +85,7 @@ extension ClusterSimulation {
     let time: Duration =
       switch step.work {
       case .send(_, false), .backUp(_, .first), .restore, .export: .seconds(2)
+      case .fill(let job) where !job.isLast: .seconds(2)
       default: .milliseconds(400)
       }
     schedule(.notice(machine: index), after: time)
@@ -129,20 +130,24 @@ extension ClusterSimulation {
     if machines[index].containers.isDown, !step.storage.isEmpty {
       work.outcome = mayFail ? Self.engineDown : nil
     } else if containers(blocking: step, on: index).isEmpty {
-      work.outcome = complete(step, on: index)
+      let outcome = complete(&work, on: index)
+      work.outcome = outcome
     }
     guard work.outcome == nil else { return }
     work.attempts += 1
     if mayFail, work.attempts >= 12 {
       work.outcome = BackupOutcome(.failed, "the volume is in use, or the receiver does not answer")
     }
-    work.endsAt = now + .seconds(2)
-    schedule(.notice(machine: index), after: .seconds(2))
+    let pause: Duration = work.row != nil && work.attempts == 1 ? .milliseconds(300) : .seconds(2)
+    work.endsAt = now + pause
+    schedule(.notice(machine: index), after: pause)
   }
 
   func containers(blocking step: VolumeStep, on index: Int) -> [VolumeUser] {
     switch step.work {
     case .send(_, true), .backUp(_, .last):
+      step.storage.flatMap { users(of: $0.source, on: index, writing: true) }
+    case .fill(let job) where job.isLast:
       step.storage.flatMap { users(of: $0.source, on: index, writing: true) }
     case .install, .setAside: step.storage.flatMap { users(of: $0.source, on: index) }
     default: []
@@ -150,11 +155,13 @@ extension ClusterSimulation {
   }
 
   /// Nil if it has to be tried again.
-  private mutating func complete(_ step: VolumeStep, on index: Int) -> BackupOutcome? {
+  private mutating func complete(_ work: inout VolumeHost.Work, on index: Int) -> BackupOutcome? {
+    let step = work.step
     let names = step.storage.map(\.source)
     switch step.work {
     case .findRepository: break
     case .export(let job): return perform(job, on: index)
+    case .fill(let job): return fill(job, &work, on: index)
     case .receive: for name in names { volumes.hosts[index].create(name) }
     case .backUp(let job, let pass):
       noteOutsideEffect("writes to a volume's repository")

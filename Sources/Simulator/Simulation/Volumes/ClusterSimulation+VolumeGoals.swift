@@ -6,6 +6,7 @@ extension ClusterSimulation {
   /// Describes unfinished work on volumes, or a service that waits without a reason; nil if there is neither.
   func volumeShortfall(_ state: State) -> String? {
     guard volumes.isActive else { return nil }
+    if let shortfall = sharingShortfall(state) { return shortfall }
     if let copy = state.staleCopies.values.first { return "\(copy.node) has not set its old data aside" }
     let waiting = waitingServices(in: state)
     if let (name, lack) = waiting.first(where: { !hasReasonToWait($0.name, in: state) }) {

@@ -5,7 +5,7 @@ extension VolumeLayout {
   package static let stackName = "files"
 
   /// The stacks that are made from layouts. They are not part of the site.
-  static let stackNames = [stackName, ExampleStack.staging, ExampleStack.lost]
+  static let stackNames = [stackName, ExampleStack.staging, ExampleStack.lost, ExampleStack.gallery]
 
   package var stack: Stack { stack(named: Self.stackName) }
 
@@ -65,7 +65,7 @@ extension ServiceName {
 }
 
 extension TaskLaunch {
-  var isOfLayoutJob: Bool { task.service.stack == VolumeLayout.stackName && template.healthcheck == nil }
+  var isOfLayoutJob: Bool { task.service.isOfLayout && template.healthcheck == nil }
 }
 
 extension ContainerObservation {

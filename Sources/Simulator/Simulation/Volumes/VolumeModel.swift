@@ -18,6 +18,8 @@ struct VolumeHost: Sendable {
     let beganAt: Instant
     var endsAt: Instant
     var attempts = 0
+    /// The commit with which a fill's last pass ends.
+    var row: UInt64?
     var outcome: BackupOutcome?
   }
 

@@ -90,6 +90,7 @@ extension EpisodeDrawing {
     case .file(let host, .missing):
       guard let member = site.layout?.members.first(where: \.bindsFile) else { return nil }
       return once(30).at(500, ask: .volume(.move, of: member.name)).at(4_000 + length, .file(host, .present))
+    case .mount(let host, let fault): return episode(around: fault, on: host)
     case .repository(.down): return lasting(6, until: .repository(.up))
     case .repository(.hang):
       let episode = once(3).at(0, ask: .database(.protect)).at(1_000, ask: .database(.backup))

@@ -63,6 +63,7 @@ extension EpisodeDrawing {
       return ask(10).at(-2_000 - dice.below(6_000, "first routes"), ask: .route(dice.pick(others, "before")))
         .at(50 + dice.below(anyOf: [1_500, 8_000], "next routes"), ask: .route(dice.pick(others, "after")))
     case .team(let request): return episode(around: request)
+    case .shared(let request): return episode(around: request)
     case .exports(let request): return episode(around: request)
     case .network(.enable):
       guard !site.has(.network) else { return nil }

@@ -12,11 +12,12 @@ struct EpisodeDrawing: Sendable {
   let machine: Target
   let database: String?
 
-  init(site: SiteDrawing, dice: Dice) {
+  /// - Parameter isOfExample: whether it must be about the example's database.
+  init(site: SiteDrawing, dice: Dice, isOfExample: Bool = false) {
     self.site = site
     self.dice = dice
     machine = .named(dice.pick(site.dataNodes, "machine").name)
-    database = dice.pick([nil] + site.stackNames.map { Optional($0) }, "database")
+    database = isOfExample ? nil : dice.pick([nil] + site.stackNames.map { Optional($0) }, "database")
   }
 
   /// One incident of every kind that a scenario can have.
@@ -77,6 +78,7 @@ struct EpisodeDrawing: Sendable {
     case .firewall: return FirewallFault.allCases.map { .firewall(machine, $0) }
     case .clients: return ClientFault.allCases.map { .clients(victim, $0) }
     case .file: return FileFault.allCases.map { .file(machine, $0) }
+    case .mount: return MountFault.allCases.map { .mount(host, $0) }
     case .repository: return RepositoryFault.allCases.map { .repository($0) }
     case .restore: return [.restore(.all)]
     case .deploy: return requests([deployment])
@@ -102,6 +104,7 @@ struct EpisodeDrawing: Sendable {
       let witness = Target.named(site.nodes[site.nodes.count - 1].name)
       return requests([.remove(dice.pick([anyMachine, witness], "removed"))])
     case .release: return requests([.release])
+    case .shared: return requests(SharingRequest.allCases.map { .shared($0) })
     case .exports: return requests(ExportRequest.allCases.map { .exports($0) })
     case .admin, .deployer: return requests([.team(teamRequest(by: verb))])
     case .route: return requests(RouteRequest.allCases.map { .route($0) })

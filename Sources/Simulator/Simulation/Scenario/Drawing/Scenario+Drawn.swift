@@ -30,9 +30,21 @@ extension Scenario {
   /// A random scenario: a site, its load, overlapping operations and faults, and then a fault-free period in which
   /// the cluster must converge, or else a long one in which a minority stays broken.
   /// The seed determines all of it, identically on every machine.
-  public static func drawn(seed: UInt64, within limits: Limits = Limits()) -> Scenario {
+  ///
+  /// - Parameter sharesVolumes: gives it shared volumes if its site allows that. One seed in eight has them anyway.
+  public static func drawn(seed: UInt64, within limits: Limits = Limits(), sharesVolumes: Bool = false)
+    -> Scenario
+  {
     let featured = FeaturedRequest.drawn(seed: seed, limits: limits)
-    let site = featured?.site ?? SiteDrawing(seed: seed, limits: limits)
+    var site = featured?.site ?? SiteDrawing(seed: seed, limits: limits)
+    let requests = featured?.episode.steps.flatMap(\.incidents) ?? []
+    // The previous release has no shared volumes, and the featured request must find the site that it was drawn for.
+    if sharesVolumes || site.dice.isOne(in: 8, "sharing"), limits.allowsSetting(.sharing(.later)),
+      !site.hasUpgrade,
+      !requests.contains(.operate(.network(.enable), via: nil))
+    {
+      site.addSharing(mayBeFromStart: !requests.contains { $0.isRequest && StoryTopic.volumes.concerns($0) })
+    }
     let schedule = ScheduleDrawing(site: site, limits: limits)
     var scenario = Scenario(name: "drawn-\(seed)")
     scenario.nodes = site.nodes

@@ -5,11 +5,16 @@ extension Scenario {
   /// A random scenario of two to four requests and faults of one resource, close together, on a settled cluster.
   ///
   /// A long scenario spreads its episodes over all resources, so it seldom puts three of one resource side by side.
-  public static func shortStory(seed: UInt64) -> Scenario {
+  ///
+  /// - Parameter sharesVolumes: chooses the topic of shared volumes, which one seed in twelve has anyway.
+  public static func shortStory(seed: UInt64, sharesVolumes: Bool = false) -> Scenario {
     let dice = Dice(chance: Chance(seed), domain: .scenario).own("story")
-    let topic = StoryTopic.allCases[dice.weighted(StoryTopic.allCases.map(\.weight), "topic")]
+    let topic =
+      sharesVolumes || dice.isOne(in: 12, "sharing")
+      ? .sharedVolumes : StoryTopic.allCases[dice.weighted(StoryTopic.allCases.map(\.weight), "topic")]
     let tolerance = dice.pick([Tolerance.shortest, .standard], "tolerance")
-    let site = topic.site(seed: seed, tolerance: tolerance)
+    var site = topic.site(seed: seed, tolerance: tolerance)
+    if topic == .sharedVolumes { site.addSharing(mayBeFromStart: true) }
     let story = StoryDrawing(topic: topic, site: site)
     var scenario = Scenario(name: "story-\(seed)")
     scenario.nodes = site.nodes
@@ -69,7 +74,9 @@ private struct StoryDrawing {
         .filter { topic.concerns($0.element) && drawing.episode(around: $0.element) != nil }
         .map { (verb: verb, place: $0.offset) }
     }
-    var episodes: [Episode] = []
+    // Most stories of shared volumes need a fill or a second stack to meet.
+    let first: SharingRequest = drawing.site.settings.contains(.sharing(.later)) ? .share : .attach
+    var episodes = [drawing.episode(around: first)].compactMap(\.self)
     for number in 0..<drawing.dice.pick([2, 3, 3, 4, 4], "episodes") {
       var own = drawing
       own.dice = drawing.dice.own("episode", number)

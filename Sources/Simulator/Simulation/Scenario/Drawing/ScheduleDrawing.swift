@@ -75,6 +75,7 @@ struct ScheduleDrawing: Sendable {
     // No further episode has a step before this time.
     var calm = featured.map { $0.lead + (site.layout == nil ? 500 : 2_000) } ?? 0
     timed += featured?.steps(from: start + calm) ?? []
+    timed += sharingSteps(from: start + calm)
     for (number, role) in roles.enumerated() {
       let drawing = EpisodeDrawing(site: site, dice: dice.own("episode", number))
       guard var episode = draw("first", drawing, { $0.role == role }) else { continue }
@@ -87,6 +88,16 @@ struct ScheduleDrawing: Sendable {
       if episode.needsCalm { calm = earliest }
     }
     return ended(timed)
+  }
+
+  private func sharingSteps(from earliest: Int) -> [Episode.Step] {
+    var drawing = EpisodeDrawing(site: site, dice: dice.own("sharing"), isOfExample: true)
+    return drawing.sharingEpisodes.enumerated().flatMap { number, episode -> [Episode.Step] in
+      drawing.dice = dice.own("sharing episode", number)
+      var episode = episode
+      episode.steps += overlap(with: episode, drawing) + interruption(of: episode, drawing)
+      return episode.steps(from: earliest + 1_000 + episode.lead + drawing.dice.below(12_000, "time"))
+    }
   }
 
   /// An episode of an enabled kind, or of any if none of those fits.

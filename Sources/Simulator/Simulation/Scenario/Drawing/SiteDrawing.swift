@@ -35,6 +35,14 @@ struct SiteDrawing: Sendable {
     if limits.allowsIncident(.operate(.stack(.deploy(first)), via: nil)) { layout = first }
   }
 
+  /// Adds shared volumes and the settings that they need. All other draws of the site stay as they are.
+  mutating func addSharing(mayBeFromStart: Bool) {
+    if !has(.network) { settings.append(.network) }
+    if !hasStore { settings.append(.volume) }
+    settings.append(
+      .sharing(mayBeFromStart && dice.isOne(in: 2, "shared from the start") ? .fromStart : .later))
+  }
+
   func has(_ key: Key) -> Bool { settings.contains { $0.key == key } }
 
   /// Whether the managers begin with the previous release.
@@ -100,6 +108,8 @@ struct SiteDrawing: Sendable {
     case .tightMemory: (8, [.tightMemory])
     case .scheduler: (5, SchedulerKind.allCases.map { .scheduler($0) })
     case .anonymousVolumes: (4, [.kept, .kept, .kept, .disposable].map { .anonymousVolumes($0) })
+    // See `addSharing`.
+    case .sharing: nil
     }
   }
 

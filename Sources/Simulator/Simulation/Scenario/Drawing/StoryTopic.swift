@@ -9,6 +9,8 @@ enum StoryTopic: CaseIterable, Sendable {
   case services, routes, volumes, ingress, managers, caches, exports
   /// The commands of two stacks' deployers and their admin.
   case roles
+  /// Their mounts and fills, and the operations that replace their database's data.
+  case sharedVolumes
 
   /// The database protocol has the most kinds of steps, and the most to lose.
   var weight: UInt64 {
@@ -16,6 +18,8 @@ enum StoryTopic: CaseIterable, Sendable {
     case .replication: 6
     case .fencing, .volumes, .services: 2
     case .databaseData, .routes, .ingress, .managers, .caches, .exports, .roles: 1
+    // `Scenario.shortStory` draws it separately.
+    case .sharedVolumes: 0
     }
   }
 
@@ -28,7 +32,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .volumes: site.hasStore || site.layout != nil
     case .ingress: site.has(.ingress)
     case .roles: site.has(.deployers)
-    case .databaseData, .services, .caches, .exports: true
+    case .databaseData, .services, .caches, .exports, .sharedVolumes: true
     }
   }
 
@@ -50,12 +54,13 @@ enum StoryTopic: CaseIterable, Sendable {
     case .snapshotEntries, .entriesKept, .chunkBytes, .inFlight, .uncommittedBytes, .transferAfter:
       self == .managers
     case .rehearsal: self == .exports
-    case .program, .certificate: false
+    case .program, .certificate, .sharing: false
     }
   }
 
   func concerns(_ incident: Incident) -> Bool {
-    switch incident {
+    if self == .sharedVolumes, Self.meetsSharedVolumes(incident) { return true }
+    return switch incident {
     case .operate(let operation, _): Self.topics(of: operation).contains(self)
     case .cut, .isolate: true
     case .kill, .reboot: self != .fencing
@@ -70,8 +75,23 @@ enum StoryTopic: CaseIterable, Sendable {
     case .internet: self == .replication || self == .ingress
     case .varnish: self == .caches
     case .file: self == .volumes
+    case .mount: self == .sharedVolumes
     case .repository: [.databaseData, .volumes, .exports].contains(self)
     case .heal, .healLink, .start, .resume, .thaw, .snapshot, .install, .restore: false
+    }
+  }
+
+  /// The incidents of other topics that mounts and fills have to cope with.
+  private static func meetsSharedVolumes(_ incident: Incident) -> Bool {
+    switch incident {
+    case .operate(.database(let request, _), _):
+      [.promote, .restore, .restoreToTime, .copy, .upgrade, .rollBackUpgrade].contains(request)
+    case .operate(.volume(let request, _, _), _): [.move, .release, .backup].contains(request)
+    case .operate(.takeOver, _), .operate(.drain, _), .operate(.forget, _), .operate(.rollBackStack, _),
+      .freeze,
+      .revert(_, .database), .recover, .docker(_, .down), .haproxy(_, .down), .postgres(_, .crash):
+      true
+    default: false
     }
   }
 
@@ -83,6 +103,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .deploy, .scale, .rollBack, .rollBackStack, .restart, .network, .label: [.services]
     case .route: [.routes]
     case .team: [.roles]
+    case .shared: [.sharedVolumes]
     case .volume, .stack, .release, .evacuate: [.volumes]
     case .cluster, .cancel: [.databaseData, .volumes]
     case .drain, .activate, .forget: [.replication, .services, .volumes, .ingress]

@@ -45,6 +45,7 @@ extension Incident {
     case .haproxy(let target, let fault): "haproxy \(target.text) \(fault.rawValue)"
     case .firewall(let target, let fault): "firewall \(target.text) \(fault.rawValue)"
     case .file(let target, let fault): "file \(target.text) \(fault.rawValue)"
+    case .mount(let target, let fault): "mount \(target.text) \(fault.rawValue)"
     case .repository(let fault): "repository \(fault.rawValue)"
     case .clients(let target, let fault): "clients \(target.text) \(fault.rawValue)"
     case .restore(let target): "restore \(target.text)"
@@ -106,6 +107,7 @@ extension Operation {
     case .volume(let operation, let subject, let node):
       Self.words("volume", operation.rawValue, subject, node.map { "on \($0.text)" })
     case .stack(let operation): "stack \(operation.text)"
+    case .shared(let request): "shared \(request.rawValue)"
     case .exports(let request): "exports \(request.rawValue)"
     case .team(let request): request.text
     case .route(let request): "route \(request.rawValue)"

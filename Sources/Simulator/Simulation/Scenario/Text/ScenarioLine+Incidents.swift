@@ -15,6 +15,7 @@ enum Verb: String, CaseIterable {
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
     database, volume, stack, cluster, operation, tolerance, route, exports
   case admin, deployer
+  case mount, shared
 }
 
 enum ClockFault: String, CaseIterable {
@@ -98,9 +99,10 @@ extension ScenarioLine {
     case .firewall: return .firewall(try target(), try choice("a fault of the firewall"))
     case .clients: return .clients(try target(), try choice("a fault of the clients' connections"))
     case .file: return .file(try target(), try choice("a state of the bound file"))
+    case .mount: return .mount(try target(), try choice("a fault of the mounts"))
     case .repository: return .repository(try choice("a state of the repository"))
     case .restore: return .restore(try target())
-    case .admin, .deployer: return try request(verb)
+    case .admin, .deployer, .shared: return try request(verb)
     case .label, .rollback, .rollbackStack, .restartService, .takeOver, .tolerance, .route, .exports:
       return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
@@ -274,6 +276,7 @@ extension ScenarioLine {
       try keyword("cancel")
       return .cancel(
         isAtArgument ? try choice("a kind of operation", ClusterOperation.Kind.self).rawValue : nil)
+    case .shared: return .shared(try choice("a request about shared volumes"))
     case .exports: return .exports(try choice("a request about the cluster's backup"))
     case .admin, .deployer: return .team(try teamRequest(by: verb))
     case .route: return .route(try choice("a change of the routes"))

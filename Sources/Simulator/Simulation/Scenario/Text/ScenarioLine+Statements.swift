@@ -98,6 +98,7 @@ extension ScenarioLine {
       case .tightMemory: try flag(.tightMemory, "tight")
       case .scheduler: .scheduler(try choice("a kind of scheduler"))
       case .anonymousVolumes: .anonymousVolumes(try choice("a kind of anonymous volumes"))
+      case .sharing: .sharing(try choice("when the volume is shared"))
       }
     try finish()
     return setting
@@ -232,6 +233,7 @@ extension Scenario.ScenarioSetting {
     case scheduler
     case deployers
     case anonymousVolumes = "anonymous-volumes"
+    case sharing
   }
 
   var key: Key {
@@ -270,6 +272,7 @@ extension Scenario.ScenarioSetting {
     case .tightMemory: .tightMemory
     case .scheduler: .scheduler
     case .anonymousVolumes: .anonymousVolumes
+    case .sharing: .sharing
     case .deployers: .deployers
     case .program: .program
     }
@@ -307,6 +310,7 @@ extension Scenario.ScenarioSetting {
       case .deployers: "plain"
       case .scheduler(let kind): kind.rawValue
       case .anonymousVolumes(let kind): kind.rawValue
+      case .sharing(let start): start.rawValue
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"
