@@ -16,7 +16,7 @@ package struct JuiceFS: Sendable {
 
   /// The format stores this address, and is copied to other stacks. So the address names nothing: the environment has
   /// the socket, and the relay has the database and the login.
-  private static let address = "postgres:///?application_name=juicefs"
+  private static let address = "postgres:///juicefs"
   private static let formatAttempts = 5
 
   private let program: String
@@ -64,7 +64,7 @@ package struct JuiceFS: Sendable {
       // The relay answers when the database is back. The retries set how long a flush waits: (60 + 2)² / 2 seconds.
       ["--get-timeout", "1h", "--put-timeout", "1h", "--io-retries", "60"],
     ]
-    var mount = command(["mount"] + options.joined() + [Self.address + "&max_idle_conns=8", mountPoint])
+    var mount = command(["mount"] + options.joined() + [Self.address + "?max_idle_conns=8", mountPoint])
     // With this variable the process serves the mount itself, and does not start and restart a child (cmd/mount.go).
     mount.environment["JFS_SUPERVISOR"] = "tercet"
     // The session's ID marks its locks. JuiceFS makes no record of a session whose ID it is given (pkg/meta/base.go).
