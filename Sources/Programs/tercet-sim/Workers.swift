@@ -9,7 +9,7 @@ struct Workers: ParsableCommand {
     discussion: """
       Each seed cuts, restarts and shuts down nodes, deploys, purges and removes a worker, on a network that loses, \
       repeats and delays frames. No worker may learn another task's secrets, every acknowledged purge must reach its \
-      cache, and the cluster must converge.
+      cache, and the cluster must converge. Every second seed also has a shared volume, whose mounts crash.
 
       With --nodes it measures the traffic between nodes and the leader's scheduling pass instead.
 
@@ -40,7 +40,8 @@ struct Workers: ParsableCommand {
     if let nodes { return try measure(nodes: nodes, tasks: tasks ?? nodes * 40) }
     var failed = 0
     for seed in (0..<seeds).lazy.map({ fromSeed &+ $0 }) {
-      var run = WorkerRun(workers: 3, services: 3, replicas: 3, seed: seed)
+      var run = WorkerRun(
+        workers: 3, services: 3, replicas: 3, seed: seed, sharesVolume: seed.isMultiple(of: 2))
       run.runFaults()
       guard let failure = run.failure else { continue }
       failed += 1

@@ -8,7 +8,8 @@ struct WorkerTests {
     "they converge after faults, and no worker learns another task's secrets", .slow,
     arguments: UInt64(1)...20)
   func faults(seed: UInt64) {
-    var run = WorkerRun(workers: 3, services: 3, replicas: 3, seed: seed)
+    var run = WorkerRun(
+      workers: 3, services: 3, replicas: 3, seed: seed, sharesVolume: seed.isMultiple(of: 2))
     run.runFaults()
     #expect(run.failure == nil)
   }

@@ -32,6 +32,8 @@ struct WorkerCluster: Sendable {
 
   var hosts: [Host]
   var random: RandomSource
+  /// Nil without a shared volume.
+  var sharing: WorkerSharing?
   /// Whether frames are lost, repeated and delayed.
   var isUnreliable = false
   private(set) var now = Instant.origin + .seconds(1)
@@ -49,7 +51,8 @@ struct WorkerCluster: Sendable {
   static let confidential = "confidential"
   private static let confidentialBytes = Array(confidential.utf8)
 
-  init(workers: Int, seed: UInt64) {
+  init(workers: Int, seed: UInt64, sharesVolume: Bool) {
+    sharing = sharesVolume ? WorkerSharing() : nil
     random = RandomSource(seed: seed)
     let peers = ["a", "b", "c"].enumerated().map {
       Manager.Peer(id: NodeID(UInt64($0 + 1)), name: $1, zone: $1)
@@ -60,6 +63,7 @@ struct WorkerCluster: Sendable {
         name: name, zone: place < 3 ? name : peers[place % 2].zone, address: "10.0.0.\(place + 1)")
       node.runsContainers = place != 2
       node.runsBalancer = place != 2
+      if sharesVolume { node.runsDatabases = place == WorkerSharing.databaseHost }
       node.cache = place == 2 ? nil : name
       let id = place < 3 ? peers[place].id : NodeID(NodeID.firstWorker + UInt64(place))
       var configuration = Manager.Configuration(cluster: "simulated", id: id, node: node, managers: peers)
@@ -95,6 +99,7 @@ struct WorkerCluster: Sendable {
     }
     carryOut(effects, of: place)
     guard configuration.node.runsContainers else { return }
+    if let sharing { tell(place, .observed(sharing.mountObservation(on: place))) }
     tell(place, .observed(.containers(hosts[place].containers)))
     var cache = CacheObservation(cache: hosts[place].name, isReachable: true, instance: "1")
     cache.settledThrough = .max
@@ -168,10 +173,15 @@ struct WorkerCluster: Sendable {
       case .send(let peer, let frame): places[peer].map { send(frame, from: place, to: $0) }
       case .answer(let token, let answer): answers[token] = answer
       case .perform(let id, let action):
+        checkSharing(before: action, on: place)
         queue.add(.finish(host: place, life: hosts[place].life, id, action), at: now + .milliseconds(50))
       case .halted(let reason): fail("\(hosts[place].name) halted: \(reason)")
       case .assertionFailed(let invariant): fail("on \(hosts[place].name), this is false: \(invariant)")
       case .event(let event) where event.kind == .frameIgnored: fail(event.reason.encoded)
+      case .configureDrivers(let settings) where place == WorkerSharing.databaseHost:
+        for seen in settings.databases.compactMap({ sharing?.serverObservation(of: $0) }) {
+          tell(place, .observed(seen))
+        }
       case .configureDrivers, .managers, .renewLease, .renewIngressLease, .changed, .event: break
       }
     }
@@ -200,13 +210,26 @@ struct WorkerCluster: Sendable {
     }
   }
 
+  private mutating func checkSharing(before action: Action, on place: Int) {
+    switch action {
+    case .mount(let mount) where sharing?.refuses(mount) ?? true:
+      fail("\(hosts[place].name) mounts \(mount.id.source) without its login")
+    case .runTask(let launch)
+    where launch.task.service == WorkerSharing.service && launch.sharedMounts.isEmpty:
+      fail("\(launch.task.containerName) starts without its shared volume")
+    default: break
+    }
+  }
+
   private mutating func finish(_ action: Action, _ id: Manager.ActionID, on place: Int) {
+    for observation in sharing?.carryOut(action, on: place) ?? [] { step(place, .observed(observation)) }
     var seen: [Observation] = []
     switch action {
     case .runTask(let launch):
       let expected = "\(launch.task.service) \(launch.template.image)"
-      if launch.secrets.map(\.content.text) != [expected] || launch.template.environment["TOKEN"] != expected
-      {
+      let hasOwnSecret =
+        launch.secrets.map(\.content.text) == [expected] && launch.template.environment["TOKEN"] == expected
+      if !hasOwnSecret, launch.task.service != WorkerSharing.service {
         fail("\(launch.task.containerName) starts without the secret or the environment of its revision")
       }
       var container = ContainerObservation(
@@ -215,10 +238,16 @@ struct WorkerCluster: Sendable {
         condition: .running,
         health: .unchecked)
       container.address = launch.network?.address.description ?? "172.17.0.2"
+      container.sharedMounts = launch.sharedMounts.map { _ in sharing?.readyInstance(on: place) ?? "ended" }
       hosts[place].containers = hosts[place].containers.filter { $0.task != launch.task.id } + [container]
       seen = [.containers(hosts[place].containers)]
     case .removeTask(let task, _, _):
       hosts[place].containers.removeAll { $0.task == task }
+      seen = [.containers(hosts[place].containers)]
+    case .killTask(let task, _):
+      for index in hosts[place].containers.indices where hosts[place].containers[index].task == task {
+        hosts[place].containers[index].condition = .exited(code: 137, outOfMemory: false, message: "")
+      }
       seen = [.containers(hosts[place].containers)]
     case .balance(let balancing):
       seen = [
@@ -261,6 +290,9 @@ extension State {
         return "the environment of \(name)"
       }
     }
-    return nil
+    let uninvited = sharedVolumes.values.first {
+      !$0.store.password.isEmpty && !sharedSources(on: node).contains($0.source)
+    }
+    return uninvited.map { "the password of \($0.source)" }
   }
 }

@@ -23,8 +23,10 @@ public struct WorkerRun: Sendable {
   public var failure: String? { cluster.failure }
 
   /// Joins the workers, enables the network, deploys the services and waits until all tasks run.
-  public init(workers: Int, services: Int, replicas: Int, seed: UInt64) {
-    cluster = WorkerCluster(workers: workers, seed: seed)
+  ///
+  /// - Parameter sharesVolume: adds a stack whose replicas have a shared volume.
+  public init(workers: Int, services: Int, replicas: Int, seed: UInt64, sharesVolume: Bool = false) {
+    cluster = WorkerCluster(workers: workers, seed: seed, sharesVolume: sharesVolume)
     self.services = services
     self.replicas = replicas
     cluster.run(for: .seconds(6))
@@ -40,6 +42,7 @@ public struct WorkerRun: Sendable {
     cluster.run(for: .seconds(1))
     cluster.submit(.network(.enable(NetworkSettings())))
     cluster.run(for: .seconds(2))
+    if sharesVolume { cluster.submit(.deploy(WorkerSharing.stack)) }
     deploy()
     settle()
   }
@@ -108,6 +111,7 @@ public struct WorkerRun: Sendable {
           place, .purge([.init(token: token, origin: "door", purges: [.address(host: nil, path: path)])]))
         purges.append((token, path))
       }
+      if cluster.sharing != nil, step.isMultiple(of: 8) { crashMount(on: place) }
       keys.step(in: &cluster)
       actAsHosts()
       cluster.run(for: .milliseconds(cluster.random.int(50...1_500)))
@@ -122,6 +126,11 @@ public struct WorkerRun: Sendable {
       }
     }
     if cluster.state?.network?.encryption != .on { cluster.fail("the network is not encrypted") }
+  }
+
+  private mutating func crashMount(on place: Int) {
+    cluster.sharing?.crashMount(on: place)
+    if let seen = cluster.sharing?.mountObservation(on: place) { cluster.tell(place, .observed(seen)) }
   }
 
   private mutating func move(_ place: Int, to address: String) {
@@ -185,7 +194,10 @@ public struct WorkerRun: Sendable {
 
   private var shortfall: String? {
     guard let state = cluster.state else { return "there is no leader" }
-    guard state.tasks.count == services * replicas + 1 else { return "there are \(state.tasks.count) tasks" }
+    let sharers = cluster.sharing == nil ? 0 : WorkerSharing.replicas
+    guard state.tasks.count == services * replicas + 1 + sharers else {
+      return "there are \(state.tasks.count) tasks"
+    }
     if let (name, _) = state.services.first(where: { $1.rollout?.isMoving == true }) {
       return "\(name) is being updated"
     }
@@ -199,6 +211,7 @@ public struct WorkerRun: Sendable {
         return "\(host.name) is drained or lost"
       }
       if let fault = networkShortfall(of: host) { return "\(host.name) \(fault)" }
+      if let fault = mountShortfall(on: place) { return "\(host.name) \(fault)" }
       guard let own = host.worker?.state else { continue }
       let expected = projection.state(for: host.name)
       guard
@@ -211,6 +224,15 @@ public struct WorkerRun: Sendable {
       else { return "the state of \(host.name) is not its part of the leader's" }
     }
     return nil
+  }
+
+  private func mountShortfall(on place: Int) -> String? {
+    let users = cluster.hosts[place].containers.filter { $0.isOf(WorkerSharing.service) }
+    guard let sharing = cluster.sharing, !users.isEmpty else { return nil }
+    guard let instance = sharing.readyInstance(on: place),
+      users.allSatisfy({ $0.isRunning && $0.sharedMounts == [instance] })
+    else { return "has a container without a ready mount" }
+    return sharing.hasRouteToDatabase(on: place) ? nil : "has no route for its mount"
   }
 
   private func networkShortfall(of host: WorkerCluster.Host) -> String? {
