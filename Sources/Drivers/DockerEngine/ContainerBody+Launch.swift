@@ -88,6 +88,9 @@ extension MountBody {
     case .temporary:
       self.init(type: "tmpfs", source: nil, target: mount.target, isReadOnly: mount.isReadOnly)
       temporary = mount.options.map { ["SizeBytes": $0.sizeBytes, "Mode": Int64($0.permissions)] }
+    case .volume where mount.isShared:
+      // The source is a path by now: see `TaskLaunch.binding`. This kind of bind mount never creates its source.
+      self.init(type: "bind", source: source, target: mount.target, isReadOnly: mount.isReadOnly)
     case .volume(let options):
       let name = mount.options?.driver ?? (options.isEmpty ? nil : "local")
       let labels = (mount.options?.labels.dictionary ?? [:]).merging(Labels.shared(launch)) { _, own in own }

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Glibc
+internal import Synchronization
 internal import Timing
 
 extension DockerEngine {
@@ -22,6 +23,7 @@ extension DockerEngine {
       name: String(details.name.drop { $0 == "/" }), container: details.id,
       condition: try await condition(details), health: details.health)
     observation.startedMilliseconds = Timestamp.milliseconds(details.state.startedAt) ?? 0
+    observation.sharedMounts = Labels.sharedMounts(in: details.config.labels ?? [:])
     if observation.hasExited { await archiveExit(of: details, observation.condition) }
     guard observation.condition == .running else { return Inspection(observation: observation) }
     observation.address = details.networkSettings?.address(in: details.hostConfig?.networkMode)
@@ -58,7 +60,9 @@ extension DockerEngine {
   /// Why a container ended: its exit code, what killed it, and its last lines of output.
   private func message(_ details: ContainerDetails) async -> FailureText {
     let state = details.state
+    let wasKilled = state.exitCode == 128 + SIGKILL && killedContainers.withLock { $0.contains(details.id) }
     let causes: [FailureText] = [
+      wasKilled ? "killed because the mount of its shared volume ended" : "",
       state.isOutOfMemory ? "out of memory" : "", "\(quoting: details.redaction.apply(to: state.error))",
     ]
     var output = ""

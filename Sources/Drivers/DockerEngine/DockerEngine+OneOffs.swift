@@ -41,7 +41,9 @@ extension DockerEngine {
     let name = Self.oneOffName(given.task.service, given.task.id)
     var prepared = try await preparingNetworks(of: given)
     prepared.template.image = try await ensureImage(prepared.imageRequest)
-    let launch = try substitutingSwarmSocket(in: try secrets.provide(for: prepared))
+    let serving = try await servingMounts(of: prepared)
+    try await seed(serving, of: prepared, from: prepared.template.image)
+    let launch = try substitutingSwarmSocket(in: try secrets.provide(for: prepared.binding(serving)))
     let body = try await addingLogRotation(to: ContainerBody(launch, running: command))
     let create = try EngineRequest(
       .post, "/containers/create", query: ["name": name], what: "make the container \(name)"

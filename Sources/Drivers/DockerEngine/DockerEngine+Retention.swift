@@ -89,11 +89,13 @@ struct HolderBody: Encodable {
   var labels: [String: String]
   var entrypoint = ["/never-started"]
   var hasNoNetwork = true
+  var hostConfig: [String: [MountBody]]?
 
   enum CodingKeys: String, CodingKey {
     case image = "Image"
     case labels = "Labels"
     case entrypoint = "Entrypoint"
     case hasNoNetwork = "NetworkDisabled"
+    case hostConfig = "HostConfig"
   }
 }

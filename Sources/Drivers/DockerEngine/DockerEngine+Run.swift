@@ -51,40 +51,60 @@ extension DockerEngine {
 
   private func run(_ launch: TaskLaunch, _ checkVolumes: @Sendable () async throws -> Void) async throws {
     let name = launch.task.containerName
+    var launch = launch
     // The engine blocks this request while it starts the container, perhaps for an earlier manager process.
     if let container = try await details(of: name, within: Self.launchLimit) {
-      if container.state.status == "created" {
-        try await checkVolumes()
-        // A reboot since its creation has emptied the tmpfs.
-        _ = try secrets.provide(for: launch)
+      switch container.state.status {
+      case "removing":
+        // The container is being removed by hand; the task gets a new one.
+        try await waitUntilGone(container.id, named: name)
+      case "created":
+        try requireOwn(container, launch)
+        let serving = try await servingMounts(of: launch)
+        if container.binds(serving) {
+          try await seed(serving, of: launch, from: nil)
+          try await checkVolumes()
+          // A reboot since its creation has emptied the tmpfs.
+          _ = try secrets.provide(for: launch)
+          return try await start(container, launch)
+        }
+        let inherited = try await discard(container, of: launch)
+        launch.inheritableVolumes.removeAll { volume in inherited.contains { $0.target == volume.target } }
+        launch.inheritableVolumes += inherited
+      default: return try await start(container, launch)
       }
-      guard container.state.status == "removing" else { return try await start(container, launch) }
-      // The container is being removed by hand; the task gets a new one.
-      try await waitUntilGone(container.id, named: name)
     }
     // The watch reports such a task as ended.
     guard await archive?.hasStarted(launch.task.id) != true else { return }
-    var launch = launch
     guard let image = try await heldImage(launch.imageRequest) else {
       throw DockerError.imageMissing(image: launch.template.imageKey)
     }
     launch.template.image = image.reference
+    let serving = try await servingMounts(of: launch)
+    try await seed(serving, of: launch, from: image.reference)
     launch = try await mountingInheritedVolumes(launch, imageVolumes: image.details.volumes)
     try await checkVolumes()
     try await keepingNetworks(of: launch.task.service.stack) { [launch] in
       for network in launch.networks { try await ensureNetwork(network, launch) }
-      try await start(try await made(try secrets.provide(for: launch)), launch)
+      let container = try await made(try secrets.provide(for: launch), binding: serving)
+      // An earlier manager process may have created it just now.
+      guard container.binds(serving) || container.state.status != "created" else {
+        throw DockerError.refused(
+          what: "start the container \(name)", status: 409,
+          reason: "it has an earlier mount of a shared volume")
+      }
+      try await start(container, launch)
     }
   }
 
   /// Creates the container, or waits for its creation. If the name is taken but cannot be inspected, the
   /// engine is still creating it for an earlier manager process.
-  private func made(_ launch: TaskLaunch) async throws -> ContainerDetails {
+  private func made(_ launch: TaskLaunch, binding serving: [ServingMount]) async throws -> ContainerDetails {
     let name = launch.task.containerName
     let container = try await waitFor(
       every: .milliseconds(500), within: .nanoseconds(Self.launchLimit.nanoseconds)
     ) {
-      try await create(launch)
+      try await create(launch, binding: serving)
       return try await details(of: name, within: Self.launchLimit)
     }
     guard let container else {
@@ -97,13 +117,17 @@ extension DockerEngine {
   /// Starts an existing container, resuming where an earlier attempt stopped.
   private func start(_ container: ContainerDetails, _ launch: TaskLaunch) async throws {
     let name = launch.task.containerName
-    guard container.label(Labels.cluster) == launch.cluster,
-      Labels.taskID(container.label(Labels.task)) == launch.task.id
-    else { throw DockerError.nameTaken(container: name) }
+    try requireOwn(container, launch)
     try await noteAnonymousVolumes(of: container)
     guard container.state.status == "created" else { return }
     if launch.startsOnce { try await archive?.markStarted(launch.task, container: container.id) }
     try await connectAndStart(container, named: name, launch)
+  }
+
+  private func requireOwn(_ container: ContainerDetails, _ launch: TaskLaunch) throws {
+    guard container.label(Labels.cluster) == launch.cluster,
+      Labels.taskID(container.label(Labels.task)) == launch.task.id
+    else { throw DockerError.nameTaken(container: launch.task.containerName) }
   }
 
   func connectAndStart(_ container: ContainerDetails, named name: String, _ launch: TaskLaunch) async throws {
@@ -118,9 +142,11 @@ extension DockerEngine {
     try await client.send(request).accept(304)
   }
 
-  private func create(_ launch: TaskLaunch) async throws {
+  private func create(_ launch: TaskLaunch, binding serving: [ServingMount]) async throws {
     let name = launch.task.containerName
-    let body = try await addingLogRotation(to: ContainerBody(substitutingSwarmSocket(in: launch)))
+    var body = try await addingLogRotation(
+      to: ContainerBody(substitutingSwarmSocket(in: launch.binding(serving))))
+    body.labels[Labels.sharedMounts] = serving.instances.joined(separator: ",")
     let request = try EngineRequest(
       .post, "/containers/create", query: ["name": name], what: "make the container \(name)"
     ).body(body).timeout(Self.launchLimit)

@@ -73,6 +73,8 @@ extension DockerEngine {
         throw DockerError.unavailable(path: socket, reason: "it ended the stream of events")
       }
       group.addTask { [self] in
+        // Only an earlier process can have left a container with an image's files.
+        var hasSweptImageFiles = false
         while true {
           try await sleep(Self.fullScanInterval)
           await inventory.invalidate(nil)
@@ -80,6 +82,8 @@ extension DockerEngine {
           do {
             try await removeAbandonedOneOffs()
             try await sweepNetworks()
+            if !hasSweptImageFiles { try await removeAbandonedImageFiles() }
+            hasSweptImageFiles = true
           } catch {
             // Nothing depends on it, and the next sweep retries.
             logger.debug("unused networks and containers stay for now", metadata: ["reason": "\(error)"])

@@ -28,6 +28,8 @@ public final class DockerEngine: Sendable {
   let pullPauses: [Duration]
   let processDirectory: String
   let sharedRoot: SharedRoot?
+  /// The names of the containers from which launches are copying an image's files.
+  let imageFilesInUse = Mutex<Set<String>>([])
   /// The IDs of the containers that this process has killed because their mounts had ended.
   let killedContainers = Mutex<Set<String>>([])
   /// The one-off containers that this process runs for a client.

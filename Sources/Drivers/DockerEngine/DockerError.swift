@@ -27,6 +27,8 @@ public enum DockerError: QuotingError, Hashable {
   case secrets(String)
   case startNotRecorded(directory: String, reason: String)
   case staleSwarmSocket(container: String, reason: FailureText)
+  /// The node cannot give a container the shared volume of this source.
+  case sharedVolume(String, reason: FailureText)
   /// Any other unsuccessful response, with the engine's message.
   case refused(what: String, status: Int, reason: String)
   /// The response does not have the documented format.
@@ -73,6 +75,8 @@ public enum DockerError: QuotingError, Hashable {
       "the task must not start twice, and its start cannot be recorded in \(directory): \(reason)"
     case .staleSwarmSocket(let container, let reason):
       "the container \(container) has a stale Docker socket (\(reason)): stop it, and it will be replaced"
+    case .sharedVolume(let source, let reason):
+      "cannot use the shared volume \(source): \(reason)"
     case .refused(let what, let status, let reason):
       "cannot \(what): Docker's engine answered \(status): \(quoting: reason)"
     case .unexpectedAnswer(let what, let reason):
@@ -99,7 +103,7 @@ public enum DockerError: QuotingError, Hashable {
   /// Whether another node may succeed with the same task.
   package var isFaultOfNode: Bool {
     switch self {
-    case .noSpace, .startNotRecorded: return true
+    case .noSpace, .startNotRecorded, .sharedVolume: return true
     case .refused(_, _, let reason):
       let lowered = reason.lowercased()
       // The runtime also says so when a task mounts something into its own read-only file system.

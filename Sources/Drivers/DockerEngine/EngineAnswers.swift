@@ -89,6 +89,7 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
     var observation = ContainerObservation(
       task: task, identity: Labels.identity(labels), name: Labels.containerName(labels), container: id,
       condition: condition, health: health)
+    observation.sharedMounts = Labels.sharedMounts(in: labels)
     if condition == .running { observation.address = networkSettings?.address(in: hostConfig?.networkMode) }
     return observation
   }

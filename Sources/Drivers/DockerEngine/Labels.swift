@@ -17,6 +17,10 @@ package enum Labels {
   static let configs = "tercet.configs"
   /// The names of the anonymous volumes that the container has from its predecessor, separated by commas.
   static let inheritedVolumes = "tercet.inherited-volumes"
+  /// The `MountObservation.instance` of each shared volume that the container binds, separated by commas.
+  static let sharedMounts = "tercet.shared-mounts"
+  /// The name of a container that only exists to give an image's files to a shared volume.
+  static let imageFiles = "tercet.image-files"
 
   /// A container's labels: the service's own, and Tercet's, which win.
   package static func container(_ launch: TaskLaunch) -> [String: String] {
@@ -32,7 +36,13 @@ package enum Labels {
     labels[configs] = numbers.isEmpty ? nil : numbers.map(String.init).joined(separator: ",")
     // Without a value here, an image's own label could pass a named volume off as an anonymous one.
     labels[inheritedVolumes] = launch.inheritableVolumes.map(\.name).joined(separator: ",")
+    // Neither a stack nor an image may claim a mount. The engine sets the instances that it binds.
+    labels[sharedMounts] = ""
     return labels
+  }
+
+  static func sharedMounts(in labels: [String: String]) -> [String] {
+    (labels[sharedMounts] ?? "").split(separator: ",").map(String.init)
   }
 
   /// The names in the label `inheritedVolumes`. A container of an earlier release may have that label from its image, so

@@ -34,6 +34,7 @@ extension RealContainers {
             "tercet.cluster": lab.cluster, "tercet.task": "1", "tercet.service": "web",
             "tercet.stack": lab.stack,
             "tercet.slot": "1", "tercet.node": "a", "tercet.revision": "7", "tercet.inherited-volumes": "",
+            "tercet.shared-mounts": "",
             "own": "label",
           ])
         try await eventually("the greeting is in the log") {
