@@ -24,6 +24,7 @@ public actor VolumeDriver {
   private let logger: Logger
   private var connector: VolumeConnector?
   private var exportSource: (any ExportSource)?
+  private var databaseDisks: DatabaseDisk.Lookup?
   private var plan: VolumePlan?
   /// By ID.
   private var running: [String: Running] = [:]
@@ -56,6 +57,8 @@ public actor VolumeDriver {
   public func connect(by connector: @escaping VolumeConnector) { self.connector = connector }
 
   public func takeExports(from source: any ExportSource) { exportSource = source }
+
+  public func measureDatabases(by lookup: @escaping DatabaseDisk.Lookup) { databaseDisks = lookup }
 
   /// Reports the steps and the marks until it is cancelled, and then ends them without a result: the next process does them again.
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
@@ -157,7 +160,8 @@ public actor VolumeDriver {
     repeat {
       let outcome: BackupOutcome
       do {
-        outcome = try await Self.carryOut(step, in: workspace(for: step, serial), connector, exportSource)
+        outcome = try await Self.carryOut(
+          step, in: workspace(for: step, serial), connector, exportSource, databaseDisks)
       } catch {
         outcome = BackupOutcome((error as? VolumeError)?.verdict ?? .failed, "\(error)")
       }
@@ -182,7 +186,7 @@ public actor VolumeDriver {
 
   private static func carryOut(
     _ step: VolumeStep, in workspace: Workspace, _ connector: VolumeConnector?,
-    _ exportSource: (any ExportSource)?
+    _ exportSource: (any ExportSource)?, _ databaseDisks: DatabaseDisk.Lookup?
   )
     async throws -> BackupOutcome
   {
@@ -217,6 +221,10 @@ public actor VolumeDriver {
       guard let connector else { throw VolumeError("this node cannot reach others") }
       try await VolumeSender(workspace: workspace, node: node, connector: connector).send(
         step.storage, isLast: isLast)
+    case .fill(let job):
+      let room = DatabaseRoom(source: job.mount.source, disks: databaseDisks)
+      return try await VolumeFill(job: job, storage: step.storage.first, room: room, workspace: workspace)
+        .perform()
     case .install:
       var kept: [String] = []
       for storage in step.storage {
@@ -324,7 +332,11 @@ public actor VolumeDriver {
 
 extension VolumeStep {
   fileprivate var queues: [String] {
-    if case .export = work { [ClusterBackup.name] } else { storage.map(\.source) }
+    switch work {
+    case .export: [ClusterBackup.name]
+    case .fill(let job): Set(storage.map(\.source) + [job.mount.source]).sorted()
+    default: storage.map(\.source)
+    }
   }
 
   fileprivate var isRetried: Bool {

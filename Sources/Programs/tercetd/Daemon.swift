@@ -165,6 +165,7 @@ struct Daemon: AsyncParsableCommand {
     let monitor = Monitor(
       telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger,
       reportReceivers: { runtime.report(receiverProblems: $0) })
+    await drivers.volumes?.measureDatabases { await monitor.disks(holding: $0, in: runtime.view().state) }
     let restarts = RestartWatch(
       drivers: drivers, managesVarnish: configuration.varnish != nil, runtime: runtime, monitor: monitor,
       logger: logger)

@@ -14,6 +14,7 @@ final class DirectoryHost: VolumeHost {
   /// The calls for the volume `hung`, which ignore cancellation.
   let hung = Mutex([CheckedContinuation<Void, Never>]())
   let writers = Mutex([VolumeWriter]())
+  let users = Mutex([String]())
 
   init(root: String) { self.root = root }
 
@@ -26,7 +27,10 @@ final class DirectoryHost: VolumeHost {
     return FileManager.default.fileExists(atPath: path) ? path : nil
   }
 
-  func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String] { [] }
+  func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String] {
+    users.withLock { $0 }
+  }
+
   func writers(of storage: Mount, at directory: String) async throws -> [VolumeWriter] {
     writers.withLock { $0 }
   }
@@ -111,14 +115,27 @@ final class Node: Sendable {
     async throws -> BackupOutcome
   {
     let id = id ?? "\(token)/\(runs.add(1, ordering: .relaxed).newValue)"
+    var step = VolumeStep(id: id, token: token, subject: "test", storage: [storage], work: work)
+    step.boundPaths = paths
+    return try await perform(step)
+  }
+
+  func perform(_ step: VolumeStep) async throws -> BackupOutcome {
+    await begin(step)
+    try await eventually("step \(step.id) ends", within: .seconds(180)) { outcome(of: step) != nil }
+    return try #require(outcome(of: step))
+  }
+
+  /// Cancels every other step.
+  func begin(_ step: VolumeStep) async {
     var plan = VolumePlan()
-    plan.steps = [VolumeStep(id: id, token: token, subject: "test", storage: [storage], work: work)]
-    plan.steps[0].boundPaths = paths
-    plan.tokens = [token]
+    plan.steps = [step]
+    plan.tokens = [step.token]
     await driver.apply(plan)
-    func outcome() -> BackupOutcome? { reports.withLock { $0.first { $0.id == id }?.outcome } }
-    try await eventually("step \(id) ends", within: .seconds(180)) { outcome() != nil }
-    return try #require(outcome())
+  }
+
+  func outcome(of step: VolumeStep) -> BackupOutcome? {
+    reports.withLock { $0.first { $0.id == step.id }?.outcome }
   }
 
   func job(_ kind: BackupRequest.Kind, _ change: (inout RunWork<VolumeSpecification>) -> Void = { _ in })
