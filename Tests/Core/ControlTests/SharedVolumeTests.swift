@@ -179,6 +179,15 @@ struct SharedVolumeTests {
     #expect(Self.cause(scene.apply(.deploy(stack))) == cause)
   }
 
+  @Test("a database whose owner could have a store's name gets no shared volume")
+  func reservedName() {
+    var local = Stack.withLocalVolume
+    local.databases[0].owner = FileStore.prefix + "data"
+    var scene = Scene.deployed(local)
+    let shared = Stack.sharing { $0.databases[0].owner = local.databases[0].owner }
+    #expect(Self.cause(scene.apply(.deploy(shared))) == .reservedName)
+  }
+
   @Test("a backed-up volume is shared only in a database with backups")
   func backups() throws {
     let backup = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
