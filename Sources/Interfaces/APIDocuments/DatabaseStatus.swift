@@ -60,8 +60,6 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   /// The copy that is replacing its data, and the last copy or restore that has ended; with or without `backup:`.
   public var runningCopy: BackupStatus.Run?
   public var lastRestore: BackupStatus.Result?
-  /// The shared volumes whose files it holds, by the names that services mount; missing when there are none.
-  public var sharedVolumes: [String]?
 
   package init(
     name: String, stack: String, zones: [String], mode: Mode, summary: String, primary: String? = nil,

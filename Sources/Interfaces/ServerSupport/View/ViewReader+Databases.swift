@@ -47,8 +47,6 @@ extension ViewReader {
         disclose($0, ofStack: database.stack)
       }
     }
-    let volumes = state.sharedVolumes.inDatabase(name).filter { !$0.isDeleted }
-    if !volumes.isEmpty { status.sharedVolumes = volumes.map(\.source) }
     status.relocation = relocation(of: database)
     if let nodes = status.relocation?.nodes {
       status.summary += "; leaving " + nodes.joined(separator: " and ")

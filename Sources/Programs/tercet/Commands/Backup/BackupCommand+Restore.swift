@@ -154,8 +154,7 @@ extension BackupCommand {
     }
 
     private func noticeOfFiles(in database: String, _ client: OperatorClient) async throws -> String {
-      let found = try await client.status(isCurrent: true).databases.first { $0.name == database }
-      return found?.noticeOfFiles("are replaced too") ?? ""
+      try await client.status(isCurrent: true).noticeOfFiles(in: database, that: "are replaced too")
     }
 
     private func restore(_ volume: VolumeStatus, _ order: BackupOrder, _ client: OperatorClient) async throws

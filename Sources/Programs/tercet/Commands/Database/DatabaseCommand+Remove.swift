@@ -30,9 +30,10 @@ extension DatabaseCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let status = try await client.operableDatabase(named: database).database
-      if let volume = status.sharedVolumes?.first {
-        let refusal = SharingRefusal(.inDatabase, volume: volume, subject: database)
+      let whole = try await client.status(isCurrent: true)
+      let status = try whole.database(named: database)
+      if let volume = whole.sharedVolumes(in: database).first {
+        let refusal = SharingRefusal(.inDatabase, volume: volume.source, subject: database)
         throw CommandFailure(.error, "nothing was changed: \(refusal)")
       }
       try Question.confirm(

@@ -78,13 +78,12 @@ extension DatabaseCommand {
       order.toMilliseconds = to?.time?.milliseconds
       order.repository = try foreign.settings(environment: ProcessInfo.processInfo.environment)
       let status = try await client.status(isCurrent: true)
-      let replaced = try status.database(named: target)
-      let stack = replaced.stack
+      let stack = try status.database(named: target).stack
       if order.repository == nil { _ = try status.database(named: source) }
+      let outcome = sql == nil || files ? "are replaced too" : "are discarded; --files copies the source's"
       try Question.confirm(
         "This replaces the data of database \(target) with a copy of \(source), and restarts stack \(stack)."
-          + replaced.noticeOfFiles(
-            sql == nil || files ? "are replaced too" : "are discarded; --files copies the source's"),
+          + status.noticeOfFiles(in: target, that: outcome),
         byTyping: target, given: confirm)
       var change = Change(database: target, client: client, cluster: cluster, waiting: waiting.options)
       change.patience = .seconds(600)
