@@ -36,6 +36,47 @@ struct SingleStartTests {
     #expect(scene.tasks == before)
   }
 
+  @Test(
+    "a task stays on a node that no longer fits its constraints",
+    arguments: [Service.Mode.replicated(1), .global])
+  mutating func relabelled(mode: Service.Mode) {
+    scene.accept(.label(LabelChange(node: "a1", set: [Setting("loader", "yes")])))
+    scene.accept(
+      .deploy(mode) {
+        $0.restart.condition = .none
+        $0.placement.constraints = [Constraint(attribute: .label("loader"), isEqual: true, value: "yes")]
+      })
+    scene.settle()
+    let before = scene.tasks
+    scene.accept(.label(LabelChange(node: "a1", set: [Setting("loader", "no")])))
+    if mode != .global { scene.accept(.label(LabelChange(node: "b1", set: [Setting("loader", "yes")]))) }
+    for _ in 0..<3 { scene.act(after: .seconds(30)) }
+    #expect(scene.places == ["a1"] && scene.tasks == before)
+  }
+
+  @Test("tasks are not spread again over the zones, even with `start-first`")
+  mutating func unbalanced() {
+    scene.accept(.drain(node: "b1"))
+    scene.accept(.deploy(update: UpdatePolicy(order: .startFirst)) { $0.restart.condition = .none })
+    scene.settle()
+    let before = scene.tasks
+    scene.accept(.activate(node: "b1"))
+    for _ in 0..<10 { scene.act(after: .seconds(120)) }
+    #expect(scene.places == ["a1", "a1"] && scene.tasks == before)
+  }
+
+  @Test("a move of its volume fails while the task runs")
+  mutating func volumeMove() throws {
+    scene.change(.stateful { $0.restart.condition = .none })
+    let before = scene.tasks
+    scene.accept(.volume(.move(.web, to: "b1")))
+    var step = VolumeStepReport(id: try #require(scene.state.volumeMoves[.web]).stepID)
+    step.outcome = BackupOutcome(.succeeded, "")
+    scene.volumeSteps = [step]
+    scene.settle()
+    #expect(scene.state.volumeMoves[.web]?.outcome?.verdict == .failed && scene.tasks == before)
+  }
+
   @Test("a server that is never restarted still moves from a lost or drained node", arguments: [true, false])
   mutating func server(isLost: Bool) {
     scene.accept(

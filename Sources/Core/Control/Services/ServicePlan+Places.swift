@@ -217,16 +217,14 @@ extension ServicePlan {
         if task.revision != revision(inPlaceOf: task) { drop(task) }
         return
       }
-      guard !isNeverRestarted || hasNewRevision(for: task), !awaitsLostNode(of: task, &pass) else { return }
+      guard mayStartAgain(task), !awaitsLostNode(of: task, &pass) else { return }
       // Keep the lost task: if its node returns first, it serves until the replacement does.
       guard !service.isUpdating || hasRoomBesidesMissing(inPlaceOf: task) else { return }
       scheduler.release(task)
       let next = isNeverRestarted ? service.revision : revision(inPlaceOf: task)
       _ = start(slot: task.slot, on: nil, revision: next, &pass)
     case .leaving:
-      // Every shutdown drains its node, and must not start the task again elsewhere.
-      let isDrained = input.state.nodes[task.node]?.availability == .drained
-      if isNeverRestarted, isDrained, !hasNewRevision(for: task) { return }
+      guard mayStartAgain(task) else { return }
       if place.node != nil {
         if !staysForVisitors(entry) { drop(task) }
       } else {
@@ -240,11 +238,10 @@ extension ServicePlan {
     entry.standing == .leaving && input.state.isNeededByVisitors(entry.task)
   }
 
-  /// A task of such a service may have begun its work, so only a new revision takes its place. A server has no
-  /// work that could be repeated, and keeps its failover.
-  private var isNeverRestarted: Bool {
-    service.specification.restart.condition == .none && !service.specification.isServer
-  }
+  private var isNeverRestarted: Bool { service.isNeverRestarted }
+
+  /// Whether another task may take this one's place, for whatever reason it would move.
+  func mayStartAgain(_ task: DesiredTask) -> Bool { !isNeverRestarted || hasNewRevision(for: task) }
 
   /// Whether an update is to replace the task. A paused one leaves it alone.
   func hasNewRevision(for task: DesiredTask) -> Bool {
@@ -376,4 +373,10 @@ extension ServicePlan {
     newFailures += 1
     lastFailure = portDiagnosis(of: task).map { "\(message); \($0)" } ?? message
   }
+}
+
+extension ServiceState {
+  /// A task of such a service may have begun its work, so only a new revision takes its place. A server has no
+  /// work that could be repeated, and keeps its failover.
+  var isNeverRestarted: Bool { specification.restart.condition == .none && !specification.isServer }
 }

@@ -24,6 +24,7 @@ extension ServicePlan {
       let fullest = places.indices.max(by: { (counts[$0], places[$0].slot) < (counts[$1], places[$1].slot) })
     else { return }
     let task = places[fullest].tasks[0].task
+    guard mayStartAgain(task) else { return }
     for place in places where place.tasks.count > 1 || !isSettled(place.tasks[0]) { return }
     var trial = scheduler
     trial.release(task)

@@ -150,12 +150,26 @@ extension Controllers {
       return BackupOutcome(.failed, "on node \(move.activeNode): \(outcome.message)")
     }
     guard move.phase == .preparing || move.phase == .copying else { return outcome }
+    if let name = move.services.first(where: { wouldStartAgain($0, input) }) {
+      return BackupOutcome(
+        .failed,
+        "the task of \(name) is still running, and with `condition: none` it must not start again; wait until it has "
+          + "ended, or deploy another restart condition")
+    }
     if let reason = lackOfRoom(for: move, input) {
       return BackupOutcome(.failed, "node \(move.to) \(reason)")
     }
     let isBusy = input.state.storage.runningCommand(on: move.storage.map(\.source)) != nil
     return move.phase == .copying && (isBusy || input.state.nodes[move.to]?.health != .ready)
       ? nil : outcome
+  }
+
+  /// A move only waits for a job's task, and stops any other.
+  private func wouldStartAgain(_ name: ServiceName, _ input: ControllerInput) -> Bool {
+    guard let service = input.state.services[name], service.isNeverRestarted, !service.isJob else {
+      return false
+    }
+    return input.index.tasks(of: name).contains { !$0.isDone }
   }
 
   /// How the start of a move's services has ended; nil while one may still come to serve.
