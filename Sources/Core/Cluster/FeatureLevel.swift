@@ -45,6 +45,8 @@ extension FeatureLevel {
   static let searchesVolumes = FeatureLevel(rawValue: 13)
   /// An operator can delete an unused volume's record.
   static let forgetsVolumes = FeatureLevel(rawValue: 13)
+  /// A service can have `RestartPolicy.isUnstated`.
+  public static let knowsUnstatedRestarts = FeatureLevel(rawValue: 13)
   /// A volume's files can be in a database: `SharedVolume`.
   public static let sharesVolumes = FeatureLevel(rawValue: 13)
 }
@@ -61,6 +63,8 @@ extension Intent {
     case .volume(.endSearches): .searchesVolumes
     case .volume(.forget): .forgetsVolumes
     case .deploy(let stack) where stack.sharedVolumes != nil: .sharesVolumes
+    case .deploy(let stack) where stack.services.contains(where: { $0.restart.isUnstated != nil }):
+      .knowsUnstatedRestarts
     case .volume(.shared): .sharesVolumes
     case .backup(_, .begin(let request)) where request.source?.includesFiles ?? false: .sharesVolumes
     case .slotData: .keepsAnonymousVolumes

@@ -345,6 +345,8 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
   public var maximumAttempts: Int
   /// A task that ran this long resets the count of attempts.
   public var window: Duration
+  /// True if the stack file has neither `restart` nor `deploy`, so that Compose and Swarm disagree about a restart.
+  public var isUnstated: Bool?
 
   public init(
     condition: Condition = .any, delay: Duration = .seconds(5), maximumAttempts: Int = 0,
@@ -375,7 +377,26 @@ extension Service {
   /// Whether one of its tasks that exited is finished, and is not to run again. A server also exits
   /// successfully when its machine shuts down, and has to restart afterwards.
   public func isOver(succeeded: Bool) -> Bool {
-    restart.isOver(succeeded: succeeded) && (restart.condition == .none || !isServer)
+    succeeded ? runsToCompletion || waitsAfterSuccess : restart.condition == .none
+  }
+
+  /// Whether its restart condition says that a task does its work and ends.
+  public var runsToCompletion: Bool {
+    restart.isOver(succeeded: true) && (restart.condition == .none || !isServer)
+  }
+
+  /// Whether a task that exits successfully waits until the file says whether it is to run again. Until it exits, it may
+  /// as well be a worker or a server without a declared port, and is treated as one.
+  public var waitsAfterSuccess: Bool {
+    restart.isUnstated != nil && restart.condition == .any && job == nil && !isServer
+  }
+
+  /// A deployed service that is restarted without saying so may rely on that, so only a new one begins to wait.
+  public func keepingRestarts(of deployed: Service?) -> Service {
+    guard let deployed, deployed.restart.isUnstated == nil else { return self }
+    var service = self
+    service.restart.isUnstated = nil
+    return service
   }
 }
 

@@ -55,7 +55,7 @@ extension ProblemCode {
     case .serviceDown, .serviceErrors, .siteSplit: (.critical, 30)
     case .hostDown, .visitorsImpaired: (.critical, 40)
     case .rolloutPaused, .rolloutRolledBack, .serviceBeganEmpty: (.warning, 0)
-    case .servicePinned, .taskRestartLimit: (.warning, 60)
+    case .servicePinned, .taskRestartLimit, .restartUnstated: (.warning, 60)
     case .portClosed, .taskUnplaceable, .containerFailed, .imagePullFailed: (.warning, 300)
     case .serviceDegraded: (.warning, 600)
     case .imageMissing: (.advice, 3_600)

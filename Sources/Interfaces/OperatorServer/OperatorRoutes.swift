@@ -110,7 +110,8 @@ struct OperatorRoutes {
     let ending = await endingBackups(of: intent)
     var reply = IntentReply(
       try await gateway.submit(
-        intent.keyingBuilds(in: state).addingVolumeSecrets(), request: request.requestID,
+        intent.keyingBuilds(in: state).addingVolumeSecrets().droppingUnstatedRestarts(unknownTo: state),
+        request: request.requestID,
         origin: caller.origin))
     let warnings = review.warnings + ending.map(\.warning)
     if reply.outcome != .refused, !warnings.isEmpty { reply.warnings = warnings }

@@ -24,6 +24,10 @@ struct ServiceReader {
     var service = Service(name: name, template: template)
     if let restart = record["restart"] { readRestart(restart, into: &service.restart) }
     if let deploy = record["deploy"] { DeployReader.read(deploy, into: &service) }
+    // Compose would leave it exited, and Swarm would repeat its work for ever.
+    if record["restart"] == nil, record["deploy"] == nil, !service.isServer {
+      service.restart.isUnstated = true
+    }
     service.endpoint = EndpointReader(service: name, networks: definitions.networks).read(
       record, joined: template.networks)
     if service.labels.contains(where: RouteReader.reads) {

@@ -67,6 +67,7 @@ public enum ProblemCode: OpenEnum {
   case portClosed
   case taskUnplaceable
   case taskRestartLimit
+  case restartUnstated
   case containerFailed
   case imagePullFailed
   case imageMissing
@@ -226,6 +227,7 @@ public enum ProblemCode: OpenEnum {
     .portClosed: "port_closed",
     .taskUnplaceable: "task_unplaceable",
     .taskRestartLimit: "task_restart_limit",
+    .restartUnstated: "restart_unstated",
     .containerFailed: "container_failed",
     .imagePullFailed: "image_pull_failed",
     .imageMissing: "image_missing",

@@ -103,5 +103,5 @@ extension State {
 
 extension ServiceState {
   /// See `State.startsOnce`.
-  public var startsOnce: Bool { isJob || specification.isOver(succeeded: true) }
+  public var startsOnce: Bool { isJob || specification.runsToCompletion }
 }

@@ -19,7 +19,7 @@ public struct Workloads {
     let changed =
       isRetry || state.specification.template != service.template
       || service.routes.changesPorts(of: state.specification.routes)
-    state.specification = service
+    state.specification = service.keepingRestarts(of: state.specification)
     state.isLeaving = false
     if changed {
       state.begin(service.template, at: log.index, level: log.level)

@@ -205,6 +205,11 @@ extension ServicePlan {
   ) {
     var task: DesiredTask { entry.task }
     switch entry.standing {
+    case .finished where task.isDone && service.specification.waitsAfterSuccess:
+      pass.note(
+        .restartUnstated,
+        "\(name) has exited with 0, and its stack file does not say whether to run it again",
+        subject: "\(name)")
     case .good, .finished, .abandoned, .outdated:
       break
     case .failed(let message):

@@ -106,6 +106,6 @@ extension ServiceState {
   /// Visitors do not wait for tasks that run to completion.
   var isNeededBySite: Bool {
     !isJob && specification.mode != .replicated(0)
-      && (specification.isServer || !specification.isOver(succeeded: true))
+      && (specification.isServer || !specification.runsToCompletion)
   }
 }

@@ -80,6 +80,7 @@ extension RestartPolicy: WireRecord {
     coder.field(2, &delay)
     coder.field(3, &maximumAttempts)
     coder.field(4, &window)
+    coder.field(5, &isUnstated)
   }
 }
 

@@ -275,7 +275,8 @@ extension ProblemCode {
   /// Whether the leader reports it about the cluster, and not about its own node.
   fileprivate var isClusterWide: Bool {
     switch self {
-    case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .jobWaiting,
+    case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .restartUnstated,
+      .jobWaiting,
       .databaseUnplaceable, .databaseNotReplicated, .databaseCopyBehind, .databaseHistoriesConflict,
       .siteSplit, .ingressMoveDelayed, .networkNotActive, .networkNotEncrypted, .volumesSplit,
       .volumeUnlocated, .replicasShareVolume, .sharingFailed:

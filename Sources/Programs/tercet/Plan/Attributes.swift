@@ -87,6 +87,7 @@ extension Service {
   /// The attributes of a service whose file sets nothing but the required image.
   static var defaults: [Attribute] {
     Service(name: "", template: TaskTemplate(image: "")).attributes.filter { $0.key != "image" }
+      + [Attribute("restart_policy.condition", unstatedCondition)]
   }
 
   private var modeAttributes: [Attribute] {
@@ -103,10 +104,12 @@ extension Service {
         ? [Attribute("placement.max_replicas_per_node", "\(placement.maximumPerNode)")] : [])
   }
 
+  private static let unstatedCondition = "not stated"
+
   private var restartAttributes: [Attribute] {
     let condition =
       switch restart.condition {
-      case .any: "any"
+      case .any: waitsAfterSuccess ? Self.unstatedCondition : "any"
       case .onFailure: "on-failure"
       case .none: "none"
       }

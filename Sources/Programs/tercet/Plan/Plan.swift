@@ -105,7 +105,7 @@ struct Plan: Encodable, Equatable {
     let new = stack.services
     return names(old.map(\.name), new.map(\.name)).compactMap { name in
       let before = old.first { $0.name == name }
-      let after = new.first { $0.name == name }
+      let after = new.first { $0.name == name }?.keepingRestarts(of: before)
       let orderEffect = before.flatMap { after?.effectOfWrittenOrder(replacing: $0) }
       if before?.withoutWrittenOrder == after?.withoutWrittenOrder, orderEffect == nil { return nil }
       let waitEffect =

@@ -58,7 +58,10 @@ extension RandomValues {
   }
 
   mutating func restartPolicy() -> RestartPolicy {
-    RestartPolicy(condition: raw(3), delay: duration(), maximumAttempts: int(), window: duration())
+    var policy = RestartPolicy(
+      condition: raw(3), delay: duration(), maximumAttempts: int(), window: duration())
+    policy.isUnstated = optional { _ in true }
+    return policy
   }
 
   mutating func updatePolicy() -> UpdatePolicy {
