@@ -54,6 +54,12 @@ services:
     deploy:
       replicas: 2
 
+  frontend:
+    # Older images check `/`, which fails until the Plone site exists, so the first deploy would never end.
+    healthcheck:
+      test: [CMD, wget, -qO/dev/null, "http://127.0.0.1:3000/ok"]
+      <<: *checks
+
   backend:
     # As process 1, Zope ignores the stop signal, and would use up its grace period.
     init: true

@@ -11,8 +11,11 @@ from urllib.request import urlopen
 
 class Page(BaseHTTPRequestHandler):
     def do_GET(self):
-        with urlopen(f"{os.environ['RAZZLE_INTERNAL_API_PATH']}/++api++{self.path}", timeout=30) as response:
-            title = json.load(response)["title"]
+        title = "ok"
+        # Volto answers this path without the backend.
+        if self.path != "/ok":
+            with urlopen(f"{os.environ['RAZZLE_INTERNAL_API_PATH']}/++api++{self.path}", timeout=30) as response:
+                title = json.load(response)["title"]
         self.send_response(200)
         self.end_headers()
         self.wfile.write(f"<h1>{html.escape(title)}</h1>".encode())

@@ -39,6 +39,8 @@ services:
     image: ghcr.io/example/plone-frontend:${STACK_PARAM:-latest}
     environment: {RAZZLE_INTERNAL_API_PATH: "http://backend:8080/Plone"}
     depends_on: [backend]
+    # As in the official image until July 2026: this check needs a Plone site.
+    healthcheck: {test: [CMD, wget, -qO/dev/null, "http://127.0.0.1:3000/"], interval: 10s, start_period: 30s}
     networks: *both
     deploy:
       replicas: 2
