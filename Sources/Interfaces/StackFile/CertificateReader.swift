@@ -76,6 +76,11 @@ struct CertificateReader {
       }
       if !certificate.domains.contains(domain) { certificate.domains.append(domain) }
     }
+    // Let's Encrypt refuses an order with a name that one of its wildcards covers.
+    let wildcards = certificate.domains.filter { $0.hasPrefix("*.") }
+    certificate.domains.removeAll {
+      !wildcards.contains($0) && CertificateRules.domains(wildcards, cover: $0)
+    }
     if record["email"] == nil {
       entry.keyElement.error(
         "the certificate has no `email`", remedy: "add an address for the issuer's notices")

@@ -31,6 +31,15 @@ struct CertificateTests {
     #expect(stack.externalSecrets.isEmpty)
   }
 
+  @Test("a name that a wildcard covers is not ordered, because Let's Encrypt would refuse the order")
+  func wildcardOverlap() throws {
+    let (stack, warnings) = try parse(
+      yaml(
+        "domains: [www.a.test, '*.a.test', a.test, x.y.a.test], email: a@a.test, "
+          + "directory: 'https://issuer.test/dir', dns: {provider: pdns}"))
+    #expect(warnings.isEmpty && stack.certificates?.first?.domains == ["*.a.test", "a.test", "x.y.a.test"])
+  }
+
   @Test(
     "bad values are errors with a place and a remedy",
     arguments: [
