@@ -147,9 +147,11 @@ extension DockerEngine {
     var body = try await addingLogRotation(
       to: ContainerBody(substitutingSwarmSocket(in: launch.binding(serving))))
     body.labels[Labels.sharedMounts] = serving.instances.joined(separator: ",")
-    let request = try EngineRequest(
+    var request = try EngineRequest(
       .post, "/containers/create", query: ["name": name], what: "make the container \(name)"
     ).body(body).timeout(Self.launchLimit)
+    // The engine drops `StartInterval` from a request of an earlier version.
+    if body.healthcheck?.startInterval != nil { request.desiredVersion = EngineVersion(major: 1, minor: 44) }
     // 409: another attempt created it first. The caller inspects that container.
     try await client.send(request).accept(409)
   }

@@ -53,6 +53,8 @@ struct HealthcheckBody: Encodable {
   var interval: Int64
   var timeout: Int64
   var startPeriod: Int64
+  /// From Docker 27 on, checks in the start period run every 5 s unless this is set.
+  var startInterval: Int64?
   var retries: Int
 
   enum CodingKeys: String, CodingKey {
@@ -60,6 +62,7 @@ struct HealthcheckBody: Encodable {
     case interval = "Interval"
     case timeout = "Timeout"
     case startPeriod = "StartPeriod"
+    case startInterval = "StartInterval"
     case retries = "Retries"
   }
 }

@@ -17,8 +17,8 @@ package final class EngineClient: Sendable {
 
   let socket: String
   private let http: HTTPClient
-  /// Negotiated with the engine that answered last.
-  private let version = Mutex<EngineVersion?>(nil)
+  /// Those of the engine that answered last.
+  private let versions = Mutex<ClosedRange<EngineVersion>?>(nil)
 
   init(socket: String) {
     self.socket = socket
@@ -35,7 +35,7 @@ package final class EngineClient: Sendable {
   func shutdown() async throws { try await http.shutdown() }
 
   /// The engine may come back from an outage with another version.
-  func forgetVersion() { version.withLock { $0 = nil } }
+  func forgetVersion() { versions.withLock { $0 = nil } }
 
   /// Sends a request and waits for the whole answer, whatever its status.
   package func send(_ request: EngineRequest) async throws -> EngineAnswer {
@@ -90,7 +90,12 @@ package final class EngineClient: Sendable {
   }
 
   private func execute(_ request: EngineRequest) async throws -> HTTPClientResponse {
-    let prefix = request.usesNewestVersion ? "" : "/v\(try await agreedVersion())"
+    var prefix = ""
+    if !request.usesNewestVersion {
+      let offered = try await offeredVersions()
+      let desired = request.desiredVersion ?? Self.preferredVersion
+      prefix = "/v\(max(offered.lowerBound, min(offered.upperBound, desired)))"
+    }
     return try await translated { try await self.execute(request, prefix: prefix) }
   }
 
@@ -106,8 +111,8 @@ package final class EngineClient: Sendable {
     return try await self.http.execute(http, deadline: .distantFuture)
   }
 
-  private func agreedVersion() async throws -> EngineVersion {
-    if let version = version.withLock({ $0 }) { return version }
+  private func offeredVersions() async throws -> ClosedRange<EngineVersion> {
+    if let known = versions.withLock({ $0 }) { return known }
     let request = EngineRequest(.get, "/version", what: "ask for its version")
     let response = try await translated { try await self.execute(request, prefix: "") }
     let body = try await translated { try await response.body.collect(upTo: 1 << 20) }
@@ -117,9 +122,9 @@ package final class EngineClient: Sendable {
       throw DockerError.unsupportedVersion(offered.newest)
     }
     let oldest = offered.oldest.flatMap { EngineVersion($0) } ?? Self.oldestVersion
-    let agreed = max(oldest, min(newest, Self.preferredVersion))
-    version.withLock { $0 = agreed }
-    return agreed
+    let range = min(oldest, newest)...newest
+    versions.withLock { $0 = range }
+    return range
   }
 
   private func explain(_ error: any Error) -> any Error {

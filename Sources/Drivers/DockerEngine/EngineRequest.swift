@@ -25,6 +25,8 @@ package struct EngineRequest: Sendable {
   var timeout: Duration = .seconds(10)
   /// Sends no version, so that the answer has all fields that the engine knows.
   var usesNewestVersion = false
+  /// A version that the request has fields of. An engine that lacks it gets the request with its newest version.
+  var desiredVersion: EngineVersion?
 
   package init(_ method: Method, _ path: String, query: KeyValuePairs<String, String> = [:], what: String) {
     self.method = method

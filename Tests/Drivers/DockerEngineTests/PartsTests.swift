@@ -169,7 +169,7 @@ struct PartsTests {
       #""PidsLimit":7"#,
       #""RestartPolicy":{"Name":"no"}"#, #""StopTimeout":2"#, #""NetworkMode":"s_one""#,
       #""EndpointsConfig":{"s_one":{"Aliases":["w","s_w","tasks.w"]}}"#,
-      #""Healthcheck":{"Interval":1000000000,"Retries":3,"StartPeriod":0,"Test":["CMD","x"],"Timeout":30000000000}"#,
+      #""Healthcheck":{"Interval":1000000000,"Retries":3,"StartInterval":1000000000,"StartPeriod":0,"Test":["CMD","x"],"Timeout":30000000000}"#,
       #""Ulimits":[{"Hard":2,"Name":"nofile","Soft":1}]"#, #""Tmpfs":{"/run":"size=1m","/t":""}"#,
       #""Sysctls":{"net.core.somaxconn":"9"}"#, #""LogConfig":{"Config":{"max-size":"1m"},"Type":"local"}"#,
       #""DriverConfig":{"Name":"local","Options":{"type":"nfs"}}"#, #""ReadOnly":true"#,
