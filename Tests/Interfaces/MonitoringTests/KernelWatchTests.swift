@@ -34,6 +34,17 @@ struct KernelWatchTests {
     #expect(counts(at: 11) == ["haproxy 3", "shop/web 4"])
   }
 
+  @Test(
+    "a killed task without the engine's mark is out of memory only if the machine has just counted a kill")
+  mutating func unmarkedKill() {
+    kills(0, of: Self.machine, at: 0)
+    ledger.noteUnmarkedKill(of: Self.task, at: start + .seconds(5))
+    #expect(counts(at: 30) == [])
+    kills(1, of: Self.machine, at: 40)
+    ledger.noteUnmarkedKill(of: Self.task, at: start + .seconds(40))
+    #expect(counts(at: 70) == ["shop/web 1"])
+  }
+
   @Test("the machine reports only the kills that no group explains, whichever counter is read first")
   mutating func machineKills() {
     for source in [Self.machine, Self.server] { kills(0, of: source, at: 0) }

@@ -63,6 +63,16 @@ struct DisruptionLedger {
     add(Event(kind: .memoryKill, source: source, count: 1, at: now))
   }
 
+  /// Counts a container that was killed without the engine's mark, if the machine has just counted a kill that no group
+  /// explains. With cgroup v2 and systemd, the container's group can vanish before the engine has read it (containerd
+  /// issue 8893).
+  mutating func noteUnmarkedKill(of source: Source, at now: ContinuousClock.Instant) {
+    let isUnexplained = events.contains {
+      $0.kind == .memoryKill && $0.source.holder == .machine && now - $0.at < Self.exitTime
+    }
+    if isUnexplained { add(Event(kind: .memoryKill, source: source, count: 1, at: now)) }
+  }
+
   private mutating func add(_ event: Event) {
     totals[event.key, default: 0] &+= event.count
     guard event.count > 0 else { return }

@@ -64,8 +64,14 @@ actor KernelWatch {
       else { continue }
       containers[id]?.hasExited = true
       // A stop may end with SIGKILL too, and the engine keeps its mark from a worker's kill.
-      guard isOutOfMemory, state.tasks[observation.task] != nil else { continue }
-      ledger.noteOutOfMemoryExit(of: container.source, wasKilled: code == 128 + Int(SIGKILL), at: .now)
+      guard state.tasks[observation.task] != nil else { continue }
+      let wasKilled = code == 128 + Int(SIGKILL)
+      if isOutOfMemory {
+        ledger.noteOutOfMemoryExit(of: container.source, wasKilled: wasKilled, at: .now)
+      } else if wasKilled {
+        readCounters()
+        ledger.noteUnmarkedKill(of: container.source, at: .now)
+      }
     }
     hasObserved = true
   }
