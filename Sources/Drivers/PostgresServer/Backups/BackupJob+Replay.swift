@@ -125,15 +125,35 @@ extension BackupJob {
     guard let time = work.request.targetMilliseconds, readsSourceServer(after: backup),
       let server = live.readyServer, let connection = try? live.connect(to: server)
     else { return nil }
+    let upstream = try? connectToUpstream(of: connection)
     var record: IdleRecord?
-    // The time may be just now. A standby hears from its primary once a second.
+    // The time may be just now.
     let covers = try await waitUntil(
       every: .milliseconds(250), within: .milliseconds(IdleRecord.marginMilliseconds) + .seconds(2)
     ) {
-      record = try? live.endOfPrimaryWAL(connection)
-      return record?.milliseconds ?? .min >= time
+      if record?.milliseconds ?? .min < time {
+        record = try? upstream?.endOfPrimaryWAL() ?? live.endOfPrimaryWAL(connection)
+      }
+      guard let record, record.milliseconds >= time else { return false }
+      // The copy reads this node's WAL.
+      let received = try? connection.values("SELECT pg_last_wal_receive_lsn()").first.flatMap { LSN($0) }
+      return upstream == nil || received ?? LSN(0) >= record.position
     }
     return covers ? record : nil
+  }
+
+  /// Nil unless the server is a standby that streams.
+  private func connectToUpstream(of connection: Connection) throws -> Connection? {
+    let hosts = try connection.values(
+      "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'")
+    guard let host = hosts.first else { return nil }
+    let port = work.specification.port
+    let upstream = DatabaseAction.Upstream(address: host, port: port, standbyName: "")
+    let settings = ServerSettings(
+      role: .standby(upstream: upstream), address: configuration.address, port: port, directory: directory,
+      usesTLS: configuration.tls != nil, parameters: [])
+    return try Connection(
+      settings.probeConnection(to: upstream) + [("dbname", "postgres")], within: .seconds(5))
   }
 
   /// A record that covers the target time; nil if there is none.

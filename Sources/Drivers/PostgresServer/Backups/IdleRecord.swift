@@ -46,21 +46,24 @@ package struct IdleRecord: Hashable, Sendable {
 }
 
 extension BackupSession {
-  /// The end of the primary's WAL, as this server last knew it; nil if it is fenced, or a standby that does not stream.
+  /// The end of this server's WAL; nil if it is fenced, or not the primary.
   func endOfPrimaryWAL(_ connection: Connection) throws -> IdleRecord? {
-    func milliseconds(_ time: String) -> String {
-      "(extract(epoch FROM \(time)) * 1000)::bigint - \(IdleRecord.marginMilliseconds)"
-    }
-    let text = try connection.query(
+    let record = try connection.endOfPrimaryWAL()
+    return FenceFile.isClosed(in: data) ? nil : record
+  }
+}
+
+extension Connection {
+  /// Nil on a standby, which cannot tell: its `latest_end_lsn` may be only the position that was sent so far.
+  func endOfPrimaryWAL() throws -> IdleRecord? {
+    let text = try query(
       """
-      SELECT CASE WHEN pg_is_in_recovery() THEN (
-          SELECT concat_ws(' ', received_tli, latest_end_lsn, \(milliseconds("last_msg_send_time")))
-          FROM pg_stat_wal_receiver WHERE status = 'streaming')
-        ELSE concat_ws(' ', ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int,
-          pg_current_wal_flush_lsn(), \(milliseconds("now()"))) END
+      SELECT concat_ws(' ', ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int,
+        pg_current_wal_flush_lsn(), (extract(epoch FROM now()) * 1000)::bigint - \(IdleRecord.marginMilliseconds))
+      WHERE NOT pg_is_in_recovery()
       """, within: .seconds(10)
     ).first?[0]
-    return FenceFile.isClosed(in: data) ? nil : text.flatMap(IdleRecord.init)
+    return text.flatMap(IdleRecord.init)
   }
 }
 
