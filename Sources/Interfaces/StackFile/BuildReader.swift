@@ -124,7 +124,9 @@ struct BuildReader {
       build.dockerfile = inline.nonEmptyText().map { .inline($0) }
     }
     // An argument without a value or a variable keeps the Dockerfile's default.
-    build.arguments = settings("args") { element, name in element.countedVariables()(name) }
+    build.arguments = settings("args") { element, name in
+      element.variable(name).flatMap { element.expands(by: $0.utf8.count) ? $0 : nil }
+    }
     build.target = self["target"]?.optionalText()
     build.secrets = secrets(definitions)
     build.tags = items("tags").compactMap { $0.optionalText() }

@@ -48,6 +48,9 @@ struct Element {
   /// Whether it has Compose's tag that removes the value of an earlier file.
   var isReset: Bool { node.tag == "!reset" }
 
+  /// Whether it has Compose's tag that replaces the value of an earlier file.
+  var isOverride: Bool { node.tag == "!override" }
+
   var isMapping: Bool {
     guard let content else { return node.kind == .mapping }
     return if case .fields = content { true } else { false }
@@ -70,7 +73,8 @@ struct Element {
   var quietText: String? {
     guard reading.surroundings.fillsVariables else { return rawText }
     return node.text.map { raw in
-      part((try? Interpolation.expand(raw, variables: countedVariables()) { _ in }) ?? raw)
+      let text = try? Interpolation.expand(raw, by: reading.use.rules, variables: countedVariables()) { _ in }
+      return part(text ?? raw)
     }
   }
 
@@ -90,18 +94,8 @@ struct Element {
       error("the value contains a null character")
       return nil
     }
-    guard reading.surroundings.fillsVariables else { return part(raw) }
     do {
-      let text = try Interpolation.expand(raw, variables: countedVariables()) { name in
-        warning(
-          "the variable `\(name)` is not set and expands to an empty string",
-          remedy: "set it, or write a default: ${\(name):-value}")
-      }
-      if let docker = SwarmInterpolation.expand(raw, variables: countedVariables()), docker != text {
-        warning(
-          "`docker stack` fills in these variables differently; Tercet follows the Compose specification",
-          remedy: "write ${NAME} with braces, and keep `$` out of defaults and `-` out of messages")
-      }
+      let text = try interpolate(raw)
       return reading.isAbandoned ? nil : part(text)
     } catch {
       self.error(error.message, remedy: error.remedy)
@@ -176,6 +170,7 @@ struct Field {
 extension Element {
   private typealias Mapping = [(key: YAMLNode, value: YAMLNode)]
 
+  static let maximumPathBytes = 500
   private static let maximumMergeDepth = 100
 
   /// YAML's merge keys: a key that a mapping has itself wins over a merged one; of several merged mappings, the
@@ -209,7 +204,7 @@ extension Element {
 
   private func field(_ key: YAMLNode, named name: String, _ value: YAMLNode) -> Field {
     // Every value below a key has a copy of its path.
-    let path = (path.isEmpty ? name : "\(path).\(name)").abbreviated(toBytes: 500)
+    let path = (path.isEmpty ? name : "\(path).\(name)").abbreviated(toBytes: Self.maximumPathBytes)
     return Field(
       key: name, keyElement: Element(node: key, path: path, reading: reading),
       value: Element(node: value, path: path, reading: reading))

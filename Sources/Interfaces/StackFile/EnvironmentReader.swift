@@ -1,174 +1,159 @@
 internal import Cluster
-internal import Quantities
 
-/// Reads a service's `environment`, which overrides its `env_file`s. Diagnostics never show a value: it may
-/// be a password.
+/// The value of one of a service's environment variables, with its source.
+struct EnvironmentValue {
+  enum Origin: Hashable {
+    /// `environment` has the value. The text is the value before interpolation.
+    case written(String)
+    /// `environment` has only the name, and the command's variable of that name supplies the value.
+    case inherited
+    case file(path: String)
+    /// Under Swarm's rules, the command's variable of the same name has replaced an empty value.
+    case filledEmptyValue
+    /// Under Swarm's rules, an earlier stack file's value has outlasted an empty or missing value.
+    case outlastedOverride
+  }
+
+  var text: String
+  var origin: Origin
+  var place: Place
+  /// False if the stack file has the whole value.
+  var isInserted = true
+}
+
+/// Reads a service's `environment` and `env_file`. Diagnostics never show a value: it may be a password.
 enum EnvironmentReader {
-  /// Sorted by name. As in Docker, each stack file's `env_file` and `environment` are resolved before the files are
-  /// merged.
+  private typealias Values = [String: EnvironmentValue]
+
+  /// Sorted by name.
   static func read(_ record: Record) -> [Setting] {
     let files = record["env_file"]?.layers ?? []
     let own = record["environment"]?.layers ?? []
-    var values: [String: String] = [:]
-    for index in Set((files + own).map(\.reading.fileIndex)).sorted() {
-      let environment = own.first { $0.reading.fileIndex == index }
-      let layer = read(files: files.first { $0.reading.fileIndex == index }, environment, inherited: values)
-      values.merge(layer) { earlier, later in later.isEmpty ? earlier : later }
-    }
-    return values.map { Setting($0.key, $0.value) }.sorted()
+    guard let element = own.first ?? files.first else { return [] }
+    let use = element.reading.use
+    if !files.isEmpty || own.count > 1 { use.mayDependOnRules = true }
+    let values =
+      switch use.rules {
+      case .compose: readAsCompose(files: files, own: own)
+      case .swarm: readAsSwarm(files: files, own: own)
+      }
+    let service = element.path.dropLast(own.isEmpty ? "env_file".count : "environment".count)
+    use.note(environment: values, at: service + "environment")
+    return values.map { Setting($0.key, $0.value.text) }.sorted()
   }
 
-  private static func read(files: Element?, _ environment: Element?, inherited: [String: String])
-    -> [String: String]
-  {
-    guard let place = environment ?? files else { return [:] }
-    let variables = place.reading.surroundings.variables
-    let inserted = place.countedVariables()
-    var values: [String: String] = [:]
-    let lines = (files.map(Self.files) ?? []).flatMap { read($0) }
-    for line in lines { values[line.setting.name] = line.setting.value }
-    // A name without a value takes it from the deploying shell's environment, and also overrides `env_file`.
-    let own = environment?.settings(
-      missing: { element, name in
-        values[name] = nil
-        if variables(name) == nil, inherited[name] == nil {
-          element.warning(
-            "the variable `\(name)` is not set and is left out", remedy: "set it, or give it a value here")
-        }
-        return inserted(name)
-      },
-      check: { element, setting in
-        guard setting.value.isEmpty, variables(setting.name) == nil, inherited[setting.name]?.isEmpty == false
-        else { return }
-        element.warning(
-          "an empty value does not override that of an earlier file, as in Docker",
-          remedy: "write `environment: !override` and list all variables")
-      })
-    for setting in own ?? [] { values[setting.name] = setting.value }
-    for line in lines where values[line.setting.name] == line.setting.value {
-      guard let difference = line.difference else { continue }
-      line.file.warning(
-        difference,
-        remedy:
-          "write only the value after `=`, or pass the file with --env-file and name the variable under "
-          + "`environment`; `format: raw` turns this warning off")
+  /// Compose merges the stack files first. Then `environment` overrides every `env_file`.
+  private static func readAsCompose(files: [Element], own: [Element]) -> Values {
+    let entries = own.reduce(into: [String: Entry]()) { $0.merge(Entry.all(in: $1)) { _, later in later } }
+      .filter { !$0.value.element.isReset }
+    let written = entries.compactMapValues { $0.value() }
+    var values: Values = [:]
+    var paths: Set<String?> = []
+    for file in files.flatMap(Self.files) where paths.insert(file.element.quietText).inserted {
+      file.read(into: &values, written: written)
     }
-    // As in Docker, empty values are filled from the deploying shell's environment.
-    for name in values.filter(\.value.isEmpty).keys.sorted() {
-      guard let value = inserted(name), !value.isEmpty else { continue }
-      values[name] = value
-      place.warning(
-        "the empty variable `\(name)` takes its value from this command's variables, as in `docker stack`",
-        remedy: "under Compose it stays empty; for that, unset it before you deploy")
+    for (name, entry) in entries {
+      values[name] = written[name]
+      if written[name] == nil { entry.warnOfUnset() }
     }
     return values
   }
 
-  /// Whether a bare word in an `env_file` can be a variable's name. Other words may be secrets whose name is
-  /// missing.
-  private static func isName(_ text: some StringProtocol) -> Bool {
-    guard let first = text.first, first.isASCII, first.isLetter || first == "_" else { return false }
-    return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_.-".contains($0)) }
+  /// Swarm resolves each stack file's `env_file` and `environment` before it merges the files.
+  private static func readAsSwarm(files: [Element], own: [Element]) -> Values {
+    var values: Values = [:]
+    for index in Set((files + own).map(\.reading.fileIndex)).sorted() {
+      var layer: Values = [:]
+      let entries = own.first { $0.reading.fileIndex == index }.map(Entry.all) ?? [:]
+      let ownFiles = files.first { $0.reading.fileIndex == index }
+      for file in ownFiles.map(Self.files) ?? [] { file.read(into: &layer) }
+      for (name, entry) in entries {
+        if entry.element.isReset || entry.element.isOverride { values[name] = nil }
+        guard !entry.element.isReset else { continue }
+        layer[name] = entry.value()
+        guard layer[name] == nil else { continue }
+        if values[name] == nil { entry.warnOfUnset() }
+        values[name]?.outlast(overrideAt: entry.element.place)
+      }
+      if let element = ownFiles ?? own.first(where: { $0.reading.fileIndex == index }) {
+        fillEmptyValues(of: &layer, from: element.countedVariables())
+      }
+      values.merge(layer) { earlier, later in
+        guard later.text.isEmpty else { return later }
+        var kept = earlier
+        kept.outlast(overrideAt: later.place)
+        return kept
+      }
+    }
+    return values
   }
 
-  /// Describes the part of a value that Compose would strip or expand, but `docker stack` keeps.
-  private static func literalExtra(in value: String) -> String? {
-    if value.first == "\"" || value.first == "'" { return "its quotes" }
-    if value.first?.isWhitespace ?? false { return "the spaces at its start" }
-    if value.contains(" #") { return "text that resembles a comment" }
-    if value.last?.isWhitespace ?? false { return "the spaces at its end" }
-    guard value.utf8.contains(UInt8(ascii: "$")) else { return nil }
-    let expands = zip(value, value.dropFirst()).contains {
-      $0 == "$" && Interpolation.mayFollowDollarSign($1)
+  private static func fillEmptyValues(of values: inout Values, from variables: (String) -> String?) {
+    for (name, value) in values where value.text.isEmpty {
+      guard let text = variables(name), !text.isEmpty else { continue }
+      values[name] = EnvironmentValue(text: text, origin: .filledEmptyValue, place: value.place)
     }
-    return expands ? "its `$` as text" : nil
+  }
+
+  /// A variable under `environment`.
+  private struct Entry {
+    let name: String
+    /// Nil for a name alone.
+    let text: String?
+    let element: Element
+
+    static func all(in environment: Element) -> [String: Entry] {
+      var entries: [String: Entry] = [:]
+      _ = environment.settings(
+        missing: { element, name in
+          entries[name] = Entry(name: name, text: nil, element: element)
+          return nil
+        },
+        check: { element, setting in
+          entries[setting.name] = Entry(name: setting.name, text: setting.value, element: element)
+        })
+      return entries
+    }
+
+    /// Nil for a name alone whose variable is not set.
+    func value() -> EnvironmentValue? {
+      guard let text else {
+        return element.countedVariables()(name).map {
+          EnvironmentValue(text: $0, origin: .inherited, place: element.place)
+        }
+      }
+      return EnvironmentValue(
+        text: text, origin: .written(element.rawText ?? ""), place: element.place,
+        isInserted: element.reading.use.hasInsertedValue(at: element.place))
+    }
+
+    func warnOfUnset() {
+      element.warning(
+        "the variable `\(name)` is not set and is left out", remedy: "set it, or give it a value here")
+    }
   }
 
   private static let fileKeys = Keys(known: ["path", "required", "format"])
 
-  /// An entry of `env_file`.
-  private struct File {
-    let path: Element
-    var isRequired = true
-    /// Compose too takes the values as they are.
-    var isRaw = false
-  }
-
-  /// A variable in an `env_file`.
-  private struct Line {
-    let file: Element
-    let setting: Setting
-    /// The warning if Compose would give it another value.
-    var difference: String?
-  }
-
-  private static func files(_ element: Element) -> [File] {
-    guard element.isList else { return [File(path: element)] }
+  private static func files(_ element: Element) -> [EnvironmentFile] {
+    guard element.isList else { return [EnvironmentFile(element: element)] }
     return (element.list() ?? []).compactMap { item in
-      guard item.isMapping else { return File(path: item) }
+      guard item.isMapping else { return EnvironmentFile(element: item) }
       guard let record = Record(item, fileKeys) else { return nil }
       guard let path = record["path"] else {
         item.error("the file has no `path`")
         return nil
       }
-      let format = record["format"]?.quietText ?? ""
-      if !["", "raw"].contains(format) {
-        record["format"]?.warning(
-          "the format is unknown, so the lines are read as NAME=value", remedy: "write `raw`")
-      }
-      return File(path: path, isRequired: record["required"]?.bool() ?? true, isRaw: format == "raw")
+      return EnvironmentFile(
+        element: path, isRequired: record["required"]?.bool() ?? true,
+        isRaw: record["format"]?.choice(["raw": true]) ?? false)
     }
   }
+}
 
-  /// Docker's format: lines of `NAME=value`, taken as they are, quotes included; `#` begins a comment line.
-  /// As in Compose, a line may begin with `export`.
-  private static func read(_ entry: File) -> [Line] {
-    let file = entry.path
-    guard let path = file.nonEmptyText() else { return [] }
-    guard let bytes = file.reading.surroundings.readFile(path) else {
-      guard entry.isRequired else { return [] }
-      file.error(
-        "the file `\(path)` cannot be read", remedy: "its path starts from the stack file's directory")
-      return []
-    }
-    guard file.expands(by: bytes.count) else { return [] }
-    guard bytes.count <= VariableFile.maximumBytes else {
-      file.error("the file `\(path)` is larger than \(SizeText(bytes: VariableFile.maximumBytes))")
-      return []
-    }
-    guard let text = TextFile.text(of: bytes) else {
-      file.error("the file `\(path)` is not UTF-8 text", remedy: "save it as UTF-8")
-      return []
-    }
-    let lines = TextFile.lines(of: text)
-    let variables = file.countedVariables(after: bytes.count)
-    return lines.enumerated().compactMap { number, line in
-      let line = line.drop(while: \.isWhitespace)
-      guard !line.isEmpty, !line.hasPrefix("#") else { return nil }
-      let (name, assigned) = String(VariableFile.withoutExport(line)).assignment
-      guard assigned == nil ? isName(name) : !name.isEmpty && !name.contains(where: \.isWhitespace) else {
-        file.error(
-          "line \(number + 1) of `\(path)` is not NAME=value",
-          remedy:
-            "write each variable on one line without spaces before `=`, or pass the file with --env-file "
-            + "and name the variables under `environment`")
-        return nil
-      }
-      if let assigned {
-        let difference = (entry.isRaw ? nil : literalExtra(in: assigned)).map {
-          "line \(number + 1) of `\(path)`: the value of `\(name)` keeps \($0), as in `docker stack`, "
-            + "so it differs from Compose's value"
-        }
-        return Line(file: file, setting: Setting(name, assigned), difference: difference)
-      }
-      guard let value = variables(name) else {
-        // The warning omits the word: it may be a password whose variable name is missing.
-        file.warning(
-          "line \(number + 1) of `\(path)` names a variable that is not set, and is left out",
-          remedy: "set it, or write NAME=value there")
-        return nil
-      }
-      return Line(file: file, setting: Setting(name, value))
-    }
+extension EnvironmentValue {
+  fileprivate mutating func outlast(overrideAt place: Place) {
+    origin = .outlastedOverride
+    self.place = place
   }
 }

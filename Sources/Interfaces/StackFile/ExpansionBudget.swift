@@ -1,20 +1,13 @@
 internal import Cluster
 internal import Quantities
-internal import YAMLReader
 
 /// Bounds the bytes that short references in a stack's files stand for. `YAML` bounds aliases and merges.
 final class ExpansionBudget {
   private let limit: Int
   private let subject: String
   private var total = 0
-  private var charges: [Place: Int] = [:]
-
   /// An aliased value has one position and several paths.
-  private struct Place: Hashable {
-    let file: Int
-    let position: YAMLPosition?
-    let path: String
-  }
+  private var charges: [Place: Int] = [:]
 
   /// Four times the largest request that a manager accepts.
   static func references() -> ExpansionBudget {
@@ -36,7 +29,7 @@ final class ExpansionBudget {
   /// - Returns: false if the limit is exceeded. The first such element gets an error, which ends the reading.
   func charge(_ bytes: Int, at element: Element) -> Bool {
     guard total <= limit else { return false }
-    let place = Place(file: element.reading.fileIndex, position: element.node.position, path: element.path)
+    let place = element.place
     let known = charges[place] ?? 0
     guard bytes > known else { return true }
     charges[place] = bytes

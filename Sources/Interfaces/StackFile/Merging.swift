@@ -68,7 +68,7 @@ enum Merging {
   }
 
   private static func merge(_ base: Element, _ override: Element, at path: [String]) -> Element {
-    if override.node.tag == "!override" || base.isNull { return override }
+    if override.isOverride || base.isNull { return override }
     let isDefinition = path.count == 2 && ["networks", "volumes"].contains(path[0])
     if isDefinition, path[0] == "volumes", !path[1].hasPrefix("x-") {
       SharedVolumeReader.checkOverride(override, of: base)
@@ -140,8 +140,15 @@ enum Merging {
   private static func keepsBase(_ base: Element, _ override: Element, key: String?) -> Bool {
     guard isZero(override, key: key) else { return false }
     guard !isZero(base, key: key) else { return true }
+    if override.isList || override.quietText == "" {
+      let use = override.reading.use
+      let isIgnored = use.rules == .swarm
+      let source = VariableUse.Result.Source.emptyOverride(override.rawText ?? "")
+      use.note(VariableUse.Result(source: source, value: isIgnored ? nil : ""), at: override.place)
+      return isIgnored
+    }
     override.warning(
-      "an empty, zero or false value does not override that of an earlier file, as in Docker",
+      "a zero or false value does not override that of an earlier file, as in Docker",
       remedy: "write `!override` before the value, or `!reset` to remove the key")
     return true
   }

@@ -21,7 +21,7 @@ struct ProfileSelection {
     }
     guard !declared.isEmpty else { return }
     let active =
-      named.isEmpty ? Self.profiles(in: root.reading.surroundings.variables("COMPOSE_PROFILES")) : named
+      named.isEmpty ? Self.profiles(in: root.variable("COMPOSE_PROFILES")) : named
     for (service, own) in zip(services, profiles)
     where !own.isEmpty && !active.contains("*") && !own.contains(where: active.contains) {
       inactiveServices[service.key] = own

@@ -5,13 +5,18 @@ final class Reading {
   let surroundings: StackFile.Surroundings
   /// The file's position among the files that are merged, from 0.
   let fileIndex: Int
-  /// Both are shared by all files of the stack.
+  /// These three are shared by all files of the stack.
+  let use: VariableUse
   let references: ExpansionBudget
   let secrets: ExpansionBudget
   private let list: DiagnosticList
 
   /// - Parameter previous: the reading of the file that this one overrides. They share their diagnostics.
-  init(fileName: String, surroundings: StackFile.Surroundings, after previous: Reading? = nil) {
+  init(
+    fileName: String, surroundings: StackFile.Surroundings, use: VariableUse = VariableUse(rules: .swarm),
+    after previous: Reading? = nil
+  ) {
+    self.use = use
     self.fileName = fileName
     self.surroundings = surroundings
     fileIndex = previous.map { $0.fileIndex + 1 } ?? 0

@@ -108,7 +108,8 @@ struct SecretDefinitions {
   private static func bytes(from element: Element, source: String, kind: SecretID.Kind) -> [UInt8]? {
     var hasUnsetVariable = false
     if source == "content", kind == .secret, let raw = element.node.text {
-      _ = try? Interpolation.expand(raw, variables: element.countedVariables()) { _ in
+      _ = try? Interpolation.expand(raw, by: element.reading.use.rules, variables: element.countedVariables())
+      { _ in
         hasUnsetVariable = true
       }
     }
@@ -125,7 +126,7 @@ struct SecretDefinitions {
       element.error(
         "the file `\(text)` cannot be read", remedy: "its path starts from the stack file's directory")
     case "environment":
-      if let value = surroundings.variables(text) { return Array(value.utf8) }
+      if let value = element.variable(text) { return Array(value.utf8) }
       // Not named: `environment: ${TOKEN}` puts the secret itself here.
       element.error("this variable is not set", remedy: "write its name without `$`, and set it")
     default:

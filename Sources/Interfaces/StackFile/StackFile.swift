@@ -9,7 +9,7 @@ public import Cluster
 public enum StackFile {
   /// A file's external inputs: variables, other files and its directory.
   public struct Surroundings {
-    /// The value of a variable for `${NAME}`; nil when it is not set.
+    /// The value of a variable in the command's environment; nil when it is not set.
     public var variables: (String) -> String?
     /// The bytes of a file that `env_file` names, its path taken from the stack file's directory; nil when it
     /// cannot be read.
@@ -63,6 +63,7 @@ public enum StackFile {
     public var buildableServices: [String] = []
     /// The profiles of each service that is left out because none of them is active.
     public var inactiveServices: [String: [String]] = [:]
+    public var insertedValues = InsertedValues()
   }
 
   /// Reads a stack from one or more files. Each overrides those before it, by Docker's rules: see `Merging`.
@@ -82,13 +83,15 @@ public enum StackFile {
   ///
   /// - Parameter profiles: the active ones. If it is empty, the variable `COMPOSE_PROFILES` names them.
   public static func parse(
-    _ sources: [Source], stackName: String?, profiles: [String] = [], readsBuilds: Bool
+    _ sources: [Source], stackName: String?, profiles: [String] = [],
+    variables: VariableOptions = VariableOptions(), readsBuilds: Bool
   )
     throws(StackFileError) -> (Contents, [Diagnostic])
   {
-    try parse(sources) { root, reading in
+    try StackParser(sources, options: variables).parse { root, reading in
       let directory = sources[0].isInOwnDirectory ? sources[0].surroundings.directoryName : ""
       let name = stackName ?? root.value("name")?.quietText ?? directory
+      reading.use.stackName = name
       let selection = ProfileSelection(of: root, named: profiles)
       var contents = StackReader(
         stackName: name, reading: reading, readsBuilds: readsBuilds,
@@ -102,42 +105,18 @@ public enum StackFile {
   /// Reads only the `build` of an exported stack's services, so the files' other variables and secrets may be lost.
   ///
   /// - Parameter stack: it supplies the images' names and the builds' secrets.
-  public static func parseBuilds(_ sources: [Source], of stack: Stack) throws(StackFileError) -> (
+  public static func parseBuilds(
+    _ sources: [Source], of stack: Stack, variables: VariableOptions = VariableOptions()
+  ) throws(StackFileError) -> (
     Contents, [Diagnostic]
   ) {
-    try parse(sources) { root, _ in
+    try StackParser(sources, options: variables).parse { root, reading in
+      reading.use.stackName = stack.name
       let services = root.value("services")?.fields() ?? []
       let secrets = SecretDefinitions(root.value("secrets"), storedIn: stack)
       return BuildReader.read(
         services, in: root, of: stack, secrets: secrets, dependencies: DependencyReader(services))
     }
-  }
-
-  /// - Parameter read: gets the merged files.
-  private static func parse(_ sources: [Source], read: (Element, Reading) -> Contents) throws(StackFileError)
-    -> (Contents, [Diagnostic])
-  {
-    precondition(!sources.isEmpty, "a stack has at least one file")
-    var readings: [Reading] = []
-    var roots: [Element] = []
-    for source in sources {
-      guard let text = TextFile.text(of: source.bytes) else {
-        throw StackFileError(diagnostics: [
-          YAMLDocument.encodingDiagnostic(source.bytes, fileName: source.fileName)
-        ])
-      }
-      let reading = Reading(
-        fileName: source.fileName, surroundings: source.surroundings, after: readings.last)
-      readings.append(reading)
-      if let root = YAMLDocument.root(of: text, reading: reading), root.fields() != nil { roots.append(root) }
-    }
-    var contents = Contents(stack: Stack(name: ""))
-    if roots.count == sources.count {
-      contents = read(roots.dropFirst().reduce(roots[0], Merging.stack), readings[0])
-    }
-    let diagnostics = readings[0].sortedDiagnostics
-    if readings[0].hasErrors { throw StackFileError(diagnostics: diagnostics) }
-    return (contents, diagnostics)
   }
 
   /// Reads a stack from the text of one file; otherwise like `parse(_:stackName:)`.

@@ -13,7 +13,7 @@ struct StackReader {
     known: [
       "version", "name", "services", "networks", "volumes", "secrets", "configs", "x-databases", "x-purger",
       "x-ingress",
-      "x-certificates",
+      "x-certificates", "x-variable-rules",
     ],
     unsupported: [
       "include": "name each file with -c, or deploy the output of `docker compose config`",

@@ -7,6 +7,11 @@ enum TextFile {
     return String(validating: bytes.starts(with: mark) ? bytes.dropFirst(3) : bytes[...], as: UTF8.self)
   }
 
+  /// For formats in which only LF ends a line: a file that has only CR gets LF instead.
+  static func withLineFeeds(_ text: String) -> String {
+    text.utf8.contains(UInt8(ascii: "\n")) ? text : lines(of: text).joined(separator: "\n")
+  }
+
   /// Lines end with LF, CRLF or CR. Other Unicode line separators are content.
   static func lines(of text: String) -> [Substring] {
     text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }

@@ -131,7 +131,7 @@ struct ComposeProjectTests {
   // MARK: env_file
 
   @Test(
-    "`export` is accepted, and a value that Compose would read differently warns without being shown",
+    "a value that Compose would read differently is refused without being shown",
     arguments: [
       ("s3cret", false), ("s3cret$", false), ("s3cret$1#x", false), ("s3cret'a'", false),
       ("s3cret${B}", true),
@@ -139,20 +139,13 @@ struct ComposeProjectTests {
       (" s3cret", true),
     ])
   func environmentFile(value: String, differs: Bool) throws {
-    let files = ["e": "export B=b\r\nexport\tA=\(value)\r\n"]
-    let (stack, found) = try parse(file("env_file: e"), files: files)
-    #expect(stack.services[0].template.environment == settings(["A": value, "B": "b"]))
-    #expect(found.count == (differs ? 1 : 0) && !found.description.contains("s3cret"))
-    for keys in ["env_file: [{path: e, format: raw}]", "env_file: e\nenvironment: {A: own}"] {
-      #expect(diagnostics(file(keys), files: files).isEmpty)
-    }
-  }
-
-  @Test("an empty value that the command's variables fill warns")
-  func emptyValue() throws {
-    let (stack, found) = try parse(file("environment: {A: '', B: ''}"), variables: ["A": "s3cret"])
-    #expect(stack.services[0].template.environment == settings(["A": "s3cret", "B": ""]))
-    #expect(found.count == 1 && !found.description.contains("s3cret"))
+    let files = ["e": "B=b\r\nA=\(value)\r\n"]
+    let found = diagnostics(file("env_file: e"), files: files)
+    #expect(
+      found.map(\.severity) == (differs ? [.error, .error] : []) && !found.description.contains("s3cret"))
+    let (stack, warnings) = try parse(file("env_file: [{path: e, format: raw}]"), files: files)
+    #expect(stack.services[0].template.environment == settings(["A": value, "B": "b"]) && warnings.isEmpty)
+    #expect(diagnostics(file("env_file: e\nenvironment: {A: own}"), files: files).isEmpty)
   }
 
   // MARK: Traefik

@@ -102,15 +102,6 @@ struct DockerValueTests {
     #expect(mounts[2].options?.sizeBytes == 4096 && mounts[2].options?.permissions == 0o700)
   }
 
-  @Test(
-    "an env_file's value is taken whole, with a warning where that surprises",
-    arguments: ["'a'", "a # b", "a "])
-  func literalValues(_ value: String) throws {
-    let (stack, found) = try parse(file("env_file: e"), files: ["e": "B=b\nA=\(value)\n"])
-    #expect(stack.services[0].template.environment["A"] == value)
-    #expect(found.count == 1 && found[0].message.hasPrefix("line 2 of `e`"))
-  }
-
   @Test("container options")
   func options() throws {
     let options = try #require(
@@ -122,15 +113,5 @@ struct DockerValueTests {
   @Test("a label may hold another program's template")
   func labels() throws {
     #expect(try service("labels: {proxy: '{{upstreams 80}}'}").template.labels["proxy"] == "{{upstreams 80}}")
-  }
-
-  @Test(
-    "where `docker stack` misreads variables, a warning says so",
-    arguments: [
-      ("$A-x", "a-x", 1), ("${U:-$$5}", "$5", 1), ("${U:-${A}}", "a", 1), ("${A}-x${U:-a-b}", "a-xa-b", 0),
-    ])
-  func variables(_ text: String, _ expected: String, _ warnings: Int) throws {
-    let (stack, found) = try parse(file("user: '\(text)'"), variables: ["A": "a"])
-    #expect(stack.services[0].template.user == expected && found.count == warnings)
   }
 }

@@ -35,7 +35,14 @@ struct ExpansionTests {
     ])
   func references(_ keys: String, _ definition: String) {
     let text = Self.services(40, keys) + definition.replacing("LONG", with: Self.big)
-    #expect(errors(text) == ["35: \(Self.tooLarge)"])
+    #expect(errors(text + "\nx-variable-rules: swarm") == ["35: \(Self.tooLarge)"])
+  }
+
+  @Test("an `env_file` whose values double line by line is refused")
+  func doubling() {
+    let files = ["e": "A=x\n" + String(repeating: "A=$A$A\n", count: 99)]
+    let found = diagnostics(file("env_file: e", rest: "x-variable-rules: compose"), files: files)
+    #expect(found.map(\.message) == [Self.tooLarge])
   }
 
   @Test("a variable behind an alias counts at each use")
@@ -77,12 +84,9 @@ struct ExpansionTests {
   func variableFile(uses: Int) {
     let value = String(repeating: "$BIG", count: uses)
     var variables = ["BIG": Self.big]
-    let error = #expect(throws: StackFileError.self) {
-      try VariableFile.read(
-        Array("A=$BIG\nB=\(value)\nC=1\n".utf8), fileName: "f.env", environment: [:], into: &variables)
-    }
-    #expect(
-      error?.diagnostics.map { "\($0.line): \($0.message)" } == ["2: the variables are larger than 1 MiB"])
+    let found = VariableFile(name: "f.env", bytes: Array("A=$BIG\nB=\(value)\nC=1\n".utf8))
+      .read(by: .compose, environment: { _ in nil }, into: &variables)
+    #expect(found.map { "\($0.line): \($0.message)" } == ["2: the variables are larger than 1 MiB"])
   }
 
   @Test("long keys and values are shortened in diagnostics")

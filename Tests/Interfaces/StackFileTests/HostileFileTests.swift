@@ -106,7 +106,10 @@ struct HostileFileTests {
     #expect(
       diagnostics(String(repeating: "[", count: 100_000)).first?.message.contains("invalid YAML") == true)
     let nested = String(repeating: "${A:-", count: 100_000)
-    #expect(diagnostics(file("hostname: '\(nested)'")).first?.message.contains("too deeply") == true)
+    #expect(diagnostics(file("hostname: '\(nested)'")).map(\.message) == ["`${A` is not closed"])
+    let closed = file("hostname: '\(nested)\(String(repeating: "}", count: 100_000))'")
+    #expect(
+      diagnostics(closed + "x-variable-rules: compose").map(\.message) == ["variables are nested too deeply"])
     let aliases = "x: &x i\nx-many: [" + String(repeating: "*x, ", count: 2000) + "]\n"
     #expect(diagnostics(aliases + "services: {}").first?.message.contains("more than 1000 aliases") == true)
     var chain = "x-0: &a0 {k: v}\n"

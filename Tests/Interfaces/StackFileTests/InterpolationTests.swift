@@ -7,7 +7,7 @@ struct InterpolationTests {
   private static let variables = ["SET": "value", "EMPTY": "", "OTHER": "other", "DOLLAR": "$SET"]
 
   @Test(
-    "each form gives what Docker gives",
+    "each form gives what Compose gives",
     arguments: [
       ("$SET", "value"), ("${SET}", "value"), ("a${SET}b$SET", "avaluebvalue"), ("$$SET $$", "$SET $"),
       ("${SET:-d}", "value"), ("${EMPTY:-d}", "d"), ("${EMPTY-d}", ""), ("${UNSET-d}", "d"),
@@ -20,7 +20,8 @@ struct InterpolationTests {
       ("ü$SET.", "üvalue."),
     ])
   func forms(_ text: String, _ expected: String) throws {
-    let found = try service("hostname: 'x'\nlabels: {l: \"\(text)\"}", variables: Self.variables)
+    let found = try service(
+      "hostname: 'x'\nlabels: {l: \"\(text)\"}", variables: Self.variables, rest: "x-variable-rules: compose")
     #expect(found.template.labels["l"] == expected)
   }
 
@@ -48,7 +49,8 @@ struct InterpolationTests {
       ("${}", "`${` is not followed by a variable's name"),
     ])
   func errors(_ text: String, _ message: String) {
-    let found = diagnostics(file("hostname: '\(text)'"), variables: Self.variables)
+    let found = diagnostics(
+      file("hostname: '\(text)'", rest: "x-variable-rules: swarm"), variables: Self.variables)
     #expect(found.map(\.message) == [message])
     #expect(found.map(\.line) == [4] && found.map(\.severity) == [.error])
   }

@@ -24,7 +24,7 @@ struct OverrideTests {
         "command: ['$$a'], deploy: {replicas: 3}", "deploy: {replicas: 0}",
         "command: ['$$a'], deploy: {replicas: 0}"
       ),
-      ("environment: [A=1, B=2]", "environment: {B: 3, C: 4, A: }", "environment: [A=1, B=3, C=4]"),
+      ("environment: [A=1, B=2]", "environment: {B: 3, C: 4}", "environment: [A=1, B=3, C=4]"),
       ("labels: {a: 1, b: 2}", "labels: [b, c=x=y]", "labels: {a: 1, b: '', c: x=y}"),
       ("deploy: {labels: [a=1, b=2]}", "deploy: {labels: {a: , c: 3}}", "deploy: {labels: [a=, b=2, c=3]}"),
       (
@@ -69,21 +69,20 @@ struct OverrideTests {
   }
 
   @Test(
-    "an empty value does not override, and a warning says so",
+    "a zero or false value does not override, and a warning says so",
     arguments: [
-      ("user: a", "user: ''"), ("read_only: true", "read_only: false"), ("command: a", "command: []"),
-      ("stop_grace_period: 5s", "stop_grace_period: 0s"), ("environment: [A=1]", "environment: [A=]"),
+      ("read_only: true", "read_only: false"), ("stop_grace_period: 5s", "stop_grace_period: 0s"),
     ])
   func zero(_ base: String, _ override: String) throws {
     let (stack, found) = try merged(web("image: i, \(base)"), web(override))
     #expect(try stack == merged(web("image: i, \(base)")).0 && found.map(\.fileName) == ["1.yml"])
   }
 
-  @Test("a later file's env_file wins over an earlier file's environment")
+  @Test("by Swarm's rules, a later file's env_file wins over an earlier file's environment")
   func environmentFiles() throws {
     let (stack, _) = try merged(
       web("image: i, env_file: one, environment: [A=own, B=own]"), web("env_file: two"),
-      web("environment: [C=3]"),
+      web("environment: [C=3]") + "x-variable-rules: swarm",
       files: ["one": "C=1\nD=1", "two": "A=2"])
     #expect(stack.services[0].template.environment == settings(["A": "2", "B": "own", "C": "3", "D": "1"]))
   }

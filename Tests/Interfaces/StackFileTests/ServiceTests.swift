@@ -72,9 +72,10 @@ struct ServiceTests {
     let (stack, _) = try parse(
       file("env_file: [one.env, two.env]\nenvironment: {B: own}"), files: files)
     #expect(stack.services[0].template.environment == settings(["A": "2", "B": "own", "C": "x=y"]))
-    let (single, _) = try parse(file("env_file: one.env"), files: files)
+    let (single, _) = try parse(file("env_file: one.env", rest: "x-variable-rules: swarm"), files: files)
     #expect(single.services[0].template.environment["B"] == "'quoted'")
-    let (without, diagnostics) = try parse(file("env_file: one.env\nenvironment: [A]"), files: files)
+    let (without, diagnostics) = try parse(
+      file("env_file: one.env\nenvironment: [A]", rest: "x-variable-rules: swarm"), files: files)
     #expect(without.services[0].template.environment["A"] == nil)
     #expect(diagnostics.contains { "\($0)".contains("`A` is not set and is left out") })
   }

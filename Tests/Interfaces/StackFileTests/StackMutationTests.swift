@@ -128,10 +128,12 @@ struct StackMutationTests {
     try await Mutation.run(seeds: 600) {
       $0.mutate(oneOf: corpus, words: "$ ${ } :- :? :+ ${A:- $BIG")
     } check: { bytes in
-      var read: [String: String] = [:]
-      _ = try? VariableFile.read(
-        Array("export V=".utf8) + bytes, fileName: "f.env", environment: Self.variables, into: &read)
-      try #require(read.values.allSatisfy { $0.utf8.count <= 1 << 20 })
+      for rules in VariableRules.allCases {
+        var read: [String: String] = [:]
+        _ = VariableFile(name: "f.env", bytes: Array("export V=".utf8) + bytes)
+          .read(by: rules, environment: { Self.variables[$0] }, into: &read)
+        try #require(read.values.allSatisfy { $0.utf8.count <= 1 << 20 })
+      }
       return try Self.accepts(Array(file("command: [\(Self.quoted(bytes.text))]").utf8))
     }
   }

@@ -5,8 +5,9 @@ import Testing
 struct VariableFileTests {
   private func read(_ text: String) throws -> [String: String] {
     var variables = ["EARLIER": "e", "OWN": "file"]
-    _ = try VariableFile.read(
-      Array(text.utf8), fileName: "x.env", environment: ["OWN": "own"], into: &variables)
+    let found = VariableFile(name: "x.env", bytes: Array(text.utf8))
+      .read(by: .swarm, environment: { ["OWN": "own"][$0] }, into: &variables)
+    if found.contains(where: { $0.severity == .error }) { throw StackFileError(diagnostics: found) }
     return variables
   }
 

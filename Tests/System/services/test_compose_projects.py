@@ -155,41 +155,27 @@ def test_profiles():
     check("pass --profile work" in submit("deploy", exit_codes=(1,)).stderr, "a deploy without the profile is refused")
 
 
-def test_unread_variables():
-    """A warning names the flag with which the values are those of Compose."""
-    write({"web": {"image": "project/app:${TAG:-1}"}})
-    (PROJECT / ".env").write_text("TAG=2\n")
-    services, warnings = planned()
-    check(services["web"]["image"] == "project/app:1", "the file is not read")
-    check(f"--env-file {PROJECT}/.env" in warnings, f"a warning names the flag: {warnings}")
-    services, warnings = planned("--env-file", str(PROJECT / ".env"))
-    check(services["web"]["image"] == compose("config", "--images").strip(), "the flag gives Compose's value")
-    check(".env" not in warnings, "the flag ends the warning")
+def test_variable_rules(monkeypatch):
+    """Files that Swarm would read differently are refused, and with the key a container gets Compose's values."""
+    monkeypatch.setenv("TOKEN", "hush-workstation")
+    (PROJECT / ".env").write_text("DEBUG=hush-off\n")
+    (PROJECT / "web.env").write_text('QUOTED="hush-a b" # note\nSETTINGS=hush-${DEBUG}\n')
+    environment = {"DEBUG": "${DEBUG:-true}", "TOKEN": "", "JSON": '${DEBUG:-{"b":1}}'}
+    services = {"web": {**server(1), "env_file": "web.env", "environment": environment}}
+    write(services)
+    refusal = failed_deploy()
+    names = [*environment, "QUOTED", "SETTINGS"]
+    check(all(f"`{name}`" in refusal for name in names), f"the refusal names each variable: {refusal}")
+    check("x-variable-rules: compose" in refusal and "hush" not in refusal, "it has the edit, and no value")
 
-
-VALUES = [
-    *("plain", "two words", "a#b", "a=b", "5$", "a$1", "a$%b", "it's", 'say "a"', "a\\nb", "ü"),
-    *("${V0}", "$V0", "${NONE:-d}", "a$$b", "'a'", '"a"', '"a\\tb $V0"', "'$V0'", "'a' # c", "a # c", " a", "a "),
-]
-
-
-def test_environment_files():
-    """An `env_file` warns of exactly the values that differ from Compose's, and `--env-file` gives Compose's."""
-    lines = [f"{'export ' * (number % 2)}V{number}={value}\n" for number, value in enumerate(VALUES)]
-    (PROJECT / "web.env").write_text("".join(lines))
-    write({"web": {"image": "project/app:1", "env_file": "web.env"}})
-    rendered = json.loads(compose("config", "--format", "json"))["services"]["web"]["environment"]
-    expected = {name: value.replace("$$", "$") for name, value in rendered.items()}
-
-    def differences(keys):
-        return {name for name, value in expected.items() if keys[f"environment.{name}"] != value}
-
-    services, warnings = planned()
-    reported = {name for name in expected if f"`{name}`" in warnings}
-    check(reported and reported == differences(services["web"]), f"{differences(services['web'])}: {warnings}")
-    write({"web": {"image": "project/app:1", "environment": list(expected)}})
-    services, _ = planned("--env-file", str(PROJECT / "web.env"))
-    check(not differences(services["web"]), f"the remedy gives {expected}: {services}")
+    write(services, **{"x-variable-rules": "compose"})
+    keys, warnings = planned()
+    check("hush" not in f"{keys}{warnings}", f"the plan shows no value: {keys}")
+    result = submit("deploy")
+    check("hush" not in result.stdout + result.stderr, "the deploy shows no value")
+    expected = json.loads(compose("config", "--format", "json"))["services"]["web"]["environment"]
+    found = dict(line.split("=", 1) for line in cluster.tercet("exec", "project/web", "env").stdout.splitlines())
+    check({name: found[name] for name in names} == expected, f"the container has {expected}: {found}")
 
 
 def test_traefik_provider():

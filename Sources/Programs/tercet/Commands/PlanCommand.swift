@@ -28,8 +28,7 @@ struct PlanCommand: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let variables = try file.variables()
-    let contents = try file.read(variables: variables, withBuilds: images.build)
+    let contents = try file.read(withBuilds: images.build)
     try await client.requireLevel(for: contents.stack)
     let stack = try await contents.stack.fitted(to: NetworkLookup(client))
     async let warnings = stack.warnings(onNodesOf: client)
@@ -42,7 +41,8 @@ struct PlanCommand: ClusterCommand {
     for warning in await warnings { StandardError.line("warning: \(warning)") }
     try await ChangeCheck.run(from: deployed, to: desired, directory: file.directory, client)
     let globalTasks = try await deployed?.globalTasks(client) ?? [:]
-    var plan = Plan(from: deployed, to: secrets.resolved, variables: variables, globalTasks: globalTasks)
+    var plan = Plan(
+      from: deployed, to: secrets.resolved, globalTasks: globalTasks)
     plan.changes += secrets.changes
     let forecast = try await client.forecast(locatingVolumesOf: secrets.planned)
     let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)

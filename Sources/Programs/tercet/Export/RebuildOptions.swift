@@ -11,12 +11,7 @@ struct RebuildOptions: ParsableArguments {
       valueName: "file"), completion: .file(extensions: ["yml", "yaml"]))
   var files: [String] = []
 
-  @Option(
-    name: .customLong("env-file"),
-    help: ArgumentHelp(
-      "A file of NAME=value lines for the variables in `build`. May be repeated.", valueName: "file"),
-    completion: .file())
-  var variableFiles: [String] = []
+  @OptionGroup var variables: VariableArguments
 
   @Option(
     name: .customLong("profile"),
@@ -32,7 +27,8 @@ struct RebuildOptions: ParsableArguments {
 
   func validate() throws {
     if files.isEmpty, acceptsChanges { throw ValidationError("--accept-build-changes needs --build.") }
-    if files.isEmpty, !variableFiles.isEmpty { throw ValidationError("--env-file needs --build.") }
+    if files.isEmpty, !variables.files.isEmpty { throw ValidationError("--env-file needs --build.") }
+    if files.isEmpty, variables.rules != nil { throw ValidationError("--variable-rules needs --build.") }
     if files.isEmpty, !profiles.isEmpty { throw ValidationError("--profile needs --build.") }
   }
 
@@ -55,17 +51,16 @@ struct RebuildOptions: ParsableArguments {
             + "name the stack of \(file) with --build STACK=FILE")
       }
     }
-    let variables = try StackArgument.variables(in: variableFiles)
+    let options = try variables.read()
     var contents: [String: StackFile.Contents] = [:]
     for stack in stacks {
       guard let own = paths[stack.name] else { continue }
-      let sources = try StackArgument.sources(at: own, variables)
+      let sources = try StackArgument.sources(at: own)
       do throws(StackFileError) {
-        contents[stack.name] = try UnreadVariables(beside: own[0], variableFiles: variableFiles).parse(
-          sources
-        ) {
-          sources throws(StackFileError) in try StackFile.parseBuilds(sources, of: stack)
-        }
+        let (builds, warnings) = try StackFile.parseBuilds(
+          sources, of: stack, variables: options.withImplicitFile(beside: own[0]))
+        for warning in warnings { StandardError.line(warning.description) }
+        contents[stack.name] = builds
       } catch {
         throw CommandFailure(
           .error, "nothing was changed: the builds of stack \(stack.name) cannot be read\n\(error)")

@@ -19,12 +19,7 @@ struct StackArgument: ParsableArguments {
     completion: .file(extensions: ["yml", "yaml"]))
   var files: [String] = []
 
-  @Option(
-    name: .customLong("env-file"),
-    help: ArgumentHelp(
-      "A file of NAME=value lines for the stack files' variables. May be repeated; the environment wins.",
-      valueName: "file"), completion: .file())
-  var variableFiles: [String] = []
+  @OptionGroup var variables: VariableArguments
 
   @Option(
     name: .customLong("profile"),
@@ -50,7 +45,7 @@ struct StackArgument: ParsableArguments {
 
   func validate() throws {
     guard !paths.isEmpty else { throw ValidationError("Name a stack file, as an argument or with -c.") }
-    guard (paths + variableFiles).count(where: { $0 == "-" }) <= 1 else {
+    guard (paths + variables.files).count(where: { $0 == "-" }) <= 1 else {
       throw ValidationError("Standard input (-) can be read only once.")
     }
     guard !files.isEmpty, let name = fileOrName else { return }
@@ -60,39 +55,17 @@ struct StackArgument: ParsableArguments {
     if let stack, stack != name { throw ValidationError("The stack has two names: \(name) and \(stack).") }
   }
 
-  /// The variables of `--env-file`, overridden by the environment. Warnings go to standard error.
-  ///
-  /// - Throws: `CommandFailure` with all errors.
-  func variables() throws -> [String: String] { try Self.variables(in: variableFiles) }
-
-  static func variables(in variableFiles: [String]) throws -> [String: String] {
-    let environment = ProcessInfo.processInfo.environment
-    var variables: [String: String] = [:]
-    for file in variableFiles.map(InputFile.init) {
-      let bytes = try file.contents(remedy: "give --env-file a file of NAME=value lines")
-      do throws(StackFileError) {
-        let warnings = try VariableFile.read(
-          bytes, fileName: file.name, environment: environment, into: &variables)
-        for warning in warnings { StandardError.line(warning.description) }
-      } catch {
-        throw CommandFailure(.error, "the variables cannot be read\n\(error)")
-      }
-    }
-    return variables.merging(environment) { _, own in own }
-  }
-
   /// Reads and merges the files; warnings go to standard error.
   ///
-  /// - Parameter variables: the result of `variables()`, if the caller needs it too: a pipe can be read only once.
   /// - Throws: `CommandFailure` with all errors.
-  func read(variables: [String: String]? = nil, withBuilds: Bool) throws -> StackFile.Contents {
-    let sources = try Self.sources(at: paths, try variables ?? self.variables())
+  func read(withBuilds: Bool) throws -> StackFile.Contents {
+    let options = try variables.read().withImplicitFile(beside: paths[0])
+    let sources = try Self.sources(at: paths)
     let name = stack ?? (files.isEmpty ? nil : fileOrName)
     do throws(StackFileError) {
-      let contents = try UnreadVariables(beside: paths[0], variableFiles: variableFiles).parse(sources) {
-        sources throws(StackFileError) in
-        try StackFile.parse(sources, stackName: name, profiles: profiles, readsBuilds: withBuilds)
-      }
+      let (contents, warnings) = try StackFile.parse(
+        sources, stackName: name, profiles: profiles, variables: options, readsBuilds: withBuilds)
+      for warning in warnings { StandardError.line(warning.description) }
       if withBuilds, contents.builds.isEmpty {
         StandardError.line("tercet: warning: --build has no effect, because no service has `build`")
       }
@@ -102,9 +75,10 @@ struct StackArgument: ParsableArguments {
     }
   }
 
-  static func sources(at paths: [String], _ variables: [String: String]) throws -> [StackFile.Source] {
+  static func sources(at paths: [String]) throws -> [StackFile.Source] {
     let inputs = paths.map(InputFile.init)
-    return try inputs.map { try source($0, first: inputs[0], variables) }
+    let environment = ProcessInfo.processInfo.environment
+    return try inputs.map { try source($0, first: inputs[0], environment) }
   }
 
   /// As in Docker, relative paths start from the first file's directory. The fallback is the directory of the
