@@ -110,11 +110,12 @@ def test_plan_confirms_no_password(monkeypatch: pytest.MonkeyPatch) -> None:
     check(plan(right) == plan(wrong), "the text is the same")
     check(plan(right, "--json") == plan(wrong, "--json"), "the JSON is the same")
 
-    # A secret of the command's own environment is hidden, whether or not a database has it.
+    # A variable's value is hidden, whether or not a database has it.
     masked = []
     for guess in (right, wrong):
         monkeypatch.setenv("DB_PASSWORD", guess)
-        masked.append(tercet("plan", "--stack", "guess", file(guess, "next"), home=deployer)[1].replace(guess, "GUESS"))
+        masked.append(tercet("plan", "--stack", "guess", file("${DB_PASSWORD}", "next"), home=deployer)[1])
+        masked[-1] = masked[-1].replace(guess, "GUESS")
     monkeypatch.delenv("DB_PASSWORD")
     is_hidden = re.search(r"environment\.NOTE: +\(hidden\)", masked[0]) is not None
     check(is_hidden and masked[0] == masked[1], f"both are hidden: {masked}")

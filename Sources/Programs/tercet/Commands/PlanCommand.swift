@@ -42,7 +42,7 @@ struct PlanCommand: ClusterCommand {
     try await ChangeCheck.run(from: deployed, to: desired, directory: file.directory, client)
     let globalTasks = try await deployed?.globalTasks(client) ?? [:]
     var plan = Plan(
-      from: deployed, to: secrets.resolved, globalTasks: globalTasks)
+      from: deployed, to: secrets.resolved, inserted: contents.insertedValues, globalTasks: globalTasks)
     plan.changes += secrets.changes
     let forecast = try await client.forecast(locatingVolumesOf: secrets.planned)
     let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)

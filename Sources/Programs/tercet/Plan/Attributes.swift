@@ -7,27 +7,35 @@ struct Attribute: Equatable {
   let value: String
   /// The value is never shown, whatever it is.
   let isSecret: Bool
+  /// The value is text for the user's own programs, in which anything may be a secret. See `ValueMask`.
+  let isFreeText: Bool
   /// Of a secret or config: compared, and never shown.
   var version: String?
 
-  init(_ key: String, _ value: String, isSecret: Bool = false) {
+  init(_ key: String, _ value: String, isSecret: Bool = false, isFreeText: Bool = false) {
     self.key = key
     self.value = value
     self.isSecret = isSecret
+    self.isFreeText = isFreeText
   }
-
-  static let mask = "(hidden)"
-
-  /// Whether to mask the value. An image name is always shown, even if it contains a weak password.
-  func isHidden(_ secrets: SecretValues) -> Bool { isSecret || key != "image" && secrets.occur(in: value) }
 }
 
 extension Attribute {
   /// A list of settings, one attribute each.
-  static func settings(_ prefix: String, _ settings: [Setting]) -> [Attribute] {
+  ///
+  /// - Parameter isFreeText: answers for a setting's name.
+  static func settings(
+    _ prefix: String, _ settings: [Setting], isFreeText: (String) -> Bool = { _ in true }
+  ) -> [Attribute] {
     settings.map {
-      Attribute("\(prefix).\($0.name)", $0.value, isSecret: isSecret(name: $0.name, value: $0.value))
+      Attribute(
+        "\(prefix).\($0.name)", $0.value, isSecret: isSecret(name: $0.name, value: $0.value),
+        isFreeText: isFreeText($0.name))
     }
+  }
+
+  static func freeText(_ key: String, _ value: String?) -> [Attribute] {
+    value.map { [Attribute(key, $0, isFreeText: true)] } ?? []
   }
 
   static func list(_ key: String, _ values: [String]) -> [Attribute] {
@@ -38,7 +46,7 @@ extension Attribute {
     value.map { [Attribute(key, $0)] } ?? []
   }
 
-  /// A guess on the safe side: by the name, or because the value carries a password inside.
+  /// A guess for values that are written in the stack file: by the name, or because the value carries a password.
   static func isSecret(name: String, value: String) -> Bool {
     Setting.soundsSecret(name) || carriesSecret(value)
   }
@@ -63,7 +71,7 @@ extension Attribute {
   /// Words of a command line, hidden as a whole when one of them carries a secret.
   static func words(_ key: String, _ words: [String]) -> Attribute {
     let text = words.map { $0.contains(" ") || $0.isEmpty ? "'\($0)'" : $0 }.joined(separator: " ")
-    return Attribute(key, text, isSecret: carriesSecret(text))
+    return Attribute(key, text, isSecret: carriesSecret(text), isFreeText: true)
   }
 }
 
@@ -150,7 +158,9 @@ extension DatabaseSpecification {
       passwordSecret.map { Attribute("password_secret", $0) }
         ?? Attribute("password", password, isSecret: true),
       Attribute("relax_after", relaxAfter?.text ?? "never"),
-    ] + Attribute.list("clients", clientNetworks) + Attribute.settings("parameters", parameters)
+    ] + Attribute.list("clients", clientNetworks)
+      // A name with a dot belongs to an extension or an application, which may keep its keys there.
+      + Attribute.settings("parameters", parameters) { $0.contains(".") }
       + Attribute.optional("profile", profile?.rawValue)
       + Attribute.optional("vacuum_schedule", vacuumSchedule?.description)
       + partAttributes

@@ -1,5 +1,6 @@
 import APIDocuments
 import Cluster
+import StackFile
 
 /// The difference between a stack file and the deployed stack.
 struct Plan: Encodable, Equatable {
@@ -48,25 +49,25 @@ struct Plan: Encodable, Equatable {
   var isEmpty: Bool { changes.allSatisfy { $0.action == .keep } }
 
   /// - Parameters:
-  ///   - variables: those used to read the file; secret values among them are masked.
+  ///   - inserted: the values that are not written in the file, which are masked.
   ///   - globalTasks: the present number of tasks of each global service.
   init(
-    from deployed: Stack?, to desired: Stack, variables: [String: String] = [:],
+    from deployed: Stack?, to desired: Stack, inserted: InsertedValues = InsertedValues(),
     globalTasks: [String: Int] = [:]
   ) {
     let desired = desired.keepingAssignedPorts(of: deployed?.services ?? [])
     stack = desired.name
-    let secrets = SecretValues(of: [deployed, desired].compactMap(\.self), variables: variables)
+    let mask = ValueMask(inserted)
     let ending = desired.endingBackups(replacing: deployed)
     if !ending.isEmpty { endingBackups = ending.map(\.name) }
     changes =
-      Self.services(from: deployed?.services ?? [], to: desired, globalTasks: globalTasks, secrets)
-      + Self.databases(from: deployed?.databases ?? [], to: desired.databases, secrets)
-      + Self.purger(from: deployed?.purger, to: desired.purger, secrets)
-    changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, secrets)
-    changes += Self.routes(from: deployed?.hostAttributes ?? [:], to: desired.hostAttributes, secrets)
-    changes += Self.certificates(from: deployed?.certificates ?? [], to: desired.certificates ?? [], secrets)
-    changes += Self.volumes(from: deployed ?? Stack(name: stack), to: desired, secrets)
+      Self.services(from: deployed?.services ?? [], to: desired, globalTasks: globalTasks, mask)
+      + Self.databases(from: deployed?.databases ?? [], to: desired.databases, mask)
+      + Self.purger(from: deployed?.purger, to: desired.purger, mask)
+    changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, mask)
+    changes += Self.routes(from: deployed?.hostAttributes ?? [:], to: desired.hostAttributes, mask)
+    changes += Self.certificates(from: deployed?.certificates ?? [], to: desired.certificates ?? [], mask)
+    changes += Self.volumes(from: deployed ?? Stack(name: stack), to: desired, mask)
     if case let names = desired.unprotectedStorage, !names.isEmpty { withoutBackup = names }
     for backup in ending { note(backup) }
   }
@@ -100,7 +101,7 @@ struct Plan: Encodable, Equatable {
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }
 
   private static func services(
-    from old: [Service], to stack: Stack, globalTasks: [String: Int], _ secrets: SecretValues
+    from old: [Service], to stack: Stack, globalTasks: [String: Int], _ mask: ValueMask
   ) -> [Change] {
     let new = stack.services
     return names(old.map(\.name), new.map(\.name)).compactMap { name in
@@ -114,14 +115,15 @@ struct Plan: Encodable, Equatable {
       return Change(
         kind: .service, name: name, action: action(before, after),
         keys: keys(
-          from: before?.attributes, to: after?.attributes, defaults: Service.defaults, secrets),
+          from: before?.attributes, to: after?.attributes, defaults: Service.defaults,
+          mask.within("services.\(name)")),
         effect: effects.isEmpty ? nil : effects.joined(separator: "; "),
         downtime: before.flatMap { after?.downtime(replacing: $0, onNodes: globalTasks[name]) })
     }
   }
 
   private static func databases(
-    from old: [DatabaseSpecification], to new: [DatabaseSpecification], _ secrets: SecretValues
+    from old: [DatabaseSpecification], to new: [DatabaseSpecification], _ mask: ValueMask
   ) -> [Change] {
     names(old.map(\.name), new.map(\.name)).compactMap { name in
       let before = old.first { $0.name == name }?.withoutSecretValues
@@ -138,40 +140,42 @@ struct Plan: Encodable, Equatable {
       }
       return Change(
         kind: .database, name: name, action: action(before, after),
-        keys: keys(from: before?.attributes, to: after.attributes, defaults: defaults, secrets),
+        keys: keys(
+          from: before?.attributes, to: after.attributes, defaults: defaults,
+          mask.within("x-databases.\(name)")),
         effect: after.effect(replacing: before))
     }
   }
 
-  private static func purger(from before: Purger?, to after: Purger?, _ secrets: SecretValues) -> [Change] {
+  private static func purger(from before: Purger?, to after: Purger?, _ mask: ValueMask) -> [Change] {
     guard before != after, let name = (after ?? before)?.service.name else { return [] }
-    let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets)
+    let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], mask)
     return [Change(kind: .purger, name: name, action: action(before, after), keys: keys, effect: nil)]
   }
 
   private static func ingress(
-    of stack: String, from before: Ingress?, to after: Ingress?, _ secrets: SecretValues
+    of stack: String, from before: Ingress?, to after: Ingress?, _ mask: ValueMask
   )
     -> [Change]
   {
     guard before != after else { return [] }
-    let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets)
+    let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], mask)
     return [Change(kind: .ingress, name: stack, action: action(before, after), keys: keys, effect: nil)]
   }
 
   private static func routes(
-    from old: [String: [Attribute]], to new: [String: [Attribute]], _ secrets: SecretValues
+    from old: [String: [Attribute]], to new: [String: [Attribute]], _ mask: ValueMask
   ) -> [Change] {
     names(Array(old.keys), Array(new.keys)).filter { old[$0] != new[$0] }.map { host in
       Change(
         kind: .route, name: host, action: action(old[host], new[host]),
-        keys: keys(from: old[host], to: new[host], defaults: [], secrets),
+        keys: keys(from: old[host], to: new[host], defaults: [], mask),
         effect: old[host] == nil ? "the name must lead to a node's ports 80 and 443" : nil)
     }
   }
 
   private static func certificates(
-    from old: [CertificateSpecification], to new: [CertificateSpecification], _ secrets: SecretValues
+    from old: [CertificateSpecification], to new: [CertificateSpecification], _ mask: ValueMask
   ) -> [Change] {
     names(old.map(\.name), new.map(\.name)).compactMap { name -> Change? in
       let before = old.first { $0.name == name }?.withoutKeys
@@ -179,18 +183,22 @@ struct Plan: Encodable, Equatable {
       if before == after { return nil }
       return Change(
         kind: .certificate, name: name, action: action(before, after),
-        keys: keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets),
+        keys: keys(
+          from: before?.attributes, to: after?.attributes, defaults: [], mask.within("x-certificates.\(name)")
+        ),
         effect: after?.effect(replacing: before))
     }
   }
 
-  private static func volumes(from old: Stack, to new: Stack, _ secrets: SecretValues) -> [Change] {
+  private static func volumes(from old: Stack, to new: Stack, _ mask: ValueMask) -> [Change] {
     let old = old.volumeDeclarations
     let new = new.volumeDeclarations
     return names(Array(old.keys), Array(new.keys)).filter { old[$0] != new[$0] }.map { name in
       Change(
         kind: .volume, name: name, action: action(old[name], new[name]),
-        keys: keys(from: old[name]?.attributes, to: new[name]?.attributes, defaults: [], secrets),
+        keys: keys(
+          from: old[name]?.attributes, to: new[name]?.attributes, defaults: [], mask.within("volumes.\(name)")
+        ),
         effect: old[name]?.effect(ofReplacementBy: new[name]))
     }
   }
@@ -205,22 +213,24 @@ struct Plan: Encodable, Equatable {
 
   /// The changes key by key; empty for a removed resource.
   private static func keys(
-    from old: [Attribute]?, to new: [Attribute]?, defaults: [Attribute], _ secrets: SecretValues
+    from old: [Attribute]?, to new: [Attribute]?, defaults: [Attribute], _ mask: ValueMask
   ) -> [KeyChange] {
     guard let new else { return [] }
+    let oldByKey = Dictionary((old ?? []).map { ($0.key, $0) }) { first, _ in first }
     let added = new.compactMap { attribute -> KeyChange? in
-      let before = old?.first { $0.key == attribute.key }
+      let before = oldByKey[attribute.key]
       if before == attribute { return nil }
-      // If one value holds a secret, the other may hold an earlier one that is no longer known.
-      let isHidden = attribute.isHidden(secrets) || before?.isHidden(secrets) == true
+      // A value that replaces a secret is probably a secret too.
+      let hidesNew = mask.hidesNew(attribute) || before?.isSecret ?? false
       return KeyChange(
         key: attribute.key, action: before == nil ? .add : .change,
-        old: before.map { isHidden ? Attribute.mask : $0.value },
-        new: isHidden ? Attribute.mask : attribute.value, isDefault: defaults.contains(attribute))
+        old: before.map { hidesNew || mask.hidesOld($0) ? ValueMask.text : $0.value },
+        new: hidesNew ? ValueMask.text : attribute.value, isDefault: defaults.contains(attribute))
     }
-    let removed = (old ?? []).filter { attribute in !new.contains { $0.key == attribute.key } }.map {
+    let newKeys = Set(new.map(\.key))
+    let removed = (old ?? []).filter { !newKeys.contains($0.key) }.map {
       KeyChange(
-        key: $0.key, action: .remove, old: $0.isHidden(secrets) ? Attribute.mask : $0.value, new: nil,
+        key: $0.key, action: .remove, old: mask.hidesOld($0) ? ValueMask.text : $0.value, new: nil,
         isDefault: false)
     }
     return added + removed

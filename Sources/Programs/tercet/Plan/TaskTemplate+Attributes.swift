@@ -13,18 +13,19 @@ extension TaskTemplate {
   private var processAttributes: [Attribute] {
     (entrypoint.map { [Attribute.words("entrypoint", $0)] } ?? [])
       + (command.map { [Attribute.words("command", $0)] } ?? [])
-      + Attribute.optional("user", user) + Attribute.optional("working_dir", workingDirectory)
-      + Attribute.optional("hostname", hostname) + Attribute.optional("init", runsInit.map { "\($0)" })
+      + Attribute.freeText("user", user) + Attribute.freeText("working_dir", workingDirectory)
+      + Attribute.freeText("hostname", hostname) + Attribute.optional("init", runsInit.map { "\($0)" })
       + [Attribute("stop_grace_period", stopGracePeriod.text)] + Attribute.optional("stop_signal", stopSignal)
       + Attribute.optional("logging.driver", logging?.driver)
       + Attribute.settings("logging.options", logging?.options ?? [])
   }
 
   private var placeAttributes: [Attribute] {
-    mounts.map { Attribute("volumes.\($0.target)", $0.text, isSecret: Attribute.carriesSecret($0.text)) }
+    mounts.map(\.attribute)
       + (secrets ?? []).map(\.attribute) + Attribute.list("networks", networks)
       + ports.map { Attribute("ports.\($0.key)/\($0.transport)", "to \($0.target), \($0.words)") }
-      + Attribute.list("tmpfs", temporaryFilesystems) + Attribute.list("extra_hosts", extraHosts)
+      + Attribute.list("tmpfs", temporaryFilesystems)
+      + Attribute.freeText("extra_hosts", extraHosts.isEmpty ? nil : extraHosts.joined(separator: ", "))
       + Attribute.list("dns", nameServers)
   }
 
@@ -54,7 +55,8 @@ extension TaskTemplate {
 
   private var safetyAttributes: [Attribute] {
     (isReadOnly ? [Attribute("read_only", "true")] : []) + Attribute.list("cap_add", addedCapabilities)
-      + Attribute.list("cap_drop", droppedCapabilities) + Attribute.settings("sysctls", sysctls)
+      + Attribute.list("cap_drop", droppedCapabilities)
+      + Attribute.settings("sysctls", sysctls) { _ in false }
       + Attribute.list("security_opt", securityOptions)
   }
 
@@ -62,7 +64,14 @@ extension TaskTemplate {
 }
 
 extension Mount {
-  fileprivate var text: String {
+  fileprivate var attribute: Attribute {
+    var settings = options?.labels ?? []
+    if case .volume(let driverOptions) = kind { settings += driverOptions }
+    return Attribute(
+      "volumes.\(target)", text, isSecret: Attribute.carriesSecret(text), isFreeText: !settings.isEmpty)
+  }
+
+  private var text: String {
     let what =
       switch kind {
       case .bind: source

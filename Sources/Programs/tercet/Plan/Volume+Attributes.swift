@@ -59,7 +59,8 @@ extension VolumeSpecification {
     ] {
       let text = command.joined(separator: " ")
       if !text.isEmpty {
-        all.append(Attribute("backup." + key, text, isSecret: Attribute.carriesSecret(text)))
+        all.append(
+          Attribute("backup." + key, text, isSecret: Attribute.carriesSecret(text), isFreeText: true))
       }
     }
     all += Attribute.optional("backup.profile", procedure.profile?.rawValue)
@@ -68,7 +69,8 @@ extension VolumeSpecification {
     all += Attribute.list("backup.not_during", procedure.excludedJobs)
     all += Attribute.optional("backup.database", procedure.database)
     all.append(Attribute("backup.time_limit", "\(procedure.timeLimit.milliseconds / 1_000)s"))
-    return [Attribute("name", source)] + all.map { Attribute("x-" + $0.key, $0.value, isSecret: $0.isSecret) }
+    return [Attribute("name", source)]
+      + all.map { Attribute("x-" + $0.key, $0.value, isSecret: $0.isSecret, isFreeText: $0.isFreeText) }
   }
 
   /// As its stack file has it.
