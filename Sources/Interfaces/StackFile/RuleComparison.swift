@@ -93,7 +93,7 @@ struct RuleComparison {
     switch cause {
     case .variableFile:
       implicitFileName.map { "only Compose reads `\($0)`" }
-        ?? "only Compose reads a comment or an escape in an --env-file that way"
+        ?? "the two rules read a comment, an escape or a quoted CRLF in an --env-file differently"
     case .environmentFile(let path): "Compose and Swarm take different values from `\(path)`"
     case .filledEmptyValue: "only Swarm replaces an empty value with this command's variable of the same name"
     case .emptyOverride, .emptyOverrideOfKey:
