@@ -47,6 +47,8 @@ extension FeatureLevel {
   static let forgetsVolumes = FeatureLevel(rawValue: 13)
   /// A service can have `RestartPolicy.isUnstated`.
   public static let knowsUnstatedRestarts = FeatureLevel(rawValue: 13)
+  /// A database can have a `ClientScope`.
+  public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
   /// A volume's files can be in a database: `SharedVolume`.
   public static let sharesVolumes = FeatureLevel(rawValue: 13)
 }
@@ -65,6 +67,8 @@ extension Intent {
     case .deploy(let stack) where stack.sharedVolumes != nil: .sharesVolumes
     case .deploy(let stack) where stack.services.contains(where: { $0.restart.isUnstated != nil }):
       .knowsUnstatedRestarts
+    case .deploy(let stack) where stack.databases.contains(where: { $0.clientScope != nil }):
+      .scopesDatabaseClients
     case .volume(.shared): .sharesVolumes
     case .backup(_, .begin(let request)) where request.source?.includesFiles ?? false: .sharesVolumes
     case .slotData: .keepsAnonymousVolumes

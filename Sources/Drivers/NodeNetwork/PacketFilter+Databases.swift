@@ -4,6 +4,24 @@ import Cluster
 // start, and a new one would take a restart.
 
 extension PacketFilter {
+  /// Rejects the node's other containers at each gate.
+  ///
+  /// - Parameter destination: a condition that limits the rules to the database's servers.
+  func databaseGates(where destination: String = "") -> [String] {
+    plan.databaseGates.map { gate in
+      let strangers = gate.clients.isEmpty ? "" : "ip saddr != \(list(gate.clients)) "
+      return
+        "iifname \(bridge) \(strangers)\(destination)tcp dport \(gate.port) ct state new reject with tcp reset"
+    }
+  }
+
+  /// Where a container can name another node's server.
+  var remoteDatabaseGates: [String] {
+    let addresses =
+      topology.peers.map(\.subnet.gateway.description) + (topology.isOverIPv6 ? [] : otherAddresses)
+    return addresses.isEmpty ? [] : databaseGates(where: "ip daddr \(list(addresses)) ")
+  }
+
   var databaseTranslation: [String] {
     guard !plan.databasePorts.isEmpty else { return [] }
     let ports = "tcp dport \(list(plan.databasePorts))"

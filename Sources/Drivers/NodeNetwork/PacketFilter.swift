@@ -18,7 +18,7 @@ struct PacketFilter {
   private var probes: String { list([probe] + topology.peers.map(\.subnet.probeAddress)) }
   private var nodes: String { list(([topology.local] + topology.peers).map(\.address)) }
   /// Those of the underlay's IP version, a witness's included.
-  private var otherAddresses: [String] {
+  var otherAddresses: [String] {
     Set(topology.peers.map(\.address) + topology.otherNodes).compactMap(canonicalAddress)
       .filter { $0.contains(":") == topology.isOverIPv6 }.sorted()
   }
@@ -90,7 +90,7 @@ struct PacketFilter {
     // WireGuard cannot be bound to one of a node's addresses, and knows its peers by their keys. Its messages begin with
     // 1 to 4, which keeps a VXLAN device closed until it is replaced.
     let wireGuard = plan.isEncrypted ? ["udp dport \(port) iifname != \(bridge) @th,64,8 1-4 accept"] : []
-    return isolated + wireGuard + [
+    return isolated + databaseGates() + wireGuard + [
       "udp dport \(port) iifname != \(bridge) \(underlay) saddr \(nodes) \(underlay) daddr \(topology.local.address) accept",
       "udp dport \(port) drop",
       "iifname { \(bridge), \(tunnel), \"docker0\" } udp dport \(IngressPlan.guardPort) drop",
@@ -109,7 +109,7 @@ struct PacketFilter {
   }
 
   private var forward: [String] {
-    isolation(of: "ct original ip daddr != \(topology.range)") + [
+    isolation(of: "ct original ip daddr != \(topology.range)") + remoteDatabaseGates + [
       // Containers keep the MTU that Docker's bridge was made with.
       "iifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",
       "oifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",

@@ -110,7 +110,7 @@ struct OperatorRoutes {
     let ending = await endingBackups(of: intent)
     var reply = IntentReply(
       try await gateway.submit(
-        intent.keyingBuilds(in: state).addingVolumeSecrets().droppingUnstatedRestarts(unknownTo: state),
+        intent.keyingBuilds(in: state).addingVolumeSecrets().droppingDefaults(unknownTo: state),
         request: request.requestID,
         origin: caller.origin))
     let warnings = review.warnings + ending.map(\.warning)

@@ -26,6 +26,7 @@ enum DatabaseReader {
       parameters: record["parameters"].map(DatabaseParameterReader.read) ?? [],
       clientNetworks: record["clients"].map(readClients) ?? privateNetworks,
       relaxAfter: record["relax_after"].map(readRelaxAfter) ?? .seconds(5))
+    database.clientScope = record["clients"] == nil ? .unstated : .ownNetworks
     DatabaseTuning.read(record, into: &database)
     DatabaseSetupReader.read(record, into: &database, secrets: secrets)
     database.service = record["service"].flatMap { readService($0, services) }

@@ -20,26 +20,23 @@ struct DatabaseTests {
       """
     let (stack, diagnostics) = try parse(text, variables: ["DB_PASSWORD": "s3cret"])
     #expect(diagnostics.isEmpty)
-    #expect(
-      stack.databases == [
-        DatabaseSpecification(
-          name: "plone-site", zones: ["b", "a"], port: 5433, owner: "plone", password: "s3cret",
-          parameters: settings([
-            "max_connections": "200", "shared_buffers": "1GB", "synchronous_commit": "remote_apply",
-          ]), clientNetworks: ["10.1.0.0/16", "fd00::/8"], relaxAfter: nil)
-      ])
+    var expected = DatabaseSpecification(
+      name: "plone-site", zones: ["b", "a"], port: 5433, owner: "plone", password: "s3cret",
+      parameters: settings([
+        "max_connections": "200", "shared_buffers": "1GB", "synchronous_commit": "remote_apply",
+      ]), clientNetworks: ["10.1.0.0/16", "fd00::/8"], relaxAfter: nil)
+    expected.clientScope = .ownNetworks
+    #expect(stack.databases == [expected])
   }
 
   @Test("a database with its zones alone has the defaults")
   func defaults() throws {
     let (stack, _) = try parse("x-databases: {plone-site: {zones: [a]}}")
-    #expect(
-      stack.databases == [
-        DatabaseSpecification(
-          name: "plone-site", zones: ["a"], port: 0, owner: "plone_site",
-          clientNetworks: ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"],
-          relaxAfter: .seconds(5))
-      ])
+    var expected = DatabaseSpecification(
+      name: "plone-site", zones: ["a"], port: 0, owner: "plone_site",
+      clientNetworks: ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"], relaxAfter: .seconds(5))
+    expected.clientScope = .unstated
+    #expect(stack.databases == [expected])
   }
 
   @Test(

@@ -33,4 +33,5 @@ x-databases:
     service: db
     port: 5433
     password: guest-password
+    clients: [10.202.0.2/32]
     relax_after: 30s

@@ -63,6 +63,7 @@ extension DatabaseBackups {
     )
     copy.roles = source.roles?.map { DatabaseRole(name: $0.name, access: $0.access, password: $0.password) }
     copy.locale = source.locale
+    copy.clientScope = source.clientScope
     return copy
   }
 

@@ -52,7 +52,7 @@ extension DatabaseMap {
     var database = known ?? Database(specification: specification, stack: stack, epoch: epoch, mode: .waiting)
     let inForce = known?.specification.parameters ?? []
     let desired = specification.parameters
-    database.specification = specification
+    database.specification = specification.settlingClients(after: known?.specification)
     database.specification.fileStores = known?.specification.fileStores
     if log.level < .validatesParameters || desired == inForce || desired.isEmpty {
       database.parameterChange = nil

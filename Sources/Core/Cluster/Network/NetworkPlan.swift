@@ -53,6 +53,14 @@ public struct NetworkPlan: Hashable, Sendable {
     public var address: IPAddress?
   }
 
+  /// The port of a database with a `ClientScope`. Its server cannot tell a container on another node from that node, so
+  /// the container's own node decides.
+  public struct DatabaseGate: Hashable, Sendable {
+    public var port: Int
+    /// The node's containers that may connect.
+    public var clients: [IPAddress]
+  }
+
   /// The names that some of the node's containers see.
   public struct NameView: Hashable, Sendable {
     public var clients: [IPAddress]
@@ -76,6 +84,7 @@ public struct NetworkPlan: Hashable, Sendable {
   public var isolatedClients: [IPAddress]
   /// The ports of all databases. The node passes them on from its gateway to its servers.
   public var databasePorts: [Int]
+  public var databaseGates: [DatabaseGate]
   /// `State.confinesTraffic`.
   public var confinesTraffic: Bool
 

@@ -10,6 +10,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     let providedNames: [ServiceName]
     let providedServices: [ProvidedService]
     let databasePorts: [Int]
+    let admissions: [DatabaseAdmission]
     let confinesTraffic: Bool
   }
 
@@ -37,6 +38,7 @@ package struct NetworkPlanner: Equatable, Sendable {
       providedNames: provided.map { $0.name },
       providedServices: provided.map { $0.service },
       databasePorts: Set(state.databases.values.map(\.specification.port)).sorted(),
+      admissions: state.databases.values.compactMap(DatabaseAdmission.init),
       confinesTraffic: state.confinesTraffic)
     self.network = network
     self.node = node
@@ -86,7 +88,8 @@ package struct NetworkPlanner: Equatable, Sendable {
       clientsWithNameServers: local.filter { id, _ in template(of: id)?.nameServers.isEmpty == false }
         .map(\.1.address),
       isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address),
-      databasePorts: state.databasePorts, confinesTraffic: state.confinesTraffic)
+      databasePorts: state.databasePorts, databaseGates: state.admissions.map { $0.gate(for: clients) },
+      confinesTraffic: state.confinesTraffic)
   }
 
   /// As in Swarm, where a published port puts the task on `ingress`, which is not internal. A route counts as one.

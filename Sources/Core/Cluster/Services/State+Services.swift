@@ -11,6 +11,7 @@ extension State {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
     if featureLevel >= .balancesUDP, network?.isActive != true { stack = stack.withUDPOnHosts }
+    if network?.isActive != true { stack = stack.withoutClientScopes }
     if let reason = refusal(of: stack) ?? imageRefusal(of: stack) { return .refused(reason: reason) }
     if let reason = ingresses.refusal(of: stack, nodes: nodes, range: network?.range) {
       return .refused(reason: reason)

@@ -296,6 +296,8 @@ extension Database {
       name: specification.name, zones: specification.zones, port: specification.port,
       owner: specification.owner)
     shared.service = specification.service
+    shared.clientScope = specification.clientScope
+    if specification.clientScope != nil { shared.clientNetworks = specification.clientNetworks }
     var result = Database(specification: shared, stack: stack, epoch: epoch, mode: mode)
     // The two are told apart by the history, which a worker does not get.
     if case .abandoning(let primary, let from) = mode {

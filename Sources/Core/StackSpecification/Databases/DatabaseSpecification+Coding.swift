@@ -23,6 +23,7 @@ extension DatabaseSpecification: WireRecord {
     coder.field(61, nonEmpty: &roles)
     coder.field(62, &locale)
     coder.field(63, nonEmpty: &fileStores)
+    coder.field(64, &clientScope)
   }
 }
 
@@ -48,3 +49,4 @@ extension DatabaseRole: WireRecord {
 
 extension DatabaseRole.Access: WireRepresentable {}
 extension DatabaseProfile: WireRepresentable {}
+extension ClientScope: WireRepresentable {}

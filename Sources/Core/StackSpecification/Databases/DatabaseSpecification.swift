@@ -34,12 +34,14 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var roles: [DatabaseRole]?
   /// A `DatabaseLocale`; nil for `C.UTF-8`.
   public var locale: String?
+  /// Nil if every container of the cluster may connect.
+  public var clientScope: ClientScope?
   /// Those of its shared volumes; nil if there are none. The state derives them, so JSON lacks them.
   public var fileStores: [FileStore]?
 
   private enum CodingKeys: String, CodingKey {
     case name, zones, port, owner, password, passwordSecret, parameters, clientNetworks, relaxAfter, profile
-    case vacuumSchedule, service, backup, extensions, roles, locale
+    case vacuumSchedule, service, backup, extensions, roles, locale, clientScope
   }
 }
 

@@ -159,6 +159,7 @@ extension DatabaseSpecification {
         ?? Attribute("password", password, isSecret: true),
       Attribute("relax_after", relaxAfter?.text ?? "never"),
     ] + Attribute.list("clients", clientNetworks)
+      + Attribute.optional("containers", clientScope == nil ? "all" : nil)
       // A name with a dot belongs to an extension or an application, which may keep its keys there.
       + Attribute.settings("parameters", parameters) { $0.contains(".") }
       + Attribute.optional("profile", profile?.rawValue)

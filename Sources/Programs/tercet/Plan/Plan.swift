@@ -127,7 +127,7 @@ struct Plan: Encodable, Equatable {
   ) -> [Change] {
     names(old.map(\.name), new.map(\.name)).compactMap { name in
       let before = old.first { $0.name == name }?.withoutSecretValues
-      var after = new.first { $0.name == name }?.withoutSecretValues
+      var after = new.first { $0.name == name }?.withoutSecretValues.settlingClients(after: before)
       if after?.port == 0, let before { after?.port = before.port }
       if before == after { return nil }
       guard let after else {

@@ -116,6 +116,7 @@ struct ShopWorkload: Workload {
     for place in stack.databases.indices {
       stack.databases[place].password = login.password
       stack.databases[place].clientNetworks = ["\(layout.subnet).0/24"]
+      stack.databases[place].clientScope = nil
       // A real server would need a restart to begin archiving.
       if scenario.protectedDatabases.contains(stack.databases[place].name) {
         stack.databases[place].backup = BackupSettings.yearly

@@ -162,6 +162,7 @@ extension RandomValues {
     var database = DatabaseSpecification(
       name: text(), zones: texts(), port: int(), owner: text(), password: text(), parameters: settings(),
       clientNetworks: texts(), relaxAfter: optional { $0.duration() })
+    database.clientScope = optional { $0.bool() ? .ownNetworks : .unstated }
     database.profile = optional { _ in .relstorage }
     database.vacuumSchedule = optional { try! Schedule("\($0.below(60)) 3 * * *") }
     database.service = optional { $0.providedService() }

@@ -1,0 +1,31 @@
+/// Says that a database admits only the containers on its own networks, beside the nodes and its `clients`.
+public enum ClientScope: String, Hashable, Codable, Sendable, CaseIterable {
+  case ownNetworks
+  /// The same in a stack file without `clients`. The list holds the private networks, which a cluster without scopes
+  /// takes as they are. A deploy turns this case into the other.
+  case unstated
+}
+
+extension DatabaseSpecification {
+  /// The specification that a deploy stores. Clients may rely on a deployed database that admits every container, so it
+  /// keeps doing so until its list changes.
+  public func settlingClients(after deployed: DatabaseSpecification?) -> DatabaseSpecification {
+    var settled = self
+    if let deployed, deployed.clientScope == nil, deployed.clientNetworks == clientNetworks {
+      settled.clientScope = nil
+    } else if clientScope == .unstated {
+      settled.clientScope = .ownNetworks
+      settled.clientNetworks = []
+    }
+    return settled
+  }
+}
+
+extension Stack {
+  /// For a cluster that cannot tell containers apart.
+  public var withoutClientScopes: Stack {
+    var stack = self
+    for place in databases.indices { stack.databases[place].clientScope = nil }
+    return stack
+  }
+}

@@ -1,0 +1,12 @@
+import Cluster
+
+extension Intent {
+  /// An ordinary stack file has to deploy during a rolling upgrade too. What it declares then counts as deployed before it.
+  func droppingDefaults(unknownTo state: State) -> Intent {
+    guard case .deploy(var stack) = self else { return self }
+    if state.featureLevel < .knowsUnstatedRestarts {
+      for place in stack.services.indices { stack.services[place].restart.isUnstated = nil }
+    }
+    return .deploy(state.featureLevel < .scopesDatabaseClients ? stack.withoutClientScopes : stack)
+  }
+}
