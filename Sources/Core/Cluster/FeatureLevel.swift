@@ -49,6 +49,8 @@ extension FeatureLevel {
   public static let knowsUnstatedRestarts = FeatureLevel(rawValue: 13)
   /// A database can have a `ClientScope`.
   public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
+  /// The rollback of a major upgrade replaces the stack's tasks and flushes its caches, as a restore does.
+  static let restartsAfterRollback = FeatureLevel(rawValue: 13)
   /// A volume's files can be in a database: `SharedVolume`.
   public static let sharesVolumes = FeatureLevel(rawValue: 13)
 }

@@ -136,8 +136,12 @@ extension Intent {
         state.databases.take(step, at: state.featureLevel)
       }
     case .databaseChange(let database, let change):
-      IntentRule("database \(database): \(change.summary)") { state, _ in
-        state.change(database: database, change)
+      IntentRule("database \(database): \(change.summary)") { state, proposal in
+        let outcome = state.change(database: database, change)
+        if case .maintenance(.rolledBack) = change, outcome == .accepted {
+          state.dropNewerContent(of: database, time: proposal.wallClockMilliseconds)
+        }
+        return outcome
       }
     case .backup(let database, let change):
       IntentRule(

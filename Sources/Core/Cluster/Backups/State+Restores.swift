@@ -47,6 +47,13 @@ extension State {
     backups.endRunsWithoutPartner(time: time)
   }
 
+  /// After the rollback of a major upgrade, tasks and caches hold content that the database no longer has.
+  mutating func dropNewerContent(of database: String, time: Int64) {
+    guard featureLevel >= .restartsAfterRollback, let stack = databases[database]?.stack else { return }
+    stopTasks(ofStack: stack, time: time)
+    flushCaches(afterRestoring: stack)
+  }
+
   mutating func stopTasks(ofStack stack: String, time: Int64) {
     // Nothing runs in a held stack, and the runs that wait there are meant for the restored data.
     guard !heldStacks.contains(stack) else { return }

@@ -70,6 +70,24 @@ struct CacheScopeTests {
     }
   }
 
+  @Test("the rollback of a major upgrade replaces its stack's tasks and flushes its caches")
+  func rollback() {
+    var state = cluster([Site(name: "staging"), Site(name: "live")]).state
+    var upgrade = DatabaseUpgrade(id: 7, to: 18, node: "a", epoch: 1, oldIdentifier: 1)
+    upgrade.phase = .upgraded
+    upgrade.wantsRollback = true
+    state.databases.update("staging") {
+      $0.mode = .solo(primary: "a")
+      $0.systemIdentifier = 2
+      $0.upgrade = upgrade
+    }
+    let intent = Intent.databaseChange("staging", .maintenance(.rolledBack(7, node: "a")))
+    let proposal = Proposal(request: nil, origin: "a", wallClockMilliseconds: 0, intent: intent)
+    #expect(state.apply(proposal, at: state.appliedIndex + 1).outcome == .accepted)
+    #expect(state.tasks.values.map(\.service.stack) == ["live"])
+    #expect(owners(in: state, where: \.isNew).contains("own"))
+  }
+
   @Test("below its feature level a restore flushes all caches")
   func released() {
     var state = cluster([Site(name: "staging"), Site(name: "live")], level: FeatureLevel(rawValue: 11)).state
