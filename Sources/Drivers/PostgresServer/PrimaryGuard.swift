@@ -29,6 +29,7 @@ public struct PrimaryGuard {
   private var fence: PrimaryFence
   /// Until then the lease is fresh, so the fence neither closes nor asks the server.
   private var quietUntil = Instant.origin
+  private var hold: ClientHold
   private var exposure = ExposureCheck()
   private var fenceCheck = FenceCheck()
   /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
@@ -45,7 +46,8 @@ public struct PrimaryGuard {
     let layout = DatabaseDirectory(path: directory)
     // Neither a new guard nor a restart of the server lifts a fence.
     var own = PrimaryGuard(
-      directory: layout, fence: FenceFile.isClosed(in: layout.data) ? .lapsed : PrimaryFence(at: now))
+      directory: layout, fence: FenceFile.isClosed(in: layout.data) ? .lapsed : PrimaryFence(at: now),
+      hold: ClientHold(data: layout.data))
     // On a thread of its own, so that it never delays the fence.
     QueueExecutor.detach(label: "postgres.clients") { SilentClients.watch(serverIn: layout.data) }
     var idleSteps = 0
@@ -58,6 +60,7 @@ public struct PrimaryGuard {
       var pause = timespec(quiet ?? interval)
       clock_nanosleep(CLOCK_BOOTTIME, 0, &pause, nil)
     }
+    own.hold.release()
   }
 
   /// The lease counts from the signal, so one that comes just before a pause does not last longer.
@@ -77,6 +80,7 @@ public struct PrimaryGuard {
       return nil
     }
     exposure = ExposureCheck()
+    hold.release()
     forgetProof()
     return .nanoseconds(left.nanoseconds)
   }
@@ -92,6 +96,7 @@ public struct PrimaryGuard {
         || directory.isEdited(AccessRules.hostFile)
     else {
       exposure = ExposureCheck()
+      hold.release()
       return isRenewed
     }
     if isRenewed { exposure = ExposureCheck() }
@@ -105,12 +110,15 @@ public struct PrimaryGuard {
       set(rejects, server)
     }
     guard rejects else {
+      if fence.holdsClients { hold.keep(on: server) } else { hold.release() }
       forgetProof()
       return true
     }
     // Only a search after the proof is final, because a session may have been authenticating during the reload.
     let isProven = proof.server == server.identity
     let haveSessionsEnded = isProven && wasSettled || endSessions(of: server)
+    // A held session takes its signal to end before it answers anything.
+    hold.release()
     if isProven, haveSessionsEnded { settled = (files, Self.now + Self.settledInterval) }
     verify(server)
     return true

@@ -15,6 +15,8 @@ from timing import throughout, within
 
 # A replaced primary serves no read later than this after the tolerance.
 STALE_SECONDS = 2.5
+# From this tolerance on, it serves none after the new primary's first write.
+SHORTEST_FOR_HOLDS = 3
 FENCED = "was fenced"
 PEER_PORT = 7444
 
@@ -74,6 +76,14 @@ def test_all_links_cut(drill):
 
 @pytest.mark.full
 @at_default
+@pytest.mark.parametrize("fault", ["pause", "cut"])
+def test_held_sessions_go_on(drill, fault):
+    """The guard holds the clients before a fault of 4 s ends."""
+    check_only_delays(drill, fault, "a", "--for", "4")
+
+
+@pytest.mark.full
+@at_default
 def test_invalid_settings(drill):
     """Each is refused with its reason, and a new cluster's tolerance stays."""
     refusals = {
@@ -119,6 +129,8 @@ def check_replaced(drill, seconds, new_tolerance=None):
         if change:
             change.result()
     check_seconds(read - cut, seconds + STALE_SECONDS, "a's reads end after the cut")
+    if seconds >= SHORTEST_FOR_HOLDS and not new_tolerance:
+        check(read < written, f"a's last read precedes b's first write by {written - read:.2f} s")
     check_seconds(read - written, STALE_SECONDS, "a's reads end after b's first write")
     within(10, "the fence is logged", lambda: drill.logged("a", FENCED))
     drill.check_no_writes("a", cut)

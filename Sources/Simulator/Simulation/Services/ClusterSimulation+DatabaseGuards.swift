@@ -91,8 +91,10 @@ extension ClusterSimulation {
     guard let promotedAt = lastPromotions[database], promotedAt > model.entitledAt else { return nil }
     let tolerance = tolerances.longest(since: model.entitledAt)
     let sinceCut = now - (model.cutAt ?? now)
+    let answersAfterTolerance =
+      model.fence.canHold && !model.fence.holdsClients && sinceCut > tolerance.duration
     guard
-      sinceCut > tolerance.duration + Self.fencedAfterCut
+      answersAfterTolerance || sinceCut > tolerance.duration + Self.fencedAfterCut
         || now - promotedAt > tolerance.duration + Self.fencedAfterPromotion
     else { return nil }
     return "\(sinceCut.milliseconds) ms after its cut and "

@@ -143,4 +143,29 @@ struct DatabaseChangeTests {
     let afterRenewal = fence.rejectsClients(at: at(61_000)) { true }
     #expect(!afterRenewal)
   }
+
+  @Test(
+    "a primary that is cut off holds its clients within the tolerance, and rejects them only after it",
+    arguments: [3_000, 5_000, 10_000], [(0, 0), (1_250, 0), (0, 2_500), (1_250, 2_500)])
+  func hold(tolerance: Int, lags: (lease: Int, list: Int)) {
+    var fence = PrimaryFence(at: .origin)
+    fence.renew(at: .origin + .milliseconds(lags.lease), tolerance: Tolerance(.milliseconds(tolerance)))
+    for time in stride(from: lags.lease, through: tolerance - 100, by: 50) {
+      let rejects = fence.rejectsClients(at: .origin + .milliseconds(time)) { time > lags.list }
+      #expect(!rejects, "at \(time) ms")
+    }
+    #expect(fence.holdsClients)
+    _ = fence.rejectsClients(at: .origin + .milliseconds(tolerance)) { false }
+    #expect(!fence.holdsClients)
+  }
+
+  @Test("after a pause, a listed standby does not end the hold at once")
+  func holdAfterPause() {
+    var fence = PrimaryFence(at: .origin)
+    fence.renew(at: .origin, tolerance: .standard)
+    let rejects = fence.rejectsClients(at: .origin + .seconds(8)) { false }
+    #expect(!rejects && fence.holdsClients)
+    fence.renew(at: .origin + .seconds(8), tolerance: .standard)
+    #expect(!fence.holdsClients)
+  }
 }
