@@ -69,13 +69,15 @@ package struct JuiceFS: Sendable {
     mount.environment["JFS_SUPERVISOR"] = "tercet"
     // The session's ID marks its locks. JuiceFS makes no record of a session whose ID it is given (pkg/meta/base.go).
     mount.environment["_JFS_META_SID"] = "\(relay.id)"
-    mount.environment["GOMEMLIMIT"] = "64MiB"
+    // The write buffers reach twice their size. A limit any closer to that keeps the garbage collector running.
+    mount.environment["GOMEMLIMIT"] = "80MiB"
+    mount.environment["GOGC"] = "50"
     return mount
   }
 
   private var formatCommand: Program {
     var format = command([
-      "format", "--no-update", "--storage", "postgres", "--bucket", Self.address, "--block-size", "1M",
+      "format", "--no-update", "--storage", "postgres", "--bucket", Self.address, "--block-size", "512K",
       "--trash-days", "0", Self.address, "tercet",
     ])
     // The check would refuse the object that an interrupted attempt has left.

@@ -13,17 +13,25 @@ actor ClientSession {
 
   private enum State {
     case idle
+    /// The client has sent this `BEGIN`, which goes to the server with the next request to save a round trip.
+    case beginning(PostgresMessage)
     case inTransaction(ServerConnection, PostgresMessage.TransactionStatus)
     /// The transaction has ended with its connection, and the client has yet to end it.
     case aborted
   }
 
   private enum Command {
-    case commit, rollback, other
+    case begin, commit, rollback, ping, other
 
     init(_ request: [PostgresMessage]) {
       let text = request[0].type == Request.query ? request[0].strings(1)[0].lowercased() : ""
-      self = text == "commit" ? .commit : text == "rollback" ? .rollback : .other
+      self =
+        switch text {
+        case "commit": .commit
+        case "rollback": .rollback
+        case "-- ping": .ping
+        default: text.split(separator: " ").first == "begin" ? .begin : .other
+        }
     }
   }
 
@@ -37,8 +45,7 @@ actor ClientSession {
   private let tokens: CommitTokens
   private let health: RelayHealth
   private var state = State.idle
-  /// The `Parse` message of each of the client's prepared statements.
-  private var statements: [String: PostgresMessage] = [:]
+  private var statements = ClientStatements()
 
   init(client: PostgresSocket, pool: ServerPool, tokens: CommitTokens, health: RelayHealth) {
     self.client = client
@@ -56,7 +63,8 @@ actor ClientSession {
       while let request = try await readRequest() {
         let wait = health.beginWait()
         defer { health.endWait(wait) }
-        await client.send(try await answer(request))
+        let answer = try await answer(request)
+        await client.send(statements.present(answer, to: request))
       }
     }
     await client.close(because: "the session has ended")
@@ -85,14 +93,10 @@ actor ClientSession {
     var request: [PostgresMessage] = []
     while true {
       let message = try await client.readMessage()
-      request.append(message)
+      request.append(statements.admit(message))
       switch message.type {
       case Request.terminate: return nil
       case Request.sync, Request.query: return request
-      case Request.parse:
-        statements[message.statement ?? ""] = PostgresMessage(
-          type: message.type, body: ServerConnection.copy(message.body))
-      case Request.close: if let name = message.statement { statements[name] = nil }
       default: break
       }
     }
@@ -101,14 +105,21 @@ actor ClientSession {
   private func answer(_ request: [PostgresMessage]) async throws(RelayError) -> [PostgresMessage] {
     let command = Command(request)
     switch state {
-    case .idle:
-      let (answer, connection) = try await pool.exchange(request, statements: statements)
-      await keepIfNeeded(connection, after: answer)
-      return answer.messages
+    case .idle where command == .ping:
+      // The driver asks whether its connection is alive, which it always is.
+      return [PostgresMessage(type: PostgresMessage.Response.emptyQuery, strings: []), .ready(.idle)]
+    case .idle where command == .begin:
+      state = .beginning(request[0])
+      return [.complete("BEGIN"), .ready(.open)]
+    case .idle: return try await answerOnNewConnection(request)
+    case .beginning where command == .commit || command == .rollback:
+      state = .idle
+      return [.complete(command == .commit ? "COMMIT" : "ROLLBACK"), .ready(.idle)]
+    case .beginning(let begin): return try await answerOnNewConnection([begin] + request)
     case .inTransaction(let connection, .open) where command == .commit:
       return try await commit(on: connection)
     case .inTransaction(let connection, _):
-      guard let answer = try? await connection.exchange(request, statements: statements) else {
+      guard let answer = try? await connection.exchange(request, statements: statements.parses) else {
         await pool.release(connection)
         return abort(command)
       }
@@ -116,6 +127,14 @@ actor ClientSession {
       return answer.messages
     case .aborted: return abort(command)
     }
+  }
+
+  private func answerOnNewConnection(_ request: [PostgresMessage]) async throws(RelayError)
+    -> [PostgresMessage]
+  {
+    let (answer, connection) = try await pool.exchange(request, statements: statements.parses)
+    await keepIfNeeded(connection, after: answer)
+    return answer.messages
   }
 
   private func keepIfNeeded(_ connection: ServerConnection, after answer: ServerConnection.Answer) async {
@@ -129,10 +148,12 @@ actor ClientSession {
 
   /// Fails every statement up to the transaction's end, because JuiceFS ignores the errors of some.
   private func abort(_ command: Command) -> [PostgresMessage] {
-    state = command == .other ? .aborted : .idle
-    return [
-      command == .rollback ? .complete("ROLLBACK") : Self.loss, .ready(command == .other ? .failed : .idle),
-    ]
+    guard command == .commit || command == .rollback else {
+      state = .aborted
+      return [Self.loss, .ready(.failed)]
+    }
+    state = .idle
+    return [command == .commit ? Self.loss : .complete("ROLLBACK"), .ready(.idle)]
   }
 
   private func commit(on connection: ServerConnection) async throws(RelayError) -> [PostgresMessage] {

@@ -1,5 +1,5 @@
 import Foundation
-import Synchronization
+import NIOConcurrencyHelpers
 
 /// Finds out whether a commit has happened when its answer is lost.
 ///
@@ -41,16 +41,16 @@ final class CommitTokens: Sendable {
     \(sweep)
     """
 
-  private let spent = Mutex<[UUID]>([])
+  private let spent = NIOLockedValueBox<[UUID]>([])
 
   func begin() -> Commit {
-    spent.withLock { tokens in
+    spent.withLockedValue { tokens in
       defer { tokens = [] }
       return Commit(spent: tokens)
     }
   }
 
   func end(_ commit: Commit, hasCommitted: Bool) {
-    spent.withLock { $0 += hasCommitted ? [commit.token] : commit.spent }
+    spent.withLockedValue { $0 += hasCommitted ? [commit.token] : commit.spent }
   }
 }

@@ -20,11 +20,13 @@ struct PostgresMessage: Sendable {
     static let closeComplete = UInt8(ascii: "3")
     static let commandComplete = UInt8(ascii: "C")
     static let dataRow = UInt8(ascii: "D")
+    static let emptyQuery = UInt8(ascii: "I")
     static let error = UInt8(ascii: "E")
     static let notice = UInt8(ascii: "N")
     static let parameterStatus = UInt8(ascii: "S")
     static let parseComplete = UInt8(ascii: "1")
     static let readyForQuery = UInt8(ascii: "Z")
+    static let rowDescription = UInt8(ascii: "T")
   }
 
   enum TransactionStatus: UInt8 {
@@ -62,6 +64,9 @@ struct PostgresMessage: Sendable {
   static func error(code: String, _ message: String) -> Self {
     Self(type: Response.error, strings: ["SERROR", "VERROR", "C" + code, "M" + message, ""])
   }
+
+  /// A copy to keep. The body is otherwise a slice, which keeps the socket's whole read buffer alive.
+  var detached: Self { Self(type: type, body: ByteBuffer(buffer: body)) }
 
   /// The leading strings of the body. Missing ones are empty.
   func strings(_ count: Int) -> [String] {

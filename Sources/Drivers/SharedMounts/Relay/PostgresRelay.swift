@@ -1,7 +1,7 @@
 import Glibc
+import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
-import Synchronization
 
 /// Stands between JuiceFS and a database's primary, and turns an outage into a wait.
 ///
@@ -44,7 +44,7 @@ package final class PostgresRelay: Sendable {
   let pool: ServerPool
   private let health = RelayHealth()
   private let tokens = CommitTokens()
-  private let listener = Mutex<(channel: any Channel, sessions: Task<Void, Never>)?>(nil)
+  private let listener = NIOLockedValueBox<(channel: any Channel, sessions: Task<Void, Never>)?>(nil)
 
   /// - Parameter directory: for the socket alone, of any length. Whoever can enter it can use the database, so `start`
   ///   creates it or restricts it to its owner.
@@ -90,12 +90,12 @@ package final class PostgresRelay: Sendable {
         }
       }
     }
-    listener.withLock { $0 = (channel, sessions) }
+    listener.withLockedValue { $0 = (channel, sessions) }
   }
 
   /// Closes all connections, which fails the requests that wait. The relay cannot be started again.
   package func stop() async {
-    if let (channel, sessions) = listener.withLock({ $0.take() }) {
+    if let (channel, sessions) = listener.withLockedValue({ $0.take() }) {
       // The only error is that the channel is closed already.
       try? await channel.close()
       unlink(directory + "/" + Self.socketName)

@@ -43,7 +43,8 @@ actor ServerConnection {
     status == .idle && prepared.count < Self.statementLimit && socket.assumeIsolated { $0.isQuiet }
   }
 
-  /// Sends a request that ends with `Sync` or is one `Query`, and returns the whole answer.
+  /// Sends a request that ends with `Sync` or is one `Query`, and returns the whole answer. A `Query` before
+  /// the request begins its transaction, and has no part in the answer.
   ///
   /// - Parameter statements: the client's `Parse` messages by name. The session first gets those that it lacks.
   /// - Throws: `RelayError.unavailable`, after which the connection is closed.
@@ -51,10 +52,14 @@ actor ServerConnection {
     async throws(RelayError) -> Answer
   {
     let preamble = preparation(for: request, statements: statements)
-    await socket.send(preamble + request)
+    let begin = request.count > 1 && request[0].type == Request.query ? [request[0]] : []
+    await socket.send(begin + preamble + request.dropFirst(begin.count))
     var answer: Answer
     do {
-      answer = try await socket.closingWhenCancelled { try await readAnswer() }
+      answer = try await socket.closingWhenCancelled {
+        if !begin.isEmpty { _ = try await readAnswer().rows() }
+        return try await readAnswer()
+      }
     } catch {
       await socket.close(because: "\(error)")
       throw .unavailable("\(error)")
@@ -96,7 +101,7 @@ actor ServerConnection {
       case Request.close: prepared[name] = nil
       case Request.parse:
         preamble.append(.close(statement: name))
-        prepared[name] = Self.copy(message.body)
+        prepared[name] = message.detached.body
       default:
         guard let parse = statements[name], prepared[name] != parse.body else { continue }
         preamble += [.close(statement: name), parse]
@@ -105,9 +110,6 @@ actor ServerConnection {
     }
     return preamble
   }
-
-  /// A slice would keep the socket's whole read buffer alive.
-  static func copy(_ bytes: ByteBuffer) -> ByteBuffer { ByteBuffer(buffer: bytes) }
 
   private func readAnswer() async throws(RelayError) -> Answer {
     var answer = Answer()

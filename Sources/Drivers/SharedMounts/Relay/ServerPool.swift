@@ -16,6 +16,9 @@ actor ServerPool {
   /// The most recently used connection is last.
   private var idle: [(connection: ServerConnection, since: ContinuousClock.Instant)] = []
   private var freeSlots = capacity
+  /// The connections that take a slot. One gives it back as soon as it closes, so clients that pause in transactions
+  /// cannot hold all slots for longer than the server's timeout.
+  private var leased: Set<ObjectIdentifier> = []
   private var waiters: [(id: Int, continuation: CheckedContinuation<Bool, Never>)] = []
   private var lastWaiter = 0
   /// Nil until the first login, which also creates the table of `CommitTokens`.
@@ -44,11 +47,11 @@ actor ServerPool {
     var failures = 0
     while !isClosed, !Task.isCancelled {
       while let connection = idle.popLast()?.connection {
-        if await connection.isReusable { return connection }
+        if await connection.isReusable { return lease(connection) }
         await connection.close()
       }
       do {
-        return try await connect()
+        return lease(try await connect())
       } catch {
         health.note(failure: error)
       }
@@ -61,7 +64,9 @@ actor ServerPool {
 
   func release(_ connection: ServerConnection) async {
     var surplus: [ServerConnection] = []
-    if await connection.isReusable, !isClosed {
+    let isReusable = await connection.isReusable
+    endLease(of: connection)
+    if isReusable, !isClosed {
       idle.append((connection, .now))
     } else {
       surplus.append(connection)
@@ -70,7 +75,6 @@ actor ServerPool {
       surplus.append(idle.removeFirst().connection)
     }
     for connection in surplus { await connection.close() }
-    returnSlot()
   }
 
   /// Sends a request again and again until a primary has answered it, so it must be safe to repeat.
@@ -115,9 +119,21 @@ actor ServerPool {
       await connection.close()
       throw error
     }
+    connection.socket.channel.closeFuture.whenComplete { _ in
+      self.assumeIsolated { $0.endLease(of: connection) }
+    }
     lastParameters = connection.parameters
     health.note(failure: nil)
     return connection
+  }
+
+  private func lease(_ connection: ServerConnection) -> ServerConnection {
+    leased.insert(ObjectIdentifier(connection))
+    return connection
+  }
+
+  private func endLease(of connection: ServerConnection) {
+    if leased.remove(ObjectIdentifier(connection)) != nil { returnSlot() }
   }
 
   /// Returns false if the task is cancelled first.
