@@ -46,7 +46,7 @@ package final class PostgresRelay: Sendable {
   private let tokens = CommitTokens()
   private let listener = NIOLockedValueBox<(channel: any Channel, sessions: Task<Void, Never>)?>(nil)
 
-  /// - Parameter directory: for the socket alone, of any length. Whoever can enter it can use the database, so `start`
+  /// - Parameter directory: for the socket, of any length. Whoever can enter it can use the database, so `start`
   ///   creates it or restricts it to its owner.
   /// - Parameter upstream: is asked for each connection, on the relay's thread.
   package init(directory: String, credentials: Credentials, upstream: @escaping @Sendable () -> Address) {

@@ -8,7 +8,7 @@ import struct Timing.RetryPolicy
 actor ServerPool {
   static let capacity = 6
   private static let idleLifetime = Duration.seconds(30)
-  private static let backoff = RetryPolicy(first: Duration.milliseconds(20), limit: .milliseconds(250))
+  private static let backoff = RetryPolicy(first: Duration.milliseconds(20), limit: .seconds(1))
 
   nonisolated let unownedExecutor: UnownedSerialExecutor
   private let login: ServerLogin
@@ -55,8 +55,8 @@ actor ServerPool {
       } catch {
         health.note(failure: error)
       }
+      await Self.pause(afterFailures: failures)
       failures += 1
-      await pause(for: Self.backoff.delay(afterFailures: failures))
     }
     returnSlot()
     throw .stopped
@@ -94,7 +94,7 @@ actor ServerPool {
         health.note(failure: error)
         await release(connection)
       }
-      await pause(for: Self.backoff.delay(afterFailures: failures))
+      await Self.pause(afterFailures: failures)
       failures += 1
     }
   }
@@ -109,6 +109,11 @@ actor ServerPool {
   func close() async {
     isClosed = true
     while let connection = idle.popLast()?.connection { await connection.close() }
+  }
+
+  /// Each delay is used eight times, so that the pauses stay short for the few seconds of a failover.
+  private static func pause(afterFailures failures: Int) async {
+    await Support.pause(for: backoff.delay(afterFailures: 1 + failures / 8))
   }
 
   private func connect() async throws(RelayError) -> ServerConnection {
