@@ -1,12 +1,13 @@
-# mypy: ignore-errors
 """An image for applications in Python. Its containers get Python by mounting the machine's /usr."""
 
 import tarfile
+from collections.abc import Iterable
+from pathlib import Path
 
 import lab
 
 
-def build(name, files, zones):
+def build(name: str, files: Iterable[Path], zones: Iterable[str]) -> None:
     """The files are in the image's root directory."""
     image = lab.DIRECTORY / "python-image.tar"
     with tarfile.open(image, "w") as archive:
