@@ -23,15 +23,20 @@ extension ClusterImport {
   func declareVolumes(mountedBy stack: Stack, among later: some Sequence<Stack>) async throws {
     for owner in later where !stack.sharedSources(of: owner).isEmpty {
       guard try await client.stack(named: owner.name) == nil else { continue }
-      var outline = Stack(name: owner.name, databases: owner.databases)
-      outline.secrets = owner.secrets
-      outline.sharedVolumes = owner.sharedVolumes
-      _ = try await client.submit(.deploy(StackSecrets(of: outline, client).upload(client)))
+      _ = try await client.submit(.deploy(StackSecrets(of: owner.onlyDeclarations, client).upload(client)))
     }
   }
 }
 
 extension Stack {
+  /// The parts that declare its shared volumes.
+  var onlyDeclarations: Stack {
+    var stack = Stack(name: name, databases: databases)
+    stack.secrets = secrets
+    stack.sharedVolumes = sharedVolumes
+    return stack
+  }
+
   /// The shared volumes of another stack that this one mounts.
   func sharedSources(of other: Stack) -> [String] {
     guard other.name != name else { return [] }

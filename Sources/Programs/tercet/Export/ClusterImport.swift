@@ -168,6 +168,8 @@ struct ClusterImport {
     for var stack in export.stacks {
       stack.certificates?.removeAll { $0.isForRoute == true }
       guard let deployed = try await client.stack(named: stack.name) else { continue }
+      // An interrupted import may have left only these.
+      if stack.sharedVolumes != nil, Plan(from: deployed, to: stack.onlyDeclarations).isEmpty { continue }
       // A stack that 0.5.0 or earlier has stored or exported lacks the written order.
       let plan = Plan(from: deployed.withoutLocalPins.withoutWrittenOrder, to: stack.withoutWrittenOrder)
       if !plan.isEmpty { conflicts.append("stack \(stack.name)") }
