@@ -35,7 +35,12 @@ struct DeployGoal: Goal {
       if let failure = database.setupFailure { return .halted("database \(database.name): \(failure)") }
     }
     // The end of a copy stops the services and starts them again, so their present state says nothing.
-    if case let sharing = volumes.progress(in: report), sharing != .done { return sharing }
+    switch volumes.progress(in: report) {
+    case .done: break
+    // A copy waits for its database for as long as the deploy does.
+    case .halted where !areReady(own): return .moving
+    case let sharing: return sharing
+    }
     // A failed command also pauses its rollout, and is the cause to report.
     let commands = commands.map { $0.progress(in: report) }
     if let failure = commands.first(where: { $0 != .done && $0 != .moving }) { return failure }
@@ -66,8 +71,12 @@ struct DeployGoal: Goal {
 
   func startingServices(in report: ProgressReport) -> [ServiceStatus] {
     let own = report.databases.filter { databases.contains($0.name) }
-    return own.allSatisfy { $0.writable && $0.awaitsSetup != true } && volumes.progress(in: report) == .done
+    return areReady(own) && volumes.progress(in: report) == .done
       ? services.startingServices(in: report) : []
+  }
+
+  private func areReady(_ databases: [DatabaseStatus]) -> Bool {
+    databases.allSatisfy { $0.writable && $0.awaitsSetup != true }
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
