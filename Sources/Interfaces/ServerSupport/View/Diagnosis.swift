@@ -173,7 +173,9 @@ struct Diagnosis {
           hasBackup
           ? "`tercet release \(service.name) --restore` starts it from a backup"
           : "`tercet release \(service.name)` moves it without the data"
-        add(.servicePinned, " \(pin.summary); \(remedy)", on: pin.node)
+        let hasNamedVolume = pin.volumes.contains { !$0.hasPrefix("/") }
+        let prevention = hasNamedVolume ? "; uploads in a volume with `x-shared` need no such wait" : ""
+        add(.servicePinned, " \(pin.summary); \(remedy)\(prevention)", on: pin.node)
       }
       switch service.rollout?.phase {
       case .paused: add(.rolloutPaused, ": rollout paused: \(service.why)")

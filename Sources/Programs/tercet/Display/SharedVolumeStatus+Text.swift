@@ -9,7 +9,7 @@ extension SharedVolumeStatus {
   var cells: [String] {
     let nodes = mounts.map { $0.condition == .ready ? $0.node : "\($0.node) (\($0.condition))" }
     return [
-      name, database, bytes.map { SizeText(bytes: UInt64(clamping: $0)).description } ?? "-", "\(state)",
+      name, database, bytes.map { SizeText(bytes: $0).description } ?? "-", "\(state)",
       nodes.isEmpty ? "-" : nodes.joined(separator: ", "),
     ]
   }

@@ -108,7 +108,9 @@ extension ClusterStatus {
     guard let service = services.first(where: { $0.pin?.nodes.contains(name) == true }) else { return nil }
     let help = service.pin?.node == name ? "`tercet release --help`" : "`tercet volume accept --help`"
     let remedy =
-      isReady ? "move it with `tercet node drain \(name) --move-volumes`" : "see \(help)"
+      isReady
+      ? "move it with `tercet node drain \(name) --move-volumes`, or give its uploads `x-shared`"
+      : "see \(help)"
     return "\(name) holds the data of \(service.name); \(remedy)"
   }
 
