@@ -56,7 +56,7 @@ package enum HostProgram: String, CaseIterable, Sendable {
         tested: ("2.45", "2.55"))
     case .restic:
       Row("restic", .tasks, "volume backups", ["restic"], command: "restic", tested: ("0.14", "0.18"))
-    case .rsync: Row("rsync", .tasks, "volume moves", ["rsync"], command: "rsync")
+    case .rsync: Row("rsync", .tasks, "volume moves and sharing", ["rsync"], command: "rsync")
     case .juicefs: Row("JuiceFS", .tasks, "shared volumes", [], command: "juicefs", tested: ("1.4", "1.4"))
     case .lego: Row("lego", .manager, "certificates", ["lego"], command: "lego", tested: ("4.9", "4.35"))
     case .curl: Row("curl", .manager, "alerts by mail", ["curl"], command: "curl")

@@ -40,7 +40,7 @@ struct ProgramNeedTests {
     let worker = HostProgram.all(isManager: false, runsTasks: true, runsDatabases: false, runsCache: false)
     #expect(
       HostProgram.allCases.filter { !worker.contains($0) } == [
-        .varnish, .postgres, .pgbackrest, .lego, .curl,
+        .varnish, .postgres, .pgbackrest, .juicefs, .lego, .curl,
       ])
   }
 
@@ -91,7 +91,7 @@ struct ProgramNeedTests {
     checkup.samples = [Checkup.Sample(inspection: inspection, clockOffset: 0, uncertainty: 1)]
     #expect(
       checkup.findings.filter { $0.check == .programs }.map { "\($0.level) \($0.message)" } == [
-        "ok a would need rsync for volume moves; `tercet machine upgrade` installs that",
+        "ok a would need rsync for volume moves and sharing; `tercet machine upgrade` installs that",
         "warning a lacks restic, which is needed for a backup",
       ])
   }
