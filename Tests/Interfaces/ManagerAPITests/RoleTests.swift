@@ -91,6 +91,7 @@ struct RoleTests {
       ("/v1/volume-copies/delete", JSON.text(CopyDeletion(source: "shop_files", path: "/none"))),
       ("/v1/volumes/delete", JSON.text(VolumeDeletion(source: "shop_files"))),
       ("/v1/intents", Self.request(.forgetVolume(source: "shop_files"))),
+      ("/v1/intents", Self.request(.deleteSharedVolume(source: "shop_files"))),
       ("/v1/removed-databases/delete", JSON.text(RemovedDataDeletion(path: "/none"))),
     ]
     try await OperatorServerTests.withOperator(Self.manager(grant)) { client async throws in
