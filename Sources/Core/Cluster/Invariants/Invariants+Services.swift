@@ -15,7 +15,8 @@ extension State {
   func checkVersionTransition(from old: State, _ check: InvariantCheck) {
     guard old.featureLevel >= .recordsObjects else { return }
     for (name, service) in services {
-      guard let known = old.services[name]?.specification, known != service.specification else { continue }
+      guard let known = old.services[name]?.specification, !service.specification.isDeclared(like: known)
+      else { continue }
       check(
         version(ofService: name) ?? 0 > old.version(ofService: name) ?? 0,
         "a change of a service raises its version")
