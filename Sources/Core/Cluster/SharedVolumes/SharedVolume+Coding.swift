@@ -32,7 +32,7 @@ extension SharedVolume.Fill: WireRecord {
     coder.field(1, &attempt)
     coder.field(2, &failures)
     coder.field(3, &lastFailure)
-    coder.field(4, &hasStoppedInVain)
+    coder.field(4, &stopsInVain)
   }
 }
 

@@ -60,8 +60,8 @@ extension SharedVolume {
     public var attempt: Attempt?
     public var failures = 0
     public var lastFailure: FailureText?
-    /// The last attempt stopped the services in vain, so the next one waits longer.
-    public var hasStoppedInVain = false
+    /// The failed attempts that had stopped the services. After one of those, the next attempt waits longer.
+    public var stopsInVain = 0
   }
 
   public struct Attempt: Hashable, Sendable {

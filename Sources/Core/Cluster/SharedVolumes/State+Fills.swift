@@ -180,7 +180,7 @@ extension State {
       $0.fill?.attempt = nil
       $0.fill?.failures += 1
       $0.fill?.lastFailure = reason
-      $0.fill?.hasStoppedInVain = attempt.stopsServices
+      if attempt.stopsServices { $0.fill?.stopsInVain += 1 }
     }
   }
 

@@ -78,11 +78,12 @@ extension Controllers {
       return nil
     }
     if fill.failures > 0 {
-      let policy = fill.hasStoppedInVain ? Self.stoppingFillRetries : Self.fillRetries
-      let condition = Condition.fillFailed(volume: volume.source, failures: fill.failures)
-      guard timers.hasHeld(condition, for: policy.delay(afterFailures: fill.failures), &pass) else {
-        return nil
+      var delay = Self.fillRetries.delay(afterFailures: fill.failures)
+      if fill.stopsInVain > 0 {
+        delay = max(delay, Self.stoppingFillRetries.delay(afterFailures: fill.stopsInVain))
       }
+      let condition = Condition.fillFailed(volume: volume.source, failures: fill.failures)
+      guard timers.hasHeld(condition, for: delay, &pass) else { return nil }
     }
     return state.isReadyForFill(volume) ? node.map { .beginAttempt(node: $0) } : nil
   }

@@ -22,7 +22,7 @@ extension RandomValues {
       SharedVolume.Fill(
         attempt: $0.optional { $0.fillAttempt() }, failures: $0.int(),
         lastFailure: $0.optional { $0.failure() },
-        hasStoppedInVain: $0.bool())
+        stopsInVain: $0.int())
     }
     return volume
   }
