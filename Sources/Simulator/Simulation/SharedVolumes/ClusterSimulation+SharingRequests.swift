@@ -71,12 +71,11 @@ extension ClusterSimulation {
       for token in tokens { follow(token, with: [.deploy(ExampleStack.galleryStack)], at: index) }
       return tokens
     case .detach:
-      guard var file = desk.files[stack], let state = newestState else { return [] }
+      guard var file = desk.files[stack] else { return [] }
       let kept = (file.sharedVolumes ?? []).filter { $0.name != ExampleStack.galleryKey }
       file.sharedVolumes = kept.isEmpty ? nil : kept
       desk.files[stack] = file
-      let deployment = state.deployment(ofStack: stack) { $0 = keepingChoices(in: $0) }
-      return [submit(.remove(stack: ExampleStack.gallery), then: [deployment], to: index)]
+      return [submit(.remove(stack: ExampleStack.gallery), to: index)] + redeploy(stack, via: index) { _ in }
     case .delete:
       return [submit(.volume(.shared(source: "\(stack)_\(ExampleStack.galleryKey)", .delete)), to: index)]
     case .restoreBefore:
