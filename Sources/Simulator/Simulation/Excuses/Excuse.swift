@@ -324,7 +324,7 @@ public enum Excuse: String, CaseIterable, Sendable {
     case .avoidedNode:
       Terms(
         scope: [.convergence],
-        reason: "A node is avoided after its Docker disk was full.",
+        reason: "A node is avoided after its Docker disk was full, or it could not mount a shared volume.",
         end: "After 2 minutes.", manual: "services.md#nodes-that-cannot-start-tasks")
     case .fillRetry:
       Terms(

@@ -30,7 +30,8 @@ extension ClusterSimulation {
       now - start < .seconds(300) && hasActiveNetwork && hasIrreplaceableOrphan
       && goals.allSatisfy { $0 == .networkReady || meets($0) }
     let isAvoided =
-      now - start < Self.nodeAvoidedFor && faults["docker full"] != nil
+      now - start < Self.nodeAvoidedFor
+      && ["docker full", "mount missing", "mount failing"].contains { faults[$0] != nil }
       && reportedProblems.contains { $0.code == .nodeFailing }
     return isExcused(
       .convergence,
