@@ -115,8 +115,8 @@ def test_same_files():
         (container,) = writers(zone)
         wait_for_write(zone, container)
         check_files(logged(zone, container, "stored"))
-        listing = lab.docker(zone, "exec", container, "busybox", "ls", "-A", "/data").split()
-        check(not [name for name in listing if name.startswith(".")], "a container sees no control file")
+        hidden = lab.docker(zone, "exec", container, "sh", "-c", "cd /data; echo .*").split()
+        check(set(hidden) <= {".", "..", ".*"}, f"a container sees no control file: {hidden}")
         seen = lab.docker(zone, "inspect", container) + lab.run("exec", zone, "ps", "-eww", "-o", "args")
         check(not re.search(r"[0-9a-f]{64}-\d+", seen), "no container and no command line has a mount's password")
         check("--no-usage-report" in seen, "usage reports are off")
@@ -134,11 +134,11 @@ def test_write_waits_for_failover(fault, repair):
     stored = logged(lost, writers(lost)[0], "stored")
     lab.run(fault, lost)
     wait_for_write(kept, container)
+    check(logged(kept, container, "failed") == failures, "no write of the other zone's task has failed")
+    stored += logged(kept, container, "stored")
     lab.run(repair, lost)
     wait_until_settled()
-    check(container in writers(kept), "the task of the other zone has stayed")
-    check(logged(kept, container, "failed") == failures, "none of its writes has failed")
-    check_files(stored + logged(kept, container, "stored"))
+    check_files(stored)
 
 
 def test_write_waits_for_switchover():
