@@ -50,6 +50,12 @@ public actor SharedMountDriver {
     self.logger = logger
   }
 
+  /// Why this node could not start a mount, as `CAUSE; REMEDY`; nil if it has JuiceFS and FUSE.
+  public nonisolated func missingRequirement() async -> FailureText? {
+    do { _ = try await requirements.program() } catch { return error.text }
+    return nil
+  }
+
   // MARK: Observations
 
   /// Reports all mounts at once, and then each change, until it is cancelled. The mounts keep running.

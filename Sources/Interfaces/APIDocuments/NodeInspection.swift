@@ -21,8 +21,8 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var helpers: [Helper]?
   /// Those of them that the cluster uses now. Missing like `programs`.
   public var needs: [ProgramNeed]?
-  /// True if the node runs tasks and has no `/dev/fuse`, which shared volumes need; otherwise missing.
-  public var lacksFuse: Bool?
+  /// Why the node could not mount a shared volume, as `CAUSE; REMEDY`. Missing if it could, and like `programs`.
+  public var mountObstacle: String?
   /// The following are empty unless the request has `probe=1`.
   public var disks: [NodeMonitoring.Disk] = []
   public var syncs: [Sync] = []

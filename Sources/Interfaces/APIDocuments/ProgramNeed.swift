@@ -27,6 +27,11 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
     Self(.juicefs, for: "the shared volume \(name)")
   }
 
+  /// For the node that has the local files.
+  package static func copy(intoSharedVolume name: String) -> Self {
+    Self(.rsync, for: "the copy into shared volume \(name)")
+  }
+
   private static let ordersOfRoutes = Self(.lego, for: "the certificates of routes")
 
   private static func ofRoutes(in stack: Stack) -> [Self] {
@@ -46,10 +51,10 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
       needs.append(need)
     }
     for volume in state.sharedVolumes.values {
-      let hosts = state.possibleHosts(of: volume).values.joined()
-      if hosts.contains(node.name) || state.copyingNode(of: volume) == node.name {
-        needs.append(.sharedVolume(volume.name))
-      }
+      let isHost = state.possibleHosts(of: volume).values.joined().contains(node.name)
+      let copies = state.copyingNode(of: volume) == node.name
+      if isHost || copies { needs.append(.sharedVolume(volume.name)) }
+      if copies { needs.append(.copy(intoSharedVolume: volume.name)) }
     }
     if state.settings[.mailServer] != nil { needs.append(Self(.curl, for: "alerts by mail")) }
     guard let network = state.network, node.runsContainers else { return needs }
@@ -87,13 +92,15 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
 extension NodeInspection {
   /// One for each program that the node lacks or has too old. A node of an older version has none.
   package func shortfalls(for needs: [ProgramNeed]) -> [(message: String, remedy: String)] {
-    let mounts = needs.filter { $0.program == HostProgram.juicefs.rawValue }.map(\.feature)
-    guard lacksFuse ?? false, !mounts.isEmpty else { return missingPrograms(for: needs) }
-    let fuse = (
-      message: "\(node) lacks /dev/fuse, which is needed for \(mounts.joined(separator: ", "))",
-      remedy: "run `modprobe fuse` there; a node that is a container has to get the device from its host"
-    )
-    return missingPrograms(for: needs) + [fuse]
+    missingPrograms(for: needs) + [missingMounts(for: needs)].compactMap(\.self)
+  }
+
+  private func missingMounts(for needs: [ProgramNeed]) -> (message: String, remedy: String)? {
+    let volumes = needs.filter { $0.program == HostProgram.juicefs.rawValue }.map(\.feature)
+    guard let mountObstacle, !volumes.isEmpty else { return nil }
+    let parts = mountObstacle.split(separator: "; ")
+    let cause = parts.dropLast().joined(separator: "; ")
+    return ("\(node) cannot mount \(volumes.joined(separator: ", ")): \(cause)", String(parts.last ?? ""))
   }
 
   private func missingPrograms(for needs: [ProgramNeed]) -> [(message: String, remedy: String)] {
@@ -104,7 +111,7 @@ extension NodeInspection {
       else {
         return (
           "\(node) lacks \(row.title), which is needed for \(unmet.map(\.feature).joined(separator: ", "))",
-          row.remedy
+          "run `tercet machine upgrade`, or `apt install \(row.packages.joined(separator: " "))` there"
         )
       }
       let has = helper.version.map { "has \(row.title) \($0)" } ?? "lacks \(row.title)"
@@ -113,16 +120,6 @@ extension NodeInspection {
         "install that from its makers, as a package or in /usr/local/bin"
       )
     }
-  }
-}
-
-extension HostProgram.Row {
-  fileprivate var remedy: String {
-    guard packages.isEmpty else {
-      return "run `tercet machine upgrade`, or `apt install \(packages.joined(separator: " "))` there"
-    }
-    return "install its makers' release there as /usr/local/bin/\(command ?? ""), or put that archive beside "
-      + "Tercet's packages and run `tercet machine upgrade --packages DIRECTORY`"
   }
 }
 

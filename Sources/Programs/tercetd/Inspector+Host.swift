@@ -18,7 +18,7 @@ extension Inspector {
 
   /// None if JuiceFS is not installed.
   static func juiceFSVersion() async -> [ProgramVersion] {
-    guard let path = Program.find("juicefs", fallback: "/usr/local/bin:/usr/bin") else { return [] }
+    guard let path = Program.find("juicefs") else { return [] }
     do {
       let ending = try await withDeadline(.seconds(1)) {
         try await Program([path, "--no-agent", "version"]).run()

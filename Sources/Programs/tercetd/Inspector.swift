@@ -9,6 +9,8 @@ import NIOCore
 import NIOPosix
 import ProgramRunner
 import ServerSupport
+import SharedMounts
+import Support
 import SystemPackage
 import Timing
 
@@ -61,34 +63,38 @@ struct Inspector: Sendable {
   // MARK: Programs
 
   private func addPrograms(to result: inout NodeInspection, in view: ClusterView) async {
+    async let mountObstacle = missingMountRequirement()
     let processes = await restarts.scan()
     var versions = await drivers.programVersions(of: processes, isManager: !view.isWorker)
     let node = view.state.nodes[configuration.name]?.description
     let allNeeds = node.map { ProgramNeed.all(in: view.state, on: $0) } ?? []
-    var own = HostProgram.all(
+    let own = HostProgram.all(
       isManager: !view.isWorker, runsTasks: drivers.containers != nil,
       runsDatabases: drivers.databases != nil,
       runsCache: false)
-    if drivers.containers != nil {
-      own.append(.juicefs)
-      if !FileManager.default.fileExists(atPath: "/dev/fuse") { result.lacksFuse = true }
-      if allNeeds.contains(where: { $0.program == HostProgram.juicefs.rawValue }) {
-        versions += await Self.juiceFSVersion()
-      }
-    }
     // Only the network driver can tell whether the kernel needs wireguard-go, and it reports that itself.
     let helpers = own.filter { $0.isHelper && $0 != .wireguardGo }.map { program in
       let version = versions.first { $0.name == program.rawValue }?.version
       return NodeInspection.Helper(
         program, isInstalled: version != nil || Self.isOnSearchPath(program), version: version)
     }
-    let needs = allNeeds.filter { need in helpers.contains { $0.name == need.program } }
+    let mounts = drivers.mounts == nil ? [] : allNeeds.filter { $0.program == HostProgram.juicefs.rawValue }
+    let needs = allNeeds.filter { need in helpers.contains { $0.name == need.program } } + mounts
+    result.mountObstacle = await mountObstacle
+    if !mounts.isEmpty, result.mountObstacle == nil { versions += await Self.juiceFSVersion() }
     // Clients warn of every listed program whose version is unknown or untested.
     let unused = Set([HostProgram.lego, .restic].map(\.rawValue)).subtracting(needs.map(\.program))
     result.programs = versions.filter { !unused.contains($0.name) }
     result.helpers = helpers
     result.needs = needs
     result.restartsDue = processes.dueRestarts
+  }
+
+  /// Nil also if the driver does not answer in time. A node without JuiceFS runs no program for this.
+  private func missingMountRequirement() async -> String? {
+    guard let mounts = drivers.mounts else { return nil }
+    let obstacle = try? await withDeadline(.seconds(3)) { await mounts.missingRequirement() }
+    return obstacle?.encoded
   }
 
   private static func isOnSearchPath(_ program: HostProgram) -> Bool {

@@ -22,8 +22,7 @@ extension Checkup {
   private var unusedPrograms: [String] {
     nodes.compactMap { node in
       let needed = (node.needs ?? []).map(\.program)
-      // `tercet machine upgrade` installs Debian's packages. Only a cluster with shared volumes hears of JuiceFS.
-      let rows = node.missingPrograms.filter { !needed.contains($0.rawValue) && $0 != .juicefs }.map(\.row)
+      let rows = node.missingPrograms.filter { !needed.contains($0.rawValue) }.map(\.row)
       let list = rows.map { "\($0.title) for \($0.feature)" }.joined(separator: ", ")
       return rows.isEmpty ? nil : "\(node.node) would need \(list); `tercet machine upgrade` installs that"
     }

@@ -11,16 +11,22 @@ struct MountCheck: Equatable {
   /// - Parameter nodes: a node that has not answered is left out, and counts as able to mount.
   init(of volumes: [PlacementForecast.Sharing], inStack stack: String, nodes: [NodeInspection]) {
     var unable: Set<String> = []
+    var unableToCopy: Set<String> = []
     for node in nodes.sorted(by: { $0.node < $1.node }) {
       let needs = volumes.filter { $0.nodes.contains(node.node) }.map { ProgramNeed.sharedVolume($0.name) }
       let shortfalls = node.shortfalls(for: needs)
-      warnings += shortfalls.map { "\($0.message); \($0.remedy)" }
+      let copies = volumes.filter { $0.copiedFrom == node.node }.map {
+        ProgramNeed.copy(intoSharedVolume: $0.name)
+      }
+      let all = shortfalls + node.shortfalls(for: copies)
+      warnings += all.map { "\($0.message); \($0.remedy)" }
       if !shortfalls.isEmpty { unable.insert(node.node) }
+      if !all.isEmpty { unableToCopy.insert(node.node) }
     }
     for volume in volumes {
-      if let origin = volume.copiedFrom, unable.contains(origin) {
+      if let origin = volume.copiedFrom, unableToCopy.contains(origin) {
         refusals.append(
-          "node \(origin) has the files of volume \(volume.name), and cannot mount it to copy them")
+          "node \(origin) has the files of volume \(volume.name), and cannot copy them")
       }
       // A new shared volume also takes the local one from the services of other stacks.
       let stranded = volume.hosts.filter { service, hosts in
@@ -40,13 +46,9 @@ struct MountCheck: Equatable {
     let hosts = Set(volumes.flatMap(\.nodes))
     var answers: [NodeInspection] = []
     if !hosts.isEmpty {
-      let ready = try await client.nodes().nodes.filter { $0.health == .ready && hosts.contains($0.name) }
-      answers = await withTaskGroup(of: NodeInspection?.self) { group in
-        for endpoint in client.nodes where ready.contains(where: { $0.name == endpoint.name }) {
-          group.addTask { try? await client.inspect(endpoint, probes: false, programs: true) }
-        }
-        return await group.reduce(into: []) { all, answer in if let answer { all.append(answer) } }
-      }
+      let nodes = EngineNodes(try await client.nodes(), client).filter { hosts.contains($0.name) }
+      let replies = await nodes.ask { try await client.inspect($0, probes: false, programs: true) }
+      answers = replies.answers.map(\.value)
     }
     self.init(of: volumes, inStack: stack, nodes: answers)
   }
