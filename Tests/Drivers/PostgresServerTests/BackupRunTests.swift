@@ -1,6 +1,7 @@
 import Cluster
 import Dispatch
 import Eventually
+import Foundation
 import Glibc
 import PostgresServer
 import TestTraits
@@ -85,6 +86,33 @@ extension RealServers {
         request.source?.script = "BEGIN; UPDATE notes SET text = 'hidden'"
         try await site.succeed(request)
         #expect(try site.notes == ["hidden"])
+      }
+    }
+
+    @Test("no file of an anonymised copy has the former values", arguments: [true, false])
+    func anonymisedCopy(readsRepository: Bool) async throws {
+      try await BackedUpNode.run { site in
+        try site.query(
+          "GRANT ALL ON notes TO PUBLIC", "CREATE INDEX ON notes (text)",
+          "INSERT INTO notes (text) SELECT n || '@real.example' FROM generate_series(1, 1000) AS n",
+          "CREATE MATERIALIZED VIEW z_texts AS SELECT text FROM notes",
+          "CREATE MATERIALIZED VIEW a_texts AS TABLE z_texts", "ANALYZE")
+        try await site.succeed(BackupRequest(.backup))
+        func filesWithAddresses() throws -> [String] {
+          let data = site.node.directory.data
+          return try FileManager.default.subpathsOfDirectory(atPath: data).filter {
+            FileManager.default.contents(atPath: data + "/" + $0)?.range(of: Data("@real.example".utf8))
+              != nil
+          }
+        }
+        #expect(try !filesWithAddresses().isEmpty)
+        var request = BackupRequest.restore()
+        request.source = CopySource(
+          database: "shop", repository: readsRepository ? site.specification.backup : nil,
+          script: "UPDATE notes SET text = 'hidden'")
+        try await site.succeed(request)
+        #expect(try filesWithAddresses() == [])
+        #expect(try site.query("SELECT count(*) FROM a_texts WHERE text = 'hidden'") == ["1000"])
       }
     }
 

@@ -61,6 +61,8 @@ struct Adoption {
     guard !script.isEmpty else { return notes }
     progress("running the SQL file")
     try closing(stores: keptStores) { try runScript(as: target) }
+    progress("erasing the former values")
+    try eraseFormerValues(in: target.name)
     return notes + ["the SQL file has run"]
   }
 
@@ -173,13 +175,9 @@ struct Adoption {
       if code.hasPrefix("22") { brief = brief.prefix { $0 != "\"" } + " (SQLSTATE \(code))" }
       throw BackupError("the SQL file failed, and \(target.name) keeps its data: \(quoting: brief)")
     }
-    // The planner's statistics quote the former values, and the owner can read them.
-    let connection = try session.connect(to: server, database: target.name)
-    try run("DELETE FROM pg_statistic; DELETE FROM pg_statistic_ext_data", connection)
-    try run("ANALYZE", connection)
   }
 
-  private func run(_ text: String, _ connection: Connection) throws {
+  func run(_ text: String, _ connection: Connection) throws {
     // The live servers share the disk.
     connection.whileWaiting = scratch.watchRoom
     _ = try connection.query(text, within: BackupJob.longestQuery)
