@@ -58,7 +58,8 @@ struct DumpPreambleTests {
       + COMMIT;
       """#
     var filter = DumpFilter(
-      readOnly: ["job", "empty", "ids"].map { .init(schema: "cron", name: $0, identity: $0) })
+      readOnly: ["job", "empty", "ids"].map { .init(schema: "cron", name: $0, identity: $0) },
+      mayOmitRows: true)
     for line in dump.split(separator: "\n") {
       let result = Array("\(line.dropFirst(2))\n".utf8).withUnsafeBytes { filter.replacement(for: $0) }
       #expect(result == (line.hasPrefix("-") ? "\n" : nil), "\(line)")
@@ -75,7 +76,7 @@ struct DumpPreambleTests {
       - COMMIT;
       + COMMIT;
       """
-    var filter = DumpFilter(readOnly: [])
+    var filter = DumpFilter(readOnly: [], mayOmitRows: false)
     for line in dump.split(separator: "\n") {
       let result = Array("\(line.dropFirst(2))\n".utf8).withUnsafeBytes { filter.replacement(for: $0) }
       #expect(result == (line.hasPrefix("-") ? "\n" : nil), "\(line)")

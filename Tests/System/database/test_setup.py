@@ -254,7 +254,7 @@ def test_newer_dumps():
 
 
 def test_dumped_tables_of_extensions():
-    """Rows that the owner may not write are left out with a warning, and an empty table needs none."""
+    """Rows that the owner may not write fail the import, unless a flag leaves them out. An empty table needs none."""
     files = """echo default_version = 1 >planner.control; cat >planner--1.sql <<'END'
         CREATE TABLE "Planned jobs" (id serial, command text);
         SELECT pg_extension_config_dump('"Planned jobs"', '');
@@ -267,7 +267,12 @@ END"""
             for kind in "custom", "plain":
                 own = lab.DIRECTORY / f"plans.{kind}"
                 tercet("db", "dump", "plans", own, "--format", kind, "--force")
-                expect('public."Planned jobs"' in load("plans", own), rows > 0, f"a warning for {rows} rows ({kind})")
+                if rows:
+                    ask("plans", "CREATE TABLE later ()")
+                    expect("--without-extension-rows" in load("plans", own, 1), True, f"{kind} is refused")
+                    expect(ask("plans", "SELECT count(*) FROM later"), 0, "and has replaced nothing")
+                output = load("plans", own, options=["--without-extension-rows"] * rows)
+                expect('public."Planned jobs"' in output, rows > 0, f"a warning for {rows} rows ({kind})")
                 expect(ask("plans", "SELECT id + last_value FROM own, own_id_seq"), 2, "the owner's data is there")
                 expect(ask("plans", 'SELECT count(*) FROM "Planned jobs"'), rows, "the extension's table is untouched")
             as_superuser("plans", 'INSERT INTO "Planned jobs" DEFAULT VALUES')

@@ -39,6 +39,9 @@ extension DatabaseCommand {
     @Flag(name: .shortAndLong, help: "Do not ask if the order of text changes.")
     var yes = false
 
+    @Flag(help: "Leave out the rows of extensions' tables to which the owner may not write.")
+    var withoutExtensionRows = false
+
     @OptionGroup var programs: ProgramOptions
     @OptionGroup var cluster: ClusterOptions
 
@@ -90,7 +93,8 @@ extension DatabaseCommand {
         // The dump may have taken long.
         if scratch != nil { try await checkTarget(postgres, asks: false) }
         let incomplete = try await file.load(
-          after: replace ? ImportTarget.clearing : "SELECT", into: target, postgres
+          after: replace ? ImportTarget.clearing : "SELECT", into: target, mayOmitRows: withoutExtensionRows,
+          postgres
         ) {
           progress.show("importing \($0)")
         }

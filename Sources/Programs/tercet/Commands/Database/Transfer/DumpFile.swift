@@ -39,14 +39,15 @@ struct DumpFile: Sendable {
   ///
   /// - Returns: the extensions' tables whose rows were left out.
   func load(
-    after first: String, into target: ImportTarget, _ postgres: PostgresClient,
+    after first: String, into target: ImportTarget, mayOmitRows: Bool, _ postgres: PostgresClient,
     progress: @escaping @Sendable (String) -> Void
   ) async throws -> Set<String> {
     func run(_ inputs: [FileDescriptor]) async throws -> Set<String> {
       // The dump's own BEGIN would get a warning.
       let begin = ["SET client_min_messages = error", "BEGIN", first].flatMap { ["--command", $0] }
       let (readEnd, writeEnd) = try FileDescriptor.pipe()
-      async let incomplete = DumpFilter(readOnly: target.readOnly).copy(inputs, to: writeEnd)
+      async let incomplete = DumpFilter(readOnly: target.readOnly, mayOmitRows: mayOmitRows).copy(
+        inputs, to: writeEnd)
       try await postgres.run("psql", PostgresClient.psql + begin + ["--file", "-"], input: readEnd)
       return try await incomplete
     }

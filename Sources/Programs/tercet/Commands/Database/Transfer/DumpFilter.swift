@@ -24,6 +24,7 @@ struct DumpFilter: Sendable {
   )
 
   private let readOnly: [Relation]
+  private let mayOmitRows: Bool
   private var position = Position.statements
   /// The comment before the present entry, from its name on; nil before the first entry.
   private var heading: Substring?
@@ -33,7 +34,10 @@ struct DumpFilter: Sendable {
   /// The identities of the tables of which rows were left out.
   private(set) var incompleteTables: Set<String> = []
 
-  init(readOnly: [Relation]) { self.readOnly = readOnly }
+  init(readOnly: [Relation], mayOmitRows: Bool) {
+    self.readOnly = readOnly
+    self.mayOmitRows = mayOmitRows
+  }
 
   /// Nil if the line stays as it is. Both include their line break.
   mutating func replacement(for line: UnsafeRawBufferPointer) -> String? {
@@ -122,6 +126,13 @@ extension DumpFilter {
           fwrite(line, 1, count, writer)
         }
         guard ferror(writer) == 0 else { throw failure }
+        // The dump's COMMIT is still to come.
+        if !mayOmitRows, let table = incompleteTables.first {
+          throw CommandFailure(
+            .error,
+            "the dump has rows for \(table), a table of an extension to which the owner may not write; add "
+              + "--without-extension-rows, and then load them as the superuser")
+        }
       }
       guard feof(reader) != 0, fflush(writer) == 0 else { throw failure }
     }
