@@ -4,7 +4,7 @@ internal import Cluster
 enum BackupReader {
   private static let s3Keys = [
     "endpoint", "region", "path_style", "ca_file", "access_key", "access_key_secret", "secret_key",
-    "secret_key_secret",
+    "secret_key_secret", "unencrypted",
   ]
   static let sharedKeys =
     ["repository", "schedule", "drill", "retention", "passphrase", "passphrase_secret"] + s3Keys
@@ -50,6 +50,7 @@ enum BackupReader {
     (settings.passphrase, settings.passphraseSecret) = readCredential("passphrase", record, secrets)
     if settings.bucket != nil {
       readKeys(record, in: element, secrets, into: &settings)
+      checkEncryption(record, in: element)
     } else if let key = s3Keys.first(where: { record[$0] != nil }) {
       record.keyElement(key)?.error(
         "the key is only for an S3 repository", remedy: "write `repository: s3://BUCKET`")
@@ -105,6 +106,20 @@ enum BackupReader {
     }
     (settings.accessKey, settings.accessKeySecret) = readCredential("access_key", record, secrets)
     (settings.secretKey, settings.secretKeySecret) = readCredential("secret_key", record, secrets)
+  }
+
+  /// A bucket is on someone else's machines.
+  private static func checkEncryption(_ record: Record, in element: Element) {
+    let hasPassphrase = record["passphrase"] != nil || record["passphrase_secret"] != nil
+    let isUnencrypted = record["unencrypted"]?.bool() ?? false
+    if hasPassphrase, isUnencrypted {
+      record.keyElement("unencrypted")?.error("the backup has a passphrase too", remedy: "remove one")
+    } else if !hasPassphrase, !isUnencrypted {
+      element.error(
+        "the backups would go to S3 unencrypted",
+        remedy:
+          "add a `passphrase`; if the repository already has backups without one, write `unencrypted: true`")
+    }
   }
 
   /// A value, or the name of the secret under `KEY_secret`. An empty value is an error: an unset variable must not turn

@@ -24,7 +24,7 @@ struct BackupTests {
 
   @Test("a bucket with dots goes into the path")
   func dots() throws {
-    let keys = "repository: 's3://a.b', access_key: a, secret_key: b, endpoint: e"
+    let keys = "repository: 's3://a.b', access_key: a, secret_key: b, endpoint: e, passphrase: c"
     #expect(try parse(text(keys)).0.databases.first?.backup?.usesPathStyle == true)
   }
 
@@ -61,7 +61,8 @@ struct BackupTests {
       ("s3-external-1.amazonaws.com", "us-east-1"), ("s3.eu-west-1.example.org", "us-east-1"),
     ])
   func regions(endpoint: String, region: String) throws {
-    let keys = "repository: 's3://b', access_key: a, secret_key: b, endpoint: '\(endpoint)'"
+    let keys =
+      "repository: 's3://b', access_key: a, secret_key: b, endpoint: '\(endpoint)', unencrypted: true"
     #expect(try parse(text(keys)).0.databases.first?.backup?.region == region)
   }
 
@@ -71,7 +72,10 @@ struct BackupTests {
       "schedule: '@daily'", "repository: backups", "repository: /a/../b", "repository: 's3://'",
       "repository: /a, schedule: often", "repository: /a, retention: 2w", "repository: /a, retention: 0",
       "repository: /a, full_every: 7", "repository: /a, queue_limit: 1mb", "repository: /a, passphrase: ''",
-      "repository: /a, region: eu", "repository: 's3://b', access_key: a, secret_key: b",
+      "repository: /a, region: eu", "repository: 's3://b', access_key: a, secret_key: b, passphrase: c",
+      "repository: 's3://b', access_key: a, secret_key: b, endpoint: e",
+      "repository: 's3://b', access_key: a, secret_key: b, endpoint: e, unencrypted: false",
+      "repository: 's3://b', access_key: a, secret_key: b, endpoint: e, unencrypted: true, passphrase: c",
       "repository: 's3://b', access_key: a, secret_key: b, endpoint: 'http://plain'",
       "repository: /a, passphrase_secret: unknown",
       "repository: 's3://a.b', access_key: a, secret_key: b, endpoint: e, path_style: false",

@@ -122,6 +122,7 @@ def prepare(segments: int, round_trip_milliseconds: int) -> None:
         "ca_file": str(certificate),
         "access_key": s3.ACCESS_KEY,
         "secret_key": s3.SECRET_KEY,
+        "unencrypted": True,
     }
     entry = {"zones": ["a"], "port": PORT, "password": PASSWORD, "backup": backup}
     file = lab.DIRECTORY / "stack.yml"
