@@ -68,7 +68,10 @@ final class EventLog: Sendable {
       log.subscribers[log.nextSubscriber] = continuation
       return (log.nextSubscriber, Array(log.recent))
     }
-    defer { guarded.withLock { $0.subscribers[number] = nil } }
+    defer { unsubscribe(number) }
     try await body(recent, stream)
   }
+
+  /// Inlined after an `await`, Swift 6.3's optimiser locks the mutex with the ID of the thread before it.
+  @inline(never) private func unsubscribe(_ number: Int) { guarded.withLock { $0.subscribers[number] = nil } }
 }

@@ -205,6 +205,9 @@ final class NodeEngine: EngineGateway {
     case oneOff(TaskLaunch)
   }
 
+  /// Inlined after an `await`, Swift 6.3's optimiser locks the mutex with the ID of the thread before it.
+  @inline(never) private func forget(session: String) { sessions.withLock { $0[session] = nil } }
+
   private func attend(_ request: ExecRequest, in container: Container, send: (ExecFrame) async -> Void) async
   {
     var command = ExecCommand(request.command)
@@ -214,7 +217,7 @@ final class NodeEngine: EngineGateway {
     command.user = request.user
     command.workingDirectory = request.workingDirectory
     let session = RequestID.random().hexadecimal
-    defer { sessions.withLock { $0[session] = nil } }
+    defer { forget(session: session) }
     func started(_ process: ExecProcess) async {
       sessions.withLock { $0[session] = process }
       await send(.started(session: session))
