@@ -108,8 +108,16 @@ struct PacketFilter {
     return ["ip saddr \(list(plan.isolatedClients)) ct direction original \(condition) reject"]
   }
 
+  /// Rejects the connections that any container begins to a host that is not a node.
+  private var outsideBlock: [String] {
+    guard plan.blocksOutside else { return [] }
+    let nodes =
+      topology.isOverIPv6 ? "" : " ct original ip daddr != \(list([topology.local.address] + otherAddresses))"
+    return ["iifname \(bridge) oifname != { \(bridge), \(tunnel) } ct direction original\(nodes) reject"]
+  }
+
   private var forward: [String] {
-    isolation(of: "ct original ip daddr != \(topology.range)") + remoteDatabaseGates + [
+    isolation(of: "ct original ip daddr != \(topology.range)") + outsideBlock + remoteDatabaseGates + [
       // Containers keep the MTU that Docker's bridge was made with.
       "iifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",
       "oifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",

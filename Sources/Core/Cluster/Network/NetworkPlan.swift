@@ -87,6 +87,8 @@ public struct NetworkPlan: Hashable, Sendable {
   public var databaseGates: [DatabaseGate]
   /// `State.confinesTraffic`.
   public var confinesTraffic: Bool
+  /// Containers connect only to each other and to the nodes. In a rehearsal they hold the secrets of a live site.
+  public var blocksOutside = false
 
   public var isEncrypted: Bool { topology.encryption == .on }
 }

@@ -12,6 +12,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     let databasePorts: [Int]
     let admissions: [DatabaseAdmission]
     let confinesTraffic: Bool
+    let isRehearsal: Bool
   }
 
   package enum Health: Sendable {
@@ -39,7 +40,7 @@ package struct NetworkPlanner: Equatable, Sendable {
       providedServices: provided.map { $0.service },
       databasePorts: Set(state.databases.values.map(\.specification.port)).sorted(),
       admissions: state.databases.values.compactMap(DatabaseAdmission.init),
-      confinesTraffic: state.confinesTraffic)
+      confinesTraffic: state.confinesTraffic, isRehearsal: state.isRehearsal)
     self.network = network
     self.node = node
     topology = state.topology(of: network, for: node)
@@ -89,7 +90,7 @@ package struct NetworkPlanner: Equatable, Sendable {
         .map(\.1.address),
       isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address),
       databasePorts: state.databasePorts, databaseGates: state.admissions.map { $0.gate(for: clients) },
-      confinesTraffic: state.confinesTraffic)
+      confinesTraffic: state.confinesTraffic, blocksOutside: state.isRehearsal)
   }
 
   /// As in Swarm, where a published port puts the task on `ingress`, which is not internal. A route counts as one.

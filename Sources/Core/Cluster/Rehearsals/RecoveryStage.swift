@@ -8,7 +8,8 @@ public enum RecoveryStage: UInt64, Hashable, Sendable, WireRepresentable {
 
   package static let notice =
     "the recovery is a rehearsal so far: this cluster writes to no repository, notifies nobody, runs no scheduled jobs, "
-    + "orders no certificates and takes no ingress. If the old cluster is gone, run `tercet cluster confirm`"
+    + "orders no certificates and takes no ingress, and its containers cannot connect to hosts outside the cluster. "
+    + "If the old cluster is gone, run `tercet cluster confirm`"
 }
 
 extension PlanningState {

@@ -107,6 +107,10 @@ struct ClusterRecovery {
           + (preview.unavailable.isEmpty ? "" : Self.credentialsRemedy))
     }
     Interrupt.announce("the data is restored, and the stacks are starting; see `tercet status`")
+    if try await client.status(isCurrent: true).rehearsal == true {
+      progress(
+        "a service that needs a host outside the cluster becomes ready only after `tercet cluster confirm`")
+    }
     let services = stacks.flatMap { stack in stack.services.map { "\(stack.name)/\($0.name)" } }
     _ = try await Waiting(
       client: client, options: .until(watch.timeout), isSilent: watch.isSilent, followUp: "tercet status"

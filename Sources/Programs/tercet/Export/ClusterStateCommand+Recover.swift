@@ -17,8 +17,8 @@ extension ClusterStateCommand {
         the export that no longer works. The passphrase comes from --passphrase-file, TERCET_REPOSITORY_PASSPHRASE or \
         the terminal.
 
-        After a recovery with --from, the cluster writes to no repository and notifies nobody until \
-        `tercet cluster confirm`.
+        After a recovery with --from, the cluster writes to no repository and notifies nobody, and its \
+        containers cannot connect to hosts outside the cluster, until `tercet cluster confirm`.
 
         Examples:
           tercet cluster recover --from s3://backups/cluster --endpoint s3.example.org --build stack.yml

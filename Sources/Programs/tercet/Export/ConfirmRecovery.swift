@@ -9,7 +9,8 @@ extension ClusterStateCommand {
       abstract: "Confirms that a recovered cluster replaces the old one, and waits for its first backups.",
       discussion: """
         After `tercet cluster recover --from`, the cluster is a rehearsal. This command starts its backups, alerts, \
-        heartbeats, scheduled jobs and certificate orders, and lets it take its ingresses. It cannot be undone, so make \
+        heartbeats, scheduled jobs and certificate orders, lets its containers reach the outside, and lets it take its \
+        ingresses. It cannot be undone, so make \
         sure that the old cluster is off. It first names the repositories that it will write to with the old \
         cluster's keys.
 
