@@ -144,6 +144,7 @@ def test_all_zones_wiped(running_lab):
     tercet("backup", "restore", "plone", "--in-place", "--confirm", "plone")
     # Until this backup the status says that the new cluster writes nothing to the old one's repository.
     tercet("backup", "create", "plone")
+    tercet("cluster", "resume", "plone")
     wait_for_site()
     content.check()
     content.add("a")

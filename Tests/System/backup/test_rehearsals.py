@@ -8,18 +8,20 @@ import lab
 import pytest
 from checks import check, step
 from timing import throughout, within
-from volume_lab import enable_cluster_backup, fails, faults, own_lab, shell, start_zones, tercet
+from volume_lab import enable_cluster_backup, fails, faults, keep_export, own_lab, shell, start_zones, tercet
 from volume_stacks import IMAGE
 
 pytestmark = pytest.mark.full
 
 RECEIVER = lab.address("c"), 9100
+# It is not a node, as a payment provider is not.
+OUTSIDE = lab.host(2), 9101
 URL = "http://{}:{}".format(*RECEIVER)
 
 
 @contextmanager
-def receiver():
-    """Listens in zone c, and yields the list of the paths that were requested."""
+def receiver(network="c", address=RECEIVER):
+    """Listens in that network, and yields the list of the paths that were requested."""
     paths = []
 
     class Handler(BaseHTTPRequestHandler):
@@ -35,8 +37,8 @@ def receiver():
             pass
 
     with lab.restoring_network():
-        lab.join_network("c")
-        server = ThreadingHTTPServer(RECEIVER, Handler)
+        lab.join_network(network)
+        server = ThreadingHTTPServer(address, Handler)
     with server:
         threading.Thread(target=server.serve_forever).start()
         try:
@@ -118,3 +120,49 @@ def test_rehearsal_changes_nothing(site):
         tercet("backup", "restore", "shop", "--into", "proof")
         check(psql("TABLE notes", "proof").split() == ["live", "rehearsed", "confirmed"], "a restore has every row")
         tercet("backup", "verify", site.volume)
+
+
+@own_lab
+def test_rehearsal_reaches_no_outside_host(site):
+    """A service has the live secrets, so it calls nobody until the confirmation. It still reaches the nodes."""
+    calling = "while sleep 1; do wget -T 2 -O- http://{}:{}/pay; wget -T 2 -O- {}/node; done".format(*OUTSIDE, URL)
+    site.rest = {"services": {"shop": {"image": IMAGE, "command": ["sh", "-c", calling], "init": True}}}
+    site.deploy()
+    site.wait_until_served()
+    tercet("backup", "create", site.volume)
+    recover = "cluster", "recover", "--from", site.repository, *enable_cluster_backup(site.repository)
+    lab.run("down")
+    start_zones()
+    with receiver() as inside, receiver("net", OUTSIDE) as outside:
+        tercet(*recover, "--timeout", "90s")
+        site.wait_until_served()
+        within(30, "the service has tried three times", lambda: len(inside) >= 3)
+        check(not outside, f"no call has left the cluster {outside}")
+        tercet("cluster", "confirm", "--timeout", "120s")
+        within(20, "the calls begin", lambda: outside)
+
+
+@own_lab
+def test_import_starts_no_job_on_an_empty_database(site):
+    """The stack waits for `cluster resume`, and its database can be restored meanwhile."""
+    every_second = {"swarm.cronjob.enable": "true", "swarm.cronjob.schedule": "* * * * * *"}
+    site.rest = {
+        "x-databases": {"shop": {"zones": ["a", "b"], "password": "secret", "backup": dict(site.backup)}},
+        "services": {"dump": job("dump", every_second)},
+    }
+    site.deploy()
+    psql("CREATE TABLE notes AS SELECT 'live' AS text")
+    for name in "shop", site.volume:
+        tercet("backup", "create", name)
+    source = keep_export(site.repository)
+    lab.run("down")
+    start_zones()
+    with receiver() as calls:
+        output = tercet("cluster", "import", *source)
+        within(60, "the empty database has a primary", lambda: lab.status()["databases"][0].get("primary"))
+        throughout(8, "the job does not run", lambda: not calls)
+        check(f"tercet cluster resume {site.stack}" in output, f"the import names the next step: {output}")
+        tercet("backup", "restore", "shop", "--in-place", "--confirm", "shop")
+        check(psql("TABLE notes").split() == ["live"] and not calls, "the data is back before any run")
+        tercet("cluster", "resume", site.stack)
+        within(30, "the job runs", lambda: calls)

@@ -25,7 +25,8 @@ struct ClusterStateCommand: AsyncParsableCommand {
       discussion: """
         It enables the cluster network if the export had it. Without --stack, it restores the cluster's settings and \
         receivers. Databases and their shared volumes start empty, and services whose volumes have \
-        `x-backup` wait: restore both with `tercet backup restore`, or use `tercet cluster recover`. The command does \
+        `x-backup` wait: restore both with `tercet backup restore`, or use `tercet cluster recover`. A new stack \
+        whose jobs could use an empty database stays stopped until `tercet cluster resume`. The command does \
         not wait for the services, and can be repeated after an interruption.
         """)
 
@@ -45,7 +46,13 @@ struct ClusterStateCommand: AsyncParsableCommand {
         try await RecoveryImages(of: importer.export, client).check()
         func progress(_ line: String) { if !cluster.json { StandardError.line(line) } }
         try await importer.prepare(progress: progress)
+        let held = try await importer.holdStacksWithJobs()
         try await importer.deploy(progress: progress)
+        for stack in held {
+          StandardError.line(
+            "tercet: stack \(stack) is stopped, so that its jobs do not run on an empty database; restore its "
+              + "data, then run `tercet cluster resume \(stack)`")
+        }
       }
       let summary = ExportSummary(importer.export)
       let text = dryRun ? "the file holds \(summary.text)" : "imported \(summary.text); see `tercet status`"
@@ -57,7 +64,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
   struct Resume: ClusterCommand {
     static let configuration = CommandConfiguration(
       abstract:
-        "Starts a stack that an interrupted recovery or restore has left stopped, with the data that it has.",
+        "Starts a stack that an import, or an interrupted recovery or restore, has left stopped, with the data that it has.",
       discussion: "It cancels a recovery that still restores the stack.")
 
     @Argument(help: "The stack's name.")
