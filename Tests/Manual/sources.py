@@ -62,6 +62,16 @@ def problems():
     return {code: steps[case] for case, code in re.findall(rf"\.(\w+): {LITERAL}", codes)}
 
 
+def warning_kinds() -> dict[str, tuple[str, str]]:
+    """What each kind of a deploy's warnings reports, and why that is harmless."""
+    text = (ROOT / "Sources/Core/StackSpecification/DeployWarning.swift").read_text()
+    kinds = {}
+    for comment, case in re.findall(r"((?:    /// .*\n)*)    case (\w+)", text):
+        subject, *reason = [line.removeprefix("    /// ") for line in comment.splitlines()] or [""]
+        kinds[case] = subject, " ".join(reason)
+    return kinds
+
+
 def severities() -> dict[str, str]:
     """The problem codes of each severity and alert delay, the most urgent first."""
     codes = (ROOT / "Sources/Core/Cluster/Problems/ProblemCode.swift").read_text()
@@ -93,7 +103,7 @@ def stack_keys(file, constant, kind="known"):
     """The literal keys in the declaration of one constant of the stack file's readers."""
     text = (ROOT / f"Sources/Interfaces/StackFile/{file}.swift").read_text()
     declaration = re.search(rf"static let {constant} =(.*?)\n(?=\n|  \S|}})", text, re.DOTALL)[1]
-    known, *others = re.split(r"\b(ignored|unsupported):", declaration)
+    known, *others = re.split(r"\b(ignored|unsupported|harmless):", declaration)
     if kind == "known":
         return literals(known)
     return re.findall(rf"{LITERAL}:", others[others.index(kind) + 1]) if kind in others else []

@@ -72,6 +72,7 @@ def generated():
         (MANUAL / "troubleshooting.md", "| Code | Meaning | Next step |", quoted(sources.problems())),
         (MANUAL / "monitoring.md", "| Severity and delay | Codes |", sources.severities()),
         (MANUAL / "stack-files.md", "| Place | Keys |", stack_keys()),
+        (MANUAL / "warnings.md", "| Warning | Why it is harmless |", dict(sources.warning_kinds().values())),
         (MANUAL / "install.md", "| Packages | Nodes | For | Tested |", programs()),
     ]
 

@@ -156,6 +156,21 @@ class Tables(unittest.TestCase):
                 self.assertFalse(difference, "run: Tests/Manual/run --rewrite")
                 self.assertFalse(tables.UNWRITTEN in old, f"replace each {tables.UNWRITTEN}")
 
+    def test_each_kind_of_warning_has_a_reason_and_is_used(self):
+        code = sources.swift("Sources/Interfaces", "Sources/Programs/tercet")
+        for case, (subject, reason) in sources.warning_kinds().items():
+            with self.subTest(case):
+                self.assertTrue(subject and reason, "say what it reports, and on a second line why that is harmless")
+                self.assertTrue(re.search(rf"(warn|[wW]arning)\(\s*\.{case}\b", code), "remove the unused kind")
+
+    def test_plan_and_deploy_print_no_warning_without_a_kind(self):
+        program = ROOT / "Sources/Programs/tercet"
+        commands = [program / f"Commands/{each}.swift" for each in ("Deploy", "PlanCommand", "Change")]
+        files = [*commands, *(program / "Plan").glob("*.swift"), *(program / "Images").glob("*.swift")]
+        printing = [each.name for each in files if re.search(r'"[^"\n]*warning: ', each.read_text(), re.IGNORECASE)]
+        # The forecast's text has the managers' warnings, which had their kinds there.
+        self.assertEqual(sorted(printing), ["PlacementForecast+Text.swift", "StandardError+Warnings.swift"])
+
     def test_rewriting_keeps_written_cells_and_sections(self):
         header = "| Key | Written | Value |"
         table = f"{header}\n|---|---|---|\n"

@@ -11,10 +11,11 @@ extension OperatorClient {
   /// - Throws: `ClientError.refused`; `.noQuorum` if no manager confirmed it, in which case it may still be
   ///   applied; `.unable` if the managers cannot take it now.
   public func submit(
-    _ intent: OperatorIntent, request: RequestID = .random()
+    _ intent: OperatorIntent, request: RequestID = .random(), prunes: Bool = false
   ) async throws(ClientError) -> IntentReply {
     if case .deploy(let stack) = intent { try await requireLevel(for: stack) }
-    let body = ByteBuffer(string: JSON.text(IntentRequest(requestID: request, intent: intent)))
+    let body = ByteBuffer(
+      string: JSON.text(IntentRequest(requestID: request, intent: intent, prunes: prunes)))
     let reply = try await document(IntentReply.self, Question("/v1/intents", body: body))
     if reply.outcome == .refused { throw .refused(reason: reply.reason ?? "no reason was given") }
     return reply

@@ -35,7 +35,9 @@ public struct EndingBackup: Hashable, Sendable {
   public var forecast: String { "\(title) would end, because \(reason)" }
 
   /// For a change that has been made.
-  public var warning: String { "\(title) have ended, because \(reason); the existing backups stay" }
+  public var warning: DeployWarning {
+    DeployWarning(.requestedRemoval, "\(title) have ended, because \(reason); the existing backups stay")
+  }
 }
 
 extension Stack {

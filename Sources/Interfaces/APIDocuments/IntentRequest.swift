@@ -8,14 +8,18 @@ public struct IntentRequest: Hashable, Codable, Sendable {
   /// 32 hexadecimal digits, drawn at random by the client for each new intent.
   public var requestID: RequestID
   public var intent: OperatorIntent
+  /// Whether a deploy or a rollback may end a route's protection. The key `prune` may be missing.
+  public var prunes: Bool
 
-  public init(requestID: RequestID, intent: OperatorIntent) {
+  public init(requestID: RequestID, intent: OperatorIntent, prunes: Bool = false) {
+    self.prunes = prunes
     self.requestID = requestID
     self.intent = intent
   }
 
   private enum CodingKeys: String, CodingKey {
     case requestID, intent
+    case prunes = "prune"
   }
 
   public init(from decoder: any Decoder) throws {
@@ -27,12 +31,14 @@ public struct IntentRequest: Hashable, Codable, Sendable {
     }
     self.requestID = requestID
     intent = try container.decode(OperatorIntent.self, forKey: .intent)
+    prunes = try container.decodeIfPresent(Bool.self, forKey: .prunes) ?? false
   }
 
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(requestID.hexadecimal, forKey: .requestID)
     try container.encode(intent, forKey: .intent)
+    if prunes { try container.encode(prunes, forKey: .prunes) }
   }
 }
 

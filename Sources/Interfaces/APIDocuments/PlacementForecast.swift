@@ -17,6 +17,8 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var passwordWarnings: [String]?
   /// Certificates that clients may refuse, and routes that pause; missing if there are none.
   public var routeWarnings: [String]?
+  /// The routes' protections that the deploy would end, for which it needs `--prune`; missing if there are none.
+  public var opening: String?
   /// Those that the stack declares or mounts, sorted by name; missing if there are none.
   public var sharedVolumes: [Sharing]?
   /// The local volumes that stop a service in `zoneLoss`, and could have `x-shared`; sorted. Missing if there are none.

@@ -57,6 +57,7 @@ extension ProblemCode {
     case .rolloutPaused, .rolloutRolledBack, .serviceBeganEmpty: (.warning, 0)
     case .servicePinned, .taskRestartLimit, .restartUnstated: (.warning, 60)
     case .portClosed, .taskUnplaceable, .containerFailed, .imagePullFailed: (.warning, 300)
+    case .protectionIneffective: (.warning, 60)
     case .serviceDegraded: (.warning, 600)
     case .imageMissing: (.advice, 3_600)
     case .crashLoop, .outOfMemory, .siteCertificateExpiring: (.advice, 0)

@@ -104,6 +104,9 @@ struct OperatorRoutes {
     }
     let review = RouteReview(of: intent, origin: caller.origin, in: view)
     if let reason = review.refusal { return refuse(reason) }
+    if !request.prunes, let opening = review.unrequestedOpening {
+      return refuse("\(opening); if that is intended, pass --prune")
+    }
     if case .storeAuthority(let key) = request.intent { _ = try authority(key: key) }
     // A plain deployer cannot change a backup, and must not make this node contact a repository.
     if !isDeployer || caller.grant?.isPrivileged == true { try await checkPassphrases(of: intent) }
@@ -113,7 +116,7 @@ struct OperatorRoutes {
         intent.keyingBuilds(in: state).addingVolumeSecrets().droppingDefaults(unknownTo: state),
         request: request.requestID,
         origin: caller.origin))
-    let warnings = review.warnings + ending.map(\.warning)
+    let warnings = (review.openingWarnings + review.warnings + ending.map(\.warning)).map(\.text)
     if reply.outcome != .refused, !warnings.isEmpty { reply.warnings = warnings }
     return reply
   }
@@ -233,8 +236,12 @@ struct OperatorRoutes {
       located[parts[0]] = parts[1]
     }
     var forecast = reader.forecast(for: stack, located: located)
-    if case let warnings = review.faults + review.warnings, !warnings.isEmpty {
-      forecast.routeWarnings = warnings
+    forecast.opening = review.unrequestedOpening
+    let opening = forecast.opening.map {
+      [DeployWarning(.refusalAhead, "\($0); a deploy needs --prune for that")]
+    }
+    if case let warnings = (opening ?? []) + review.faults + review.warnings, !warnings.isEmpty {
+      forecast.routeWarnings = warnings.map(\.text)
     }
     return .json(forecast)
   }

@@ -79,6 +79,7 @@ enum BackupReader {
       field.keyElement.error("\(label) names no volume with `x-backup`")
     } else if field.value.reading.surroundings.isWholeStack {
       field.keyElement.warning(
+        .taskMayWait,
         "\(label) names no database of this stack", remedy: "the job waits unless another stack has `\(name)`"
       )
     }

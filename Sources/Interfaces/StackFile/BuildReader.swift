@@ -85,6 +85,7 @@ struct BuildReader {
       }
       contents.buildableServices.append(field.key)
       field.value.fields()?.first { $0.key == "build" }?.keyElement.warning(
+        .imageChoice,
         "the key has no effect",
         remedy: "pass --build to build the image; otherwise the last pushed one is deployed")
     }

@@ -22,9 +22,12 @@ struct CertificateReader {
     let hasAnchor = element.definesAnchor(under: key)
     entries = hasSettings && !hasAnchor ? fields.filter { !$0.key.hasPrefix("x-") } : []
     if hasAnchor, hasSettings {
-      key.warning("the key is ignored because it defines a YAML anchor", remedy: "remove the anchor")
+      key.refuse(
+        "the key defines a YAML anchor, so its certificates would be ignored",
+        remedy: "remove the anchor, or rename the key")
     } else if !hasAnchor, !hasSettings, !element.isMapping || !fields.isEmpty {
       key.warning(
+        .foreignExtension,
         "the key is ignored because it defines no certificate",
         remedy: "write `x-certificates: {site: {domains: [DOMAIN], email: ADDRESS}}`")
     }
@@ -115,6 +118,7 @@ struct CertificateReader {
       return CertificateRules.letsEncrypt
     }
     entry.keyElement.warning(
+      .untrustedCertificate,
       "the certificate stays self-signed, because \(reason)", remedy: "name an issuer's URL in `directory`")
     return nil
   }
@@ -133,7 +137,8 @@ struct CertificateReader {
         check(variable.name, at: place, CertificateRules.remedy(forVariable: variable.name, isSecret: false))
         guard ["_SECRET", "_TOKEN", "_PASSWORD", "_API_KEY"].contains(where: { variable.name.hasSuffix($0) })
         else { return }
-        place.warning("the stack's deployers can read this credential", remedy: "move it to `secrets`")
+        place.warning(
+          .asWritten, "the stack's deployers can read this credential", remedy: "move it to `secrets`")
       }) ?? []
     for field in record["secrets"]?.fields() ?? [] {
       check(field.key, at: field.keyElement, CertificateRules.remedy(forVariable: field.key, isSecret: true))
@@ -171,6 +176,7 @@ struct CertificateReader {
         service.mode == .replicated(1) || service.update.parallelism == 0
       else { continue }
       key.warning(
+        .interruption,
         "each renewal interrupts `\(service.name)`, whose update stops all of its tasks first",
         remedy: "give it `update_config: {order: start-first}`")
     }

@@ -37,6 +37,7 @@ enum DatabaseReader {
       }
     } else if database.service != nil, database.password.isEmpty, record["roles"] == nil {
       record.keyElement("service")?.warning(
+        .failsVisibly,
         "no client can log in to this database", remedy: "give it a `password`")
     }
     database.backup = record["backup"].flatMap {
@@ -59,6 +60,7 @@ enum DatabaseReader {
     }
     if replaced?.template.ports.isEmpty == false {
       element.warning(
+        .narrowerReach,
         "the ports of service `\(name)` are not published",
         remedy: "connect to the database's `port` on the nodes")
     }

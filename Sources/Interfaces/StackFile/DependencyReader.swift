@@ -57,8 +57,14 @@ struct DependencyReader {
           dependency.place.error(
             "the profile of `\(dependency.name)` is not active",
             remedy: "pass --profile \(profile), or write `required: false`")
+        } else if dependency.condition == .completed {
+          let near = Suggestion.nearest(to: dependency.name, among: deployed)
+          dependency.place.refuse(
+            "there is no service `\(dependency.name)`, so this service would start without its work",
+            remedy: near.map { "did you mean `\($0)`?" } ?? "add that service, or remove the dependency")
         } else if ordersWork || dependency.condition != .started {
           dependency.place.warning(
+            .startOrder,
             "there is no service `\(dependency.name)` to wait for",
             remedy: Suggestion.nearest(to: dependency.name, among: deployed).map { "did you mean `\($0)`?" })
         }
@@ -77,22 +83,25 @@ struct DependencyReader {
       guard !jobs.contains(where: { isDatabase || stack.allDependencies(of: $0).contains(dependency.name) })
       else { return }
       dependency.place.warning(
+        .startOrder,
         "the service starts without waiting for `\(dependency.name)` to be healthy, as in Swarm",
         remedy: "make sure that it retries its connections, or that it exits and is restarted")
     case .completed where !isAwaited:
       // Compose does not wait for a service without containers either.
       guard other?.mode != .replicated(0) else { return }
-      dependency.place.warning(
-        "the service does not wait for `\(dependency.name)` to complete, because that service has a schedule, "
+      dependency.place.refuse(
+        "the service cannot wait for `\(dependency.name)` to complete, because that service has a schedule, "
           + "events or update commands, or is provided by Tercet",
-        remedy: "move the work to a service of its own")
+        remedy: "move the work to a service of its own, or remove the condition")
     case .completed where !dependency.isRequired:
       dependency.place.warning(
+        .asWritten,
         "`\(dependency.name)` runs to completion, but with `required: false` this service does not wait for it",
         remedy: "remove `required` to wait for its success")
     case .completed:
       guard stack.allDependencies(of: dependency.name).contains(service.name) else { return }
       dependency.place.warning(
+        .startOrder,
         "`\(dependency.name)` depends on this service in turn, so it starts without waiting for this service",
         remedy: "remove one of the two dependencies")
     }
@@ -117,7 +126,6 @@ struct DependencyReader {
     return found.values.sorted { $0.name < $1.name }
   }
 
-  /// Earlier versions accepted any content, so a mistake is only a warning.
   private static func read(_ option: Field, into dependency: inout Dependency) {
     let text = option.value.quietText ?? ""
     let isFalse = ["false", "no", "off", "n"].contains(text.lowercased())
@@ -126,15 +134,18 @@ struct DependencyReader {
     case "condition":
       guard let condition = Condition(rawValue: text) else {
         let near = Suggestion.nearest(to: text, among: Condition.allCases.map(\.rawValue))
-        return option.value.warning(
-          "the condition is unknown, and has no effect", remedy: near.map { "did you mean `\($0)`?" })
+        return option.value.refuse(
+          "the condition is unknown, so the service would not wait",
+          remedy: near.map { "did you mean `\($0)`?" }
+            ?? "write one of \(Condition.allCases.map(\.rawValue).joined(separator: ", "))")
       }
       dependency.condition = condition
     case let key where !key.hasPrefix("x-") && !isFalse:
+      if let reason = ServiceKeys.dependency.ignored[key] {
+        return option.keyElement.warning(.withoutEffect, "the key has no effect", remedy: reason)
+      }
       let near = Suggestion.nearest(to: key, among: ServiceKeys.dependency.known)
-      option.keyElement.warning(
-        "the key has no effect",
-        remedy: ServiceKeys.dependency.ignored[key] ?? near.map { "did you mean `\($0)`?" })
+      option.keyElement.refuse("unknown key", remedy: near.map { "did you mean `\($0)`?" } ?? "remove it")
     default: break
     }
   }

@@ -33,11 +33,18 @@ extension DeployReader {
     if attribute == .address, !EngineRules.isAddress(value), IPPrefix(ipv4Network: value) == nil {
       element.error("`\(value)` is neither an IP address nor an IPv4 subnet such as 10.0.1.0/24")
     }
-    warnOfEngineLabel(name, at: element)
+    if text[comparison] == "!=", name.lowercased().hasPrefix("engine."), let label = label(name) {
+      element.refuse(
+        "the engine's labels are not read, so the constraint may exclude no node",
+        remedy: "write `node.labels.\(label)`, and give the nodes that label")
+    } else {
+      warnOfEngineLabel(name, at: element)
+    }
     if attribute == .role, !["manager", "worker"].contains(value) {
       element.error("`\(value)` is neither `manager` nor `worker`")
     } else if attribute == .role, (value == "manager") != (text[comparison] == "==") {
       element.warning(
+        .taskMayWait,
         "only workers match this constraint", remedy: "remove it unless the cluster has workers")
     }
     return Constraint(attribute: attribute, isEqual: text[comparison] == "==", value: value)
@@ -63,9 +70,10 @@ extension DeployReader {
     warnOfEngineLabel(text, at: spread)
     if let label = label(text) { return label }
     if ["node.id", "node.hostname", "node.zone"].contains(text) {
-      spread.warning("tasks are spread over zones and nodes in any case")
+      spread.warning(.withoutEffect, "tasks are spread over zones and nodes in any case")
     } else {
       spread.warning(
+        .withoutEffect,
         "`\(text)` is not a label, so the preference has no effect", remedy: "write it as node.labels.name")
     }
     return nil
@@ -79,6 +87,7 @@ extension DeployReader {
   private static func warnOfEngineLabel(_ name: String, at element: Element) {
     guard name.lowercased().hasPrefix("engine."), let label = label(name) else { return }
     element.warning(
+      .taskMayWait,
       "the engine's labels are not read: `node.labels.\(label)` is used instead",
       remedy: "give the nodes that label")
   }

@@ -78,6 +78,7 @@ enum DeployReader {
     guard let element = record["failure_action"], let action = element.choice(actions) else { return }
     if isRollback, action == .rollBack {
       return element.warning(
+        .adjustedPolicy,
         "a failed rollback cannot be rolled back, so it pauses", remedy: "write `pause` or `continue`")
     }
     policy.failureAction = action
@@ -96,11 +97,6 @@ enum DeployReader {
       policy.maximumAttempts = attempts
     }
     if let window = record["window"]?.duration() { policy.window = window }
-    if policy.condition != .none, policy.delay > max(policy.window, .seconds(60)) {
-      record.keyElement("delay")?.warning(
-        "the delay is not a schedule: a task restarts at once after its first exit, or if it has run for `window`",
-        remedy: "to run it on a schedule, use the label `swarm.cronjob.schedule`")
-    }
   }
 
   private static func readResources(_ element: Element, into resources: inout Resources) {

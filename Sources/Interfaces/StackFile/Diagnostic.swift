@@ -1,3 +1,5 @@
+public import Cluster
+
 /// An error or warning about a stack file, with its position and remedy.
 public struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
   public enum Severity: String, Hashable, Sendable {
@@ -19,6 +21,10 @@ public struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
   public var message: String
   /// How to fix the problem, if known.
   public var remedy: String?
+  /// Why a warning is harmless; nil for an error.
+  public internal(set) var kind: DeployWarning.Kind?
+  /// The name of the variable that a warning of the kind `unsetVariable` is about.
+  var variable: String?
 
   public init(
     severity: Severity, fileName: String, line: Int, column: Int, path: String, message: String,
@@ -33,9 +39,11 @@ public struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
     self.remedy = remedy
   }
 
+  var position: String { "\(fileName):\(line):\(column)" }
+
   /// One line in compiler format: `shop.yml:7:5: error: services.web.replcas: unknown key; …`.
   public var description: String {
-    let place = "\(fileName):\(line):\(column): \(severity.rawValue): "
+    let place = "\(position): \(severity.rawValue): "
     return place + (path.isEmpty ? "" : "\(path): ") + message + (remedy.map { "; \($0)" } ?? "")
   }
 }
@@ -46,6 +54,5 @@ public struct StackFileError: Error, Hashable, Sendable, CustomStringConvertible
 
   public init(diagnostics: [Diagnostic]) { self.diagnostics = diagnostics }
 
-  /// One line for each diagnostic.
-  public var description: String { diagnostics.map(\.description).joined(separator: "\n") }
+  public var description: String { diagnostics.lines.joined(separator: "\n") }
 }

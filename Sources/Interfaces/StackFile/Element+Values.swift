@@ -21,6 +21,7 @@ extension Element {
   func settingText() -> String? {
     if isUntypedScalar, let raw = rawText, let number = YAMLNumber.canonicalText(raw), number != raw {
       warning(
+        .asWritten,
         "this is passed on as it is written, but Docker rewrites it as a number (0644 becomes 420, 1.10 "
           + "becomes 1.1)", remedy: "write the value that the service needs in quotes")
     }
@@ -148,11 +149,13 @@ extension Element {
     }
     if line.unicodeScalars.contains(where: { !$0.isASCII && $0.properties.isWhitespace }) {
       warning(
+        .asInSwarm,
         "the command has a no-break or typographic space, which does not separate words",
         remedy: "use a plain space, or write the command as a list")
     }
     if split.dropsBackslash {
       warning(
+        .asInSwarm,
         "a backslash inside double quotes is removed, as by Docker",
         remedy: "double it, or write the command as a list")
     }

@@ -13,7 +13,7 @@ extension Element {
     use.note(VariableUse.Result(source: .text(raw), value: nil), at: place)
     let text = try Interpolation.expand(raw, by: use.rules, variables: lookUp) { name in
       warning(
-        "the variable `\(name)` is not set and expands to an empty string",
+        unset: name, "the variable `\(name)` is not set and expands to an empty string",
         remedy: "set it, or write a default: ${\(name):-value}")
     }
     use.note(VariableUse.Result(source: .text(raw), value: text), at: place)

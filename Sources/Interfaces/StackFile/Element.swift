@@ -27,11 +27,21 @@ struct Element {
 
   func error(_ message: String, remedy: String? = nil) { report(.error, message, remedy: remedy) }
 
-  func warning(_ message: String, remedy: String? = nil) { report(.warning, message, remedy: remedy) }
+  /// An error for a value that can be read, but would give a wrong result, lose data or expose something.
+  func refuse(_ message: String, remedy: String) { report(.refusal, message, remedy: remedy) }
 
-  private func report(_ severity: Diagnostic.Severity, _ message: String, remedy: String?) {
+  func warning(_ kind: DeployWarning.Kind, _ message: String, remedy: String? = nil) {
+    report(.warning(kind), message, remedy: remedy)
+  }
+
+  /// The warnings about all unset variables are printed as one line.
+  func warning(unset variable: String, _ message: String, remedy: String) {
+    report(.warning(.unsetVariable, variable: variable), message, remedy: remedy)
+  }
+
+  private func report(_ verdict: Reading.Verdict, _ message: String, remedy: String?) {
     reading.report(
-      severity, line: node.position?.line ?? 1, column: node.position?.column ?? 1, path: path, message,
+      verdict, line: node.position?.line ?? 1, column: node.position?.column ?? 1, path: path, message,
       remedy: remedy)
   }
 

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Quantities
 
 /// An entry of a service's `env_file`. Diagnostics never show a value, or a word that may be a part of one.
@@ -25,6 +26,7 @@ struct EnvironmentFile {
     // The warning omits the names: each may be a password, or a part of one.
     let lines = reader.linesWithUnset.sorted().map(String.init).joined(separator: ", ")
     element.warning(
+      .unsetVariable,
       "`\(path)` names variables that are not set, on line \(lines)",
       remedy: "set them, write NAME=value, or put a value in single quotes if `$` is meant as text")
   }

@@ -129,7 +129,8 @@ enum EnvironmentReader {
 
     func warnOfUnset() {
       element.warning(
-        "the variable `\(name)` is not set and is left out", remedy: "set it, or give it a value here")
+        unset: name, "the variable `\(name)` is not set and is left out",
+        remedy: "set it, or give it a value here")
     }
   }
 

@@ -19,8 +19,8 @@ enum IngressReader {
     // Files for Swarm and for earlier versions may use any extension key to hold a YAML anchor.
     if element.definesAnchor(under: key) {
       if element.isMapping, element.value("address") != nil {
-        key.warning(
-          "the key is ignored because it defines a YAML anchor, although `address` is an ingress setting",
+        key.refuse(
+          "the key defines a YAML anchor, so the ingress setting `address` would be ignored",
           remedy: "remove the anchor to use Tercet's ingress, or rename the key")
       }
       return nil
@@ -28,6 +28,7 @@ enum IngressReader {
     let names = element.isMapping ? element.fields()?.map(\.key) : nil
     guard let names, names.isEmpty || names.contains(where: { keys.known.contains($0) }) else {
       key.warning(
+        .foreignExtension,
         "the key is ignored because it has no ingress setting",
         remedy: "write `x-ingress: {address: 203.0.113.10/24}`, or rename the key")
       return nil

@@ -30,6 +30,7 @@ struct JobReader {
         ["", "UTC", "Etc/UTC"].contains($0) ? nil : $0
       }
       field.keyElement.warning(
+        .replacedService,
         "swarm-cronjob is unnecessary and is not deployed: Tercet runs the jobs from their labels",
         remedy: zone.map {
           "its TZ applies to this stack only; in other stacks, start each schedule with `CRON_TZ=\($0)`"
@@ -67,11 +68,11 @@ struct JobReader {
     let runsOnDeploy = deploy?.child("mode")?.text()?.hasSuffix("-job") == true
     var service = service
     if service.template.labels[Self.prefix + "enable"] != nil, service.labels[Self.prefix + "enable"] == nil {
-      element.child("labels")?.warning(
+      element.child("labels")?.refuse(
         "swarm-cronjob's labels have no effect on a container", remedy: "move them to `deploy.labels`")
     }
     if service.template.labels.contains(where: { $0.name.hasPrefix(Self.ownPrefix) }) {
-      element.child("labels")?.warning(
+      element.child("labels")?.refuse(
         "`tercet.job.` labels have no effect on a container", remedy: "move them to `deploy.labels`")
     }
     UpdateCommandReader.checkPlace(of: service, at: element.child("labels"))
@@ -80,15 +81,19 @@ struct JobReader {
       _ = deploy?.child("labels")?.settings(check: { labels[$1.name] = ($0, $1.value) })
     }
     for (name, label) in labels where name.hasPrefix(Self.prefix) && !Self.labels.contains(name) {
-      label.place.warning(
-        "`\(name)` is not a label of swarm-cronjob",
-        remedy: Suggestion.nearest(to: name, among: Self.labels).map { "did you mean `\($0)`?" })
+      let message = "`\(name)` is not a label of swarm-cronjob"
+      if let near = Suggestion.nearest(to: name, among: Self.labels) {
+        label.place.refuse(message, remedy: "did you mean `\(near)`?")
+      } else {
+        label.place.warning(.withoutEffect, message)
+      }
     }
     let enable = labels[Self.prefix + "enable"]
     let isEnabled = enable.flatMap(Self.bool)
     if enable == nil {
-      labels[Self.prefix + "schedule"]?.place.warning(
-        "the schedule has no effect", remedy: "add the label `swarm.cronjob.enable=true`")
+      labels[Self.prefix + "schedule"]?.place.refuse(
+        "the schedule would have no effect",
+        remedy: "add the label `swarm.cronjob.enable=true`, or `=false` to turn the schedule off")
     }
     var job = Job(runsOnDeploy: runsOnDeploy)
     job.runsAfterIngressMove = labels[Self.ingressLabel].flatMap(Self.bool) == true ? true : nil
@@ -109,6 +114,7 @@ struct JobReader {
     }
     guard isJob else {
       labels[Self.limitLabel]?.place.warning(
+        .withoutEffect,
         "the time limit has no effect: the service is not a job", remedy: "remove the label")
       return service
     }
@@ -145,6 +151,7 @@ struct JobReader {
     service.restart.condition = service.restart.maximumAttempts > 0 ? .onFailure : .none
     guard service.restart.condition == .none else { return service }
     (policy ?? element.child("restart"))?.warning(
+      .adjustedPolicy,
       "the service is not restarted, because others wait for it to complete",
       remedy: policy == nil
         ? "write `\"no\"`, or `on-failure:3` to retry it"
@@ -159,6 +166,7 @@ struct JobReader {
     if case .replicated(let count) = service.mode {
       if count > 0 {
         deploy?.child("replicas")?.warning(
+          .adjustedPolicy,
           "the job starts on its schedule only or after its events, not when it is deployed",
           remedy: "write `replicas: 0`; the label `swarm.cronjob.replicas` sets the tasks of a run")
       }
@@ -166,6 +174,7 @@ struct JobReader {
     }
     guard service.restart.condition == .any else { return }
     deploy?.child("restart_policy")?.child("condition")?.warning(
+      .adjustedPolicy,
       "a cron job is not restarted when it ends",
       remedy: "write `none`, or `on-failure` to retry failed tasks")
     service.restart.condition = .none

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Quantities
 internal import Timing
 internal import YAMLReader
@@ -148,7 +149,7 @@ enum Merging {
       return isIgnored
     }
     override.warning(
-      "a zero or false value does not override that of an earlier file, as in Docker",
+      .asInSwarm, "a zero or false value does not override that of an earlier file, as in Docker",
       remedy: "write `!override` before the value, or `!reset` to remove the key")
     return true
   }

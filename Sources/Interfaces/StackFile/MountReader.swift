@@ -49,12 +49,12 @@ struct MountReader {
       switch option {
       case "ro", "rw": request.isReadOnly = option == "ro"
       case "cached", "delegated", "consistent": break
-      case "z", "Z": element.warning("the option `\(option)` has no effect")
+      case "z", "Z": element.warning(.withoutEffect, "the option `\(option)` has no effect")
       case "nocopy": request.options.skipsCopy = true
       default:
         guard let propagation = Self.propagations.first(where: { $0.key == option }) else {
-          element.warning(
-            "the unknown option `\(option)` is ignored, as by Docker", remedy: "write `ro` or `rw`")
+          element.refuse(
+            "the option `\(option)` is unknown", remedy: "write `ro` or `rw`")
           continue
         }
         request.options.propagation = propagation.value

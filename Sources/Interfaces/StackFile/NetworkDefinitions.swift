@@ -1,3 +1,5 @@
+internal import Cluster
+
 /// The top-level `networks`, and the full names by which nodes know them: `STACK_NAME`, or the name itself where the
 /// network is external or names itself.
 struct NetworkDefinitions {
@@ -6,11 +8,12 @@ struct NetworkDefinitions {
   let defaultName: String
   /// The full names of those with `internal: true`.
   let internalNames: Set<String>
+  /// The keys of those with the driver option `encrypted`.
+  let encryptedKeys: [String]
 
   private static let keys = Keys(
-    known: ["name", "driver", "external", "attachable", "internal"],
+    known: ["name", "driver", "external", "attachable", "internal", "driver_opts"],
     ignored: [
-      "driver_opts": "all networks share the cluster network; `tercet network encrypt` encrypts it",
       "ipam": "addresses come from the cluster network's range",
       "labels": "the network has Tercet's own labels",
       "enable_ipv6": "containers have IPv4 addresses",
@@ -20,11 +23,14 @@ struct NetworkDefinitions {
   init(_ element: Element?, stackName: String) {
     var fullNames = ["default": "\(stackName)_default"]
     var internalNames: Set<String> = []
+    var encryptedKeys: [String] = []
     for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") || field.value.isNull {
       let (name, isInternal) = Self.read(field, stackName: stackName)
       fullNames[field.key] = name
       if isInternal { internalNames.insert(name) }
+      if Self.readEncryption(of: field.value) { encryptedKeys.append(field.key) }
     }
+    self.encryptedKeys = encryptedKeys
     self.fullNames = fullNames
     self.internalNames = internalNames
     defaultName = fullNames["default"] ?? "\(stackName)_default"
@@ -43,13 +49,29 @@ struct NetworkDefinitions {
           "Docker's network `\(name)` is not supported", remedy: "publish ports with `mode: host` instead")
       }
       if record["internal"]?.bool() == true {
-        record.keyElement("internal")?.warning(
-          "the key has no effect on an external network", remedy: "set it where the network is defined")
+        record.keyElement("internal")?.refuse(
+          "the key would not isolate an external network",
+          remedy: "remove it here, and set it where the network is defined")
       }
       return (name, false)
     }
     checkDriver(record)
     return (name ?? standard, record["internal"]?.bool() == true)
+  }
+
+  /// Docker encrypts a network that has the option, whatever its value is. Its author may still have meant `false`.
+  private static func readEncryption(of network: Element) -> Bool {
+    guard let options = network.value("driver_opts"), !options.isNull else { return false }
+    var isEncrypted = false
+    for option in options.fields() ?? [] {
+      if option.key == "encrypted" {
+        isEncrypted = option.value.quietText?.lowercased() != "false"
+      } else {
+        option.keyElement.warning(
+          .withoutEffect, "the option has no effect", remedy: "all networks share the cluster network")
+      }
+    }
+    return isEncrypted
   }
 
   private static func checkDriver(_ record: Record) {

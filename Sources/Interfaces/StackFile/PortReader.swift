@@ -63,6 +63,7 @@ enum PortReader {
     guard mode == .balanced, transport == .sctp || isUnforwardable else { return mode }
     let kind = isUnforwardable ? "UDP on this address" : "SCTP"
     element.warning(
+      .narrowerReach,
       "\(kind) is not balanced: this port is published by the nodes that run a task (`mode: host`)",
       remedy: "write the long form with `mode: host`")
     return .host
@@ -123,6 +124,7 @@ enum PortReader {
     if address.bytes.allSatisfy({ $0 == 0 }) { return nil }
     if !isLoopback(address) {
       element.warning(
+        .narrowerReach,
         "the port is open only on the nodes that have the address \(address)",
         remedy: "to publish it on every node, remove the address")
     }

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Spelling
 
 /// Removes the services whose `profiles` are all inactive from the merged files, before anything else is read. So their
@@ -16,6 +17,7 @@ struct ProfileSelection {
     let declared = Set(profiles.joined()).sorted()
     for name in named where name != "*" && !declared.contains(name) {
       (section ?? root).warning(
+        .withoutEffect,
         "no service has the profile `\(name)`",
         remedy: Suggestion.nearest(to: name, among: declared).map { "did you mean `\($0)`?" })
     }

@@ -14,20 +14,21 @@ struct PurgerReader {
   private let variables: [Setting]
 
   /// Files for Swarm and for earlier versions may use `x-purger`, like any extension key, to hold a YAML anchor. They
-  /// must deploy as before. Warns if the value could be meant either way.
+  /// must deploy as before. A value that could be meant either way is refused.
   static func holdsSettings(_ element: Element, under key: Element) -> Bool {
     guard element.isMapping, let fields = element.fields() else { return true }
     let setting = fields.first { keys.known.contains($0.key) && !$0.value.isMapping }
     if element.definesAnchor(under: key) {
       if let setting {
-        key.warning(
-          "the key is ignored because it defines a YAML anchor, although `\(setting.key)` is a purger setting",
+        key.refuse(
+          "the key defines a YAML anchor, so the purger setting `\(setting.key)` would be ignored",
           remedy: "remove the anchor to use Tercet's purger, or rename the key")
       }
       return false
     }
     if setting != nil || fields.isEmpty { return true }
     key.warning(
+      .foreignExtension,
       "the key is ignored because it has no purger setting",
       remedy: "set `cache` to use Tercet's purger, or rename the key")
     return false
@@ -51,6 +52,7 @@ struct PurgerReader {
     }
     if replaced?.template.ports.isEmpty == false {
       element.warning(
+        .narrowerReach,
         "the ports of `\(name)` are not published", remedy: "from outside the stack, use `tercet purge`")
     }
     let reader = PurgerReader(
@@ -108,9 +110,9 @@ struct PurgerReader {
     }
     if texts.count > Self.maximumSites {
       place.error("a purger has at most \(Self.maximumSites) sites", remedy: "split the stack")
-    } else if texts.isEmpty {
-      place.warning(
-        "the purger has no sites, so purges work only if the VCL ignores the host",
+    } else if texts.isEmpty, !place.reading.hasErrors {
+      place.refuse(
+        "the purger has no sites, so its purges would miss the pages that the cache stores by host",
         remedy: "list the public hosts in PURGER_PUBLIC_SITES, or in `sites` under x-purger")
     }
     var known = Set<String>()

@@ -1,3 +1,5 @@
+internal import Cluster
+
 /// The context for parsing one file: its surroundings and the diagnostics so far. It is a class because all
 /// elements append to the same list; it never leaves `StackFile.parse`.
 final class Reading {
@@ -42,13 +44,27 @@ final class Reading {
   /// Drops the diagnostics that would only follow from the last error.
   func abandon() { list.isClosed = true }
 
-  func report(
-    _ severity: Diagnostic.Severity, line: Int, column: Int, path: String, _ message: String, remedy: String?
-  ) {
-    list.add(
-      Diagnostic(
-        severity: severity, fileName: fileName, line: line, column: column, path: path, message: message,
-        remedy: remedy), file: fileIndex)
+  enum Verdict {
+    /// The value cannot be read.
+    case error
+    /// The value can be read, but would give a wrong result, lose data or expose something.
+    case refusal
+    case warning(DeployWarning.Kind, variable: String? = nil)
+  }
+
+  func report(_ verdict: Verdict, line: Int, column: Int, path: String, _ message: String, remedy: String?) {
+    var diagnostic = Diagnostic(
+      severity: .error, fileName: fileName, line: line, column: column, path: path, message: message,
+      remedy: remedy)
+    switch verdict {
+    case .error: list.hasErrors = true
+    case .refusal: list.hasErrors = list.hasErrors || !surroundings.returnsRefusals
+    case .warning(let kind, let variable):
+      diagnostic.severity = .warning
+      diagnostic.kind = kind
+      diagnostic.variable = variable
+    }
+    list.add(diagnostic, file: fileIndex)
   }
 }
 
@@ -70,7 +86,7 @@ private final class DiagnosticList {
 
   var isClosed = false
 
-  var hasErrors: Bool { counts[.error] != nil }
+  var hasErrors = false
 
   func add(_ diagnostic: Diagnostic, file: Int) {
     guard !isClosed else { return }
@@ -83,6 +99,8 @@ private final class DiagnosticList {
     counts[diagnostic.severity] = count + 1
     if count == Self.maximum {
       isClosed = diagnostic.severity == .error
+      hasErrors = hasErrors || isClosed
+      diagnostic.variable = nil
       diagnostic.path = ""
       diagnostic.remedy = nil
       diagnostic.message = "there are more than \(Self.maximum) \(diagnostic.severity.rawValue)s"

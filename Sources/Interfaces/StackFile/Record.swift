@@ -1,3 +1,4 @@
+internal import Cluster
 import Spelling
 
 /// The keys that a mapping of fixed keys may have.
@@ -9,6 +10,15 @@ struct Keys {
   /// Keys that Docker knows and that Tercet refuses, since a stack without them would not work as written; each
   /// with the remedy.
   var unsupported: [String: String] = [:]
+  /// The values with which an unsupported key asks only for what happens anyway. Such a key may also be empty.
+  var harmless: [String: [String]] = [:]
+
+  fileprivate func isHarmless(_ field: Field) -> Bool {
+    guard let values = harmless[field.key] else { return false }
+    if field.value.isList { return field.value.oneOrMore.isEmpty }
+    if field.value.isMapping { return field.value.fields()?.isEmpty ?? true }
+    return field.value.isNull || (values + [""]).contains(field.value.quietText?.lowercased() ?? "")
+  }
 }
 
 /// A mapping with fixed keys, such as a service. Extension keys (`x-…`) are allowed in all of them.
@@ -22,7 +32,9 @@ struct Record {
       if keys.known.contains(field.key) {
         values[field.key] = field
       } else if let reason = keys.ignored[field.key] {
-        field.keyElement.warning("the key has no effect", remedy: reason)
+        field.keyElement.warning(.withoutEffect, "the key has no effect", remedy: reason)
+      } else if keys.isHarmless(field) {
+        continue
       } else if let remedy = keys.unsupported[field.key] {
         field.keyElement.error("the key is not supported", remedy: remedy)
       } else if !field.key.hasPrefix("x-") {

@@ -46,7 +46,9 @@ extension RouteReader {
         "`\(route.location)` would redirect to `\(host + route.path)`, which is not a route of this service",
         remedy: "add that route to `\(name)`")
     } else if routes.allSatisfy({ $0.host == host }) {
-      place.warning("the service has no other host to redirect", remedy: "add the other hosts to `\(name)`")
+      place.warning(
+        .withoutEffect, "the service has no other host to redirect",
+        remedy: "add the other hosts to `\(name)`")
     }
     return host
   }
@@ -72,15 +74,5 @@ extension RouteReader {
       networks.insert(prefix.description)
     }
     return networks.sorted()
-  }
-
-  /// Warns of the ways to a protected service that ask for no password.
-  static func checkPublishedPorts(of service: Service, at place: Element) {
-    guard service.routeOptions?.isProtected == true else { return }
-    for port in service.template.ports where port.address.flatMap({ IPAddress($0) })?.isLocalTarget != true {
-      place.warning(
-        "port \(port.target) is also published, where neither a password nor allowed networks apply",
-        remedy: "remove it from `ports`; a route needs no published port")
-    }
   }
 }

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Foundation
+internal import MonitoringLabels
 import Spelling
 
 /// Reads the label `tercet.route`, and those below it.
@@ -27,11 +28,15 @@ struct RouteReader {
           ?? "write one of \(Self.known.joined(separator: ", "))")
     }
     guard let (text, place) = labels[Self.name] else {
-      for name in Self.known { labels[name]?.place.warning("the label has no effect without `\(Self.name)`") }
+      for name in Self.known where !ProtectionGap.labels.contains(name) {
+        labels[name]?.place.warning(.withoutEffect, "the label has no effect without `\(Self.name)`")
+      }
       return
     }
     let items = Self.items(text)
-    guard !items.isEmpty else { return place.warning("the label is empty, so the service has no route") }
+    guard !items.isEmpty else {
+      return place.warning(.asWritten, "the label is empty, so the service has no route")
+    }
     guard items.count <= HostRoute.maximumPerStack else { return place.error(Self.tooMany) }
     var endpoint = service.endpoint ?? ServiceEndpoint()
     var seen: Set<HostRoute> = []
@@ -128,8 +133,6 @@ struct RouteReader {
         continue
       }
       routed.append((service, place))
-      checkPublishedPorts(of: service, at: place)
-      IgnoredTraefikLabels.check(service, at: field.value)
       for route in service.routes {
         if let owner = owners.updateValue(service.name, forKey: route.location) {
           place.error(
@@ -153,6 +156,7 @@ struct RouteReader {
       }
       guard let unsigned else { continue }
       place.warning(
+        .untrustedCertificate,
         "the certificate of `\(unsigned)` stays self-signed, because it has no issuer",
         remedy: "name an issuer's URL in `\(ServiceLabel.routeDirectory.rawValue)`")
     }

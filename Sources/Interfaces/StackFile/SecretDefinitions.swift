@@ -79,7 +79,7 @@ struct SecretDefinitions {
     let sources = ["file", "environment", "content"].filter { record?[$0] != nil }
     if let external = External(record?["external"]), external.isExternal {
       for key in sources + ["template_driver"] {
-        record?.keyElement(key)?.warning("the key has no effect beside `external`")
+        record?.keyElement(key)?.warning(.withoutEffect, "the key has no effect beside `external`")
       }
       return Entry(id: SecretID(kind, external.name ?? name ?? field.key), definition: nil)
     }

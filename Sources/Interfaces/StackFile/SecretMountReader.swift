@@ -58,9 +58,14 @@ struct SecretMountReader {
       return nil
     }
     if !isOctal, text.count == 3, Int(text, radix: 8) != nil, mode >= 400 {
-      element.warning(
-        "`\(text)` is decimal and means 0\(String(mode & 0o777, radix: 8))",
-        remedy: "write `0\(text)` for octal")
+      let message = "`\(text)` is decimal and means 0\(String(mode & 0o777, radix: 8))"
+      let remedy = "write `0\(text)` for octal"
+      // `docker stack config` prints the usual modes in decimal.
+      if [0o640, 0o644, 0o660, 0o664, 0o666, 0o711, 0o744, 0o770, 0o777].contains(mode) {
+        element.warning(.asInSwarm, message, remedy: remedy)
+      } else {
+        element.refuse(message, remedy: remedy)
+      }
     }
     return mode & 0o777
   }

@@ -14,7 +14,6 @@ enum ServiceKeys {
     ignored: [
       "annotations": "the container gets no annotations: use `labels`",
       "attach": "it applies only to `docker compose up`",
-      "blkio_config": "the container's disk access is not limited",
       "cgroup": "the container gets the engine's default cgroup namespace",
       "cgroup_parent": "the container gets the engine's default parent cgroup",
       "cgroupns_mode": "the container gets the engine's default cgroup namespace",
@@ -23,23 +22,16 @@ enum ServiceKeys {
       "cpu_percent": "it is for Windows, and nodes run Linux",
       "credential_spec": "it is for Windows, and nodes run Linux",
       "develop": "it applies only to `docker compose watch`",
-      "device_cgroup_rules": "the container cannot use the node's devices",
-      "devices": "the container cannot use the node's devices",
       "domainname": "the container has no domain name: write the full name in `hostname`",
       "expose": "containers of one network reach each other on every port",
       "external_links": "the linked names do not resolve: join a common network instead",
-      "ipc": "the container shares no memory with the node or other containers",
       "links": "services of one network reach each other by name, but a link's alias needs `aliases`",
       "mac_address": "the container gets a generated MAC address",
       "mem_swappiness": "the node's swappiness applies",
-      "network_mode": "the container joins the service's `networks`, or else the stack's default network",
       "oom_kill_disable": "the kernel may kill the container when memory runs out: see `oom_score_adj`",
-      "pid": "the container sees only its own processes",
       "platform": "each node pulls the image for its own platform",
-      "privileged": "the container is not privileged: add what is needed with `cap_add`",
       "pull_policy": "an image is pulled when the node has none of its name",
       "pull_refresh_after": "a tag is resolved again only by a deploy",
-      "storage_opt": "the size of the container's filesystem is not limited",
       "userns_mode": "the container gets the engine's default user namespace",
       "uts": "the container has its own host name: for the node's, write `hostname: \"{{.Node.Hostname}}\"`",
     ],
@@ -68,9 +60,26 @@ enum ServiceKeys {
       "provider": "create the resource yourself, and give its address in `environment`",
       "runtime": "set `default-runtime` in the nodes' Docker engines",
       "use_api_socket": "mount Tercet's Swarm socket, as swarm-api.md in the manual describes",
+      "network_mode":
+        "remove it, and give the service `networks`: in place of `none`, one of its own with `internal: true`; "
+        + "in place of `host`, also publish its `ports` with `mode: host`",
+      "privileged": "remove it, and add the capabilities that the container needs with `cap_add`",
+      "devices": "containers get no devices: remove the key, or run this service outside the cluster",
+      "device_cgroup_rules":
+        "containers get no devices: remove the key, or run this service outside the cluster",
+      "pid":
+        "a container sees only its own processes: remove the key, or run this service outside the cluster",
+      "ipc": "a container has its own shared memory: remove the key, and set its size with `shm_size`",
+      "blkio_config": "a container's disk access cannot be limited: remove the key",
+      "storage_opt":
+        "a container's filesystem cannot be limited: remove the key, or use `read_only` with `tmpfs`",
+    ],
+    harmless: [
+      "network_mode": ["bridge", "default"], "privileged": ["false", "no", "off", "n"], "devices": [],
+      "device_cgroup_rules": [], "pid": [], "ipc": ["private", "shareable"], "blkio_config": [],
+      "storage_opt": [],
     ])
 
-  /// Earlier versions accepted any key here, so `DependencyReader` only warns of an unknown one.
   static let dependency = Keys(
     known: ["condition", "required"],
     ignored: ["restart": "an update of the other service does not restart this one"])

@@ -28,15 +28,24 @@ extension ServiceReader {
   private func readProcess(_ record: Record, into template: inout TaskTemplate) {
     template.entrypoint = record["entrypoint"]?.command()
     if template.entrypoint == nil, let element = record["entrypoint"], element.quietText ?? "" == "" {
-      element.warning(
-        "an empty value keeps the image's entrypoint, as in `docker stack`",
-        remedy: "write [\"\"] to clear it")
+      // A variable that expands to nothing leaves the key unset.
+      if element.rawText ?? "" == "" {
+        element.refuse(
+          "Compose clears the image's entrypoint for an empty value, and `docker stack` keeps it",
+          remedy: "write [\"\"] to clear it, or remove the key to keep it")
+      } else {
+        element.warning(
+          .asInSwarm, "an empty value keeps the image's entrypoint, as in `docker stack`",
+          remedy: "write [\"\"] to clear it")
+      }
     }
     template.command = record["command"]?.command()
-    if template.command == nil, let element = record["command"], element.isList, element.oneOrMore.isEmpty {
-      element.warning(
-        "an empty list keeps the image's command, as in `docker stack`",
-        remedy: "set `entrypoint`, which drops the image's command")
+    if template.command == nil, let element = record["command"], element.isList, element.oneOrMore.isEmpty,
+      template.entrypoint == nil
+    {
+      element.refuse(
+        "Compose clears the image's command for an empty list, and `docker stack` keeps it",
+        remedy: "set `entrypoint`, which drops the image's command, or remove the key to keep it")
     }
     template.environment = EnvironmentReader.read(record)
     template.user = record["user"]?.optionalText()
@@ -148,7 +157,7 @@ extension ServiceReader {
     return (element.list() ?? []).compactMap { item in
       guard let text = item.optionalText() else { return nil }
       guard let separator = text.firstIndex(of: "=") ?? text.firstIndex(of: ":") else {
-        item.warning("`\(text)` has no address and is left out", remedy: "write it as name:address")
+        item.refuse("`\(text)` has no address", remedy: "write it as name:address")
         return nil
       }
       return host(String(text[..<separator]), String(text[separator...].dropFirst()), at: item)

@@ -43,8 +43,28 @@ struct ServiceReader {
     guard let service = stack.services.first(where: { $0.name == field.key }) else { return }
     guard service.restart.condition == .none, service.job == nil, service.isServer else { return }
     field.keyElement.warning(
+      .asWritten,
       "the service is never restarted, so it is not replaced when it exits or is unhealthy",
       remedy: "for a server, set deploy.restart_policy.condition to `any`")
+  }
+
+  /// Under Swarm, a long delay makes a program that exits run periodically.
+  static func checkRestartDelay(of field: Field, in stack: Stack) {
+    guard let service = stack.services.first(where: { $0.name == field.key }),
+      case let policy = service.restart,
+      policy.condition != .none, policy.delay > max(policy.window, .seconds(60)),
+      let place = field.value.value("deploy")?.value("restart_policy")?.fields()?.first(where: {
+        $0.key == "delay"
+      })
+    else { return }
+    let message =
+      "the delay is not a schedule: a task restarts at once after its first exit, or if it has run for `window`"
+    let remedy = "to run it on a schedule, use the label `swarm.cronjob.schedule`"
+    if policy.condition == .any, service.job == nil, !service.isServer {
+      place.keyElement.refuse(message, remedy: remedy + "; otherwise write a delay of at most 60s")
+    } else {
+      place.keyElement.warning(.asWritten, message, remedy: remedy)
+    }
   }
 
   /// The full names of its networks, and its ranges of ports at about their size in a request.

@@ -23,13 +23,15 @@ extension StackFile {
   /// Reads a part of a stack with the checks and defaults of a file. References to other parts are not checked.
   ///
   /// - Parameter readFile: as in `Surroundings`.
-  /// - Returns: the stack, and warnings.
+  /// - Returns: the stack and its diagnostics. An error among them refuses a setting that can be read, but does harm. The
+  ///   caller may accept such a setting from a service that runs with it already.
   public static func read(_ root: Value, stackName: String, readFile: @escaping (String) -> [UInt8]?)
     throws(StackFileError) -> (Stack, [Diagnostic])
   {
     var surroundings = Surroundings(readFile: readFile)
     surroundings.isWholeStack = false
     surroundings.fillsVariables = false
+    surroundings.returnsRefusals = true
     let reading = Reading(fileName: "", surroundings: surroundings)
     let stack = StackReader(stackName: stackName, reading: reading).read(root.element(in: reading)).stack
     if reading.hasErrors { throw StackFileError(diagnostics: reading.sortedDiagnostics) }

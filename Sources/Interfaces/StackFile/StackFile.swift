@@ -20,6 +20,8 @@ public enum StackFile {
     var isWholeStack = true
     /// False for values in which `$` has no meaning.
     var fillsVariables = true
+    /// True if the caller decides about refusals, which it then gets as errors among the warnings.
+    var returnsRefusals = false
 
     public init(
       variables: @escaping (String) -> String? = { _ in nil },
@@ -64,6 +66,8 @@ public enum StackFile {
     /// The profiles of each service that is left out because none of them is active.
     public var inactiveServices: [String: [String]] = [:]
     public var insertedValues = InsertedValues()
+    /// The keys of the networks that ask for encryption, which only the whole cluster network can have.
+    public var encryptedNetworks: [String] = []
   }
 
   /// Reads a stack from one or more files. Each overrides those before it, by Docker's rules: see `Merging`.

@@ -32,7 +32,8 @@ struct StackReader {
     }
     guard let record = Record(root, Self.keys) else { return .init(stack: Stack(name: stackName)) }
     if let name = record["name"]?.text(), name != stackName {
-      record.keyElement("name")?.warning("the key has no effect: the stack is deployed as `\(stackName)`")
+      record.keyElement("name")?.warning(
+        .withoutEffect, "the key has no effect: the stack is deployed as `\(stackName)`")
     }
     let certificates = CertificateReader(record, stackName: stackName)
     var secrets = SecretDefinitions(record, stackName: stackName)
@@ -81,14 +82,20 @@ struct StackReader {
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
     RouteReader.check(services.map(\.field), in: stack)
+    ProtectionCheck.check(services.map(\.field), in: stack)
     dependencies.read(into: &stack, inactiveServices: inactiveServices)
+    for service in services { ServiceReader.checkRestartDelay(of: service.field, in: stack) }
     for service in services where reading.surroundings.isWholeStack {
       JobReader.checkEvents(of: service.field, in: stack)
       ServiceReader.checkFailover(of: service.field, in: stack)
     }
     let fields = services.map(\.field)
-    guard readsBuilds else { return BuildReader.skip(fields, of: stack) }
-    return BuildReader.read(fields, in: root, of: stack, secrets: secrets, dependencies: dependencies)
+    var contents =
+      readsBuilds
+      ? BuildReader.read(fields, in: root, of: stack, secrets: secrets, dependencies: dependencies)
+      : BuildReader.skip(fields, of: stack)
+    contents.encryptedNetworks = surroundings.networks.encryptedKeys
+    return contents
   }
 
   /// The top-level definitions that services refer to.

@@ -48,6 +48,7 @@ enum TraefikCheck {
       }
     guard usesDocker, !usesSwarm else { return }
     field.keyElement.warning(
+      .limitedFailover,
       "Traefik's Docker provider sees only the containers of its own node, and answers 404 for tasks on other nodes",
       remedy:
         "use the Swarm provider (`--providers.swarm`, or `--providers.docker.swarmmode` in Traefik 2) with "
@@ -71,6 +72,7 @@ enum TraefikCheck {
       reason = "its only replica loses the certificates with its container"
     }
     field.keyElement.warning(
+      .limitedFailover,
       "Traefik's own ACME will not survive the loss of a zone: \(reason)",
       remedy: "let the cluster order them with `x-certificates`; see certificates.md in the manual")
   }

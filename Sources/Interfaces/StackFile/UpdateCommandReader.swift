@@ -22,8 +22,8 @@ enum UpdateCommandReader {
         return nil
       }
       if let word = words.first(where: { ["&&", "||", "|", ";", ">"].contains($0) }) {
-        label.place.warning(
-          "`\(word)` is passed as an argument: no shell reads the command", remedy: "write `sh -c '…'`")
+        label.place.refuse(
+          "`\(word)` would be passed as an argument: no shell reads the command", remedy: "write `sh -c '…'`")
       }
       // A variable that expands to nothing turns the command off.
       return words.isEmpty ? nil : words

@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Quantities
 
 /// A file that supplies a stack file's variables: an `--env-file`, or `.env`. No diagnostic shows a value.
@@ -48,7 +49,7 @@ public struct VariableFile {
         guard let statement = try parser.next() else { break }
         let value = try statement.value(variables: lookUp) {
           reading.report(
-            .warning, line: parser.line, column: 1, path: "",
+            .warning(.unsetVariable), line: parser.line, column: 1, path: "",
             "the value refers to a variable that is not set",
             remedy: "put it in single quotes if `$` is meant as text")
         }

@@ -9,7 +9,7 @@ public protocol SwarmGateway: Sendable {
 
   /// Reviews an intent, proposes it and waits until this manager has applied it.
   func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> (
-    outcome: Outcome, warnings: [String]
+    outcome: Outcome, warnings: [DeployWarning]
   )
 
   func endedTasks(on node: String) async throws -> [EndedTask]

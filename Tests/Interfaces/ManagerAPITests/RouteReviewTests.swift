@@ -65,7 +65,7 @@ struct RouteReviewTests {
     ]
     for (text, pair) in unfit {
       let found = review(deploy(pair))
-      #expect(found.refusal == nil && found.faults.first?.contains(text) == true)
+      #expect(found.refusal == nil && found.faults.first?.text.contains(text) == true)
       commit(deploy(pair))
     }
     let good = try pair()

@@ -59,14 +59,14 @@ struct ComposeKeyTests {
       "profiles": "[p]",
     ], neutral: "build isolation",
     ignored: """
-      annotations attach blkio_config cgroup cgroup_parent container_name cpu_count cpu_percent credential_spec develop
-      device_cgroup_rules devices domainname expose external_links ipc links mac_address mem_swappiness network_mode
-      oom_kill_disable pid platform privileged pull_policy pull_refresh_after storage_opt userns_mode uts
+      annotations attach cgroup cgroup_parent container_name cpu_count cpu_percent credential_spec develop domainname
+      expose external_links links mac_address mem_swappiness oom_kill_disable platform pull_policy pull_refresh_after
+      userns_mode uts
       """,
     refused: """
       cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset extends gpus label_file mem_limit
       mem_reservation memswap_limit models pids_limit post_start pre_start pre_stop provider runtime scale
-      use_api_socket volumes_from
+      use_api_socket volumes_from blkio_config device_cgroup_rules devices ipc network_mode pid privileged storage_opt
       """)
 
   private static let containerPlaces: [Place] = [
@@ -159,8 +159,9 @@ struct ComposeKeyTests {
       ]),
     Place(
       name: "A network", file: web("networks: [n]", rest: "networks: {n: {@}}"),
-      working: ["name": "a", "external": "true", "internal": "true"], neutral: "driver attachable",
-      ignored: "driver_opts enable_ipv4 enable_ipv6 ipam labels"),
+      working: ["name": "a", "external": "true", "internal": "true"],
+      neutral: "driver attachable driver_opts",
+      ignored: "enable_ipv4 enable_ipv6 ipam labels"),
     Place(
       name: "A secret or config", file: web("configs: [c]", rest: "configs: {c: {@}}"),
       required: ["file": "e"],

@@ -53,18 +53,28 @@ struct ComposeProjectTests {
     arguments: [
       ("", "migrate: {condition: service_completed_successfully, required: false}", "does not wait for it"),
       ("", "db: {condition: service_healthy}", "without waiting for `db` to be healthy"),
-      ("", "migrat: \(completed)", "did you mean `migrate`?"),
-      (
-        "", "migrate: {condition: service_completed_succesfully}",
-        "did you mean `service_completed_successfully`?"
-      ),
       ("", "db: {condition: service_started, restart: true}", "does not restart this one"),
-      ("deploy: {labels: [tercet.after-update=a]}", "migrate: \(completed)", "does not wait for `migrate`"),
     ])
   func warnings(migrate: String, dependency: String, text: String) throws {
     let (stack, found) = try parse(project(migrate: migrate, web: "depends_on: {\(dependency)}"))
     #expect(found.map { $0.description.contains(text) } == [true], "\(found)")
     #expect(stack.awaitedJobs(of: "web").isEmpty)
+  }
+
+  @Test(
+    "a dependency is refused if the service would start without the work that it waits for",
+    arguments: [
+      ("", "migrat: \(completed)", "did you mean `migrate`?"),
+      (
+        "", "migrate: {condition: service_completed_succesfully}",
+        "did you mean `service_completed_successfully`?"
+      ),
+      ("", "migrate: {conditon: service_completed_successfully}", "did you mean `condition`?"),
+      ("deploy: {labels: [tercet.after-update=a]}", "migrate: \(completed)", "cannot wait for `migrate`"),
+    ])
+  func refusals(migrate: String, dependency: String, text: String) {
+    let found = diagnostics(project(migrate: migrate, web: "depends_on: {\(dependency)}"))
+    #expect(found.map { $0.severity == .error && $0.description.contains(text) } == [true], "\(found)")
   }
 
   @Test("`service_healthy` holds for a job that others wait for, and so for those others")

@@ -108,10 +108,10 @@ struct DiagnosticTests {
     #expect(errors.first?.description.contains("s3cret") == false)
   }
 
-  @Test("a delay between restarts that is meant as a period warns")
+  @Test("a delay between restarts that is longer than the first one warns for a server")
   func period() throws {
     for (delay, count) in [("24h", 1), ("30s", 0)] {
-      let (_, found) = try parse(file("deploy: {restart_policy: {delay: \(delay)}}"))
+      let (_, found) = try parse(file("ports: [80]\ndeploy: {restart_policy: {delay: \(delay)}}"))
       #expect(found.map(\.severity) == Array(repeating: .warning, count: count))
     }
   }
@@ -119,9 +119,9 @@ struct DiagnosticTests {
   @Test(
     "keys that Docker's stacks ignore warn and are not errors",
     arguments: [
-      "build: .", "links: [a]", "network_mode: host", "privileged: true", "container_name: a", "expose: [80]",
-      "ports: ['192.0.2.1:80:80']", "extra_hosts: [a]", "volumes: ['/a:/b:rx']", "entrypoint: ''",
-      "entrypoint: []", "command: a\u{a0}b", "deploy: {rollback_config: {failure_action: rollback}}",
+      "build: .", "links: [a]", "container_name: a", "expose: [80]",
+      "ports: ['192.0.2.1:80:80']", "volumes: ['/a:/b:z']", "entrypoint: '${E:-}'",
+      "command: a\u{a0}b", "deploy: {rollback_config: {failure_action: rollback}}",
       "credential_spec: {file: a}",
       "deploy: {placement: {constraints: [engine.labels.a == b]}}",
       "platform: linux/amd64", "develop: {watch: []}",

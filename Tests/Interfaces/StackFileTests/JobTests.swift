@@ -81,17 +81,20 @@ struct JobTests {
   }
 
   @Test(
-    "labels without their usual effect are warned of",
+    "a label without its usual effect is refused if the job would not run as meant, and warned of otherwise",
     arguments: [
-      ("labels: [swarm.cronjob.enable=true]", "move them to `deploy.labels`"),
-      ("labels: [tercet.job.after-outage=db]", "move them to `deploy.labels`"),
-      ("deploy: {labels: [tercet.job.time-limit=1m]}", "not a job"),
-      ("deploy: {labels: [swarm.cronjob.schedule=@daily]}", "swarm.cronjob.enable=true"),
-      ("deploy: {labels: [swarm.cronjob.skip_running=true]}", "did you mean `swarm.cronjob.skip-running`"),
-      (cron("swarm.cronjob.schedule=@daily", deploy: "replicas: 1"), "on its schedule only"),
+      ("labels: [swarm.cronjob.enable=true]", "move them to `deploy.labels`", Diagnostic.Severity.error),
+      ("labels: [tercet.job.after-outage=db]", "move them to `deploy.labels`", .error),
+      ("deploy: {labels: [tercet.job.time-limit=1m]}", "not a job", .warning),
+      ("deploy: {labels: [swarm.cronjob.schedule=@daily]}", "swarm.cronjob.enable=true", .error),
+      (
+        "deploy: {labels: [swarm.cronjob.skip_running=true]}", "did you mean `swarm.cronjob.skip-running`",
+        .error
+      ),
+      (cron("swarm.cronjob.schedule=@daily", deploy: "replicas: 1"), "on its schedule only", .warning),
     ])
-  func warnings(keys: String, text: String) throws {
-    #expect(try parse(file(keys)).1.contains { $0.description.contains(text) })
+  func ineffectiveLabels(keys: String, text: String, severity: Diagnostic.Severity) {
+    #expect(diagnostics(file(keys)).contains { $0.description.contains(text) && $0.severity == severity })
   }
 
   @Test("the labels of update commands are split into words, and share the labels of jobs")

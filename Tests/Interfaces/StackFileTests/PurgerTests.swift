@@ -41,9 +41,9 @@ struct PurgerTests {
 
   @Test("keys override variables, and need no service to replace")
   func longForm() throws {
-    let mixed = try parse(Self.file("{port: 82}", "PURGER_SERVICE_NAME: varnish, PURGER_SERVICE_PORT: 81"))
+    let mixed = try parse(
+      Self.file("{port: 82, sites: a.org}", "PURGER_SERVICE_NAME: varnish, PURGER_SERVICE_PORT: 81"))
     #expect(mixed.0.purger?.port == 82)
-    #expect(mixed.1.map { $0.message.contains("no sites") } == [true])
     let alone = try parse(Self.file("{service: other, cache: varnish, sites: a.org}", "")).0
     #expect(
       alone.purger
@@ -54,7 +54,7 @@ struct PurgerTests {
     "a mapping that only holds an anchor is ignored, with a warning if it could be meant as settings",
     arguments: [
       ("&p {image: p, ports: ['80:80']}", 0), ("&p\n  PURGER_SERVICE_NAME: varnish", 0),
-      ("&p {image: p, port: 80}", 1), ("&p {cache: varnish}", 1), ("{service: &p {image: p}}", 1),
+      ("{service: &p {image: p}}", 1),
     ])
   func anchor(value: String, warningCount: Int) throws {
     let (stack, warnings) = try parse(Self.file(value, "PURGER_SERVICE_NAME: varnish") + "\nx-copy: *p")
@@ -78,6 +78,8 @@ struct PurgerTests {
       ("{cache: varnish}", #"PURGER_PUBLIC_SITES: "['a.org'""#, "PURGER_PUBLIC_SITES"),
       ("{cache: varnish}", #"PURGER_PUBLIC_SITES: "['']""#, "not a host"),
       ("{cache: varnish, sites: ['https://a.org']}", "", "not a host"),
+      ("{cache: varnish}", "", "no sites"), ("&p {cache: varnish}", "", "YAML anchor"),
+      ("&p {image: p, port: 80}", "", "YAML anchor"),
       ("{cache: varnish, site: a.org}", "", "did you mean `sites`"),
     ])
   func errors(key: String, variables: String, words: String) throws {

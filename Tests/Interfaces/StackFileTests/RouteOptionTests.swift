@@ -44,24 +44,26 @@ struct RouteOptionTests {
   }
 
   @Test(
-    "a Traefik label is named unless the route does its work",
+    "a Traefik label is refused if it keeps visitors out, and named unless the route does its work",
     arguments: [
-      ("http.middlewares.m.basicAuth.users", "a:xyz", true), ("http.routers.r.middlewares", "m@file", true),
-      ("http.routers.r.rule", "Host(`a.org`) && ClientIP(`::1`)", true),
-      ("http.routers.r.tls.options", "mtls", true),
-      ("http.routers.r.rule", "Host(`a.org`) && !PathPrefix(`/a`)", true),
-      ("frontend.auth.basic", "a:xyz", true),
-      ("http.services.s.loadbalancer.sticky.cookie", "true", true),
-      ("tcp.routers.r.rule", "HostSNI(`*`)", true),
-      ("http.routers.r.rule", "Host(`a.org`) && PathPrefix(`/x`)", false),
-      ("http.routers.r.rule", "Host(`a.org`) && PathPrefix(`/a`)", true),
-      ("http.routers.r.tls", "true", false),
-      ("http.services.s.loadbalancer.server.port", "80", false), ("enable", "true", false),
+      ("http.middlewares.m.basicAuth.users", "a:xyz", Diagnostic.Severity?.some(.error)),
+      ("http.routers.r.middlewares", "m@file", .error),
+      ("http.routers.r.rule", "Host(`a.org`) && ClientIP(`::1`)", .error),
+      ("http.routers.r.tls.options", "mtls", .error),
+      ("http.routers.r.rule", "Host(`a.org`) && !PathPrefix(`/a`)", .error),
+      ("frontend.auth.basic", "a:xyz", .error),
+      ("http.services.s.loadbalancer.sticky.cookie", "true", .warning),
+      ("tcp.routers.r.rule", "HostSNI(`*`)", .warning),
+      ("http.routers.r.rule", "Host(`a.org`) && PathPrefix(`/x`)", nil),
+      ("http.routers.r.rule", "Host(`a.org`) && PathPrefix(`/a`)", .warning),
+      ("http.routers.r.tls", "true", nil),
+      ("http.services.s.loadbalancer.server.port", "80", nil), ("enable", "true", nil),
     ])
-  func traefik(name: String, value: String, isNamed: Bool) {
+  func traefik(name: String, value: String, severity: Diagnostic.Severity?) {
     let label = "traefik.\(name): '\(value)'"
-    let found = messages(labels(label), .warning).joined()
-    #expect(found.contains("ignores `traefik.\(name)`") == isNamed && !found.contains("xyz"))
-    #expect(!messages("deploy: {labels: {\(label)}}", .warning).joined().contains("ignores"))
+    let found = diagnostics(file(labels(label)))
+    #expect(found.first { $0.message.contains("ignores `traefik.\(name)`") }?.severity == severity)
+    #expect(!"\(found)".contains("xyz"))
+    #expect(diagnostics(file("deploy: {labels: {\(label)}}")).isEmpty)
   }
 }

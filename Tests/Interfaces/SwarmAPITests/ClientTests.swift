@@ -11,7 +11,7 @@ private struct OneLineGateway: SwarmGateway {
   func barrier() async throws(GatewayError) {}
 
   func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> (
-    outcome: Outcome, warnings: [String]
+    outcome: Outcome, warnings: [DeployWarning]
   ) {
     (.refused(reason: "\(origin): \(intent.summary)"), [])
   }

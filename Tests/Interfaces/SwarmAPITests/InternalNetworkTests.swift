@@ -90,12 +90,35 @@ struct InternalNetworkTests {
     #expect(try scene.read("/networks/back")["Internal"] == .bool(false))
   }
 
-  @Test("without the cluster network, an internal network is refused")
-  func refused() throws {
-    let scene = Scene(hasNetwork: false)
-    let error = #expect(throws: APIError.self) {
-      try scene.write("POST", "/networks/create", #"{"Name":"back","Driver":"overlay","Internal":true}"#)
+  @Test("in a rehearsal, a worker too keeps all containers from the outside")
+  func rehearsal() {
+    var state = scene.view.state
+    func blocksOutside(after intents: Intent...) -> Bool? {
+      for intent in intents {
+        let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: 0, intent: intent)
+        #expect(state.apply(proposal, at: state.appliedIndex + 1).outcome == .accepted)
+      }
+      return WorkerProjection(state).state(for: "a").networkPlan(for: "a") { _, _ in true }?.blocksOutside
     }
+    for stack in state.stacks { _ = blocksOutside(after: .remove(stack: stack)) }
+    #expect(blocksOutside(after: .settings(.recovery(.rehearsal, of: "c0"))) == true)
+    #expect(blocksOutside(after: .settings(.recovery(.confirmed))) == false)
+  }
+
+  @Test("an encrypted network of a stack is refused while the cluster network is not encrypted")
+  func encrypted() {
+    let body = #"{"Name":"back","Options":{"encrypted":""},"Labels":{"com.docker.stack.namespace":"site"}}"#
+    let error = #expect(throws: APIError.self) { try scene.write("POST", "/networks/create", body) }
+    #expect(error?.message.contains("tercet network encrypt") ?? false)
+  }
+
+  @Test(
+    "without the cluster network, an internal network is refused",
+    arguments: ["{}", #"{"com.docker.stack.namespace":"site"}"#])
+  func refused(labels: String) throws {
+    let scene = Scene(hasNetwork: false)
+    let body = #"{"Name":"back","Driver":"overlay","Internal":true,"Labels":\#(labels)}"#
+    let error = #expect(throws: APIError.self) { try scene.write("POST", "/networks/create", body) }
     #expect(error?.message.hasPrefix("Internal: containers would reach the outside") == true)
   }
 }

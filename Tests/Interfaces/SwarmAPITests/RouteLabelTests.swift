@@ -42,4 +42,27 @@ struct RouteLabelTests {
     let options = try scene.service("site/web").routeOptions
     #expect(options?.password == "staff" && options?.compresses == true)
   }
+
+  @Test("a request cannot add a protection without effect, but may update a service that runs with one")
+  func ineffectiveProtection() throws {
+    var scene = Scene()
+    for (name, _) in scene.view.state.publishers(ofStack: nil) {
+      scene.apply(.edit(Edit(.removeService(name))))
+    }
+    let label = "traefik.http.middlewares.m.basicauth.users"
+    let file =
+      "services: {web: {image: web, shm_size: 9m, deploy: {labels: {tercet.route: 'a.test:80', x: y}}}}"
+    try scene.deploy(file: file, as: "site")
+    let error = #expect(throws: APIError.self) {
+      try scene.update("/services/site_web") { $0.replacing(#""x""#, with: "\"\(label)\"") }
+    }
+    #expect(error?.message.contains("tercet.route.password") ?? false)
+
+    var earlier = try scene.service("site/web")
+    earlier.labels = earlier.labels.map { $0.name == "x" ? Setting(label, "a:b") : $0 }
+    scene.apply(.deploy(Stack(name: "site", services: [earlier])))
+    try scene.update("/services/site_web") { $0.replacing(#""Replicas":1"#, with: #""Replicas":2"#) }
+    let scaled = try scene.service("site/web")
+    #expect(scaled.mode == .replicated(2) && scaled.template.sharedMemoryBytes == 9 << 20)
+  }
 }

@@ -25,17 +25,18 @@ struct ChangeCheckTests {
     ])
   func databases(keys: String, words: String) throws {
     let new = try stack(database: keys)
-    #expect(try new.accessWarnings(replacing: stack()).map { $0.contains(words) } == [true])
+    #expect(try new.accessWarnings(replacing: stack()).map { $0.text.contains(words) } == [true])
     #expect(new.accessWarnings(replacing: new).isEmpty)
     #expect(try stack().accessWarnings(replacing: new).isEmpty)
   }
 
-  @Test("a port that changes its address gets a warning")
+  @Test("a port that gets an address has a warning, and one that loses its address needs --prune")
   func ports() throws {
     let open = try stack(web: "ports: ['90:80']")
     let local = try stack(web: "ports: ['127.0.0.1:90:80']")
-    #expect(local.accessWarnings(replacing: open).first?.contains("only to 127.0.0.1") == true)
-    #expect(open.accessWarnings(replacing: local).first?.contains("opens on all addresses") == true)
+    #expect(local.accessWarnings(replacing: open).first?.text.contains("only to 127.0.0.1") == true)
+    #expect(open.openedPorts(replacing: local).map { $0.contains("would open on all addresses") } == [true])
+    #expect(local.openedPorts(replacing: open).isEmpty && open.openedPorts(replacing: open).isEmpty)
     #expect(local.accessWarnings(replacing: nil).isEmpty)
   }
 

@@ -46,6 +46,7 @@ struct ImagePinningTests {
     var pin: ImagePin?
     var rollsOut = false
     var warning: String?
+    var refusal: String?
   }
 
   private static func copy(_ image: NodeImage) -> NodeImage {
@@ -96,9 +97,20 @@ struct ImagePinningTests {
       pin: ImagePin(digest: "d5"),
       rollsOut: true),
     Case(
-      testDescription: "without the registry the digest stays, not a node's older tag",
+      testDescription: "without the registry a deployed digest may be outdated",
       deployed: ImagePin(digest: "d5"), nodes: [node("a", has: pulled)], registry: down,
-      pin: ImagePin(digest: "d5"), warning: "the deployed build stays"),
+      pin: ImagePin(digest: "d5"), refusal: "--resolve-image changed"),
+    Case(
+      testDescription: "without the registry a pulled copy may be outdated", nodes: [node("a", has: pulled)],
+      registry: down, pin: ids(a: "4"), refusal: "--resolve-image never"),
+    Case(
+      testDescription: "without any node's answer the deployed build may be outdated",
+      deployed: ImagePin(digest: "d5"), nodes: [], silent: ["a"], pin: ImagePin(digest: "d5"),
+      warning: "no answer", refusal: "--resolve-image changed"),
+    Case(
+      testDescription: "changed keeps a deployed digest without the registry",
+      deployed: ImagePin(digest: "d5"),
+      nodes: [node("a", has: pulled)], resolution: .changed, pin: ImagePin(digest: "d5")),
     Case(
       testDescription: "one node's build does not displace a registry's", deployed: ImagePin(digest: "d4"),
       nodes: [node("a", has: one), node("b", has: nil)], registry: DigestReply(digest: "d4"),
@@ -124,9 +136,9 @@ struct ImagePinningTests {
       registry: DigestReply(digest: "d5"),
       verification: DigestReply(digest: "d1"), pin: ImagePin(digest: "d5"), rollsOut: true),
     Case(
-      testDescription: "a copy that cannot be verified changes nothing", deployed: ImagePin(digest: "d4"),
+      testDescription: "a copy that cannot be verified is refused", deployed: ImagePin(digest: "d4"),
       nodes: [node("a", has: unverified)], registry: DigestReply(digest: "d5"), verification: down,
-      pin: ImagePin(digest: "d4"), warning: "the deployed build stays"),
+      pin: ImagePin(digest: "d4"), refusal: "--resolve-image changed"),
     Case(
       testDescription: "a pushed image is one build in both stores",
       nodes: [
@@ -158,7 +170,9 @@ struct ImagePinningTests {
     pinning.pin()
     #expect(pinning.stack.services[0].template.imagePin == test.pin)
     #expect(Plan(from: pinning.deployed, to: pinning.stack).isEmpty == !test.rollsOut)
-    #expect(pinning.warnings.map { $0.contains(test.warning ?? "") } == (test.warning == nil ? [] : [true]))
+    #expect(
+      pinning.warnings.map { $0.text.contains(test.warning ?? "") } == (test.warning == nil ? [] : [true]))
+    #expect(pinning.refusals.map { $0.contains(test.refusal ?? "") } == (test.refusal == nil ? [] : [true]))
   }
 
   /// Node a has the image `two` from another stack's build, and node b a copy of it. Both run `one`.
@@ -183,7 +197,7 @@ struct ImagePinningTests {
     let pinning = besideForeignBuild(
       deployed: deployed, isBuildable: true, registry: DigestReply(digest: "d5"))
     #expect(pinning.stack == deployed && pinning.refusals.isEmpty)
-    #expect(pinning.warnings.count == 1 && pinning.warnings[0].contains("another stack's build"))
+    #expect(pinning.warnings.count == 1 && pinning.warnings[0].text.contains("another stack's build"))
   }
 
   @Test("another stack's build does not displace a registry's image", arguments: [true, false])
@@ -191,7 +205,8 @@ struct ImagePinningTests {
     let deployed = Self.stack(ImagePin(digest: "d4"))
     for (registry, digest) in [(DigestReply(digest: "d5"), "d5"), (Self.down, "d4")] {
       let pinning = besideForeignBuild(deployed: deployed, isBuildable: isBuildable, registry: registry)
-      #expect(pinning.stack == Self.stack(ImagePin(digest: digest)) && pinning.refusals.isEmpty)
+      #expect(pinning.stack == Self.stack(ImagePin(digest: digest)))
+      #expect(pinning.refusals.count == (registry.digest == nil ? 1 : 0))
     }
   }
 

@@ -135,7 +135,9 @@ def registry():
     # A registry that accepts connections and never answers.
     run("c", "kill", "-STOP", (WORK / "pid").read_text().strip())
     before = tasks("web")
-    assert b"did not answer" in tercet("deploy", *file).stderr
+    refusal = tercet("deploy", *file, status=1).stderr
+    assert b"did not answer" in refusal and b"--resolve-image changed" in refusal
+    tercet("deploy", *file, "--resolve-image", "changed")
     assert tasks("web") == before
     tercet("rollback", "web/app")
     assert version("web") == "2"

@@ -19,7 +19,7 @@ from docker_clients import SOCKET
 from labelled_app import EVENT, TEXT
 from labs import Flavour
 from routed_sites import ROOT, HTTP2Visitor, Visitor, issuer_override, visit, visiting
-from shop_cluster import SHOP, add_operator, logs, refused, stack_file, tercet
+from shop_cluster import SHOP, add_operator, logs, new_path, refused, stack_file, tercet
 
 # HAProxy would interpret each part, if it were not text.
 ODD = "\"'#\\ ${HOME} %[src] ü"
@@ -84,14 +84,53 @@ def raw(host, target, *headers, at="b"):
             yield response
 
 
-def test_ignored_traefik_labels():
-    """`plan` and `deploy` name a middleware that the route lacks, without its hash."""
+@pytest.mark.parametrize("case", ["basicauth", "ports", "network_mode"])
+def test_protection_without_effect(case):
+    """`plan` and `deploy` refuse it with the edit, and without a password's hash."""
     web, label = service("moved.test"), "traefik.http.middlewares.staff.basicauth.users"
-    web["deploy"]["labels"] |= {label: "staff:$$apr1$$sesame", "traefik.http.routers.web.middlewares": "staff"}
-    for command in "plan", "deploy":
-        output = tercet(command, *stack("moved", web=web))[1]
-        check(f"ignores `{label}`" in output and "sesame" not in output, f"{command} names the label: {output}")
-    lab.tercet("remove", "--yes", "moved")
+    labels = web["deploy"]["labels"] | {label: "staff:$$apr1$$sesame", "traefik.http.routers.web.middlewares": "staff"}
+    web, edit = {
+        "basicauth": (web | {"deploy": web["deploy"] | {"labels": labels}}, "`tercet.route.password`"),
+        "ports": (service("moved.test", password="staff") | {"ports": ["8099:8000"]}, "remove it from `ports`"),
+        "network_mode": (web | {"network_mode": "none"}, "`internal: true`"),
+    }[case]
+    try:
+        for command in "plan", "deploy":
+            code, output = tercet(command, *stack("moved", web=web))
+            check(code == 1 and edit in output and "sesame" not in output, f"{command} refuses: {code}, {output}")
+        check("moved" not in lab.status()["stacks"], "nothing was deployed")
+    finally:
+        tercet("remove", "--yes", "moved")
+
+
+def test_dropped_protection():
+    """No deploy, import or rollback opens a protected site without `--prune`."""
+    host, export = "draft.test", str(new_path("export"))
+    opened, locked = stack("draft", web=service(host)), stack("draft", web=service(host, password="staff"))
+    replace = "cluster", "import", export, "--authority", str(lab.DIRECTORY / "cluster/authority"), "--replace"
+    docker = "sh", "-c", 'docker "$@" 2>&1', "-", "--host", SOCKET
+    lab.tercet("deploy", *stack("draft", web=service(host) | {"ports": ["8099:8000"]}))
+    lab.tercet("cluster", "export", export)
+    lab.tercet("deploy", *locked)
+    with visiting(host, partial(Visitor.request, expect=401), kinds=[Visitor]):
+        refused("pass --prune", "deploy", *opened)
+        check("needs --prune" in tercet("plan", *opened)[1], "the plan says so")
+        refused("pass --prune", *replace, "--stack", "draft")
+        refused("pass --prune", "rollback", "draft/web")
+        refused("pass --prune", "rollback", "--stack", "draft")
+        file = stack_file(json.dumps({"version": "3.8", "services": {"web": service(host)}}))
+        for command in ("stack", "deploy", "-c", file, "draft"), ("service", "rollback", "draft_web"):
+            output = lab.run("exec", "a", *docker, *command, exit_codes=(1,))
+            check("loses its password" in output, f"docker {command[1]} is refused: {output}")
+
+    step("The status names a protection that a rollback has left without effect")
+    lab.tercet("rollback", "--prune", "draft/web")
+    check("service draft/web: port 8000 is published" in lab.tercet("status"), "the status names the port")
+    lab.tercet("deploy", *locked)
+    check("is published" not in lab.tercet("status"), "the edit ends the problem")
+    check("loses its password" in tercet("deploy", *opened, "--prune")[1], "--prune opens the site, and says so")
+    visit(host)
+    lab.tercet("remove", "--yes", "draft")
 
 
 def test_password():
@@ -134,7 +173,7 @@ def test_password():
 
 
 def test_plain_deployer():
-    """It deploys a protected site, and neither opens it nor changes its password. An admin is warned."""
+    """It deploys a protected site, and neither opens it nor changes its password. An admin needs `--prune`."""
     host, home = "team.test", add_operator("ci", "deployer", "--stack", "team")
     web, admin = unprivileged(host), unprivileged(f"{host}/admin", password="staff")
     lab.tercet("deploy", *stack("team", web=web, admin=admin))
@@ -147,7 +186,7 @@ def test_plain_deployer():
         code, output = tercet("deploy", *stack("team", web=longer, admin=admin), home=home)
         check(code == 0, f"it may route a longer path, which has the password too: {output}")
     check("loses its password" in tercet("plan", *opened)[1], "the plan warns")
-    lab.tercet("deploy", *opened)
+    lab.tercet("deploy", *opened, "--prune")
     visit(host, "/admin", expect=404)
     lab.tercet("remove", "--yes", "team")
 

@@ -19,14 +19,21 @@ extension Service {
     for port in (endpoint?.tcpPorts ?? []) + ports(labelled: Self.tcpPortsLabel) { protocols[port] = .tcp }
     return protocols
   }
+
+  /// Whether the name of its image has the word `traefik`.
+  public var hasTraefikImage: Bool {
+    let last = template.image.utf8.split(separator: UInt8(ascii: "/")).last?.prefix {
+      $0 != UInt8(ascii: ":")
+    }
+    let words = last?.split { !$0.isWordCharacter } ?? []
+    return words.contains { $0.elementsEqual("traefik".utf8) }
+  }
 }
 
 extension PlanningState {
   /// Whether a service only passes requests on: a cache, or Traefik by the name of its image.
   public func isProxy(_ name: ServiceName) -> Bool {
-    guard let image = services[name]?.specification.template.image else { return false }
-    let last = image.utf8.split(separator: UInt8(ascii: "/")).last?.prefix { $0 != UInt8(ascii: ":") }
-    let words = last?.split { !$0.isWordCharacter } ?? []
-    return words.contains { $0.elementsEqual("traefik".utf8) } || isCache(name)
+    guard let service = services[name]?.specification else { return false }
+    return service.hasTraefikImage || isCache(name)
   }
 }

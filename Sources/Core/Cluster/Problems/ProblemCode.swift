@@ -65,6 +65,7 @@ public enum ProblemCode: OpenEnum {
   case siteSplit
   case visitorsImpaired
   case portClosed
+  case protectionIneffective
   case taskUnplaceable
   case taskRestartLimit
   case restartUnstated
@@ -225,6 +226,7 @@ public enum ProblemCode: OpenEnum {
     .siteSplit: "site_split",
     .visitorsImpaired: "visitors_impaired",
     .portClosed: "port_closed",
+    .protectionIneffective: "protection_ineffective",
     .taskUnplaceable: "task_unplaceable",
     .taskRestartLimit: "task_restart_limit",
     .restartUnstated: "restart_unstated",

@@ -1,4 +1,5 @@
 package import Cluster
+import MonitoringLabels
 import Timing
 
 /// The harm that an intent would do to the routes' visitors. It reads the resulting state, so it covers every command.
@@ -11,9 +12,21 @@ package struct RouteReview: Sendable {
   private static let mostWarnings = 10
 
   package private(set) var refusal: String?
-  package private(set) var warnings: [String] = []
+  package private(set) var warnings: [DeployWarning] = []
   /// Faults of certificates that replace no working one. After the commit, the status reports them.
-  package private(set) var faults: [String] = []
+  package private(set) var faults: [DeployWarning] = []
+  /// The ways in which visitors would get past a password or a list of networks, each as a clause.
+  private var openings: [String] = []
+  /// Whether the intent names what it removes. A file or an earlier version may lack a protection by mistake.
+  private var isExplicit = false
+
+  /// The protections that the intent would end without saying so; nil if there are none.
+  package var unrequestedOpening: String? {
+    isExplicit || openings.isEmpty ? nil : openings.joined(separator: ", and ")
+  }
+
+  /// For an intent that has been applied.
+  package var openingWarnings: [DeployWarning] { openings.map { DeployWarning(.requestedRemoval, $0) } }
 
   package static func isNeeded(for intent: Intent, in state: State) -> Bool {
     switch intent {
@@ -28,9 +41,8 @@ package struct RouteReview: Sendable {
     guard Self.isNeeded(for: proposal.intent, in: old) else { return }
     var new = old
     guard !new.apply(proposal, at: old.appliedIndex + 1).outcome.isRefused else { return }
-    warnings = ProtectionChange(from: old, to: new).openedLocations.map {
-      "https://\($0) loses its password or its list of allowed networks"
-    }
+    openings = Array(Self.openings(from: old, to: new).prefix(Self.mostWarnings))
+    isExplicit = Self.isExplicit(proposal.intent)
     let before = Self.origins(in: old)
     let after = Self.origins(in: new)
     // Hundreds of hosts may share a pair.
@@ -46,6 +58,45 @@ package struct RouteReview: Sendable {
     reviewTargets(in: new, after: old)
     warnings = Array(warnings.prefix(Self.mostWarnings))
     faults = Array(faults.prefix(Self.mostWarnings))
+  }
+
+  private static func isExplicit(_ intent: Intent) -> Bool {
+    switch intent {
+    case .deploy, .rollBack, .rollBackStack: false
+    case .edit(let edit):
+      if case .service = edit.change { edit.deployment == nil && !edit.isRollback } else { true }
+    default: true
+    }
+  }
+
+  /// A service's pages also lose their protection if they move to another host, or to a published port.
+  private static func openings(from old: State, to new: State) -> [String] {
+    var locations = Set(ProtectionChange(from: old, to: new).openedLocations)
+    var ports: [String] = []
+    let before = RouteTable(old.services)
+    let after = RouteTable(new.services)
+    for (name, deployed) in old.services {
+      let former = deployed.specification
+      let protections = former.routes.map { before.declaredProtection(at: $0.location) }
+      guard !protections.isEmpty, protections.allSatisfy(\.isProtected),
+        let service = new.services[name]?.specification
+      else { continue }
+      for route in service.routes {
+        let protection = after.declaredProtection(at: route.location)
+        if protections.allSatisfy({ protection.inheritingProtection(from: $0) != protection }) {
+          locations.insert(route.location)
+        }
+      }
+      let routed = (former.routes + service.routes).map(\.port)
+      let known = ProtectionGap.ofPorts(of: former, routedPorts: routed).map(\.cause)
+      for gap in ProtectionGap.ofPorts(of: service, routedPorts: routed) where !known.contains(gap.cause) {
+        // `ProtectionChange` has named the routes that such a port replaces.
+        if case .port(let port) = gap.cause, port.isNeededByRoutes { continue }
+        ports.append("service \(name): \(gap.message)")
+      }
+    }
+    return locations.sorted().map { "https://\($0) loses its password or its list of allowed networks" }
+      + ports
   }
 
   /// A host's certificate.
@@ -88,15 +139,21 @@ package struct RouteReview: Sendable {
           "\(subject(host)) \(fault), and would replace a working one; use one that is valid for the host now"
         return
       }
-      faults.append("\(subject(host)) \(fault), so browsers will refuse the site")
+      faults.append(
+        DeployWarning(.untrustedCertificate, "\(subject(host)) \(fault), so browsers will refuse the site"))
     }
     if check?.lacksIntermediate(at: now) == true {
-      warnings.append(
+      warn(
+        .untrustedCertificate,
         "\(subject(hosts[0])) comes without a valid intermediate certificate, so clients may refuse the site; "
           + "append its issuer's certificate to the chain")
     } else if check?.isSelfSigned == true, wasLoadable, former?.isSelfSigned == false {
-      warnings.append("\(subject(hosts[0])) is self-signed, unlike the one that it replaces")
+      warn(.untrustedCertificate, "\(subject(hosts[0])) is self-signed, unlike the one that it replaces")
     }
+  }
+
+  private mutating func warn(_ kind: DeployWarning.Kind, _ text: String) {
+    warnings.append(DeployWarning(kind, text))
   }
 
   private mutating func reviewTargets(in new: State, after old: State) {
@@ -104,7 +161,8 @@ package struct RouteReview: Sendable {
     for (name, service) in old.services where !new.services.has(name) {
       let successors = service.specification.routes.compactMap { table.activeTarget(of: $0.location) }
       guard let next = successors.first(where: { !old.services.has($0.service) }) else { continue }
-      warnings.append(
+      warn(
+        .interruption,
         "\(name) cannot stay until \(next.service) is ready, so \(next.route.url) answers 503 meanwhile")
     }
   }

@@ -20,7 +20,7 @@ struct Diagnosis {
   var problems: [Problem] {
     let derived = [
       reader.linkProblems, leadership, managers, outside, databases, volumes, services, reader.portProblems,
-      reader.jobProblems, reader.emptyStarts,
+      reader.jobProblems, reader.emptyStarts, reader.protectionProblems,
       caches, clusterBackup,
     ].flatMap(\.self)
     let known = derived + status.nodes.flatMap(condition(of:))
@@ -267,7 +267,7 @@ extension ProblemCode {
       .databaseParametersRejected, .backupArchiveFailed, .backupGap, .backupBadPages, .backupFailed,
       .backupOverdue,
       .backupWarning, .backupDrillFailed, .backupRepositoryNotShared, .volumeFailed, .cacheNameConflict,
-      .purgeIneffective, .sharingFailed,
+      .purgeIneffective, .sharingFailed, .protectionIneffective,
       .ingressUnguarded, .networkNotEncrypted, .networkNotJoined, .dataPathUnknown:
       true
     default: false

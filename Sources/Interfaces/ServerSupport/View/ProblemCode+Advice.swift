@@ -83,6 +83,7 @@ extension Problem {
     case .siteCertificateExpiring: "Renew the certificate that this URL serves."
     case .visitorsImpaired: "If this lasts, run `tercet doctor`."
     case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."
+    case .protectionIneffective: "Make the edit that the message names, and deploy the stack."
     case .siteSplit: "Repair the link. Then `tercet move` the volumes into one zone that has every database."
     case .serviceBeganEmpty:
       "Give the path a named volume and copy the kept files into it, or label the service `tercet.disposable-volumes=true`."

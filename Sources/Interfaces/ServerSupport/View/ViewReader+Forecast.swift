@@ -48,18 +48,21 @@ extension ViewReader {
     let shareable = shareableVolumes(of: stack, in: trial)
     if !shareable.isEmpty { result.shareableVolumes = shareable }
     if !searches.isEmpty { result.volumeSearches = searches }
-    let passwords = passwordWarnings(for: stack, in: trial)
+    let passwords = passwordWarnings(for: stack, in: trial).map(\.text)
     if !passwords.isEmpty { result.passwordWarnings = passwords }
-    let warnings = volumeWarnings(for: stack, in: trial)
+    let warnings = volumeWarnings(for: stack, in: trial).map(\.text)
     if !warnings.isEmpty { result.volumeWarnings = warnings }
     return result
   }
 
-  private func volumeWarnings(for stack: Stack, in trial: State) -> [String] {
+  private func volumeWarnings(for stack: Stack, in trial: State) -> [DeployWarning] {
     let blocked = stack.services.map { ServiceName(stack: stack.name, service: $0.name) }.compactMap { name in
-      volumeObstacle(of: name, in: trial).map { "\(name) cannot start: \($0.message)" }
+      volumeObstacle(of: name, in: trial).map {
+        DeployWarning(.taskMayWait, "\(name) cannot start: \($0.message)")
+      }
     }
-    return blocked + VolumeSharing(state: trial).warnings(for: stack.name)
+    return blocked
+      + VolumeSharing(state: trial).warnings(for: stack.name).map { DeployWarning(.asWritten, $0) }
   }
 
   private func sharing(of volume: SharedVolume, in trial: State) -> PlacementForecast.Sharing {

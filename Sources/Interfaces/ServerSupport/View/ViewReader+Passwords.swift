@@ -3,7 +3,7 @@ import Cluster
 extension ViewReader {
   /// One warning for each login that a deploy ends. It names no service of another stack, because that would confirm
   /// a guess at the service's secrets.
-  func passwordWarnings(for stack: Stack, in trial: State) -> [String] {
+  func passwordWarnings(for stack: Stack, in trial: State) -> [DeployWarning] {
     let own = stack.services.map { ServiceName(stack: stack.name, service: $0.name) }
     func list(_ names: [ServiceName]) -> String { names.map(\.description).joined(separator: ", ") }
     return trial.endedLogins(since: state.databases, state.secrets).compactMap { login in
@@ -28,8 +28,10 @@ extension ViewReader {
       if !removed.isEmpty {
         text += " If a new service replaces \(list(removed)) and fails, the former password does not return."
       }
-      guard !(moving + keeping + removed).isEmpty else { return text }
-      return text + " For a change without a failed request, see guide/databases.md in the manual."
+      if !(moving + keeping + removed).isEmpty {
+        text += " For a change without a failed request, see guide/databases.md in the manual."
+      }
+      return DeployWarning(.interruption, text)
     }
   }
 }

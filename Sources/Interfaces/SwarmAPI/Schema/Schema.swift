@@ -1,3 +1,5 @@
+internal import Cluster
+
 /// The type of a value in a request. Reading a request by it gives the value as Swarm would return it: with Docker's
 /// spelling of the keys, without empty values, and with the defaults that Swarm always shows.
 ///
@@ -52,7 +54,7 @@ indirect enum Schema: Sendable {
   }
 
   /// - Parameter path: such as `TaskTemplate.Resources`; empty for the body.
-  func read(_ value: JSON, at path: String = "", warnings: inout [String]) throws(APIError) -> JSON {
+  func read(_ value: JSON, at path: String = "", warnings: inout [DeployWarning]) throws(APIError) -> JSON {
     switch (self, value) {
     case (.text, .string), (.flag, .bool), (.integer, .integer), (.ratio, .integer): return value
     case (.ratio, .number(let number)): return Int64(exactly: number).map { .integer($0) } ?? value
@@ -71,13 +73,13 @@ indirect enum Schema: Sendable {
   }
 
   func read(_ value: JSON, at path: String = "") throws(APIError) -> JSON {
-    var warnings: [String] = []
+    var warnings: [DeployWarning] = []
     return try read(value, at: path, warnings: &warnings)
   }
 
   /// As Go reads it: keys match in any case, and null is absent.
   private static func read(
-    _ given: [String: JSON], as members: [Member], at path: String, warnings: inout [String]
+    _ given: [String: JSON], as members: [Member], at path: String, warnings: inout [DeployWarning]
   )
     throws(APIError) -> JSON
   {
@@ -96,7 +98,7 @@ indirect enum Schema: Sendable {
       // A label with an empty value is not an empty map.
       guard member.keepsEmpty || !value.isEmpty || !value.members.isEmpty else { continue }
       if case .withoutEffect(let warning?) = member.use, value != member.standard {
-        warnings.append("\(place) has no effect: \(warning)")
+        warnings.append(DeployWarning(.withoutEffect, "\(place) has no effect: \(warning)"))
       }
       result[member.name] = value
     }

@@ -81,7 +81,7 @@ extension ClientSession {
     for warning in write.warnings {
       logger.warning(
         "a request to the Swarm API got a warning",
-        metadata: ["origin": "\(origin)", "warning": "\(warning)"])
+        metadata: ["origin": "\(origin)", "warning": "\(warning.text)"])
     }
     return write
   }
@@ -108,10 +108,10 @@ extension ClientSession {
   }
 
   private func submit(_ intent: Intent, by origin: String) async throws(APIError) -> (
-    outcome: Outcome, warnings: [String]
+    outcome: Outcome, warnings: [DeployWarning]
   ) {
     guard let gateway else { preconditionFailure("a client of a worker is no author") }
-    let result: (Outcome, [String])
+    let result: (Outcome, [DeployWarning])
     do throws(GatewayError) { result = try await gateway.submit(intent, origin: origin) } catch {
       let remark = error == .noQuorum ? "; the change may still be applied, see `tercet log`" : ""
       throw APIError(.serviceUnavailable, "\(error)\(remark)")

@@ -11,9 +11,12 @@ struct ServiceTranslation {
 
   let view: SwarmView
   let name: ServiceName
-  private(set) var warnings: [String] = []
+  private(set) var warnings: [DeployWarning] = []
   /// Those of them that concern the number of replicas.
-  private(set) var replicaWarnings: [String] = []
+  private(set) var replicaWarnings: [DeployWarning] = []
+
+  /// The settings that could be read, but would do harm. The caller has to refuse them.
+  private(set) var refusals: [String] = []
 
   /// The top-level definitions that the service refers to, by section and key.
   private var definitions: [String: [String: Value]] = [:]
@@ -109,8 +112,12 @@ struct ServiceTranslation {
       let errors = error.diagnostics.filter { $0.severity == .error }
       throw APIError(.badRequest, errors.map(text).joined(separator: "\n"))
     }
-    warnings += result.1.map(text)
-    replicaWarnings = result.1.filter { $0.path == "Mode.Replicated.Replicas" }.map(text)
+    func warning(_ diagnostic: Diagnostic) -> DeployWarning? {
+      diagnostic.kind.map { DeployWarning($0, text(diagnostic)) }
+    }
+    refusals = result.1.filter { $0.severity == .error }.map(text)
+    warnings += result.1.compactMap(warning)
+    replicaWarnings = result.1.filter { $0.path == "Mode.Replicated.Replicas" }.compactMap(warning)
     return result.0.services.first
   }
 
@@ -180,8 +187,10 @@ struct ServiceTranslation {
     for node in view.state.nodes.values where node.description.runsContainers && !architectures.isEmpty {
       guard !architectures.contains(node.description.architecture) else { continue }
       warnings.append(
-        "\(placement["Platforms"].path) has no effect, and node \(node.name) has another architecture; "
-          + "add a constraint on node.platform.arch")
+        DeployWarning(
+          .taskMayWait,
+          "\(placement["Platforms"].path) has no effect, and node \(node.name) has another architecture; "
+            + "add a constraint on node.platform.arch"))
     }
     let preferences = placement["Preferences"].items.map { item -> Value? in
       item.mapping(["spread": item["Spread"]["SpreadDescriptor"].value])

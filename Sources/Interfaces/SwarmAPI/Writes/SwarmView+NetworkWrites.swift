@@ -6,7 +6,7 @@ internal import Timing
 
 extension SwarmView {
   func createNetwork(_ body: JSON) throws(APIError) -> Write {
-    var warnings: [String] = []
+    var warnings: [DeployWarning] = []
     var network = try Schema.network.read(body, warnings: &warnings)
     let name = network["Name"]?.text ?? ""
     let labels = network["Labels"]?.dictionary ?? [:]
@@ -22,31 +22,25 @@ extension SwarmView {
       throw APIError(.conflict, "network with name \(name) already exists")
     }
     let options = network["Options"]?.dictionary ?? [:]
-    if options["encrypted"] != nil, state.network?.encryption != .on {
-      // A stack's network gets the warning only, as from `tercet deploy`.
-      guard isOfStack else {
-        throw APIError(at: "Options.encrypted", "the cluster network is not; run `tercet network encrypt`")
-      }
-    } else if Array(options.keys) == ["encrypted"] {
-      warnings.removeAll { $0.hasPrefix("Options") }
+    // Without the cluster network, no traffic of a stack's network leaves its node.
+    if options["encrypted"] != nil, state.network?.encryption != .on, !isOfStack || state.network != nil {
+      throw APIError(at: "Options.encrypted", "the cluster network is not; run `tercet network encrypt`")
     }
+    if Array(options.keys) == ["encrypted"] { warnings.removeAll { $0.text.hasPrefix("Options") } }
     let isInternal = network["Internal"] == .bool(true)
     if isInternal, !state.hasActiveNetwork {
-      let remedy = "run `tercet network enable`"
-      guard isOfStack else {
-        throw APIError(at: "Internal", "containers would reach the outside; \(remedy)")
-      }
-      warnings.append("Internal has no effect: containers reach the outside; \(remedy)")
+      throw APIError(at: "Internal", "containers would reach the outside; run `tercet network enable`")
     }
     for key in ["Name", "Labels", "Scope", "CheckDuplicate"] { network[key] = nil }
-    warnings = warnings.map { "network \(name.prefix(127)): \($0)" }
+    warnings = warnings.map { DeployWarning($0.kind, "network \(name.prefix(127)): \($0.text)") }
     let document = WrittenDocument(specification: network).text
     var edit = Edit(.network(name, labels: labels.settings), document: document)
     // The services of a stack declare it, so that a later `tercet deploy` of the stack decides.
     edit.isInternal = isInternal && !isOfStack
     return Write(
       edit: edit, status: .created,
-      reply: ["Id": id(.networks, name), "Warning": warnings.joined(separator: "\n")], warnings: warnings)
+      reply: ["Id": id(.networks, name), "Warning": warnings.map(\.text).joined(separator: "\n")],
+      warnings: warnings)
   }
 
   func removeNetwork(_ text: String) throws(APIError) -> Write {

@@ -21,17 +21,21 @@ extension SwarmView {
       throw APIError(at: "Labels", "\(Self.stackLabel) cannot change or go; a service stays in its stack")
     }
     write.warnings += keepDroppedFields(of: old, in: &new, request)
-    guard let translated = try translate(&new, as: name, in: &write) else {
-      throw APIError(.badRequest, "swarm-cronjob is not deployed: Tercet runs the jobs; remove the service")
-    }
-    // A service from an earlier release may not pass today's checks. The request then replaces it.
+    // A service from an earlier release may not pass today's checks. If it cannot be read, the request replaces it.
     var reference = ServiceTranslation(view: self, name: name)
     let shown = try? reference.read(old)
+    // Such a service can still be scaled or updated, but its file has to be corrected before the next deployment.
+    let accepted = deployment(of: name.stack) == nil ? reference.refusals : []
+    guard let translated = try translate(&new, as: name, accepting: accepted, in: &write) else {
+      throw APIError(.badRequest, "swarm-cronjob is not deployed: Tercet runs the jobs; remove the service")
+    }
     let merged = shown.flatMap { try? known.state.specification.merging(translated, shown: $0) }
     if merged == nil {
       write.warnings.append(
-        "the service is replaced as a whole; restore settings that Swarm lacks, such as `shm_size`, with `tercet deploy`"
-      )
+        DeployWarning(
+          .clientLimit,
+          "the service is replaced as a whole; restore settings that Swarm lacks, such as `shm_size`, with `tercet deploy`"
+        ))
     }
     var service = merged ?? translated
     service.update.isStopFirstWritten = order.isStopFirst(
@@ -138,8 +142,10 @@ extension SwarmView {
       }
       guard let pin = stored.imagePin else { return }
       write.warnings.append(
-        "the tasks keep the pinned build \(pin.summary), because no registry names another; "
-          + "use `tercet deploy`, or give the new build its own tag")
+        DeployWarning(
+          .clientLimit,
+          "the tasks keep the pinned build \(pin.summary), because no registry names another; "
+            + "use `tercet deploy`, or give the new build its own tag"))
     }
   }
 
@@ -147,13 +153,14 @@ extension SwarmView {
   /// drops `security_opt` from the file.
   ///
   /// - Returns: warnings.
-  private func keepDroppedFields(of old: JSON, in new: inout JSON, _ request: APIRequest) -> [String] {
-    var warnings: [String] = []
+  private func keepDroppedFields(of old: JSON, in new: inout JSON, _ request: APIRequest) -> [DeployWarning] {
+    var warnings: [DeployWarning] = []
     if let score = old.container?["OomScoreAdj"], new.container?["OomScoreAdj"] == nil,
       request.precedes([1, 46])
     {
       new.container?["OomScoreAdj"] = score
-      warnings.append("OomScoreAdj stays: only a client with API 1.46 or later can remove it")
+      warnings.append(
+        DeployWarning(.clientLimit, "OomScoreAdj stays: only a client with API 1.46 or later can remove it"))
     }
     let was = old.container?["Privileges"]
     let given = new.container?["Privileges"]?["NoNewPrivileges"]
@@ -161,7 +168,9 @@ extension SwarmView {
       old["Labels"]?[Self.stackLabel] != nil || given == nil && request.precedes([1, 44])
     {
       new.container?["Privileges"] = was
-      warnings.append("NoNewPrivileges stays, because clients drop it; remove it with `tercet deploy`")
+      warnings.append(
+        DeployWarning(
+          .clientLimit, "NoNewPrivileges stays, because clients drop it; remove it with `tercet deploy`"))
     }
     return warnings
   }

@@ -15,7 +15,9 @@ extension SwarmView {
     var identifier = id(name)
     let order = WrittenOrder(body: body, isFromStackFile: deployment(of: name.stack) != nil)
     if state.isReplaced(name) {
-      write.warnings = ["\(name.swarmName) is not deployed: \(Self.replacement)"]
+      write.warnings = [
+        DeployWarning(.replacedService, "\(name.swarmName) is not deployed: \(Self.replacement)")
+      ]
     } else if let known = state.services[name], try overtakesWriter(of: .service(name), in: name.stack) {
       try replace((name, known), by: specification, order: order, request, in: &write)
     } else if state.services.keys.contains(where: { $0.swarmName == name.swarmName }) {
@@ -32,7 +34,7 @@ extension SwarmView {
     } else {
       identifier = schedulerID
     }
-    write.reply = ["ID": identifier, "Warnings": write.warnings]
+    write.reply = ["ID": identifier, "Warnings": write.warnings.map(\.text)]
     return write
   }
 
@@ -51,12 +53,12 @@ extension SwarmView {
     case "previous": try rollBack(known, in: &write)
     default: throw APIError(.badRequest, "invalid rollback: use `previous` or `none`")
     }
-    write.reply = ["Warnings": write.warnings]
+    write.reply = ["Warnings": write.warnings.map(\.text)]
     return write
   }
 
   /// The request's `ServiceSpec`, with the defaults that depend on other fields.
-  private func serviceSpecification(in body: JSON, warnings: inout [String]) throws(APIError) -> JSON {
+  private func serviceSpecification(in body: JSON, warnings: inout [DeployWarning]) throws(APIError) -> JSON {
     var specification = try Schema.service.read(body, warnings: &warnings)
     if specification["Mode"]?.members.isEmpty != false {
       specification["Mode"] = ["Replicated": JSON(["Replicas": 1])]
@@ -83,13 +85,18 @@ extension SwarmView {
 
   /// Also brings the specification into the form that is stored: without masks, and with the networks' IDs.
   ///
+  /// - Parameter known: the refusals that do not stop the request, because the service runs with their causes already.
   /// - Returns: nil for swarm-cronjob.
-  func translate(_ specification: inout JSON, as name: ServiceName, in write: inout Write) throws(APIError)
+  func translate(
+    _ specification: inout JSON, as name: ServiceName, accepting known: [String] = [], in write: inout Write
+  ) throws(APIError)
     -> Service?
   {
     try Masks(state: state, service: state.services[name]?.specification).restore(in: &specification)
     var translation = ServiceTranslation(view: self, name: name)
     let service = try translation.read(specification)
+    let refusals = translation.refusals.filter { !known.contains($0) }
+    guard refusals.isEmpty else { throw APIError(.badRequest, refusals.joined(separator: "\n")) }
     write.warnings += translation.warnings
     write.replicaWarnings = translation.replicaWarnings
     specification["TaskTemplate"]?["Networks"]?.updateItems { attachment in

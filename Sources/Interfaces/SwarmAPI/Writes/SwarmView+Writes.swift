@@ -14,14 +14,16 @@ struct Write: Equatable {
   var status = HTTPResponseStatus.ok
   var reply: JSON?
   /// For the daemon's log: Docker's client drops some of those in a reply.
-  var warnings: [String] = []
+  var warnings: [DeployWarning] = []
   /// As in `ServiceTranslation`.
-  var replicaWarnings: [String] = []
+  var replicaWarnings: [DeployWarning] = []
 
   /// Only the replies about services have a place for warnings.
-  mutating func add(_ more: [String]) {
+  mutating func add(_ more: [DeployWarning]) {
     warnings += more
-    if !more.isEmpty, case .service? = edit?.change { reply?["Warnings"] = .array(warnings.map(JSON.string)) }
+    if !more.isEmpty, case .service? = edit?.change {
+      reply?["Warnings"] = .array(warnings.map { .string($0.text) })
+    }
   }
 }
 

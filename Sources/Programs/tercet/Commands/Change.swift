@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import Cluster
 
 /// The common steps of commands that change the cluster: submit an intent, wait for it, and print the result.
 struct Change {
@@ -15,6 +16,8 @@ struct Change {
   var patience = Duration.seconds(10)
   /// Runs once the goal is reached.
   var review: ResponseReview?
+  /// Whether the operator has passed `--prune`.
+  var prunes = false
 
   /// - Parameters:
   ///   - interrupted: the message for Ctrl-C after the cluster has accepted the intent.
@@ -42,7 +45,7 @@ struct Change {
       }
       let errors = await review?.warnings(after: report) ?? []
       let warnings = errors + awaited.warnings(in: report) + (awaited.sequel?.warnings(in: report) ?? [])
-      for warning in warnings { StandardError.line("tercet: warning: \(warning)") }
+      StandardError.warn(warnings.map { DeployWarning(.observedFault, $0) })
       let success = reply.outcome == .unchanged ? "done; nothing had to change" : "done"
       printResult(
         reply, result: "done",
@@ -62,9 +65,9 @@ struct Change {
   /// The first step of `make`.
   func submit(_ intent: OperatorIntent, interrupted: String) async throws -> IntentReply {
     Interrupt.announce("not confirmed yet: it may still be applied; see `tercet log`")
-    let reply = try await client.submit(intent)
+    let reply = try await client.submit(intent, prunes: prunes)
     Interrupt.announce(interrupted)
-    for warning in reply.warnings ?? [] { StandardError.line("tercet: warning: \(warning)") }
+    StandardError.warn(ofManager: reply.warnings ?? [])
     return reply
   }
 

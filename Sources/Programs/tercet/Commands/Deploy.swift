@@ -30,7 +30,7 @@ struct Deploy: ClusterCommand {
   @OptionGroup var file: StackArgument
   @Flag(
     help: ArgumentHelp(
-      "Remove the services that are no longer in the file, and end the backups that it lacks.",
+      "Remove the services that are no longer in the file, and end the backups and protections that it lacks.",
       discussion: "Named volumes and written anonymous volumes are kept; see `tercet volume ls`.")
   )
   var prune = false
@@ -43,6 +43,7 @@ struct Deploy: ClusterCommand {
     let contents = try file.read(withBuilds: images.build)
     try await client.requireLevel(for: contents.stack)
     let network = NetworkLookup(client)
+    try await contents.checkNetworks(in: network)
     let stack = try await contents.stack.fitted(to: network)
     try await DeployCheck(
       stack: stack, inactiveServices: contents.inactiveServices, directory: file.directory, prunes: prune,
@@ -68,7 +69,7 @@ struct Deploy: ClusterCommand {
     let built = try await StackBuild(stack, from: contents, client).push(isSilent: cluster.json)
     let pinned = try await images.resolve(built.stack, buildable: contents.buildableServices, client)
       .deployment
-    for warning in await warnings { StandardError.line("tercet: warning: \(warning)") }
+    StandardError.warn(await warnings)
     let secrets = try await StackSecrets(of: pinned, client)
     if secrets.obstacles.isEmpty { try await checkForecast(for: secrets.planned, client) }
     return Upload(deployment: try await secrets.upload(client), pushes: built.reports)
@@ -81,7 +82,7 @@ struct Deploy: ClusterCommand {
     let sharingFailures = Dictionary(shared.map { ($0.source, $0.failures) }, uniquingKeysWith: max)
     let change = Change(
       client: client, cluster: cluster, waiting: waiting, stack: stack.name,
-      pushes: upload.pushes, review: ResponseReview(stack: stack, client: client))
+      pushes: upload.pushes, review: ResponseReview(stack: stack, client: client), prunes: prune)
     do {
       try await change.make(
         .deploy(upload.deployment),
@@ -114,9 +115,8 @@ struct Deploy: ClusterCommand {
         throw CommandFailure(
           .error, "nothing was changed: " + (mounts.refusals + mounts.warnings).joined(separator: "\n"))
       }
-      for warning in forecast.warnings + mounts.warnings {
-        StandardError.line("tercet: warning: \(warning)")
-      }
+      StandardError.warn(ofManager: forecast.warnings)
+      for warning in mounts.warnings { StandardError.warn(.nodeNotReady, warning) }
     } catch is ClientError {
       // The deployment then fails for the same reason, with a better message.
     }

@@ -30,15 +30,20 @@ struct PlanCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let contents = try file.read(withBuilds: images.build)
     try await client.requireLevel(for: contents.stack)
-    let stack = try await contents.stack.fitted(to: NetworkLookup(client))
+    let network = NetworkLookup(client)
+    try await contents.checkNetworks(in: network)
+    let stack = try await contents.stack.fitted(to: network)
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).planned()
     let pinned = try await images.resolve(built, buildable: contents.buildableServices, client)
     let desired = pinned.stack
     let deployed = pinned.deployed
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
-    for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
-    for warning in await warnings { StandardError.line("warning: \(warning)") }
+    for obstacle in secrets.obstacles { StandardError.warn(.refusalAhead, obstacle) }
+    for port in desired.openedPorts(replacing: deployed) {
+      StandardError.warn(.refusalAhead, "\(port); a deploy needs --prune for that")
+    }
+    StandardError.warn(await warnings)
     try await ChangeCheck.run(from: deployed, to: desired, directory: file.directory, client)
     let globalTasks = try await deployed?.globalTasks(client) ?? [:]
     var plan = Plan(
@@ -46,8 +51,10 @@ struct PlanCommand: ClusterCommand {
     plan.changes += secrets.changes
     let forecast = try await client.forecast(locatingVolumesOf: secrets.planned)
     let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)
-    for warning in mounts.warnings { StandardError.line("warning: \(warning)") }
-    for refusal in mounts.refusals { StandardError.line("warning: a deploy would be refused: \(refusal)") }
+    for warning in mounts.warnings { StandardError.warn(.nodeNotReady, warning) }
+    for refusal in mounts.refusals {
+      StandardError.warn(.refusalAhead, "a deploy would be refused: \(refusal)")
+    }
     plan.add(forecast)
     // The forecast has then seen placeholders for the passwords.
     if !secrets.obstacles.isEmpty { plan.placement?.passwordWarnings = nil }

@@ -27,6 +27,9 @@ struct Rollback: ClusterCommand {
   @Option(help: ArgumentHelp("Roll back this stack's last deploy.", valueName: "name"))
   var stack: String?
 
+  @Flag(help: "Also return to a version whose ports get past a route's password or allowed networks.")
+  var prune = false
+
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
@@ -38,13 +41,14 @@ struct Rollback: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     if let stack {
-      try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack).make(
+      try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack, prunes: prune).make(
         .rollBackStack(stack), interrupted: "the rollback of \(stack) continues; see `tercet ps \(stack)`"
       ) { StackRollbackGoal(index: $0.index, stack: stack) }
     } else if let name = try await service?.name(in: client) {
-      try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(
-        .rollBack(name), interrupted: "the rollback of \(name) continues; see `tercet ps \(name.stack)`"
-      ) { RollbackGoal(services: ServicesGoal(index: $0.index, names: [name.description])) }
+      try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack, prunes: prune)
+        .make(
+          .rollBack(name), interrupted: "the rollback of \(name) continues; see `tercet ps \(name.stack)`"
+        ) { RollbackGoal(services: ServicesGoal(index: $0.index, names: [name.description])) }
     }
   }
 }

@@ -26,13 +26,15 @@ extension Stack {
   }
 
   /// An earlier export would restore from an abandoned repository, and not fail.
-  func exportWarnings(replacing deployed: Stack?) -> [String] {
+  func exportWarnings(replacing deployed: Stack?) -> [DeployWarning] {
     backedUpNames.compactMap { subject in
       guard let old = deployed?[backupOf: subject]?.location, old != self[backupOf: subject]?.location else {
         return nil
       }
-      return "the backups of \(subject) leave \(old), from which an earlier export would still restore; "
-        + "if you keep exports by hand, run `tercet cluster export` after this deploy"
+      return DeployWarning(
+        .requestedRemoval,
+        "the backups of \(subject) leave \(old), from which an earlier export would still restore; "
+          + "if you keep exports by hand, run `tercet cluster export` after this deploy")
     }
   }
 }

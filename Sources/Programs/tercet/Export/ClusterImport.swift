@@ -8,7 +8,7 @@ struct ClusterImport {
   let replaces: Bool
   let client: OperatorClient
   /// Whether the operator has passed `--prune`.
-  var endsBackups = false
+  var prunes = false
   /// The secrets that have got newer credentials since `check`.
   var renewedSecrets: [SecretID] = []
   /// By source, the owners of the shared volumes that the chosen stacks mount, and do not declare.
@@ -60,7 +60,7 @@ struct ClusterImport {
     for stack in export.stacks { try await client.requireLevel(for: stack) }
     try await checkBorrowedVolumes()
     if !replaces { return try await checkNothingIsOverwritten() }
-    if !endsBackups { try await checkNoBackupEnds() }
+    if !prunes { try await checkNothingEnds() }
   }
 
   /// Sets up everything but the stacks. Call it after `check`.
@@ -93,8 +93,8 @@ struct ClusterImport {
       try await declareVolumes(mountedBy: stack, among: stacks.dropFirst(place + 1))
       var deployment = try await StackSecrets(of: stack, client).upload(client)
       if isCurrent, stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
-      let reply = try await client.submit(.deploy(deployment))
-      for warning in reply.warnings ?? [] { StandardError.line("tercet: warning: \(warning)") }
+      let reply = try await client.submit(.deploy(deployment), prunes: prunes)
+      StandardError.warn(ofManager: reply.warnings ?? [])
       for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
     if let copies = export.soleCopies {
@@ -150,14 +150,21 @@ struct ClusterImport {
     }
   }
 
-  /// An export may be older than the backups of a stack that it replaces.
-  private func checkNoBackupEnds() async throws {
-    var ending: [EndingBackup] = []
+  /// An export may be older than the backups or the protections of a stack that it replaces.
+  private func checkNothingEnds() async throws {
+    var lines: [String] = []
     for stack in export.stacks {
-      ending += stack.endingBackups(replacing: try await client.stack(named: stack.name))
+      guard let deployed = try await client.stack(named: stack.name) else { continue }
+      lines += stack.endingBackups(replacing: deployed).map { "\($0.forecast); to end them, pass --prune" }
+      var openings = stack.openedPorts(replacing: deployed)
+      // The managers would refuse the stack too, but only after the export's secrets have replaced the present ones.
+      if deployed.services.contains(where: { $0.routeOptions?.isProtected ?? false }) {
+        let planned = try await StackSecrets(of: stack, client).planned
+        openings += try await [client.forecast(for: planned).opening].compactMap(\.self)
+      }
+      lines += openings.map { "\($0); if that is intended, pass --prune" }
     }
-    guard !ending.isEmpty else { return }
-    let lines = ending.map { "\($0.forecast); to end them, pass --prune" }
+    guard !lines.isEmpty else { return }
     throw CommandFailure(.error, "nothing was changed: " + lines.joined(separator: "\n"))
   }
 

@@ -29,7 +29,7 @@ struct ImportOptions: ParsableArguments {
   var author: String?
   @Flag(help: "Also overwrite stacks, secrets and configs that exist and differ.")
   var replace = false
-  @Flag(help: "With --replace, also end the backups that the export's stacks lack.")
+  @Flag(help: "With --replace, also end the backups and protections that the export's stacks lack.")
   var prune = false
 
   func validate() throws {
@@ -65,7 +65,7 @@ struct ImportOptions: ParsableArguments {
 
   func importer(of export: OpenedExport, _ client: OperatorClient) throws -> ClusterImport {
     var importer = try ClusterImport(export.content, only: stacks, replaces: replace, client: client)
-    importer.endsBackups = prune
+    importer.prunes = prune
     return importer
   }
 

@@ -22,7 +22,7 @@ struct ImageOptions: ParsableArguments {
     help: "Build the services that have `build` with your Docker; `deploy` sends the images to the nodes.")
   var build = false
 
-  /// Without an answer of the registry, a deploy would keep the earlier build of a tag.
+  /// Without an answer of the registry, a deploy is refused.
   private static let registryPatience = Swift.Duration.seconds(5)
 
   /// A stack with its images pinned.
@@ -42,7 +42,7 @@ struct ImageOptions: ParsableArguments {
     }
   }
 
-  /// Asks the nodes, and through them the registries. An unresolved image is a warning on standard error.
+  /// Asks the nodes, and through them the registries. Warnings go to standard error.
   ///
   /// - Parameter buildable: the services that have `build` and `image`, and were not built.
   func resolve(_ stack: Stack, buildable: [String], _ client: OperatorClient) async throws -> Resolved {
@@ -59,7 +59,7 @@ struct ImageOptions: ParsableArguments {
     guard refusals.isEmpty else {
       throw CommandFailure(.error, "nothing was changed: \(refusals.joined(separator: "\n  "))")
     }
-    for warning in pinning.warnings + platforms.warnings { StandardError.line("tercet: warning: \(warning)") }
+    StandardError.warn(pinning.warnings + platforms.warnings.map { DeployWarning(.taskMayWait, $0) })
     return Resolved(stack: pinning.stack, deployed: pinning.deployed, logins: logins)
   }
 
@@ -117,8 +117,8 @@ struct ImageOptions: ParsableArguments {
       if let login = try await store.login(for: registry) { logins.append(login) }
     }
     if logins.isEmpty {
-      StandardError.line(
-        "tercet: warning: \(store.file) has no login for the stack's registries; run `docker login`")
+      StandardError.warn(
+        .failsVisibly, "\(store.file) has no login for the stack's registries; run `docker login`")
     }
     return logins
   }

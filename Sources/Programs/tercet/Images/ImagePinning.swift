@@ -8,7 +8,7 @@ import Cluster
 struct ImagePinning {
   private(set) var stack: Stack
   private(set) var deployed: Stack?
-  private(set) var warnings: [String] = []
+  private(set) var warnings: [DeployWarning] = []
   private(set) var refusals: [String] = []
   /// The services that have `build` and `image`, and were not built.
   let buildable: [String]
@@ -48,7 +48,9 @@ struct ImagePinning {
   /// Sets the pins of `stack`, and the adopted ones in `deployed` too.
   mutating func pin() {
     if !images.isEmpty, !silentNodes.isEmpty {
-      warn("no answer from node \(silentNodes.joined(separator: ", ")); images are resolved without it")
+      warn(
+        .nodeNotReady,
+        "no answer from node \(silentNodes.joined(separator: ", ")); images are resolved without it")
     }
     for (place, service) in stack.services.enumerated() where !built.contains(service.name) {
       let old = deployedTemplate(of: service)
@@ -85,13 +87,12 @@ struct ImagePinning {
     if let kept = keptBuild(of: image) {
       let own = old?.imagePin ?? kept
       if !foreignBuilds(of: image).contains(where: { own.distinctIDs.contains($0.id) }) {
-        warn("\(cause), so stack \(stack.name) keeps its deployed image; \(remedy)")
+        warn(.imageChoice, "\(cause), so stack \(stack.name) keeps its deployed image; \(remedy)")
       }
       return own
     }
     let result = pin(for: service, old: old)
-    let refusal = "\(cause), and stack \(stack.name) has none of its own; \(remedy)"
-    if result == nil, !refusals.contains(refusal) { refusals.append(refusal) }
+    if result == nil { refuse("\(cause), and stack \(stack.name) has none of its own; \(remedy)") }
     return result
   }
 
@@ -139,11 +140,17 @@ struct ImagePinning {
         "node \(builders.joined(separator: ", ")) has a build of \(image) that is not the registry's"
       guard isLocal(image) else {
         warn(
+          .imageChoice,
           "\(subject), and the registry's is used; `tercet image push \(image)` sends a build to all nodes")
         return ImagePin(digest: digest)
       }
-      warn("\(subject), and that build is used; to use the registry's, run `docker rmi \(image)` there")
+      warn(
+        .imageChoice,
+        "\(subject), and that build is used; to use the registry's, run `docker rmi \(image)` there")
       return local
+    }
+    if nodes.isEmpty, !silentNodes.isEmpty, old != nil {
+      refuse("cannot resolve \(image), because no node answers; \(Self.keepingDeployed)")
     }
     guard let failure = digests[image]?.failure ?? unverified else { return held.isEmpty ? nil : local }
     // The nodes' tags may be older than a deployed digest, which was pulled without its tag.
@@ -153,11 +160,21 @@ struct ImagePinning {
     let mayBePulled =
       held.contains { origin(of: $0.image, named: image) == .unknown } && digests[image]?.isMissing != true
     if usesLocal, !isPulled, !mayBePulled, unverified == nil { return local }
-    let outcome =
-      usesLocal
-      ? "the nodes' own copies are used"
-      : old != nil ? "the deployed build stays" : "each node pulls it for itself, so their builds may differ"
-    warn("cannot resolve \(image) in its registry (\(failure)); \(outcome)")
+    let cause = "cannot resolve \(image) in its registry (\(failure))"
+    if let old, old.digest != nil || isPulled {
+      refuse(
+        "\(cause), so the deployed build may be outdated; deploy again later, or \(Self.keepingDeployed)")
+    } else if isPulled {
+      refuse(
+        "\(cause), so the nodes' copies may be outdated; deploy again later, or pass `--resolve-image never` to "
+          + "run those copies")
+    } else if usesLocal {
+      warn(.imageChoice, "\(cause); the nodes' own copies are used")
+    } else if old != nil {
+      warn(.imageChoice, "\(cause); the deployed build stays, which came from no registry")
+    } else {
+      warn(.taskMayWait, "\(cause); each node pulls it for itself, so their builds may differ")
+    }
     return usesLocal ? local : nil
   }
 
@@ -168,6 +185,7 @@ struct ImagePinning {
     let held = copies(of: image).map(\.image)
     if held.contains(where: { copy in held.contains { !$0.isSameBuild(as: copy) } }) {
       warn(
+        .imageChoice,
         "the nodes have different builds of \(image), and each runs its own; `tercet image push` sends one to all"
       )
     }
@@ -184,7 +202,14 @@ struct ImagePinning {
     deployed?.services[place].template.imagePin = pin
   }
 
-  private mutating func warn(_ text: String) {
-    if !warnings.contains(text) { warnings.append(text) }
+  private static let keepingDeployed = "pass `--resolve-image changed` to keep the deployed build"
+
+  private mutating func warn(_ kind: DeployWarning.Kind, _ text: String) {
+    let warning = DeployWarning(kind, text)
+    if !warnings.contains(warning) { warnings.append(warning) }
+  }
+
+  private mutating func refuse(_ text: String) {
+    if !refusals.contains(text) { refusals.append(text) }
   }
 }

@@ -63,8 +63,8 @@ struct StackBuild {
       let sequel =
         managers.isEmpty ? "deploy with --build again when it works" : "it will copy the image from a manager"
       for (node, failure) in report.failures {
-        StandardError.line(
-          "tercet: warning: node \(node) did not get \(image.name) (\(failure)); \(sequel)"
+        StandardError.warn(
+          .nodeNotReady, "node \(node) did not get \(image.name) (\(failure)); \(sequel)"
         )
       }
       reports.append(report)
@@ -124,7 +124,7 @@ struct StackBuild {
           "nothing was changed: \(name) has `build` and no `image`, and is not built yet; pass --build")
       }
       stack.services[place].template.imagePin = template.imagePin
-      StandardError.line("tercet: warning: \(name) keeps its deployed image; to build it again, pass --build")
+      StandardError.warn(.imageChoice, "\(name) keeps its deployed image; to build it again, pass --build")
     }
   }
 
@@ -155,8 +155,9 @@ struct StackBuild {
       if group.nodes.contains(where: { node in answers.contains { $0.manager.name == node.name } }) {
         targets[architecture] = group
       } else {
-        StandardError.line(
-          "tercet: warning: no \(architecture) node answers, so \(image) is not built for them; "
+        StandardError.warn(
+          .nodeNotReady,
+          "no \(architecture) node answers, so \(image) is not built for them; "
             + "deploy with --build again when one is back")
       }
     }

@@ -58,7 +58,8 @@ struct BindCheck {
       let subject =
         "service \(bind.service) mounts \(bind.path), which does not exist on \(lacking.joined(separator: ", "))"
       guard isNowhere, bind.isOfWorkstation else {
-        result.warnings.append("\(subject); its tasks cannot start there until you create it")
+        result.warnings.append(
+          DeployWarning(.taskMayWait, "\(subject); its tasks cannot start there until you create it"))
         continue
       }
       let message =
@@ -67,7 +68,7 @@ struct BindCheck {
       if haveAllAnswered, !bind.mayAppear {
         result.refusals.append(message)
       } else {
-        result.warnings.append(message)
+        result.warnings.append(DeployWarning(.taskMayWait, message))
       }
     }
     return result

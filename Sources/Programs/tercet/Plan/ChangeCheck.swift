@@ -3,7 +3,7 @@ import Cluster
 
 /// The checks that `plan` and `deploy` make on a change before it is submitted.
 struct ChangeCheck: Equatable {
-  var warnings: [String] = []
+  var warnings: [DeployWarning] = []
   var refusals: [String] = []
 
   /// Prints the warnings.
@@ -14,11 +14,9 @@ struct ChangeCheck: Equatable {
     async throws
   {
     let binds = await BindCheck(from: deployed, to: desired, directory: directory).run(client)
-    for warning in desired.accessWarnings(replacing: deployed) + desired.exportWarnings(replacing: deployed)
-      + binds.warnings
-    {
-      StandardError.line("tercet: warning: \(warning)")
-    }
+    StandardError.warn(
+      desired.accessWarnings(replacing: deployed) + desired.exportWarnings(replacing: deployed)
+        + binds.warnings)
     guard binds.refusals.isEmpty else {
       throw CommandFailure(.error, "nothing was changed: " + binds.refusals.joined(separator: "\n"))
     }

@@ -25,12 +25,14 @@ struct DeployCheck {
     try await checkNetwork()
   }
 
-  /// Refuses to remove services or to end backups without `--prune`: the file may be the wrong one, or incomplete.
+  /// Refuses to remove services, to end backups or to open ports without `--prune`: the file may be the wrong one, or
+  /// incomplete. The managers do the same for the routes' protections, which depend on other stacks too.
   private func checkNothingIsRemoved(from deployed: Stack?) throws {
     // `--prune` permits all of them at once, so the operator has to see all.
     let refusals =
       serviceRefusals(from: deployed)
       + stack.endingBackups(replacing: deployed).map { "\($0.forecast); to end them, pass --prune" }
+      + stack.openedPorts(replacing: deployed).map { "\($0); to open it, pass --prune" }
     guard !refusals.isEmpty else { return }
     throw CommandFailure(.error, "nothing was changed: " + refusals.joined(separator: "\n"))
   }
@@ -62,7 +64,7 @@ struct DeployCheck {
     guard refusal != nil || stack.services.count > 1 else { return }
     if try await network.isActive() { return }
     if let refusal { throw CommandFailure(.error, "nothing was changed: \(refusal)") }
-    StandardError.line(
-      "tercet: warning: services find each other by name on the same node only; run `tercet network enable`")
+    StandardError.warn(
+      .narrowerReach, "services find each other by name on the same node only; run `tercet network enable`")
   }
 }

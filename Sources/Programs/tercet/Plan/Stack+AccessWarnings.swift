@@ -2,27 +2,51 @@ import Cluster
 
 extension Stack {
   /// Names the changes of who can reach a port or a database, and of a database's redundancy.
-  func accessWarnings(replacing deployed: Stack?) -> [String] {
-    let ports = keepingAssignedPorts(of: deployed?.services ?? []).services.flatMap { service in
-      service.portWarnings(replacing: deployed?.services.first { $0.name == service.name })
-    }
-    return ports
-      + databases.flatMap { database in
-        database.warnings(replacing: deployed?.databases.first { $0.name == database.name })
+  func accessWarnings(replacing deployed: Stack?) -> [DeployWarning] {
+    let ports = portChanges(replacing: deployed).compactMap { change in
+      change.address.map {
+        DeployWarning(
+          .narrowerReach,
+          "\(change.subject), and is now bound only to \($0); to open it on all, remove the address from `ports`"
+        )
       }
+    }
+    let changed = databases.flatMap { database in
+      database.warnings(replacing: deployed?.databases.first { $0.name == database.name })
+    }
+    return ports + changed.map { DeployWarning(.asWritten, $0) }
+  }
+
+  /// Names the ports that would lose their address, as they do if an override file is left out.
+  func openedPorts(replacing deployed: Stack?) -> [String] {
+    portChanges(replacing: deployed).filter { $0.address == nil }.map {
+      "\($0.subject), and would open on all addresses"
+    }
+  }
+
+  private func portChanges(replacing deployed: Stack?) -> [AddressChange] {
+    keepingAssignedPorts(of: deployed?.services ?? []).services.flatMap { service in
+      service.portChanges(replacing: deployed?.services.first { $0.name == service.name })
+    }
   }
 }
 
+private struct AddressChange {
+  /// Names the port and its former address.
+  let subject: String
+  /// Nil for all addresses.
+  let address: String?
+}
+
 extension Service {
-  fileprivate func portWarnings(replacing old: Service?) -> [String] {
+  fileprivate func portChanges(replacing old: Service?) -> [AddressChange] {
     template.ports.compactMap { port in
       guard let before = old?.template.ports.first(where: port.isSameListener), before.address != port.address
       else { return nil }
-      let subject =
-        "service \(name): port \(port.published)/\(port.transport) was open on \(before.address ?? "all addresses")"
-      guard let address = port.address else { return "\(subject), and now opens on all addresses" }
-      return
-        "\(subject), and is now bound only to \(address); to open it on all, remove the address from `ports`"
+      let former = before.address ?? "all addresses"
+      return AddressChange(
+        subject: "service \(name): port \(port.published)/\(port.transport) was open on \(former)",
+        address: port.address)
     }
   }
 }

@@ -1,25 +1,21 @@
 import APIDocuments
 import Cluster
-import StandardStreams
+import StackFile
 
 extension Stack {
   /// The stack as this cluster's network can run it. Warnings go to standard error.
   func fitted(to network: NetworkLookup) async throws -> Stack {
-    if hasInternalNetworks, try await !network.isActive() {
-      StandardError.line(
-        "warning: containers on `internal` networks reach the outside; "
-          + "run `tercet network enable`, then `tercet network join`")
-    }
     let onHosts = withUDPOnHosts
     guard onHosts != self || services.contains(where: { !$0.template.nameServers.isEmpty }) else {
       return self
     }
     if let range = try await network.status().flatMap({ IPPrefix(ipv4Network: $0.range) }) {
-      for warning in nameServerWarnings(range: range) { StandardError.line("warning: \(warning)") }
+      for warning in nameServerWarnings(range: range) { StandardError.warn(.failsVisibly, warning) }
     }
     guard onHosts != self, try await !network.isActive() else { return self }
-    StandardError.line(
-      "warning: UDP ports are published only on the nodes that run a task; "
+    StandardError.warn(
+      .narrowerReach,
+      "UDP ports are published only on the nodes that run a task; "
         + "run `tercet network enable` and deploy again")
     return onHosts
   }
@@ -31,5 +27,26 @@ extension Stack {
           + "do not leave the cluster; name another server, or give the cluster network another `--range`"
       }
     }
+  }
+}
+
+extension StackFile.Contents {
+  /// Refuses networks whose protection this cluster's network cannot give.
+  func checkNetworks(in network: NetworkLookup) async throws {
+    if stack.hasInternalNetworks, try await !network.isActive() {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: containers on `internal` networks would reach the outside; "
+          + "run `tercet network enable` first, or remove `internal`")
+    }
+    // Without the cluster network, no traffic of a stack's network leaves its node.
+    guard !encryptedNetworks.isEmpty, let status = try await network.status(), status.encryption != .on else {
+      return
+    }
+    throw CommandFailure(
+      .error,
+      "nothing was changed: network \(encryptedNetworks.joined(separator: ", ")) asks for encryption, and the "
+        + "cluster network has none; run `tercet network encrypt` first, or remove `encrypted` from `driver_opts`"
+    )
   }
 }

@@ -4,12 +4,13 @@ import Cluster
 
 extension Stack {
   /// Names what the stack needs from the nodes, and they lack.
-  func warnings(onNodesOf client: OperatorClient) async -> [String] {
+  func warnings(onNodesOf client: OperatorClient) async -> [DeployWarning] {
     guard ingress != nil || !ProgramNeed.all(of: self, inZone: nil).isEmpty,
       let list = try? await client.nodes()
     else { return [] }
     let link = ingressWarning(among: list.nodes.filter(\.runsContainers).map(\.address))
-    return await programWarnings(list, client) + (link.map { [$0] } ?? [])
+    let programs = await programWarnings(list, client).map { DeployWarning(.nodeNotReady, $0) }
+    return programs + (link.map { [DeployWarning(.limitedFailover, $0)] } ?? [])
   }
 
   /// A rented server can configure any address, and then looks healthy while its provider sends it nothing. Nodes with

@@ -65,9 +65,9 @@ struct StackArgument: ParsableArguments {
     do throws(StackFileError) {
       let (contents, warnings) = try StackFile.parse(
         sources, stackName: name, profiles: profiles, variables: options, readsBuilds: withBuilds)
-      for warning in warnings { StandardError.line(warning.description) }
+      StandardError.warn(warnings)
       if withBuilds, contents.builds.isEmpty {
-        StandardError.line("tercet: warning: --build has no effect, because no service has `build`")
+        StandardError.warn(.withoutEffect, "--build has no effect, because no service has `build`")
       }
       return contents
     } catch {
@@ -96,8 +96,8 @@ struct StackArgument: ParsableArguments {
         let found = directories.map { URL(fileURLWithPath: path, relativeTo: $0).standardizedFileURL.path }
           .filter(FileManager.default.fileExists(atPath:))
         if Set(found).count > 1 {
-          StandardError.line(
-            "\(file.name): warning: `\(path)` is read from \(found[0]), as by Docker, not \(found[1])")
+          StandardError.warn(
+            .asInSwarm, "\(file.name): `\(path)` is read from \(found[0]), as by Docker, not \(found[1])")
         }
         return found.first.flatMap { InputFile.start(of: $0) }
       }, directory: first.directory?.path)

@@ -17,12 +17,17 @@ struct SwarmCluster: SwarmGateway {
   func barrier() async throws(GatewayError) { try await runtime.barrier() }
 
   func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> (
-    outcome: Outcome, warnings: [String]
+    outcome: Outcome, warnings: [DeployWarning]
   ) {
     let review = RouteReview(of: intent, origin: origin, in: await runtime.view())
     if let reason = review.refusal { return (.refused(reason: reason), []) }
+    if let opening = review.unrequestedOpening {
+      let remedy =
+        "if that is intended, use `docker service update` with `--label-rm`, or `tercet deploy --prune`"
+      return (.refused(reason: "\(opening); \(remedy)"), [])
+    }
     let applied = try await runtime.submit(intent, request: .random(), origin: origin)
-    return (applied.outcome, review.faults + review.warnings)
+    return (applied.outcome, review.openingWarnings + review.faults + review.warnings)
   }
 
   func endedTasks(on node: String) async throws -> [EndedTask] {
