@@ -12,6 +12,7 @@ def walk():
     print(done.stdout)
     assert done.returncode == 0, done.stderr
     assert done.stdout.count(" s  ok: ") >= 15
+    assert "warning" not in (done.stdout + done.stderr).lower()
     assert "The cluster is running" in done.stdout
     return done.stdout.count("           $ ")
 

@@ -185,6 +185,7 @@ def run_with_directory(machines, lines):
         own = re.sub(r"s3://\S+ --endpoint \S+", "/var/backups/tercet", line)
         output = machines.command(f"export TERCET_REPOSITORY_PASSPHRASE='the passphrase of the cluster'; {own}")
         print(f"$ {line}\n{output}")
+        check("warning:" not in output, "the command prints no warning")
     return output
 
 
@@ -253,7 +254,9 @@ def test_tutorial(empty):
         nonlocal seconds
         for line in lines:
             began = time.monotonic()
-            print(f"$ {line}\n{empty.command(line)}")
+            output = empty.command(line)
+            print(f"$ {line}\n{output}")
+            check("warning:" not in output, "the command prints no warning")
             seconds += time.monotonic() - began
 
     follow(first)

@@ -58,6 +58,10 @@ def program(name: str) -> str:
 
 def run(*arguments: str, exit_codes: tuple[int, ...] = (0,)) -> str:
     """Runs deploy/lab and returns its standard output."""
+    return complete(arguments, exit_codes).stdout
+
+
+def complete(arguments: tuple[str, ...], exit_codes: tuple[int, ...]) -> subprocess.CompletedProcess[str]:
     command = f"deploy/lab {' '.join(arguments)}"
     try:
         result = subprocess.run(
@@ -67,12 +71,15 @@ def run(*arguments: str, exit_codes: tuple[int, ...] = (0,)) -> str:
         raise Failure(f"'{command}' did not end within {error.timeout:.0f} s") from error
     if result.returncode not in exit_codes:
         raise Failure(f"'{command}' ended with {result.returncode}:\n{result.stdout}{result.stderr}")
-    return result.stdout
+    return result
 
 
-def show(*arguments: str) -> None:
+def show(*arguments: str) -> str:
+    """Prints the command and its standard output, and returns its standard error."""
     print(f"           $ deploy/lab {' '.join(arguments)}", flush=True)
-    print(textwrap.indent(run(*arguments), " " * 11), end="", flush=True)
+    result = complete(arguments, (0,))
+    print(textwrap.indent(result.stdout, " " * 11), end="", flush=True)
+    return result.stderr
 
 
 def tercet(*arguments: str, exit_codes: tuple[int, ...] = (0,)) -> str:

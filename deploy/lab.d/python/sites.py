@@ -17,5 +17,6 @@ class Plone(Flavour):
 
     def create(self, resources):
         os.environ["TERCET_LAB_TOLERANCE"] = self.tolerance
-        stack.start()
+        warnings = stack.start()
+        assert not warnings, f"the quickstart's deploy warns: {warnings}"
         walkthrough.wait_until_served()

@@ -29,12 +29,13 @@ def ingress_address() -> str:
     return lab.host(80)
 
 
-def start(overrides: Sequence[str] = ()) -> None:
-    """Starts whatever does not run yet. From then on this process is a visitor in zone c."""
+def start(overrides: Sequence[str] = ()) -> list[str]:
+    """Starts whatever does not run yet, and returns the deploy's warnings. This process is then a visitor in zone c."""
     prepare()
     step("The stack (the first backend to start creates the site)")
-    deploy(overrides)
+    warnings = deploy(overrides)
     wait_until_healthy()
+    return warnings
 
 
 def prepare(build: Callable[[str], None] | None = None) -> None:
@@ -55,9 +56,15 @@ def prepare(build: Callable[[str], None] | None = None) -> None:
     load_settings()
 
 
-def deploy(overrides: Sequence[str] = ()) -> None:
+def deploy(overrides: Sequence[str] = ()) -> list[str]:
+    """Shows the deploy's warnings, and returns them."""
     files = [os.path.relpath(EXAMPLE / name) for name in ("stack.yml", "lab.yml", *overrides)]
-    lab.show("exec", "c", "tercet", "deploy", *(word for file in files for word in ("-c", file)), "plone")
+    options = [word for file in files for word in ("-c", file)]
+    errors = lab.show("exec", "c", "tercet", "deploy", *options, "plone")
+    warnings = [line for line in errors.splitlines() if "warning: " in line]
+    for line in warnings:
+        print(" " * 11 + line, flush=True)
+    return warnings
 
 
 def create_settings() -> None:
