@@ -68,6 +68,8 @@ public enum StackFile {
     public var insertedValues = InsertedValues()
     /// The keys of the networks that ask for encryption, which only the whole cluster network can have.
     public var encryptedNetworks: [String] = []
+    /// The services that Traefik's Docker provider serves only if the cluster has a single node for containers.
+    public var servicesHiddenFromTraefik: [String] = []
   }
 
   /// Reads a stack from one or more files. Each overrides those before it, by Docker's rules: see `Merging`.

@@ -72,10 +72,11 @@ struct StackReader {
       definitions: surroundings.volumes, databaseNames: (record["x-databases"]?.fields() ?? []).map(\.key),
       databases: stack.databases
     ).read()
+    var hidden: [String] = []
     for service in services {
       BackupReader.checkLabel(of: service.field, in: stack)
       MonitoringLabelCheck.check(service.value, at: service.field)
-      TraefikCheck.check(service.value, at: service.field, secrets: surroundings.secrets)
+      hidden += TraefikCheck.check(service.value, at: service.field, in: stack, secrets: surroundings.secrets)
     }
     stack.secrets = surroundings.secrets.definitions
     stack.certificates = certificates.read(secrets, services: stack.services)
@@ -94,6 +95,7 @@ struct StackReader {
       readsBuilds
       ? BuildReader.read(fields, in: root, of: stack, secrets: secrets, dependencies: dependencies)
       : BuildReader.skip(fields, of: stack)
+    contents.servicesHiddenFromTraefik = hidden
     contents.encryptedNetworks = surroundings.networks.encryptedKeys
     return contents
   }

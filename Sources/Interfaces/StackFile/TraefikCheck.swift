@@ -2,7 +2,10 @@ internal import Cluster
 
 /// Warns about Traefik's settings that are limited to a single machine.
 enum TraefikCheck {
-  static func check(_ service: Service, at field: Field, secrets: SecretDefinitions) {
+  /// - Returns: the services whose containers this Traefik would miss in a cluster with several nodes.
+  static func check(_ service: Service, at field: Field, in stack: Stack, secrets: SecretDefinitions)
+    -> [String]
+  {
     let template = service.template
     let words = (template.entrypoint ?? []) + (template.command ?? [])
     // `--certificatesresolvers.NAME.acme.KEY=VALUE`, or TRAEFIK_CERTIFICATESRESOLVERS_NAME_ACME_KEY.
@@ -13,8 +16,20 @@ enum TraefikCheck {
     let switches = [".docker", ".swarm", ".swarmmode"]
     let enabled = settings.filter { $0.value != "false" || !switches.contains(where: $0.name.hasSuffix) }.map(
       \.name)
-    checkProvider(options: enabled, files: configurationFiles(of: template, secrets), at: field)
+    let isLocal = checkProvider(options: enabled, files: configurationFiles(of: template, secrets), at: field)
     checkACME(of: service, options: settings.map(\.name), at: field)
+    guard isLocal else { return [] }
+    return stack.services.filter { other in
+      let isBackend = other.template.labels.contains { $0.name.lowercased().hasPrefix("traefik.http.") }
+      return isBackend && other.name != service.name && !runs(other, beside: service)
+    }.map(\.name)
+  }
+
+  /// Whether each of Traefik's nodes has a task of the backend. A common label or zone may mean one node.
+  private static func runs(_ backend: Service, beside traefik: Service) -> Bool {
+    let common = backend.placement.constraints.filter(traefik.placement.constraints.contains)
+    if backend.mode == .global, common == backend.placement.constraints { return true }
+    return common.contains { $0.isEqual && ![.role, .operatingSystem, .architecture].contains($0.attribute) }
   }
 
   /// The lines of each mounted secret or config that has the name of Traefik's static configuration, without comments.
@@ -33,7 +48,8 @@ enum TraefikCheck {
   }
 
   /// The Docker provider asks one engine for its containers.
-  private static func checkProvider(options: [String], files: [[String]], at field: Field) {
+  /// - Returns: whether Traefik uses only its Docker provider.
+  private static func checkProvider(options: [String], files: [[String]], at field: Field) -> Bool {
     let providers = options.compactMap { option in
       ["--providers.", "traefik.providers."].first(where: option.hasPrefix).map { option.dropFirst($0.count) }
     }
@@ -46,7 +62,7 @@ enum TraefikCheck {
       || lines.contains {
         $0.hasPrefix("swarm:") || ["[providers.swarm]", "swarmmode:true", "swarmmode=true"].contains($0)
       }
-    guard usesDocker, !usesSwarm else { return }
+    guard usesDocker, !usesSwarm else { return false }
     field.keyElement.warning(
       .limitedFailover,
       "Traefik's Docker provider sees only the containers of its own node, and answers 404 for tasks on other nodes",
@@ -54,6 +70,7 @@ enum TraefikCheck {
         "use the Swarm provider (`--providers.swarm`, or `--providers.docker.swarmmode` in Traefik 2) with "
         + "the labels under `deploy.labels`, or replace Traefik with routes (`tercet.route`); see swarm-api.md "
         + "and routes.md in the manual")
+    return true
   }
 
   /// Traefik's replicas share no ACME state.

@@ -127,6 +127,20 @@ struct RefusalTests {
     #expect(contents.encryptedNetworks == ["n"] && found.map(\.path) == ["networks.o.driver_opts.mtu"])
   }
 
+  @Test(
+    "Traefik's Docker provider needs its backends on its own node",
+    arguments: [
+      ("", ["web"]), ("placement: {constraints: [node.role == manager]}", ["web"]), ("mode: global", []),
+      ("placement: {constraints: [node.hostname == a]}", []),
+    ])
+  func dockerProvider(deploy: String, hidden: [String]) throws {
+    let traefik = "  proxy: {image: traefik, command: [--providers.docker], deploy: {\(deploy)}}"
+    let text = file("labels: [traefik.http.routers.r.rule=x]\ndeploy: {\(deploy)}", rest: traefik)
+    let source = StackFile.Source(bytes: Array(text.utf8), fileName: "shop.yml")
+    let contents = try StackFile.parse([source], stackName: "shop", readsBuilds: false).0
+    #expect(contents.servicesHiddenFromTraefik == hidden)
+  }
+
   @Test("equal warnings are one line that names all their places, and so are all unset variables")
   func equalWarnings() {
     let text = """

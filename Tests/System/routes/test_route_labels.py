@@ -103,6 +103,22 @@ def test_protection_without_effect(case):
         tercet("remove", "--yes", "moved")
 
 
+def test_settings_that_depend_on_the_cluster():
+    """`plan` refuses Traefik's Docker provider on two nodes, and accepts `encrypted` on an encrypted cluster."""
+    web = {"image": "example/shop:1", "labels": {"traefik.http.routers.web.rule": "Host(`a.test`)"}}
+    services = {"web": web, "proxy": {"image": "example/shop:1", "command": ["--providers.docker"]}}
+    refused("node.hostname == NODE", "plan", "-c", stack_file(json.dumps({"services": services})), "proxied")
+    networks = {"default": {"driver_opts": {"encrypted": ""}}}
+    plan = "plan", "-c", stack_file(json.dumps({"services": {"web": web}, "networks": networks})), "sealed"
+    code, output = tercet(*plan)
+    check(code == 2 and "warning" not in output, f"the option holds: {output}")
+    lab.tercet("network", "encrypt", "--off")
+    try:
+        refused("tercet network encrypt", *plan)
+    finally:
+        lab.tercet("network", "encrypt")
+
+
 def test_dropped_protection():
     """No deploy, import or rollback opens a protected site without `--prune`."""
     host, export = "draft.test", str(new_path("export"))

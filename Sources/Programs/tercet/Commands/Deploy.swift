@@ -44,6 +44,7 @@ struct Deploy: ClusterCommand {
     try await client.requireLevel(for: contents.stack)
     let network = NetworkLookup(client)
     try await contents.checkNetworks(in: network)
+    try await contents.checkTraefik(onNodesOf: client)
     let stack = try await contents.stack.fitted(to: network)
     try await DeployCheck(
       stack: stack, inactiveServices: contents.inactiveServices, directory: file.directory, prunes: prune,

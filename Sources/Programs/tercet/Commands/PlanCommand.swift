@@ -32,6 +32,7 @@ struct PlanCommand: ClusterCommand {
     try await client.requireLevel(for: contents.stack)
     let network = NetworkLookup(client)
     try await contents.checkNetworks(in: network)
+    try await contents.checkTraefik(onNodesOf: client)
     let stack = try await contents.stack.fitted(to: network)
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).planned()

@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import Cluster
+import StackFile
 
 extension Stack {
   /// Names what the stack needs from the nodes, and they lack.
@@ -47,5 +48,19 @@ extension Stack {
       }
       return await group.reduce([String](), +).sorted()
     }
+  }
+}
+
+extension StackFile.Contents {
+  /// Refuses a Traefik that would answer 404 whenever a backend's task is on another node.
+  func checkTraefik(onNodesOf client: OperatorClient) async throws {
+    guard !servicesHiddenFromTraefik.isEmpty,
+      try await client.nodes().nodes.count(where: \.runsContainers) > 1
+    else { return }
+    throw CommandFailure(
+      .error,
+      "nothing was changed: Traefik's Docker provider would not find the tasks of "
+        + "\(servicesHiddenFromTraefik.joined(separator: ", ")) on other nodes; use its Swarm provider, or give "
+        + "Traefik and those services the same constraint `node.hostname == NODE`")
   }
 }
