@@ -64,7 +64,7 @@ final class VolumeSeederTests: Sendable {
     #expect(try shell("echo root/*") == "root/seed-1 root/seed-1.done root/volume")
   }
 
-  @Test("launches at the same time all see the whole of one image's files", arguments: 1...5)
+  @Test("launches at the same time all see the whole of one image's files", .long, arguments: 1...5)
   func atOnce(round: Int) async throws {
     let seen = try await withThrowingTaskGroup(of: String?.self) { group in
       for image in ["1", "2", "uploads", "1", "2"] {

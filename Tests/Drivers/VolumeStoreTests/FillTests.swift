@@ -106,7 +106,7 @@ struct FillTests {
         while node.outcome(of: step) == nil {
           step = node.fillStep("t", isLast: isLast)
           await node.begin(step)
-          patience += .milliseconds(15)
+          patience += max(.milliseconds(15), patience / 4)
           try await Task.sleep(for: patience)
         }
         #expect(
