@@ -45,7 +45,7 @@ class Site:
         }
         database = {"zones": ["a", "b"], "service": "db", "password": "secret", "port": self.port}
         # No node has an address in this network.
-        database["clients"] = ["192.0.2.0/24"]
+        database["clients"] = ["172.31.255.0/24"]
         if self.repository:
             database["backup"] = {"repository": str(self.repository), "schedule": "@yearly", "drill": "never"}
         content = {
