@@ -170,7 +170,7 @@ def measure_speed(megabytes: int, rounds: int) -> None:
                     show_memory(zone, "after these writes")
 
 
-def measure_fault(fault: str, repair: str) -> None:
+def measure_fault(fault: str, repair: str, rounds: int) -> None:
     """Both zones write, and the primary's is lost. Fails if a file is lost, or the other zone gets an error."""
     lost = primary()
     kept = lab.other(lost)
@@ -181,8 +181,8 @@ def measure_fault(fault: str, repair: str) -> None:
         # The last line may be incomplete.
         return [json.loads(line) for line in logs[zone].read_text().split("\n")[:-1]]
 
-    def wait_for_writes(zone: str) -> None:
-        goal = len(results(zone)) + 100
+    def wait_for_writes(zone: str, after: int) -> None:
+        goal = after + 20 * rounds
         within(120, f"zone {zone} writes", lambda: len(results(zone)) >= goal, interval=0.2)
 
     writers = []
@@ -192,9 +192,9 @@ def measure_fault(fault: str, repair: str) -> None:
             words = [lab.SCRIPT, "exec", zone, "docker", *command]
             writers.append(subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.DEVNULL))
     for zone in lab.DATA_ZONES:
-        wait_for_writes(zone)
+        wait_for_writes(zone, after=0)
     lab.run(fault, lost)
-    wait_for_writes(kept)
+    wait_for_writes(kept, after=len(results(kept)))
     client(kept, "store", 0, [stop])
     lab.run(repair, lost)
     for writer in writers:
@@ -217,25 +217,24 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         prog="deploy/bench/shared-volumes", description=f"{__doc__} Needs root and 'deploy/install database juicefs'."
     )
-    parser.add_argument("--only", choices=MEASUREMENTS, help="one measurement (default: all)")
+    parser.add_argument("--only", nargs="+", choices=MEASUREMENTS, default=MEASUREMENTS, help="(default: all)")
     parser.add_argument("--megabytes", type=int, default=50, help="the size of a large file (default: 50)")
-    parser.add_argument("--rounds", type=int, default=5, help="each has one large file and 40 small ones (default: 5)")
+    parser.add_argument("--rounds", type=int, default=5, help="large files; scales the small ones too (default: 5)")
     parser.add_argument("--seconds", type=int, default=120, help="the time at rest (default: 120)")
     arguments = parser.parse_args()
     if min(arguments.rounds, arguments.seconds) < 1 or not 1 <= arguments.megabytes <= 250:
         parser.error("--rounds and --seconds must be at least 1, and --megabytes from 1 to 250")
-    chosen = [arguments.only] if arguments.only else MEASUREMENTS
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     cluster.check_lab_is_unused()
     try:
         start()
-        if "rest" in chosen:
+        if "rest" in arguments.only:
             measure_rest(arguments.seconds)
-        if "speed" in chosen:
+        if "speed" in arguments.only:
             measure_speed(arguments.megabytes, arguments.rounds)
-        if "faults" in chosen:
-            measure_fault("crash", "boot")
-            measure_fault("cut", "heal")
+        if "faults" in arguments.only:
+            measure_fault("crash", "boot", arguments.rounds)
+            measure_fault("cut", "heal", arguments.rounds)
     finally:
         lab.run("down")
 
