@@ -58,7 +58,7 @@ actor ClientSession {
   /// Serves the client until it leaves or the task is cancelled.
   func run() async {
     // Each error means that the client has left or that the relay stops, so nobody is there to be told.
-    try? await client.closingWhenCancelled {
+    try? await withTaskCancellationHandler {
       guard try await greet() else { return }
       while let request = try await readRequest() {
         let wait = health.beginWait()
@@ -66,6 +66,8 @@ actor ClientSession {
         let answer = try await answer(request)
         await client.send(statements.present(answer, to: request))
       }
+    } onCancel: {
+      client.cancel()
     }
     await client.close(because: "the session has ended")
     if case .inTransaction(let connection, _) = state { await pool.release(connection) }

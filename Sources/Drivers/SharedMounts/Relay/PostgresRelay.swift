@@ -36,6 +36,7 @@ package final class PostgresRelay: Sendable {
   /// Each session's `application_name` is this prefix and the relay's `id`.
   static let applicationPrefix = "tercet-mount-"
   private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
+  private static let executor = EventLoopTaskExecutor(loop)
 
   /// The directory of the socket.
   package let directory: String
@@ -81,7 +82,7 @@ package final class PostgresRelay: Sendable {
         cleanupExistingSocketFile: true
       )
       .get()
-    let sessions = Task { [pool, tokens, health] in
+    let sessions = Task(executorPreference: Self.executor) { [pool, tokens, health] in
       await withDiscardingTaskGroup { group in
         for await client in clients {
           group.addTask {

@@ -1,7 +1,7 @@
 import NIOCore
 
 /// Reads and writes Postgres messages on a channel, for one task at a time. Like all of the relay's actors it runs on
-/// the relay's event loop, so a request never changes threads.
+/// the relay's event loop.
 actor PostgresSocket {
   private final class Reader: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
@@ -63,17 +63,9 @@ actor PostgresSocket {
     waiter.take()?.continuation.resume()
   }
 
-  /// Runs `body`, which cancellation ends by closing the socket.
-  nonisolated(nonsending) func closingWhenCancelled<Value>(
-    _ body: nonisolated(nonsending) () async throws -> Value
-  )
-    async rethrows -> Value
-  {
-    try await withTaskCancellationHandler {
-      try await body()
-    } onCancel: {
-      channel.eventLoop.execute { self.assumeIsolated { $0.close(because: "cancelled") } }
-    }
+  /// Closes it from any thread, which ends a read that waits.
+  nonisolated func cancel() {
+    channel.eventLoop.execute { self.assumeIsolated { $0.close(because: "cancelled") } }
   }
 
   /// Sends one of the messages that begin a connection, which have no type.

@@ -56,9 +56,11 @@ actor ServerConnection {
     await socket.send(begin + preamble + request.dropFirst(begin.count))
     var answer: Answer
     do {
-      answer = try await socket.closingWhenCancelled {
+      answer = try await withTaskCancellationHandler {
         if !begin.isEmpty { _ = try await readAnswer().rows() }
         return try await readAnswer()
+      } onCancel: {
+        socket.cancel()
       }
     } catch {
       await socket.close(because: "\(error)")

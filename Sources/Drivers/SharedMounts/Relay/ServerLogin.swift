@@ -53,7 +53,11 @@ actor ServerLogin {
       }
       defer { timer.cancel() }
       do {
-        return try await socket.closingWhenCancelled { try await logIn(on: socket) }
+        return try await withTaskCancellationHandler {
+          try await logIn(on: socket)
+        } onCancel: {
+          socket.cancel()
+        }
       } catch {
         await socket.close(because: "\(error)")
         throw error
