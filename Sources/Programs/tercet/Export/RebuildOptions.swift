@@ -59,7 +59,7 @@ struct RebuildOptions: ParsableArguments {
       do throws(StackFileError) {
         let (builds, warnings) = try StackFile.parseBuilds(
           sources, of: stack, variables: options.withImplicitFile(beside: own[0]))
-        for warning in warnings { StandardError.line(warning.description) }
+        StandardError.warn(warnings)
         contents[stack.name] = builds
       } catch {
         throw CommandFailure(
