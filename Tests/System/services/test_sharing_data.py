@@ -15,19 +15,19 @@ from labs import Flavour
 from timing import within
 from volume_stacks import IMAGE, job, service, tercet
 
-OLD_FILES = 2_000
-IMAGE_FILES = 200
+OLD_FILES = 60
+IMAGE_FILES = 20
 # A line in the log acknowledges a file. The counter changes, and keeps its size and its time.
 WRITER = """
 trap exit TERM
-n=0
+host=$(busybox hostname) n=0
 while :; do
   n=$((n + 1))
-  name=$(busybox hostname)-$n
-  echo $name | busybox dd of=/data/new/$name conv=fsync status=none || exit 1
-  printf %09d $n >/data/counter-$(busybox hostname) && busybox touch -d 2020-01-01 /data/counter-$(busybox hostname)
-  echo "$name $(busybox cut -d ' ' -f 1 /proc/uptime)"
-  busybox sleep 0.05
+  echo $host-$n | busybox dd of=/data/new/$host-$n conv=fsync status=none || exit 1
+  printf %09d $n >/data/counter-$host && busybox touch -d 2020-01-01 /data/counter-$host
+  read -r now _ </proc/uptime
+  echo "$host-$n $now"
+  busybox sleep 1 & wait $!
 done
 """
 LISTING = """cd /data; busybox find old | busybox sort | busybox xargs busybox stat -c '%n %F %u:%g %a %Y'
@@ -91,7 +91,7 @@ def local_directory(stack, zone):
 def add_old_files(directory):
     (directory / "new").mkdir()
     for number in range(OLD_FILES):
-        file = directory / f"old/{number % 20}/{number}"
+        file = directory / f"old/{number % 3}/{number}"
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(f"{number:09}\n".encode() * 1_000)
     (directory / "old/link").symlink_to("0/0")

@@ -44,10 +44,15 @@ struct VolumeFill: Sendable {
       source: directory, name: storage.source, incoming: target.incoming, room: room, workspace: workspace)
     try await pass.waitForEarlierPrograms()
     let inode = try await ownIncoming(present, for: pass)
+    var previous: Swift.Duration?
     for number in 1...(job.isLast ? 1 : Self.mostPasses) {
       let began = ContinuousClock.now
       try await pass.run(named: job.isLast ? "last pass" : "pass \(number)", isLast: job.isLast)
-      if .now - began < Self.shortPass { break }
+      let length = ContinuousClock.now - began
+      if length < Self.shortPass { break }
+      // If the services write faster than a pass copies, every further pass leaves more for the stop.
+      if let previous, length >= previous { break }
+      previous = length
     }
     guard job.isLast,
       let writer = try await workspace.host.containers(using: storage, at: directory.path, writing: true)
