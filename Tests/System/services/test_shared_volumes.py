@@ -182,7 +182,7 @@ def test_failed_mount_is_restarted(signal):
 
 @pytest.mark.lab(WithSharedVolume(), reusable=False)
 def test_worker():
-    """A worker mounts the volume, and drains while its mount waits for the database."""
+    """A worker mounts the volume, and its drain outlasts a database that does not answer."""
     lab.run("worker", "d", "a")
     lab.run("exec", "d", str(lab.EXAMPLES / "shop/build-image"))
     deploy(replicas=3)
@@ -195,8 +195,23 @@ def test_worker():
     frozen = primary()
     lab.run("postgres", frozen, "freeze")
     lab.tercet("node", "drain", "d", "--detach")
+    within(60, "the worker's mount waits", lambda: "d (waiting)" in lab.tercet("volume", "ls"), interval=1)
+    check(writers("d"), "its task stays until a replacement can start")
+    lab.run("postgres", frozen, "thaw")
     within(180, "the worker has no container", lambda: not writers("d"), interval=1)
     within(60, "and no mount", lambda: "fuse.juicefs" not in lab.run("exec", "d", "cat", "/proc/mounts"), interval=1)
-    lab.run("postgres", frozen, "thaw")
     tercet("db", "resume", "files")
     wait_for_write("b", writers("b")[0])
+
+
+@pytest.mark.lab(WithSharedVolume(), reusable=False)
+def test_stop_without_database():
+    """A task that waits for its mount cannot be killed, so its stop ends the mount."""
+    frozen = primary()
+    zone = lab.other(frozen)
+    wait_for_write(zone, writers(zone)[0])
+    tercet("db", "pause", "files")
+    lab.run("postgres", frozen, "freeze")
+    within(60, "the mounts wait", lambda: f"{zone} (waiting)" in lab.tercet("volume", "ls"), interval=1)
+    lab.tercet("scale", "files/writer=0", "--detach")
+    within(120, "the zone has no container", lambda: not writers(zone), interval=1)
