@@ -38,7 +38,9 @@ extension RealServers {
         let next = FileStore.example(generation: 2)
         try await node.succeed(configure, as: site.with(next))
         #expect(throws: PostgresError.self) { try stale.files }
-        for store in [uploads, media] { expectFailure(saying: rejectedByRule) { try node.mount(store) } }
+        expectFailure(saying: rejectedByRule) { try node.mount(uploads) }
+        // No rule names the other store now, and its login is dropped.
+        expectFailure(saying: "password authentication failed") { try node.mount(media) }
         let current = try node.mount(next)
         try current.add(file: "two")
         #expect(try current.files == ["one", "two"])
