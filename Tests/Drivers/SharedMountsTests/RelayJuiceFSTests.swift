@@ -145,11 +145,12 @@ struct RelayJuiceFSTests {
 
       var absences: [Int64: Int] = [:]
       let nextTransaction = "SELECT pg_snapshot_xmax(pg_current_snapshot())"
-      try await eventually("nothing is committed during an hour's rounds") {
+      try await eventually("nothing is committed while both mounts live") {
         let before = try await database.sql(nextTransaction)
-        for _ in 0..<JuiceFS.roundsUntilDeletion { try await survivor.juicefs.cleanUp(absences: &absences) }
+        for _ in 0..<JuiceFS.roundsUntilUnlock { try await survivor.juicefs.cleanUp(absences: &absences) }
         return try await database.sql(nextTransaction) == before
       }
+      #expect(absences.isEmpty)
       #expect(try await database.sql(held) == "1|1|1|0")
 
       doomed.task.cancel()
@@ -164,7 +165,10 @@ struct RelayJuiceFSTests {
       #expect(try await database.sql(held) == "0|0|1|0")
       try await python(
         "fcntl.flock(open(sys.argv[1] + '/whole'), fcntl.LOCK_EX | fcntl.LOCK_NB)", survivor.path)
-      for _ in 0..<JuiceFS.roundsUntilDeletion { try await survivor.juicefs.cleanUp(absences: &absences) }
+      absences = absences.mapValues { _ in JuiceFS.roundsUntilDeletion - 2 }
+      try await survivor.juicefs.cleanUp(absences: &absences)
+      #expect(try await database.sql("SELECT \(counts[2])") == "1")
+      try await survivor.juicefs.cleanUp(absences: &absences)
       #expect(try await database.sql("SELECT \(counts[2]), \(counts[3]), (\(used))") == "0|1|8192")
     }
   }
