@@ -43,9 +43,9 @@ extension ServiceReader {
     if template.command == nil, let element = record["command"], element.isList, element.oneOrMore.isEmpty,
       template.entrypoint == nil
     {
-      element.refuse(
-        "Compose clears the image's command for an empty list, and `docker stack` keeps it",
-        remedy: "set `entrypoint`, which drops the image's command, or remove the key to keep it")
+      element.warning(
+        .asInSwarm, "an empty list keeps the image's command, as in `docker stack`",
+        remedy: "set `entrypoint`, which drops the image's command")
     }
     template.environment = EnvironmentReader.read(record)
     template.user = record["user"]?.optionalText()

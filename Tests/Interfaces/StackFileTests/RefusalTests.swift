@@ -26,7 +26,6 @@ struct RefusalTests {
     ("volumes: ['/a:/b:readonly']", "`ro`", "volumes: ['/a:/b:ro']"),
     ("extra_hosts: [api.example.org]", "name:address", "extra_hosts: ['api.example.org:192.0.2.1']"),
     ("entrypoint: []", #"[""]"#, "entrypoint: ['']"), ("entrypoint: ''", #"[""]"#, "entrypoint: '${E:-}'"),
-    ("command: []", "`entrypoint`", "command: []\nentrypoint: a"),
     ("secrets: [{source: staff, mode: 660}]", "0660", "secrets: [{source: staff, mode: 0660}]"),
     ("secrets: [{source: staff, mode: 440}]", "0440", "secrets: [{source: staff, mode: 420}]"),
     (
