@@ -1,5 +1,6 @@
 import Cluster
 import FakeManager
+import StackFile
 import Testing
 import Timing
 
@@ -143,14 +144,16 @@ struct PlanTests {
 
   @Test(
     "a secret of the place where the file is read is hidden wherever it stands, and so is the one before it")
-  func surroundings() {
-    func checked(by password: String) -> Stack {
-      let test = Healthcheck(test: ["CMD-SHELL", "redis-cli -a \(password) ping"])
-      return Stack(name: "shop", services: [Self.service { $0.template.healthcheck = test }])
+  func surroundings() throws {
+    func checked(by password: String) throws -> StackFile.Contents {
+      let text = "services: {web: {image: i, healthcheck: {test: 'redis-cli -a $REDIS_PASSWORD ping'}}}"
+      let surroundings = StackFile.Surroundings(variables: { _ in password }, readFile: { _ in nil })
+      let source = StackFile.Source(
+        bytes: Array(text.utf8), fileName: "stack.yml", surroundings: surroundings)
+      return try StackFile.parse([source], stackName: "shop", readsBuilds: false).0
     }
-    let plan = Plan(
-      from: checked(by: "old horse"), to: checked(by: "new horse"),
-      variables: ["REDIS_PASSWORD": "new horse", "ALLOW_EMPTY_PASSWORD": "true", "TOKEN": ""])
+    let new = try checked(by: "new horse")
+    let plan = Plan(from: try checked(by: "old horse").stack, to: new.stack, inserted: new.insertedValues)
     #expect(plan.text(.pipe).contains("~ healthcheck.test: (hidden), changed"))
     #expect(plan.changes[0].keys.map(\.old) == ["(hidden)"])
   }
