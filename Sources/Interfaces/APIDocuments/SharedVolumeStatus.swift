@@ -83,6 +83,11 @@ public struct SharedVolumeStatus: Hashable, Codable, Sendable {
 
   /// The answer to a request for the volume's own backups.
   package var backupAdvice: String {
+    guard inDatabase else {
+      return
+        "volume \(name) has no backups until its files are in database \(database); for its earlier ones, deploy it with "
+        + "`x-backup` in place of `x-shared`"
+    }
     let advice =
       backedUp
       ? "its backups include the files; name the database instead, as in `tercet backup ls \(database)`"

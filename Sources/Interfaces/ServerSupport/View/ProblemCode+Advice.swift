@@ -184,7 +184,8 @@ extension Problem {
       "Merge the copies, and constrain the service to one node. Giving the volume `x-shared` then lets it run "
         + "anywhere. Mark a cache with `x-disposable` instead."
     case .volumeFailed: "Remove that cause; the node tries again by itself."
-    case .sharingFailed: "Remove that cause; Tercet tries again by itself. The local files are unchanged."
+    case .sharingFailed:
+      "Remove that cause; Tercet tries again by itself. The local files are unchanged, but have no backup until then."
     case .mountFailed:
       "Check the volume's database with `tercet db status`, and JuiceFS on \(node) with `tercet doctor`. The node "
         + "tries again by itself."
