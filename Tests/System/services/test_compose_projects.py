@@ -174,7 +174,8 @@ def test_variable_rules(monkeypatch):
     result = submit("deploy")
     check("hush" not in result.stdout + result.stderr, "the deploy shows no value")
     expected = json.loads(compose("config", "--format", "json"))["services"]["web"]["environment"]
-    found = dict(line.split("=", 1) for line in cluster.tercet("exec", "project/web", "env").stdout.splitlines())
+    listing = cluster.tercet("exec", "project/web", "busybox", "env").stdout
+    found = dict(line.split("=", 1) for line in listing.splitlines())
     check({name: found[name] for name in names} == expected, f"the container has {expected}: {found}")
 
 
