@@ -107,7 +107,8 @@ extension HealthcheckBody {
   init(_ check: Healthcheck) {
     self.init(
       test: check.test, interval: check.interval.nanoseconds, timeout: check.timeout.nanoseconds,
-      startPeriod: check.startPeriod.nanoseconds, startInterval: positive(check.interval.nanoseconds),
+      startPeriod: check.startPeriod.nanoseconds,
+      startInterval: positive(min(check.interval, .seconds(5)).nanoseconds),
       retries: check.retries)
   }
 }

@@ -53,7 +53,7 @@ struct HealthcheckBody: Encodable {
   var interval: Int64
   var timeout: Int64
   var startPeriod: Int64
-  /// From Docker 27 on, checks in the start period run every 5 s unless this is set.
+  /// From Docker 27 on, checks in the start period run every 5 s unless this is set, however short the interval.
   var startInterval: Int64?
   var retries: Int
 
