@@ -7,6 +7,10 @@ extension Intent {
     if state.featureLevel < .knowsUnstatedRestarts {
       for place in stack.services.indices { stack.services[place].restart.isUnstated = nil }
     }
+    // Otherwise the database would count as one from before scopes, and no later deploy would close it.
+    for (place, database) in stack.databases.enumerated() where database.clientScope == nil {
+      stack.databases[place].clientScope = state.databases[database.name]?.specification.clientScope
+    }
     return .deploy(state.featureLevel < .scopesDatabaseClients ? stack.withoutClientScopes : stack)
   }
 }
