@@ -27,6 +27,8 @@ NODES = ("a", "b", "d")
 class Ledger(Flavour):
     """`app` uses the database. `front` shares its network, and only forwards to it."""
 
+    admits_other_stacks: bool = False
+
     def create(self, resources):
         os.environ["TERCET_LAB_IN_MEMORY"] = "yes"
         os.environ["TERCET_LAB_TIMINGS"] = (
@@ -45,6 +47,8 @@ class Ledger(Flavour):
             "services": {"app": service(APP, f"{TLS}:8443"), "front": service(FRONT)},
             "x-databases": {"ledger": {"zones": ["a", "b"], "service": "db", "port": 5434, "password": "ledger"}},
         }
+        if self.admits_other_stacks:
+            stack["x-databases"]["ledger"]["clients"] = ["172.16.0.0/12"]
         file = lab.DIRECTORY / "ledger.yml"
         file.write_text(json.dumps(stack))
         cluster.tercet("deploy", "--stack", "ledger", str(file))

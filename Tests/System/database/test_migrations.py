@@ -9,7 +9,7 @@ from checks import check, wait_until
 from ledger import NODES, Ledger
 from volume_stacks import tercet
 
-pytestmark = [pytest.mark.full, pytest.mark.lab(Ledger())]
+pytestmark = [pytest.mark.full, pytest.mark.lab(Ledger(admits_other_stacks=True))]
 
 HOSTS = ",".join(f"{lab.address(zone)}:5434" for zone in lab.DATA_ZONES)
 PSQL = f"psql -X postgresql://ledger:ledger@{HOSTS}/ledger?target_session_attrs=primary -c"

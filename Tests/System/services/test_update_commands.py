@@ -8,7 +8,7 @@ import docker_clients
 import lab
 import pytest
 from checks import check, wait_until
-from shop_cluster import Shop, fetch, remove, repeating, stack_file, tercet, wait_until_healthy
+from shop_cluster import SHOP, Shop, fetch, remove, repeating, stack_file, tercet, wait_until_healthy
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Shop())]
 
@@ -62,8 +62,11 @@ class Site:
 
 @pytest.fixture
 def site(running_lab):
+    shop = "deploy", "--stack", "shop", str(SHOP / "stack.yml")
+    lab.tercet(*shop, stack_file("x-databases: {shop: {clients: [172.16.0.0/12]}}"))
     yield Site()
     remove("hooks")
+    lab.tercet(*shop)
 
 
 def runs(stage):
