@@ -14,7 +14,15 @@ extension Stack {
     let changed = databases.flatMap { database in
       database.warnings(replacing: deployed?.databases.first { $0.name == database.name })
     }
-    return ports + changed.map { DeployWarning(.asWritten, $0) }
+    let closed = databases.filter { database in
+      guard let old = deployed?.databases.first(where: { $0.name == database.name }) else { return false }
+      return old.clientScope == nil && database.settlingClients(after: old).clientScope != nil
+    }.map {
+      DeployWarning(
+        .narrowerReach,
+        "database \($0.name) now admits only the containers on its own networks; list others in `clients`")
+    }
+    return ports + closed + changed.map { DeployWarning(.asWritten, $0) }
   }
 
   /// Names the ports that would lose their address, as they do if an override file is left out.
