@@ -86,7 +86,7 @@ enum ServiceKeys {
 
   static let healthcheck = Keys(
     known: ["test", "interval", "timeout", "start_period", "retries", "disable"],
-    ignored: ["start_interval": "checks during the start period run at `interval`"])
+    ignored: ["start_interval": "checks during the start period run at `interval`, or more often"])
 
   static let logging = Keys(known: ["driver", "options"])
 
