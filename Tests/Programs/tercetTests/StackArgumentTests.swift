@@ -47,7 +47,7 @@ struct StackArgumentTests {
       ] {
         let tool = try await shell("$TERCET plan \(files) --env-file vars.env shop < base.yml")
         let lines = tool.output.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
-        #expect(tool.errors.ranges(of: "warning: `first.env` is read from").count == 1)
+        #expect(tool.errors.ranges(of: "`first.env` is read from").count == 1)
         #expect(tool.code == 2, "\(tool.errors)")
         for line in [
           "Stack shop: 1 to add, 0 to change, 0 to remove", "image: shell/web:2", "replicas: 0",
