@@ -101,9 +101,11 @@ struct CertificateTests {
 
   @Test("files that use the key for something else deploy as before")
   func extensionKey() throws {
-    for value in ["&c {site: {domains: [a.test]}}", "[./certs:/certs]", "{volumes: [a]}"] {
+    for value in ["&c {restart: always}", "[./certs:/certs]", "{volumes: [a]}"] {
       #expect(try parse(file("", rest: "x-certificates: \(value)\n")).0.certificates == nil)
     }
+    let ambiguous = diagnostics(file("", rest: "x-certificates: &c {site: {domains: [a.test]}}\n"))
+    #expect(ambiguous.map { $0.severity == .error && $0.message.contains("YAML anchor") } == [true])
   }
 
   @Test(

@@ -107,7 +107,8 @@ struct InternalNetworkTests {
 
   @Test("an encrypted network of a stack is refused while the cluster network is not encrypted")
   func encrypted() {
-    let body = #"{"Name":"back","Options":{"encrypted":""},"Labels":{"com.docker.stack.namespace":"site"}}"#
+    let body =
+      #"{"Name":"back","Driver":"overlay","Options":{"encrypted":""},"Labels":{"com.docker.stack.namespace":"site"}}"#
     let error = #expect(throws: APIError.self) { try scene.write("POST", "/networks/create", body) }
     #expect(error?.message.contains("tercet network encrypt") ?? false)
   }

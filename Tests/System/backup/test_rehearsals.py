@@ -125,7 +125,8 @@ def test_rehearsal_changes_nothing(site):
 @own_lab
 def test_rehearsal_reaches_no_outside_host(site):
     """A service has the live secrets, so it calls nobody until the confirmation. It still reaches the nodes."""
-    calling = "while sleep 1; do wget -T 2 -O- http://{}:{}/pay; wget -T 2 -O- {}/node; done".format(*OUTSIDE, URL)
+    get = "busybox timeout 2 wget -O-"
+    calling = f"while busybox sleep 1; do {get} http://{OUTSIDE[0]}:{OUTSIDE[1]}/pay; {get} {URL}/node; done"
     site.rest = {"services": {"shop": {"image": IMAGE, "command": ["sh", "-c", calling], "init": True}}}
     site.deploy()
     site.wait_until_served()
