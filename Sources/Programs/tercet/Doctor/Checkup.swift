@@ -81,7 +81,7 @@ struct Checkup {
     case .settings: either(settingDifferences, "no node's file differs from the cluster's settings")
     case .alerts where nodes.contains { $0.settings == nil }: ([], [])
     case .alerts: either(receiverProblems, "they go to \(receivers.joined(separator: ", "))")
-    case .volumes where status?.volumes?.isEmpty ?? true: ([], [])
+    case .volumes where (status?.volumes ?? []).isEmpty && status?.sharedVolumes == nil: ([], [])
     case .volumes:
       either(unprotectedVolumes + unprotectedSharedVolumes, "each has a backup, or is disposable")
     case .certificates:
