@@ -25,7 +25,8 @@ struct ServiceReader {
     if let restart = record["restart"] { readRestart(restart, into: &service.restart) }
     if let deploy = record["deploy"] { DeployReader.read(deploy, into: &service) }
     // Compose would leave it exited, and Swarm would repeat its work for ever.
-    if record["restart"] == nil, record["deploy"] == nil, !service.isServer {
+    let isRestartUnset = record["restart"].map { $0.quietText == "" } ?? true
+    if isRestartUnset, record["deploy"] == nil, !service.isServer {
       service.restart.isUnstated = true
     }
     service.endpoint = EndpointReader(service: name, networks: definitions.networks).read(

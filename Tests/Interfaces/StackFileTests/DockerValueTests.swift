@@ -45,7 +45,7 @@ struct DockerValueTests {
       "deploy: {update_config: {failure_action: ''}, resources: {limits: {cpus: ''}}}",
     ])
   func emptyValues(_ keys: String) throws {
-    #expect(try service(keys) == service(""))
+    #expect(try service(keys) == service(keys.hasPrefix("deploy") ? "deploy: {}" : ""))
   }
 
   @Test(

@@ -11,7 +11,8 @@ struct GuideExampleTests {
     let surroundings = StackFile.Surroundings(
       variables: { $0 == "TZDIR" ? nil : "change-me" },
       readFile: {
-        $0.hasPrefix("/usr/share/zoneinfo/")
+        if $0.hasSuffix("site.vcl") { return Array("vcl 4.1;".utf8) }
+        return $0.hasPrefix("/usr/share/zoneinfo/")
           ? FileManager.default.contents(atPath: $0).map { Array($0) } : nil
       }, directory: nil)
     var count = 0

@@ -10,8 +10,10 @@ struct ServiceTests {
     let service = try service("")
     var template = TaskTemplate(image: "i")
     template.networks = ["shop_default"]
-    #expect(service == Service(name: "web", template: template))
-    #expect(service.restart == RestartPolicy(condition: .any, delay: .seconds(5)))
+    var expected = Service(name: "web", template: template)
+    expected.restart = RestartPolicy(condition: .any, delay: .seconds(5))
+    expected.restart.isUnstated = true
+    #expect(service == expected)
     #expect(service.update.monitor == .seconds(5))
     #expect(service.template.stopGracePeriod == .seconds(10))
   }

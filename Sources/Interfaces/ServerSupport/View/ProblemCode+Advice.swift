@@ -94,7 +94,7 @@ extension Problem {
     case .taskRestartLimit:
       "Read `tercet logs \(subject)`, then deploy a fix or run `tercet restart \(subject)`."
     case .restartUnstated:
-      "Deploy it with `restart: \"no\"` if it is to run once, or with `restart: always` if it is to run again."
+      "Deploy it with `restart: 'no'` if it is to run once, or with `restart: always` if it is to run again."
     case .containerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .imagePullFailed: "Check the image's name, the registry and its login, or use `tercet image push`."
     case .imageMissing: "If this stays, deploy again with `--with-registry-auth`, or use `tercet image push`."
