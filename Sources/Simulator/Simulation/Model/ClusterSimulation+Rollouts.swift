@@ -1,5 +1,6 @@
 import Cluster
 import Manager
+import Raft
 import Timing
 
 // MARK: The rollout invariant
@@ -39,7 +40,7 @@ extension ClusterSimulation {
         .rolloutKeepsMinimum,
         by: [
           .stoppedOnPurpose: state.predatesRestore($0.task, ofStack: ExampleStack.web.stack)
-            || state.mayPredate($0.task, stoppedAt ?? 0),
+            || state.mayPredate($0.task, max(stoppedAt ?? 0, operations.rolledBackAt)),
           .forgottenNode: isForgotten && state.network?.attachments.has($0.task) == false,
           .lostTask: isLost($0.task),
         ])

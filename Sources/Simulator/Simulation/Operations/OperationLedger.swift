@@ -30,6 +30,8 @@ struct OperationLedger: Sendable {
   var volumePoints: [String: RestorePoint] = [:]
   var conversions: [DataLine] = []
   var upgrades: [CommittedUpgrade] = []
+  /// The entry of the last rollback of an upgrade, which ends the stack's tasks.
+  var rolledBackAt: Index = 0
   /// The log's tasks as last seen.
   var tasks = SortedMap<TaskID, DesiredTask>()
   /// The services that operations have stopped, and since when nothing has kept each from getting a task.
