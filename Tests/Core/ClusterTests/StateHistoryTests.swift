@@ -95,7 +95,10 @@ struct StateHistoryTests {
     var replica = Replica()
     for number in 0..<120 {
       if random.below(3) == 0 {
-        _ = replica.apply(random.proposal())
+        let proposal = random.proposal()
+        // No leader lets such an entry into the log.
+        if case .volume(.shared) = proposal.intent, replica.state.featureLevel < .sharesVolumes { continue }
+        _ = replica.apply(proposal)
       } else {
         replica.apply(sensible(&random, replica.state), request: request(random.below(number + 1)))
       }

@@ -90,7 +90,10 @@ struct SharedMountTests {
     _ = actions()
   }
 
-  private var problems: [ProblemCode] { subject.report?.problems.map(\.code) ?? [] }
+  /// The test has no network driver, which is a problem too.
+  private var problems: [ProblemCode] {
+    (subject.report?.problems.map(\.code) ?? []).filter { $0 != .networkFailed }
+  }
 
   @Test("a task starts only on a mount that has the volume's files")
   mutating func launch() {
@@ -127,11 +130,18 @@ struct SharedMountTests {
 
   @Test("a node without the program gives the task back")
   mutating func refused() {
-    subject.finishActions(.refused("juicefs is not installed"))
-    subject.pass(.seconds(2))
-    #expect(
-      subject.report?.tasks.map(\.phase.hasEnded) == [true] && subject.report?.refusedImages == ["shop:1"])
-    #expect(!actions().contains("run"))
+    var launches = 0
+    for _ in 0..<4 {
+      for (id, action) in subject.takeActions() {
+        if case .runTask = action { launches += 1 }
+        let isMount = if case .mount = action { true } else { false }
+        subject.finish(id, isMount ? .refused("juicefs is not installed") : .done)
+      }
+      subject.pass(.milliseconds(500))
+    }
+    #expect(subject.report?.tasks.map(\.phase.hasEnded) == [true])
+    #expect(subject.report?.refusedImages == ["shop:1"])
+    #expect(launches == 0)
   }
 
   @Test("a mount of a former generation ends at once, although a container uses it")

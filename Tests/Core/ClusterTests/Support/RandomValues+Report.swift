@@ -112,7 +112,8 @@ extension RandomValues {
     seen.completedRequest = uint()
     seen.fenceCount = uint()
     seen.dependencies = list { Setting($0.text(), $0.text()) }
-    seen.setup = SetupResult(of: databaseSpecification(), failure: optional { $0.failure() })
+    seen.setup = SetupResult(
+      of: databaseSpecification(), failure: optional { $0.failure() }, sparingFileStores: bool())
     seen.verdict = optional { $0.verdict() }
     return seen
   }
