@@ -102,17 +102,18 @@ class Editors:
         errors = [str(each.error) for each in own if each.error]
         check(not errors, "\n".join([f"none of {len(own)} uploads failed", *errors[:5]]))
 
-    def check_files(self):
-        """Reads each acknowledged upload in a container of each node, and the newest through the site."""
-        acknowledged = [each for each in self.uploads if each.path]
+    def check_files(self, newest=0):
+        """Reads all or the newest acknowledged uploads in a container of each node, and one through the site."""
+        acknowledged = [each for each in self.uploads if each.path][-newest:]
+        files = [f"{each.name}.txt" for each in acknowledged]
         for zone in lab.DATA_ZONES:
             (container,) = replicas(zone)
-            listing = lab.docker(zone, "exec", container, "sh", "-c", "cd /media/documents && sha256sum *")
+            listing = lab.docker(zone, "exec", "--workdir", "/media/documents", container, "sha256sum", *files)
             found = {name: value for value, name in map(str.split, listing.splitlines())}
             wrong = [each.name for each in acknowledged if found.get(f"{each.name}.txt") != each.digest]
             check(not wrong, f"zone {zone} has all {len(acknowledged)} acknowledged uploads{wrong[:5] or ''}")
-            newest = acknowledged[-1]
-            check(digest(visit(HOST, newest.path, zone).text) == newest.digest, f"zone {zone} serves the newest")
+            last = acknowledged[-1]
+            check(digest(visit(HOST, last.path, zone).text) == last.digest, f"zone {zone} serves the newest")
 
 
 def digest(text):
@@ -150,7 +151,8 @@ def lose_primary(editors, fault, repair):
     lab.run(repair, lost)
     wait_until_settled()
     editors.wait_for_upload(lost)
-    editors.check_files()
+    # The test's end reads all of them, once the editors have stopped.
+    editors.check_files(newest=5)
 
 
 @pytest.mark.lab(SharedWagtail(), reusable=False)
