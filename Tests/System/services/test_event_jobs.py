@@ -65,7 +65,7 @@ services:
         - tercet.job.time-limit=30s
 
 secrets:
-  tsig-key: {file: "${TSIG_KEY_FILE:?a key in the format of tsig-keygen}"}
+  tsig-key: {file: "${TSIG_KEY_FILE:?a file with a TSIG key}"}
 """
 
 HUNG = """
