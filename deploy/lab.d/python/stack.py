@@ -5,6 +5,7 @@ import math
 import os
 import secrets
 import shutil
+import subprocess
 import sys
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -46,7 +47,7 @@ def prepare(build: Callable[[str], None] | None = None) -> None:
     lab.join_network("c")
     step("Images for both Docker engines; a stand-in for the internet, with an ACME issuer and a name server")
     with ThreadPoolExecutor() as pool:
-        builds = pool.map(build or build_images, lab.DATA_ZONES)
+        builds = pool.map(build, lab.DATA_ZONES) if build else pool.map(build_for_both, lab.DATA_ZONES[:1])
         os.environ.setdefault("TERCET_LAB_PROBE", PROBE)
         lab.run("outside", "up")
         lab.run("outside", "heal")
@@ -97,6 +98,16 @@ def build_images(zone: str) -> None:
     present = lab.docker(zone, "images", "--format", "{{.Repository}}:{{.Tag}}").split()
     if missing := [name for name in IMAGES if f"example/plone-{name}:1" not in present]:
         lab.show("exec", zone, os.path.relpath(EXAMPLE / "build-images"), *missing)
+
+
+def build_for_both(zone: str) -> None:
+    """Two imports of the same files would count as different builds."""
+    build_images(zone)
+    present = lab.docker(lab.other(zone), "images", "--format", "{{.Repository}}:{{.Tag}}").split()
+    if missing := [image for name in IMAGES if (image := f"example/plone-{name}:1") not in present]:
+        copy = '"$0" exec "$1" docker save "${@:3}" | "$0" exec "$2" docker load --quiet'
+        command = ["bash", "-o", "pipefail", "-c", copy, str(lab.SCRIPT), zone, lab.other(zone), *missing]
+        subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
 
 
 def tasks(service: str) -> Any:
