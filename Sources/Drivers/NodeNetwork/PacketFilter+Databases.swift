@@ -9,9 +9,9 @@ extension PacketFilter {
   /// - Parameter destination: a condition that limits the rules to the database's servers.
   func databaseGates(where destination: String = "") -> [String] {
     plan.databaseGates.map { gate in
-      let strangers = gate.clients.isEmpty ? "" : "ip saddr != \(list(gate.clients)) "
+      let source = gate.clients.isEmpty ? "" : "ip saddr != \(list(gate.clients)) "
       return
-        "iifname \(bridge) \(strangers)\(destination)tcp dport \(gate.port) ct state new reject with tcp reset"
+        "iifname \(bridge) \(source)\(destination)tcp dport \(gate.port) ct state new reject with tcp reset"
     }
   }
 

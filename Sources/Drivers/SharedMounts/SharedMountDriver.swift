@@ -60,13 +60,13 @@ public actor SharedMountDriver {
 
   /// Reports all mounts at once, and then each change, until it is cancelled. The mounts keep running.
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
-    let leftovers = adopt()
+    let orphans = adopt()
     self.report = report
     reported = nil
     defer { self.report = nil }
     refresh()
     await withDiscardingTaskGroup { group in
-      group.addTask { await self.remove(leftovers: leftovers) }
+      group.addTask { await self.remove(orphans: orphans) }
       group.addTask { await self.watchHealth() }
       group.addTask { await self.watchProgress() }
     }
@@ -76,23 +76,23 @@ public actor SharedMountDriver {
   private func adopt() -> [InstanceDirectory] {
     guard !hasAdopted else { return [] }
     hasAdopted = true
-    var leftovers: [InstanceDirectory] = []
+    var orphans: [InstanceDirectory] = []
     for found in InstanceDirectory.all(in: directory) where instances[found.instance] == nil {
       if let record = found.record, record.boot == Self.boot, record.cluster == cluster,
         instance(of: record.mount.id.source) == nil
       {
         watch(found, record)
       } else {
-        leftovers.append(found)
+        orphans.append(found)
       }
     }
     caches.deleteAll(except: Set(instances.keys))
-    return leftovers
+    return orphans
   }
 
-  private func remove(leftovers: [InstanceDirectory]) async {
-    for leftover in leftovers {
-      do { try await leftover.remove() } catch { logger.warning("a former mount remains: \(error)") }
+  private func remove(orphans: [InstanceDirectory]) async {
+    for orphan in orphans {
+      do { try await orphan.remove() } catch { logger.warning("a former mount remains: \(error)") }
     }
   }
 
