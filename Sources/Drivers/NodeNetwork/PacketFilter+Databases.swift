@@ -10,8 +10,8 @@ extension PacketFilter {
   func databaseGates(where destination: String = "") -> [String] {
     plan.databaseGates.map { gate in
       let source = gate.clients.isEmpty ? "" : "ip saddr != \(list(gate.clients)) "
-      return
-        "iifname \(bridge) \(source)\(destination)tcp dport \(gate.port) ct state new reject with tcp reset"
+      // With br_netfilter, a TCP reset would skip NAT, and the client would ignore it for its source address.
+      return "iifname \(bridge) \(source)\(destination)tcp dport \(gate.port) ct state new reject"
     }
   }
 

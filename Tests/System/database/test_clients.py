@@ -45,7 +45,8 @@ def test_strangers(running_lab):
         for node in NODES:
             check(login(node) == "admitted", f"node {node} logs in")
             check(login(node, "ledger_app") == "admitted", f"the database's stack logs in from {node}")
-            check("Connection refused" in login(node, "stranger_app"), f"another stack is refused on {node}")
+            answer = login(node, "stranger_app")
+            check("Connection refused" in answer, f"another stack is refused on {node}: {answer}")
     finally:
         cluster.tercet("remove", "stranger", "--yes")
     check("no pg_hba.conf entry" in login("net"), "a machine of the private network is refused")
