@@ -43,19 +43,24 @@ class Site:
             "volumes": ["uploads:/uploads"],
             "deploy": {"replicas": replicas, "update_config": {"monitor": "1s"}},
         }
+        volume = {"x-shared": {"database": self.name}} if is_shared else {}
+        tercet("deploy", "--stack", self.name, self.stack_file(services={"web": web}, volumes={"uploads": volume}))
+
+    def stack_file(self, **sections):
         database = {"zones": ["a", "b"], "service": "db", "password": "secret", "port": self.port}
         # No node has an address in this network.
         database["clients"] = ["172.31.255.0/24"]
         if self.repository:
             database["backup"] = {"repository": str(self.repository), "schedule": "@yearly", "drill": "never"}
-        content = {
-            "services": {"web": web},
-            "x-databases": {self.name: database},
-            "volumes": {"uploads": {"x-shared": {"database": self.name}} if is_shared else {}},
-        }
         file = lab.DIRECTORY / f"{self.name}.yml"
-        file.write_text(json.dumps(content))
-        tercet("deploy", "--stack", self.name, file)
+        file.write_text(json.dumps(sections | {"x-databases": {self.name: database}}))
+        return file
+
+    def remove(self):
+        tercet("deploy", "--stack", self.name, "--prune", self.stack_file())
+        tercet("volume", "remove", f"{self.name}_uploads", "--yes")
+        tercet("db", "remove", self.name, "--confirm", self.name)
+        tercet("remove", "--yes", self.name)
 
     def containers(self, zone):
         label = f"label=com.docker.swarm.service.name={self.name}_web"
@@ -170,6 +175,8 @@ def test_restore_to_a_time(production):
     site.upload(first, "newer", 20)
     check(site.inodes(second, "new") & lost_inodes, "IDs are reused")
     site.check_files()
+    # The restored data begins a new history, which has no backup yet.
+    tercet("backup", "create", site.name)
     tercet("backup", "verify", site.name)
     within(60, "the status has no fault", lambda: not faults(), interval=1)
 
@@ -239,9 +246,7 @@ def test_staging(production):
     site.check_files()
 
     step("staging is removed")
-    tercet("remove", "--yes", staging.name)
-    tercet("volume", "remove", "staging_uploads", "--yes")
-    tercet("db", "remove", staging.name, "--confirm", staging.name)
+    staging.remove()
 
 
 def test_restore_to_before_sharing(production):
