@@ -37,6 +37,10 @@ extension FeatureLevel {
   static let codesRefusals = FeatureLevel(rawValue: 13)
   /// The state has `ServiceState.createdAt` and `SlotData`, and a plain deployer may set `ServiceLabel.disposableVolumes`.
   public static let keepsAnonymousVolumes = FeatureLevel(rawValue: 13)
+  /// A plain deployer may set `ServiceLabel.allowPurge`.
+  static let refusesPublicPurges = FeatureLevel(rawValue: 13)
+  /// A `ForwardedPurge` can have a header with keys.
+  public static let forwardsPurgeKeys = FeatureLevel(rawValue: 13)
   /// A worker does not move to a loopback, link-local or multicast address.
   static let refusesUnroutableWorkers = FeatureLevel(rawValue: 13)
   /// Replicas that need the same files in a named volume are pinned to it, or refused: `ReplicaPlacement`.

@@ -26,12 +26,10 @@ public enum VarnishError: QuotingError, Hashable {
     case .rulesRefusePurges(let endpoint, let site, let status) where (300..<400).contains(status):
       "Varnish at \(endpoint) redirects PURGE for \(site) with \(status), so its pages stay; handle PURGE in vcl_recv "
         + "before the redirect, or remove the site from x-purger if it has no pages"
-    case .rulesRefusePurges(let endpoint, let site, 400):
-      "Varnish at \(endpoint) answers 400 to PURGE for \(site); if its VCL expects a header, add it to `headers` in "
-        + "x-purger"
     case .rulesRefusePurges(let endpoint, let site, let status):
-      "Varnish at \(endpoint) answers \(status) to PURGE for \(site); let vcl_recv accept PURGE, add the cluster network's range "
-        + "to its purge ACL, and deploy again"
+      // Visitors come from the cluster network too, so an ACL of its range would admit them.
+      "Varnish at \(endpoint) answers \(status) to PURGE for \(site); give varnishd a listener that visitors cannot reach "
+        + "(-a internal=:8081), accept PURGE only if local.socket == \"internal\", and set `port: 8081` in x-purger"
     case .mayBeStale(let reason): FailureText(reason)
     case .tooManyRepeats: "32 MiB of purges are waiting to be repeated; newer ones follow within a minute"
     case .unreachable(let endpoint, let reason):

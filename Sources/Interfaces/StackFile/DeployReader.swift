@@ -25,7 +25,8 @@ enum DeployReader {
       element.error(
         "`\(label.value)` is not a list of ports", remedy: "write container ports, such as `80,8080`")
     }
-    if [ServiceLabel.movable, .hold, .disposableVolumes].contains(where: { $0.rawValue == label.name }),
+    let switches: [ServiceLabel] = [.allowPurge, .disposableVolumes, .hold, .movable]
+    if switches.contains(where: { $0.rawValue == label.name }),
       !["true", "false"].contains(label.value)
     {
       element.error("`\(label.value)` is neither `true` nor `false`")

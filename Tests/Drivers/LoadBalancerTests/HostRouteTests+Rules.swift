@@ -41,6 +41,29 @@ extension HostRouteTests {
     }
   }
 
+  @Test("a route answers a visitor's purge with 405, unless its service allows purges")
+  func purges() async throws {
+    try await withSite { node, web in
+      let open = try await Origin("2_80")
+      try await node.route(["example.org/open"], to: [open], as: "open")
+      for isAllowed in [false, true] {
+        for place in node.frontends.indices where node.frontends[place].name == "open" {
+          node.frontends[place].allowsPurges = isAllowed
+        }
+        try await node.apply()
+        for method in ["PURGE", "BAN", "purge", "PURGEKEYS"] {
+          let refused = try await node.visit(site: "example.org").request("\(method) /page")
+          #expect(refused.status == 405 && refused["allow"] != nil, "\(method)")
+          let other = try await node.visit(site: "example.org").request("\(method) /open")
+          #expect(other.status == (isAllowed ? 200 : 405), "\(method)")
+        }
+      }
+      #expect(web.count(of: "/page") == 0)
+      #expect(try await node.visit(site: "example.org").request("PROPFIND /").status == 200)
+      withExtendedLifetime(open) {}
+    }
+  }
+
   @Test("allowed networks apply to the visitor's address, which only a trusted proxy can supply")
   func allowedNetworks() async throws {
     try await withSite { node, _ in

@@ -68,6 +68,25 @@ struct PublishedPortTests {
     }
   }
 
+  @Test("a visitor's purge gets 405, also from a trusted proxy, unless the service allows purges")
+  func purges() async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let task = try await Origin("1_80")
+      try await node.publish([task])
+      for method in ["PURGE", "BAN", "REFRESH"] {
+        for source in [Connection.visitor, HAProxy.trustedProxy] {
+          let client = try await node.visit(from: source)
+          #expect(try await client.request("GET /").status == 200)
+          #expect(try await client.request("\(method) /page").status == 405, "\(method)")
+        }
+      }
+      #expect(task.count(of: "/page") == 0)
+      try await node.publish([task]) { $0.allowsPurges = true }
+      #expect(try await node.visit().request("PURGE /page")["server"] == "1_80")
+    }
+  }
+
   @Test("on a usual HTTP port all text is HTTP, so an odd method does not keep a forged address")
   func textIsHTTP() async throws {
     try await ProxyNode.run(1) { nodes in

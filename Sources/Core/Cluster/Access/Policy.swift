@@ -350,7 +350,7 @@ public struct Policy {
       let known = ServiceLabel(rawValue: label.name)
       var levels: [ServiceLabel: FeatureLevel] = [
         .routeFrom: .handsOverRoutes, .uptimeRoutes: .watchesRoutes,
-        .disposableVolumes: .keepsAnonymousVolumes,
+        .disposableVolumes: .keepsAnonymousVolumes, .allowPurge: .refusesPublicPurges,
       ]
       for option in ServiceLabel.routeOptions { levels[option] = .appliesRouteOptions }
       let isKnown = known.map { before.featureLevel >= levels[$0, default: .routesHosts] } == true

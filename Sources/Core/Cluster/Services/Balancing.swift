@@ -39,6 +39,8 @@ public struct Balancing: Hashable, Sendable {
     public var applicationProtocol: ApplicationProtocol?
     /// The servers expect a PROXY protocol header.
     public var sendsProxyProtocol = false
+    /// The servers get `PURGE`, `BAN` and the like. Otherwise the load balancer answers those with 405.
+    public var allowsPurges = false
     /// The stack's ingress addresses, without prefix lengths. The node need not have them.
     public var ingressAddresses: [String] = []
     /// The ingress has moved away, so HTTP connections to those addresses end after their next response.

@@ -31,6 +31,7 @@ struct BalancingPlanner: Equatable, Sendable {
       for var frontend in publishedFrontends(of: name, service) + routedFrontends(of: name, service, routes) {
         frontend.isProxy = state.isProxy(name)
         frontend.sendsProxyProtocol = service.specification.proxyProtocolPorts.contains(frontend.targetPort)
+        frontend.allowsPurges = service.specification.allowsPublicPurges
         state.addIngress(ofStack: name.stack, to: &frontend, on: node)
         frontends.append(frontend)
       }
@@ -48,9 +49,16 @@ struct BalancingPlanner: Equatable, Sendable {
         elsewhere: port.address == nil ? balancersElsewhere(port: port.published) : [])
       frontend.address = port.address
       frontend.targetPort = port.target
-      frontend.applicationProtocol = service.specification.declaredProtocols[port.target]
+      frontend.applicationProtocol =
+        service.specification.declaredProtocols[port.target] ?? (takesPurges(name, at: port) ? .http : nil)
       return frontend
     }
+  }
+
+  /// Such a port is HTTP. If that had to be detected, a slow visitor's `PURGE` would pass as plain TCP.
+  private func takesPurges(_ name: ServiceName, at port: Port) -> Bool {
+    guard let purger = state.purgers[name.stack] else { return false }
+    return purger.cache == name.service && purger.port == port.target
   }
 
   private func balancersElsewhere(port: Int) -> [Balancing.Server] {

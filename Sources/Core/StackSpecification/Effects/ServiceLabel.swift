@@ -1,6 +1,7 @@
 /// The keys of `deploy.labels` that Tercet acts on. `*` stands for the name of an uptime check.
 package enum ServiceLabel: String, CaseIterable, Sendable {
   case afterUpdate = "tercet.after-update"
+  case allowPurge = "tercet.allow-purge"
   case backupFirst = "tercet.backup-first"
   case beforeUpdate = "tercet.before-update"
   case cache = "tercet.cache"
@@ -59,7 +60,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     // `Policy` knows it from its feature level on, and checks the stack that loses a host.
     case .routeFrom: return .unknownLabel(label)
     // `Policy` knows them from their feature levels on.
-    case .disposableVolumes, .uptimeRoutes: return .unknownLabel(label)
+    case .allowPurge, .disposableVolumes, .uptimeRoutes: return .unknownLabel(label)
     // `Policy` knows them from their feature level on, and checks the `ProtectionChange`.
     case .routeAllow, .routeCanonical, .routeCompress, .routePassword, .routeUnavailablePage:
       return .unknownLabel(label)

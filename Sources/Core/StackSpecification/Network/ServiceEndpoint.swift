@@ -58,7 +58,8 @@ public struct Purger: Hashable, Codable, Sendable {
   public var port: Int
   /// The hosts under which it caches the site.
   public var sites: [String]
-  /// The headers of a purge that the stack's caches get, in lower case; nil if there are none.
+  /// The listed headers of a purge, in lower case; nil if there are none. They are passed on even if they are harmless,
+  /// and flush a cache with the label `tercet.cache`.
   public var headers: [String]?
 
   public init(service: ProvidedService, cache: String, port: Int, sites: [String], headers: [String]? = nil) {
@@ -91,6 +92,9 @@ extension Service {
 
   /// Container ports that expect a PROXY protocol header on connections from a published port.
   public var proxyProtocolPorts: [Int] { ports(labelled: Self.proxyProtocolLabel) }
+
+  /// Whether its routes and published ports pass on `PURGE`, `BAN` and the like.
+  public var allowsPublicPurges: Bool { labels[ServiceLabel.allowPurge.rawValue] == "true" }
 
   package func ports(labelled label: String) -> [Int] { labels[label].flatMap(Self.ports(inLabel:)) ?? [] }
 }

@@ -49,6 +49,7 @@ extension Rendering {
       respond("return \(Self.page(421, "There is no site with this name here."))", if: "!routed_host")
       "http-request set-var(txn.site) var(txn.host)"
       chooseRoute
+      refuseRoutedPurges
       routeRules
       visitorHeaders
       Set(balancing.routed.flatMap(ingressHandover)).sorted()

@@ -41,6 +41,7 @@ extension Rendering {
         redirectToHTTPS
         respond("return status 404")
       } else {
+        refusePurges(at: frontend)
         forwardedHeaders
       }
       ingressHandover(frontend)
