@@ -21,7 +21,7 @@
 #     unchanged   Likewise, but the answer is 412 unless the site's rules look the address up as it is written.
 #     purge       The purge passes it as a PURGE, with the headers that the operator has listed.
 #     locate      Nothing is purged. The answer has the address under which a visitor's page is cached, for a ban.
-#                 This one is for a Varnish in a container, which has no address for purges.
+#                 This one also works at other addresses, because a Varnish in a container has none for purges.
 #
 # A request with X-Tercet-Probe works on test pages, with which the manager proves that purging works. With
 # X-Tercet-Visit it caches such a page (`fetch`) or looks it up (`look`), as a visitor would. At any other address that
@@ -56,9 +56,7 @@ sub vcl_recv {
     # Varnish appends the client to X-Forwarded-For, so a comma means that a proxy forwarded the request.
     if (req.method == "PURGE" && client.ip ~ tercet_neighbours && req.http.X-Forwarded-For !~ ",") {
       if (req.http.X-Tercet-As == "locate") {
-        set req.http.X-Tercet-Locating = "yes";
-        set req.method = "GET";
-        set req.hash_always_miss = true;
+        call tercet_recv_locate;
       } else if (req.http.X-Tercet-Probe && req.http.X-Tercet-Visit && tercet_std.healthy(tercet_probes.backend())) {
         call tercet_recv_visit;
       }
@@ -76,13 +74,22 @@ sub vcl_recv {
     if (req.http.host) {
       set req.http.host = req.http.host.lower();
     }
-  } else if (req.http.X-Tercet-In-Site || req.http.X-Tercet-Visiting) {
+  } else if (req.http.X-Tercet-In-Site || req.http.X-Tercet-Visiting || req.http.X-Tercet-Locating) {
     # The site's rules have restarted the request, and go on with it.
   } else if (req.http.X-Tercet-Probe && req.http.X-Tercet-Visit) {
     call tercet_recv_visit;
+  } else if (req.http.X-Tercet-As == "locate") {
+    call tercet_recv_locate;
   } else {
     call tercet_recv_purge;
   }
+}
+
+sub tercet_recv_locate {
+  set req.http.X-Tercet-Locating = "yes";
+  set req.http.host = req.http.host.lower();
+  set req.method = "GET";
+  set req.hash_always_miss = true;
 }
 
 sub tercet_recv_visit {

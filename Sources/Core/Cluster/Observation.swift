@@ -18,8 +18,6 @@ public indirect enum Observation: Hashable, Sendable {
   /// result of `Action.mount` and `Action.unmount` before the action ends.
   case sharedMounts([MountObservation])
   case cache(CacheObservation)
-  /// An event, which is repeated now and then while such purges arrive.
-  case droppedHeader(DroppedHeader)
   case balancer(BalancerObservation)
   case hold(HoldObservation)
   case network(NetworkObservation)

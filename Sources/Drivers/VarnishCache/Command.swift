@@ -9,6 +9,8 @@ enum Command: LineRequest {
   case processes
   case bans
   case rules
+  /// The source of a VCL, with its includes and the built-in rules.
+  case source(String)
   case listeners
   /// Sets the switch in `tercet.vcl` that allows test pages at an ordinary HTTP port. It is that of the active VCL:
   /// a name with a dot, for any other VCL, crashes the worker of Varnish 7.7 if a VCL label exists.
@@ -31,6 +33,7 @@ enum Command: LineRequest {
     case .processes: "pid"
     case .bans: "ban.list"
     case .rules: "vcl.list"
+    case .source(let name): "vcl.show -v \(name)"
     case .listeners: "debug.listen_address"
     case .allowTestPages(let isAllowed):
       "backend.set_health tercet_probes \(isAllowed ? "healthy" : "auto")"

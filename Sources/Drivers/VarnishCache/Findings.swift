@@ -15,7 +15,7 @@ struct Findings {
   mutating func noteRefusal(of request: PurgeRequest, status: Int) {
     note(
       "the VCL answers \(status) to a PURGE for \(request.host) with \(request.headerNames), so its pages may stay; "
-        + "check the VCL's purge ACL and the headers that it expects")
+        + "check the senders and headers that the VCL expects, and list a credential that it needs")
   }
 }
 

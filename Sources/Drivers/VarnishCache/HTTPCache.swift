@@ -30,7 +30,6 @@ package actor HTTPCache {
   private let sites: [String]
   /// The sites, or else the cache's address.
   private let hosts: [String]
-  private let listed: [String]
   private let client: HTTPPurgeClient
   private let delays: [Swift.Duration]
   private let logger: Logger
@@ -65,7 +64,6 @@ package actor HTTPCache {
     name = endpoint.cache
     sites = endpoint.sites ?? []
     hosts = sites.isEmpty ? ["\(address)"] : sites
-    listed = endpoint.headers
     client = HTTPPurgeClient(endpoint: address, group: group)
     self.delays = delays
     self.logger = logger
@@ -92,7 +90,8 @@ package actor HTTPCache {
     noteBareAddresses(in: plan)
     let (done, refused) = try await send(plan.requests + plan.forwarded, after: carriedThrough)
     let refusal = refused.first.map { "Varnish refused PURGE \($0.path.prefix(80))" }
-    let gap = refusal ?? plan.inexpressible.map { "HTTP PURGE cannot express \($0)" }
+    let lostKeys = try await loss(ofKeys: plan.keys, after: done)
+    let gap = refusal ?? plan.inexpressible.map { "HTTP PURGE cannot express \($0)" } ?? lostKeys
     let flush = gap == nil ? nil : try await flush()
     let isFlushed = flush != nil
     scheduleRepeats(of: flush.map { [$0] } ?? done, after: carriedThrough)
@@ -112,7 +111,7 @@ package actor HTTPCache {
     }
     let unsettled = repeats.map(\.after) + owed.values
     var seen = CacheObservation(
-      cache: name, isReachable: true, instance: "\(client.endpoint) \(sites) \(listed)",
+      cache: name, isReachable: true, instance: "\(client.endpoint) \(sites)",
       settledThrough: unsettled.reduce(lostAfter ?? carriedThrough, min))
     if !isStepRefused || !owed.isEmpty {
       seen.findings = refusing.prefix(5).compactMap { $0.refusal(at: client.endpoint) }.map { "\($0)" }
@@ -165,7 +164,7 @@ package actor HTTPCache {
 
   /// - Throws: if no site accepts purges. They then stay pending in the log.
   private func probe(_ asked: [String]) async throws(VarnishError) {
-    for host in asked { probed[host] = try await HTTPSite(probing: host, listed: listed, with: client) }
+    for host in asked { probed[host] = try await HTTPSite(probing: host, with: client) }
     if refusing.count == hosts.count, let refusal = refusing[0].refusal(at: client.endpoint) { throw refusal }
   }
 
@@ -178,6 +177,33 @@ package actor HTTPCache {
       findings.note(
         "the VCL answers 400 to a PURGE of a URL on \(host), so that page stays; add a rule for it")
     }
+  }
+
+  /// Why some of the keys may not have been purged by the accepted requests; nil if all were.
+  private func loss(ofKeys keys: Set<Purge>, after done: [PurgeRequest]) async throws(VarnishError) -> String?
+  {
+    guard !keys.isEmpty else { return nil }
+    var left = keys
+    var reason = "HTTP PURGE cannot express a purge by key"
+    for request in done {
+      for header in request.headers where header.namesKeys {
+        if try await readsKeys(in: header.name, on: request.host) {
+          left.subtract(PurgeHeaders.keys(in: header).map { Purge.key(name: $0.name, soft: $0.isSoft) })
+        } else {
+          reason =
+            "the VCL gives no sign that it reads \(header.name): answer such a PURGE with a reason of its own"
+        }
+      }
+    }
+    return left.isEmpty ? nil : reason
+  }
+
+  private func readsKeys(in header: String, on host: String) async throws(VarnishError) -> Bool {
+    guard let site = probed[host] else { return false }
+    if let known = site.readsKeys[header] { return known }
+    let isRead = try await site.probeKeys(in: header, with: client)
+    probed[host]?.readsKeys[header] = isRead
+    return isRead
   }
 
   // MARK: Requests
@@ -203,12 +229,13 @@ package actor HTTPCache {
     if !odd.isEmpty { try await probe(hosts.filter { sites.isEmpty || doubted.contains($0) }) }
     owe(all.filter { isRefusing($0.host) }, after: after)
 
-    var done = answers.filter { SiteAnswer.leavesNoPage($0.status) }.map(\.request)
+    var done = answers.filter { SiteAnswer.leavesNoPage($0.status, after: $0.request) }.map(\.request)
     var refused: [PurgeRequest] = []
-    for (request, first) in odd where !SiteAnswer.leavesNoPage(first) && !isRefusing(request.host) {
+    for (request, first) in odd
+    where !SiteAnswer.leavesNoPage(first, after: request) && !isRefusing(request.host) {
       // A refusal has lasting effects, so a passing fault must not count as one.
       let status = try await client.status(of: request)
-      if SiteAnswer.leavesNoPage(status) {
+      if SiteAnswer.leavesNoPage(status, after: request) {
         done.append(request)
       } else if request.headers.isEmpty {
         refused.append(request)

@@ -27,6 +27,13 @@ struct HTTPPurgeClient: Sendable {
     try await statuses(of: [request])[0]
   }
 
+  func answer(to request: PurgeRequest) async throws(VarnishError) -> StatusLineDecoder.Answer {
+    let line = try await connect(StatusLineDecoder())
+    let answers = try? await line.sendForNow([request.head])
+    await line.close()
+    return answers?.first ?? StatusLineDecoder.Answer(status: PurgeReplyDecoder.notFromVarnish)
+  }
+
   /// Pipelines the requests and returns the statuses up to where Varnish closed the connection: at least one.
   private func statuses(of requests: ArraySlice<PurgeRequest>) async throws(VarnishError) -> [Int] {
     let line = try await connect()
@@ -37,8 +44,34 @@ struct HTTPPurgeClient: Sendable {
   }
 
   private func connect() async throws(VarnishError) -> PurgeLine {
-    try await PurgeLine.open(
-      to: endpoint, on: group, decoder: PurgeReplyDecoder(checksSender: true),
-      connectTimeoutMilliseconds: 1_000, replyTimeoutMilliseconds: 5_000)
+    try await connect(PurgeReplyDecoder(checksSender: true))
+  }
+
+  private func connect<Decoder: ByteToMessageDecoder & Sendable>(
+    _ decoder: Decoder
+  ) async throws(VarnishError) -> Line<PurgeText, Decoder.InboundOut> where Decoder.InboundOut: Sendable {
+    try await Line.open(
+      to: endpoint, on: group, decoder: decoder, connectTimeoutMilliseconds: 1_000,
+      replyTimeoutMilliseconds: 5_000)
+  }
+}
+
+/// Decodes the status of each response, and keeps its reason phrase.
+struct StatusLineDecoder: NIOSingleStepByteToMessageDecoder {
+  struct Answer: Equatable, Sendable {
+    var status: Int
+    var line: String?
+  }
+
+  private var replies = PurgeReplyDecoder(checksSender: true)
+
+  init() { replies.keptHeader = "http/1." }
+
+  mutating func decode(buffer: inout ByteBuffer) throws -> Answer? {
+    try replies.decode(buffer: &buffer).map { Answer(status: $0, line: replies.keptValue) }
+  }
+
+  mutating func decodeLast(buffer: inout ByteBuffer, seenEOF: Bool) throws -> Answer? {
+    try decode(buffer: &buffer)
   }
 }

@@ -3,8 +3,10 @@ import Cluster
 /// One step of the log as HTTP `PURGE` requests.
 struct HTTPPurgePlan {
   private(set) var requests: [PurgeRequest] = []
-  /// The requests with listed headers.
+  /// The requests with headers for the site's VCL.
   private(set) var forwarded: [PurgeRequest] = []
+  /// The purges by key that only a header of those requests can carry out.
+  private(set) var keys = Set<Purge>()
   /// The part of the step that no `PURGE` of an address expresses, such as "a ban"; nil if there is none.
   private(set) var inexpressible: String?
 
@@ -24,7 +26,7 @@ struct HTTPPurgePlan {
     for purge in purges {
       switch purge {
       case .ban: inexpressible = purge == .everything ? "a flush" : "a ban"
-      case .key(let key, _) where !forwardedKeys.contains(key): inexpressible = "a purge by key"
+      case .key(let key, _) where !forwardedKeys.contains(key): keys.insert(purge)
       case .flush: inexpressible = "a flush"
       case .request(let request): forwarded += request.requests(sites: hosts)
       case .key, .address: break

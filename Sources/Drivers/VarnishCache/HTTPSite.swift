@@ -5,7 +5,7 @@ import Cluster
 struct HTTPSite: Sendable {
   enum Acceptance: Equatable {
     case always
-    /// It answers 400 to a bare purge, and accepts one with the listed headers, as Magento's VCL does.
+    /// It answers 400 to a purge without the headers that it expects, as Magento's VCL does.
     case withHeaders
     case refused(status: Int)
   }
@@ -14,10 +14,14 @@ struct HTTPSite: Sendable {
   let acceptance: Acceptance
   /// The schemes with which the VCL accepts a purge too. It may cache a page for each.
   private(set) var schemes: [String] = []
+  /// Whether the VCL reads a header with keys, by the header's name; missing until it was needed.
+  var readsKeys: [String: Bool] = [:]
 
-  init(probing host: String, listed: [String], with client: HTTPPurgeClient) async throws(VarnishError) {
+  private static let probePath = "/.tercet/probe"
+
+  init(probing host: String, with client: HTTPPurgeClient) async throws(VarnishError) {
     self.host = host
-    var probe = PurgeRequest(host: host, path: "/.tercet/probe")
+    let probe = PurgeRequest(host: host, path: Self.probePath)
     let status = try await client.status(of: probe)
     if SiteAnswer.isPurged(status) {
       acceptance = .always
@@ -27,10 +31,17 @@ struct HTTPSite: Sendable {
       }
       return
     }
-    probe.headers = listed.map { Setting($0, "tercet-probe") }
-    let needsHeaders =
-      status == 400 && !listed.isEmpty ? SiteAnswer.isPurged(try await client.status(of: probe)) : false
-    acceptance = needsHeaders ? .withHeaders : .refused(status: status)
+    acceptance = status == 400 ? .withHeaders : .refused(status: status)
+  }
+
+  /// Whether the VCL reads a header with keys. A VCL without such a rule purges the URL and answers 200 too, so only
+  /// another status or reason phrase is evidence, such as "Invalidated 0 objects" in the example of vmod xkey.
+  func probeKeys(in header: String, with client: HTTPPurgeClient) async throws(VarnishError) -> Bool {
+    var probe = PurgeRequest(host: host, path: Self.probePath)
+    let bare = try await client.answer(to: probe)
+    probe.headers = [Setting(header, "tercet-probe")]
+    let tagged = try await client.answer(to: probe)
+    return SiteAnswer.isPurged(tagged.status) && tagged != bare
   }
 
   /// Nil if the VCL accepts purges.

@@ -58,7 +58,7 @@ struct PurgeProof {
     purge: ([PurgeRequest], Effort) async throws(VarnishError) -> Bool
   ) async throws(VarnishError) -> Verdict {
     let pages = Self.paths.map { PurgeRequest(host: host, path: $0) }
-    let visits = pages.flatMap { page in PurgeRequest.schemes.map(page.by) }
+    let visits = pages.flatMap { page in PurgeRequest.schemes.map(page.by) + [Self.withCookie(page)] }
     let fetches = visits.map { request($0, visit: "fetch") }
     let looks = visits.map { request($0, visit: "look") }
     guard try await send(fetches).contains(Self.notCached) else { return .literalOnly }
@@ -96,6 +96,13 @@ struct PurgeProof {
   func restricting(_ ban: Ban) -> BanExpression {
     let own = BanExpression.Condition(field: "obj.http.x-tercet-probe", comparison: "==", argument: token)
     return BanExpression(conditions: [own] + ban.expression.conditions)
+  }
+
+  /// Other visits have no cookie, because many sites cache nothing for a visitor who has one.
+  private static func withCookie(_ page: PurgeRequest) -> PurgeRequest {
+    var visit = page.by("https")
+    visit.headers.append(Setting("Cookie", "tercet=1"))
+    return visit
   }
 
   private func request(_ page: PurgeRequest, visit: String) -> PurgeText {

@@ -119,7 +119,9 @@ enum SiteAnswer {
   static func isPurged(_ status: Int) -> Bool { (200..<300).contains(status) || status == 404 }
 
   /// Varnish caches nothing under an address that it redirects, declares gone or cannot parse.
-  static func leavesNoPage(_ status: Int) -> Bool {
-    isPurged(status) || (300...400).contains(status) || status == 410 || status == 414
+  /// A 400 to a request with headers is more likely the VCL's refusal of those.
+  static func leavesNoPage(_ status: Int, after request: PurgeRequest) -> Bool {
+    if status == 400 { return request.headers.isEmpty }
+    return isPurged(status) || (300..<400).contains(status) || status == 410 || status == 414
   }
 }

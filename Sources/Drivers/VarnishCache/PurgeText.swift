@@ -47,7 +47,7 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
   /// In place of a status when Varnish itself did not answer.
   static let notFromVarnish = 0
   private let checksSender: Bool
-  /// The header to keep, in lower case and with its colon, and its value in the last response.
+  /// The beginning of a line to keep, such as a header's name and colon, and the rest of that line in the last response.
   var keptHeader: StaticString?
   private(set) var keptValue: String?
 

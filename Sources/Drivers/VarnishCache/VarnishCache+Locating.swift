@@ -1,8 +1,8 @@
 import Cluster
 import NIOCore
 
-/// A Varnish in a container takes only bans, and a ban finds a page by its address after the site's `vcl_recv`. So
-/// `tercet.vcl` is asked for that address first, at Varnish's ordinary HTTP port.
+/// A ban finds a page by its address after the site's `vcl_recv`. So where addresses are banned, `tercet.vcl` is asked for
+/// that address first, at one of Varnish's HTTP ports.
 extension VarnishCache {
   /// The bans for the addresses that the site's rules rewrite. There are none with an earlier `tercet.vcl`.
   func bansOfRewritten(_ work: Work) async throws(VarnishError) -> [Ban] {
@@ -77,11 +77,21 @@ extension VarnishCache {
     return try await proof.verdict { visits throws(VarnishError) in
       try await ask(visits, at: endpoint).map(\.status)
     } purge: { pages, effort throws(VarnishError) in
-      let visits = pages.flatMap { Self.visitors(of: $0, effort: effort) }
-      let rewritten = try await bans(ofRewritten: visits, at: endpoint)
-      try await send(bans: (Self.bans(of: pages) + rewritten).map(proof.restricting))
+      try await ban(testPages: pages, of: proof, effort: effort)
       return true
     }
+  }
+
+  /// Bans test pages as `carryOut` bans real ones.
+  func ban(testPages pages: [PurgeRequest], of proof: PurgeProof, effort: PurgeProof.Effort)
+    async throws(VarnishError)
+  {
+    var all = Self.bans(of: pages)
+    if let endpoint = try await locator() {
+      all += try await bans(
+        ofRewritten: pages.flatMap { Self.visitors(of: $0, effort: effort) }, at: endpoint)
+    }
+    try await send(bans: all.map(proof.restricting))
   }
 
   /// The first of Varnish's HTTP addresses that locates pages. That there is none is known only once all have answered.
@@ -91,10 +101,8 @@ extension VarnishCache {
     let identity = rules.identity
     var found: Endpoint?
     var failure: VarnishError?
-    // Each line has a listener's name, address and port. One on loopback is out of reach, and a PROXY one does not answer.
-    for line in try await send([.listeners])[0].text.split(separator: "\n") where found == nil {
-      guard let port = line.split(separator: " ").last.flatMap({ Int($0) }), port > 0 else { continue }
-      let endpoint = Endpoint(host: configuration.commandLine.host, port: port)
+    // One on a container's loopback is out of reach, and a PROXY one does not answer.
+    for endpoint in try await listeners() where found == nil {
       do throws(VarnishError) {
         let probe = PurgeRequest(host: sites[0], path: "/.tercet/probe").by("https")
         let located = try await locate([probe], at: endpoint)
@@ -112,6 +120,16 @@ extension VarnishCache {
       rules.failure = nil
     }
     return found
+  }
+
+  /// Varnish's HTTP addresses, beginning with the one for purges.
+  private func listeners() async throws(VarnishError) -> [Endpoint] {
+    // Each line has a listener's name, address and port.
+    let ports = try await send([.listeners])[0].text.split(separator: "\n").compactMap { line in
+      line.split(separator: " ").last.flatMap { Int($0) }
+    }
+    let others = ports.filter { $0 > 0 }.map { Endpoint(host: configuration.commandLine.host, port: $0) }
+    return (configuration.purges.map { [$0] } ?? []) + others
   }
 
   /// Leaves out an address that Varnish cannot parse, under which nothing is cached.

@@ -4,6 +4,10 @@ import Cluster
 struct KnownRules {
   /// Changes with the active VCL; nil until it is read.
   var identity: String?
+  /// The active VCL, and those that it can switch to by a label.
+  var names: [String] = []
+  /// Whether a page may have copies that its address does not lead to; nil until the sources are read.
+  var hashesVisitors: Bool?
   /// Whether the pages that an earlier VCL has cached without `tercet.vcl` are banned.
   var hasBannedNameless = false
   /// By the host in lower case.
@@ -11,7 +15,7 @@ struct KnownRules {
   /// Why the last proof could not be made, and when to try again.
   var failure: (reason: String, retry: ContinuousClock.Instant)?
   var findings = Findings()
-  /// The HTTP address at which a Varnish in a container tells where a page is cached; nil if it has none.
+  /// The HTTP address at which Varnish tells where a page is cached; nil if it has none.
   var locator: Endpoint?
   var isLocatorKnown = false
 
@@ -22,8 +26,8 @@ struct KnownRules {
   var allFindings: [String] {
     let staying = verdicts.values.compactMap { if case .pageStays(let page) = $0 { page } else { nil } }
     var texts = staying.sorted().prefix(5).map {
-      "a test page at \($0) was still cached after its purge; let vcl_recv and vcl_hash depend only on URL, host and "
-        + "X-Forwarded-Proto, and use Vary for a visitor's other headers"
+      "a test page at \($0) was still cached after its purge; let the VCL rewrite a URL only by the URL, the host and "
+        + "X-Forwarded-Proto, and use Vary or vcl_hash for a visitor's other headers"
     }
     if isLocatorKnown, locator == nil {
       texts.append(
@@ -84,7 +88,7 @@ extension VarnishCache {
     let identity = processes.text + list.loadedRules
     guard identity != rules.identity else { return }
     let isChange = rules.identity != nil
-    rules = KnownRules(identity: identity)
+    rules = KnownRules(identity: identity, names: list.reachableRules)
     // Only a new connection asks whether `tercet.vcl` is loaded. Without it, requests would reach the backend.
     if isChange { await closePurgeLines() }
   }
@@ -96,6 +100,20 @@ extension VarnishCache {
     await noteRules(processes: replies[0], list: replies[1])
     // A Varnish in a container gets that ban with every purge of an address.
     if configuration.purges != nil { try await banNamelessOnce() }
+  }
+
+  /// Whether addresses need bans: Varnish has no address for purges, or keeps copies that only a ban finds.
+  func bansAddresses() async throws(VarnishError) -> Bool {
+    guard configuration.purges != nil else { return true }
+    if let known = rules.hashesVisitors { return known }
+    guard !rules.names.isEmpty else { return false }
+    let identity = rules.identity
+    // A source beyond `cli_limit` is cut off, with the status 201.
+    let hashesVisitors = try await send(rules.names.map(Command.source)).contains {
+      $0.status != 200 || !VCLSource($0.text).hashesOnlyAddress
+    }
+    if rules.identity == identity { rules.hashesVisitors = hashesVisitors }
+    return hashesVisitors
   }
 
   /// Pages outlive the VCL that cached them, and no ban or tag finds those that lack the headers of `tercet.vcl`.
@@ -117,7 +135,8 @@ extension VarnishCache {
     let verdict = try await proof.verdict { requests throws(VarnishError) in
       try await statuses(of: requests)
     } purge: { pages, effort throws(VarnishError) in
-      try await proof.purge(pages, effort: effort) { requests throws(VarnishError) in
+      if try await bansAddresses() { try await ban(testPages: pages, of: proof, effort: effort) }
+      return try await proof.purge(pages, effort: effort) { requests throws(VarnishError) in
         try await statuses(of: requests)
       }
     }
@@ -156,13 +175,22 @@ extension VarnishCache {
       !SiteAnswer.isPurged($1)
     }.map(\.0)
     for (request, status) in zip(missed, try await statuses(of: missed.map { $0.by("https").head }))
-    where !SiteAnswer.leavesNoPage(status) {
+    where !SiteAnswer.leavesNoPage(status, after: request) {
       rules.findings.noteRefusal(of: request, status: status)
     }
   }
 }
 
 extension CommandReply {
+  /// The active VCL and the labels' targets in a reply to `vcl.list`. An arrow follows the name of a label or its target.
+  fileprivate var reachableRules: [String] {
+    text.split(separator: "\n").compactMap { line in
+      let words = line.split(separator: " ")
+      guard words.count > 4, !words.contains("->") else { return nil }
+      return words[0] == "active" || words.contains("<-") ? String(words[4]) : nil
+    }
+  }
+
   /// The names in a reply to `vcl.list`, with the active one and the labels' targets. Each line has a VCL's status, state,
   /// temperature and references before its name, and all but the status change by themselves.
   fileprivate var loadedRules: String {

@@ -118,13 +118,15 @@ public actor VarnishCache {
           metadata: ["cache": "\(configuration.name)", "reason": "\(refusal)"])
       }
       try await refreshRules()
-      if configuration.purges == nil { work.bans += try await bansOfRewritten(work) }
+      let bansAddresses = try await bansAddresses()
+      if bansAddresses { work.bans += try await bansOfRewritten(work) }
+      if bansAddresses, configuration.purges != nil { work.addBansOfAddresses() }
       let lackOfRequests = configuration.purges == nil ? work.doWithoutRequests() : nil
       // Without `tercet.vcl` objects cannot be matched by address, so ban all of those rather than none.
       var rulesError: VarnishError?
       if work.needsNames, !work.isFlush {
         rulesError = await checkRules()
-        if rulesError != nil || configuration.purges == nil { work.bans.append(Ban(expression: .nameless)) }
+        if rulesError != nil || bansAddresses { work.bans.append(Ban(expression: .nameless)) }
       }
       if configuration.purges != nil, rulesError == nil {
         // A ban finds a path only as the site's rules have rewritten it.

@@ -5,7 +5,7 @@ struct Work {
   var exact: [PurgeRequest] = []
   /// The paths that name no host. `bans` covers them too.
   private(set) var paths: [String] = []
-  /// The requests with listed headers.
+  /// The requests with headers for the site's VCL.
   var forwarded: [PurgeRequest] = []
   var bans: [Ban] = []
   var keys: [String] = []
@@ -54,7 +54,9 @@ struct Work {
       case .key(let key, let soft):
         guard isPrintable(key) else { continue }
         if soft { softKeys.append(key) } else { keys.append(key) }
-      case .request(let request): forwarded += request.requests(sites: sites)
+      case .request(let request):
+        // The keys accompany the request, and `tercet.vcl` needs no rule of the site for them.
+        if !request.headers.allSatisfy(\.namesKeys) { forwarded += request.requests(sites: sites) }
       case .flush: bans.append(Ban(expression: .everything))
       }
     }
@@ -87,6 +89,12 @@ struct Work {
 
   /// Turns exact purges into bans.
   mutating func banAddresses() {
+    addBansOfAddresses()
+    exact = []
+  }
+
+  /// Adds bans for the exact purges. A ban finds a page however it is hashed.
+  mutating func addBansOfAddresses() {
     if !exact.isEmpty { needsNames = true }
     var byHost: [(host: String, paths: [String])] = []
     for target in exact {
@@ -97,7 +105,6 @@ struct Work {
       }
     }
     bans += byHost.flatMap { Ban.addresses($0.paths, host: $0.host) }
-    exact = []
   }
 }
 

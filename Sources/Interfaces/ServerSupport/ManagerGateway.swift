@@ -23,9 +23,6 @@ public protocol ManagerGateway: Sendable {
     _ purges: [Purge], for clients: Int, origin: String,
     done: @escaping @Sendable (Result<Void, GatewayError>) -> Void)
 
-  /// Shows in the status that an accepted purge has lost a header. It does not block.
-  func report(_ header: DroppedHeader)
-
   /// Returns once this manager's view holds everything that was acknowledged before the call (ReadIndex).
   func barrier() async throws(GatewayError)
 

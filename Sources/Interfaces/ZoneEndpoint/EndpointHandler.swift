@@ -1,5 +1,6 @@
 import Cluster
 import DequeModule
+import Manager
 import NIOCore
 import NIOHTTP1
 import ServerSupport
@@ -229,7 +230,12 @@ final class EndpointHandler: ChannelDuplexHandler {
     }
     guard head.method == .PURGE, let batcher else { return answerOffEventLoop(head, body, number: number) }
     do throws(PurgeTarget.Refusal) {
-      batcher.add(try purges(head), for: self, request: number)
+      let purges = try purges(head)
+      if PurgeForwarding.isPlain(head, listed: routes.configuration.purgeHeaders) {
+        batcher.add(purges, for: self, request: number)
+      } else {
+        forward(head, with: purges, origin: batcher.origin, number: number)
+      }
     } catch {
       complete(number, with: error.response)
       flushIfNeeded()
@@ -246,31 +252,45 @@ final class EndpointHandler: ChannelDuplexHandler {
 
   private func purges(_ head: HTTPRequestHead) throws(PurgeTarget.Refusal) -> [Purge] {
     let keys = try PurgeTarget.keys { head.headers[$0] }
-    let host = head.headers.first(name: "host")
-    let sites = routes.configuration.sites
-    let purges =
-      keys.isEmpty ? try PurgeTarget.purges(target: head.uri, host: host, names: names, sites: sites) : keys
-    let requests = routes.headerFilter.purges(of: head, listed: routes.configuration.purgeHeaders, stack: nil)
-    {
-      PurgeTarget.forwardedHosts(target: head.uri, host: host, names: names, sites: sites)
-    }
-    return requests.isEmpty ? purges : purges + requests
+    guard keys.isEmpty else { return keys }
+    return try PurgeTarget.purges(
+      target: head.uri, host: head.headers.first(name: "host"), names: names,
+      sites: routes.configuration.sites)
   }
 
-  /// Answers on a separate task: these requests need the manager's view, which is fetched off the event loop.
+  private func forward(_ head: HTTPRequestHead, with purges: [Purge], origin: String, number: UInt64) {
+    let hosts = PurgeTarget.forwardedHosts(
+      target: head.uri, host: head.headers.first(name: "host"), names: names,
+      sites: routes.configuration.sites)
+    answerOffEventLoop(number) { [routes] in
+      let forwarding = PurgeForwarding(
+        head, listed: routes.configuration.purgeHeaders, hosts: hosts,
+        state: await routes.gateway.view().state)
+      return await routes.commit(purges, forwarding, origin: origin)
+    }
+  }
+
   private func answerOffEventLoop(_ head: HTTPRequestHead, _ body: ByteBuffer, number: UInt64) {
-    guard let context else { return }
     guard head.isMutating || queries < Self.maximumQueries else {
       complete(number, with: .tooManyQueries(Self.maximumQueries))
       return flushIfNeeded()
     }
+    let request = EndpointRequest(method: head.method, target: head.uri, body: body)
+    answerOffEventLoop(number) { [routes] in
+      routes.isPurger ? await routes.purgerResponse(to: head) : await routes.response(to: request)
+    }
+  }
+
+  /// Answers on a separate task: these requests need the manager's view, which is fetched off the event loop.
+  private func answerOffEventLoop(
+    _ number: UInt64, with respond: @escaping @Sendable () async -> EndpointResponse
+  ) {
+    guard let context else { return }
     queries += 1
     let eventLoop = context.eventLoop
     let handler = NIOLoopBound(self, eventLoop: eventLoop)
-    let request = EndpointRequest(method: head.method, target: head.uri, body: body)
-    Task { [routes] in
-      let response =
-        routes.isPurger ? await routes.purgerResponse(to: head) : await routes.response(to: request)
+    Task {
+      let response = await respond()
       eventLoop.execute {
         handler.value.queries -= 1
         handler.value.complete(number, with: response)
@@ -373,54 +393,6 @@ extension HTTPRequestHead {
   fileprivate var proxyHeader: String? {
     ["Origin", "Via", "X-Forwarded-For", "Forwarded", "X-Real-IP", "X-Varnish"].first {
       headers.contains(name: $0)
-    }
-  }
-}
-
-extension EndpointResponse {
-  /// A proxy forwards anyone's requests from an allowed address, so the whole internet could purge through
-  /// it. Its headers cannot identify the client, because anyone can forge them.
-  fileprivate static func cameThroughProxy(_ header: String) -> EndpointResponse {
-    .text(
-      .forbidden,
-      "this came through a proxy or a browser (\(header)), so anyone may have sent it; send purges directly to the zone endpoint"
-    )
-  }
-
-  /// Such as `BAN` or `PURGEKEYS`, which only a site's own VCL gives a meaning.
-  fileprivate static func unknownMethod(isPurger: Bool) -> EndpointResponse {
-    let bans =
-      isPurger
-      ? "list them in x-purger" : "list them in purge.headers; for a ban, POST /v1/purge with \"bans\""
-    return .text(
-      .methodNotAllowed,
-      "send PURGE in place of this method, with tags in the header xkey-purge; if your VCL reads other headers, \(bans)",
-      headers: [("allow", "PURGE")])
-  }
-
-  fileprivate static func tooManyQueries(_ limit: Int) -> EndpointResponse {
-    .text(
-      .tooManyRequests,
-      "this connection has \(limit) requests pending; read their responses before sending more",
-      headers: [("retry-after", "1")])
-  }
-
-  fileprivate static func addressTooLong(_ configuration: ZoneEndpointServer.Configuration)
-    -> EndpointResponse
-  {
-    .text(.uriTooLong, "a URL may have at most \(configuration.maximumTargetBytes) bytes")
-  }
-}
-
-extension PurgeTarget.Refusal {
-  var response: EndpointResponse {
-    switch self {
-    case .notAnAddress:
-      .text(.badRequest, "PURGE takes a path that begins with / or an absolute http:// URL")
-    case .undecodable:
-      .text(.badRequest, "the URL, host or tags are not valid UTF-8; percent-encode them")
-    case .unfit(let diagnostic):
-      .text(.badRequest, diagnostic)
     }
   }
 }

@@ -15,14 +15,16 @@ struct EndpointMetrics: Sendable {
 
   private let failures: [(GatewayError?, Counter)]
   private let purgeNotice: RareNotice
+  private let omissionNotice: RareNotice
   private let garbageNotice: RareNotice
 
-  private static let knownCodes = [200, 400, 403, 404, 405, 409, 413, 414, 429, 431, 503]
+  private static let knownCodes = [200, 400, 403, 404, 405, 409, 413, 414, 422, 429, 431, 503]
 
   init(_ registry: MetricsRegistry, server: String = "door", logger: Logger) {
     // The zone endpoint's purge series have no such label.
     let labels = server == "door" ? [] : [MetricLabel("server", server)]
     purgeNotice = RareNotice(logger)
+    omissionNotice = RareNotice(logger)
     garbageNotice = RareNotice(logger)
     func refused(_ reason: String) -> Counter {
       registry.counter(
@@ -58,6 +60,11 @@ struct EndpointMetrics: Sendable {
     let counter = failures.first { $0.0 == error }?.1 ?? failures[failures.count - 1].1
     counter.add(UInt64(count))
     purgeNotice.tell("purges were refused for now", ["reason": "\(error)", "purges": "\(count)"])
+  }
+
+  /// Logs a purge that has lost a header, because many clients do not read the answer.
+  func incomplete(_ omission: String) {
+    omissionNotice.tell("a purge was not carried out whole", ["reason": "\(omission)"])
   }
 
   /// Logs input that is not HTTP.

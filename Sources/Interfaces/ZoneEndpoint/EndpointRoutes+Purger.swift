@@ -24,7 +24,8 @@ extension EndpointRoutes {
       return .text(
         .badRequest, "expected one \(Self.stackHeader) header; call the purger by its service name")
     }
-    guard let purger = await gateway.view().state.purgers[stack] else {
+    let state = await gateway.view().state
+    guard let purger = state.purgers[stack] else {
       // Not 404, which Plone counts as success. This manager may only be behind.
       return .failure(
         .unavailable(reason: "this node knows no purger of that stack; deploy it with x-purger"))
@@ -32,20 +33,24 @@ extension EndpointRoutes {
     do throws(PurgeTarget.Refusal) {
       let keys = try PurgeTarget.keys { head.headers[$0] }
       let addresses = try PurgeTarget.purges(target: head.uri, forPurgerOf: purger.sites)
-      let requests = headerFilter.purges(of: head, listed: purger.headers ?? [], stack: stack) { [nil] }
-      return await commit(keys + addresses + requests, of: stack)
+      let forwarding = PurgeForwarding(head, purger: purger, stack: stack, state: state)
+      return await commit(keys + addresses, forwarding, origin: "purger/\(stack)")
     } catch {
       return error.response
     }
   }
 
-  private func commit(_ purges: [Purge], of stack: String) async -> EndpointResponse {
+  /// Commits a request's purges, and answers with an error if they are not all that the client has asked for.
+  func commit(_ plain: [Purge], _ forwarding: PurgeForwarding, origin: String) async -> EndpointResponse {
+    let purges = plain + forwarding.purges
     if let diagnostic = State.diagnostic(of: purges) { return .text(.badRequest, diagnostic) }
     let start = NIODeadline.now()
     do throws(GatewayError) {
-      try await gateway.purge(purges, origin: "purger/\(stack)")
+      try await gateway.purge(purges, origin: origin)
       metrics.purged(1, in: .now() - start)
-      return .ok
+      guard let omission = forwarding.omission else { return .ok }
+      metrics.incomplete(omission)
+      return .text(.unprocessableEntity, "the URL is purged, but other pages may stay: \(omission)")
     } catch {
       metrics.refused(1, error)
       return .failure(error)

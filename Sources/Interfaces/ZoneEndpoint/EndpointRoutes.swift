@@ -13,7 +13,6 @@ struct EndpointRoutes: Sendable {
   let gateway: any ManagerGateway
   let registry: MetricsRegistry
   let metrics: EndpointMetrics
-  let headerFilter: PurgeHeaderFilter
   /// It serves the purger's socket, where file permissions and the stacks' networks decide who may connect.
   var isPurger = false
 

@@ -10,7 +10,7 @@ import ServerSupport
 final class PurgeBatcher {
   private let eventLoop: any EventLoop
   private let gateway: any ManagerGateway
-  private let origin: String
+  let origin: String
   private let metrics: EndpointMetrics
   private var purges: [Purge] = []
   /// The batch's purges as a set, to drop duplicates: they take effect together anyway.

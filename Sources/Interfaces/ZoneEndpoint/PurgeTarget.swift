@@ -88,23 +88,15 @@ package enum PurgeTarget {
 
   // MARK: Tags
 
-  /// The headers in which a PURGE names tags instead of a URL: those from the `xkey` examples, and that of
-  /// collective.purgebyid, whose IDs are enclosed in `#`.
-  private static let tagHeaders = [
-    ("xkey", false), ("xkey-purge", false), ("xkey-softpurge", true), ("x-ids-involved", false),
-  ]
-
   /// - Parameter values: all values of a header, by its name in lower case.
   /// - Returns: nothing when the request names no tags.
   package static func keys(_ values: (String) -> [String]) throws(Refusal) -> [Purge] {
     var purges: [Purge] = []
-    for (name, soft) in tagHeaders {
-      // In other headers, `#` is an ordinary character.
-      let separators = name == "x-ids-involved" ? " \t,#" : " \t,"
+    for name in PurgeHeaders.keyNames {
       for value in values(name) {
         guard !value.unicodeScalars.contains("\u{fffd}") else { throw .undecodable }
-        for tag in value.split(whereSeparator: { separators.contains($0) }) {
-          purges.append(try key(String(tag), soft: soft))
+        for tag in PurgeHeaders.keys(in: Setting(name, value)) {
+          purges.append(try key(tag.name, soft: tag.isSoft))
         }
       }
     }

@@ -31,8 +31,7 @@ public struct PurgerServer: Service {
       host: "", port: 0, allowed: NetworkList([]), names: [], node: node, version: "")
     routes = EndpointRoutes(
       configuration: configuration, names: EndpointNames([], port: 0), gateway: gateway, registry: registry,
-      metrics: EndpointMetrics(registry, server: "purger", logger: logger),
-      headerFilter: PurgeHeaderFilter(gateway: gateway), isPurger: true)
+      metrics: EndpointMetrics(registry, server: "purger", logger: logger), isPurger: true)
   }
 
   public func run() async {

@@ -66,7 +66,6 @@ public struct ZoneEndpointServer: Service {
   private let gateway: any ManagerGateway
   private let registry: MetricsRegistry
   private let metrics: EndpointMetrics
-  private let headerFilter: PurgeHeaderFilter
   private let group: any EventLoopGroup
   private let logger: Logger
   private let onListening: @Sendable (SocketAddress) -> Void
@@ -83,7 +82,6 @@ public struct ZoneEndpointServer: Service {
     self.gateway = gateway
     self.registry = registry
     self.metrics = EndpointMetrics(registry, logger: logger)
-    headerFilter = PurgeHeaderFilter(gateway: gateway)
     self.group = group
     self.logger = logger
     self.onListening = onListening
@@ -158,7 +156,7 @@ extension ZoneEndpointServer {
     let port = channel.localAddress?.port ?? configuration.port
     let routes = EndpointRoutes(
       configuration: configuration, names: EndpointNames(configuration.names, port: port), gateway: gateway,
-      registry: registry, metrics: metrics, headerFilter: headerFilter)
+      registry: registry, metrics: metrics)
     try configuration.addHTTP(to: channel.pipeline.syncOperations)
     try channel.pipeline.syncOperations.addHandler(EndpointHandler(routes: routes, batcher: batcher))
   }

@@ -223,8 +223,6 @@ extension ManagerRuntime {
     if !isTaken { done(.failure(.stopped(reason: "it is shutting down"))) }
   }
 
-  public func report(_ header: DroppedHeader) { mailbox.put(.observed(.droppedHeader(header))) }
-
   public func barrier() async throws(GatewayError) {
     let answer = await ask { mailbox.barrier(answer: $0) }
     guard answer == .current else { throw GatewayError(answer) }

@@ -77,7 +77,7 @@ struct SiteMeaningTests {
         let sites = Set(requests.map(\.host)).sorted()
         let cache = HTTPCache(
           CacheEndpoint(
-            cache: "v", host: "127.0.0.1", port: varnish.publicPort, sites: sites, headers: listed),
+            cache: "v", host: "127.0.0.1", port: varnish.publicPort, sites: sites),
           delays: [], group: MultiThreadedEventLoopGroup.singleton, logger: Logger(label: "test"))
         #expect(try await cache.carryOut(.purge(purges, through: 1)) == nil)
         #expect(await cache.observe().findings == [])
@@ -141,6 +141,28 @@ struct SiteMeaningTests {
   }
 
   @Test(
+    "every copy goes if the VCL hashes a visitor's header, also under a rewritten address",
+    arguments: [
+      "hash_data(req.http.Cookie);", "hash_data(req.http.Accept-Language);",
+      #"if (req.http.Cookie ~ "currency=") { hash_data(regsub(req.http.Cookie, ".*currency=([^;]*).*", "\1")); }"#,
+    ], [Way.node, .labelled])
+  func hashedVisitors(hash: String, way: Way) async throws {
+    let site = """
+      import std;
+      sub vcl_recv { set req.url = std.querysort(req.url); return (hash); }
+      sub vcl_hash { \(hash) }
+      """
+    let purged = ["/1", "/list?b=2&a=1"].map { Page(path: $0) }
+    let visitors: [HTTPHeaders] = [[:], ["Cookie": "currency=EUR", "Accept-Language": "fr"]]
+    let copies = purged.flatMap { page in visitors.map { Page(path: page.path, headers: $0) } }
+    let others = [
+      Page(path: "/stays", headers: visitors[1]), Page(path: "/1", host: "two", headers: visitors[1]),
+    ]
+    let editions = try await Self.editions(of: copies + others, site: site, after: purged, by: way)
+    #expect(editions == ["2", "2", "2", "2", "1", "1"])
+  }
+
+  @Test(
     "with tercet.vcl a site needs no PURGE rule, and no purge reaches its backend",
     arguments: [
       #"sub vcl_recv { if (req.restarts == 0) { set req.url = "/inner" + req.url; } }"#,
@@ -194,7 +216,12 @@ struct SiteMeaningTests {
 
   @Test("the proof names a site whose pages survive a purge, and is repeated when the VCL changes")
   func proof() async throws {
-    let site = #"sub vcl_hash { if (req.http.host == "two") { hash_data(req.http.Accept-Language); } }"#
+    let site = """
+      sub vcl_recv {
+        if (req.http.host == "two" && req.http.Cookie) { set req.url = "/members" + req.url; }
+        return (hash);
+      }
+      """
     try await Varnish.run(site: site) { varnish, origin in
       var configuration = varnish.configuration
       configuration.sites = ["one", "two"]

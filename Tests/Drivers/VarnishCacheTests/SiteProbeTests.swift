@@ -12,9 +12,9 @@ import VarnishCache
 
 @Suite("Probes of the caches in containers", .serialized, .timeLimit(.minutes(3)), .timed(.servers))
 struct SiteProbeTests {
-  private static func cache(port: Int, sites: [String], headers: [String] = []) -> HTTPCache {
+  private static func cache(port: Int, sites: [String]) -> HTTPCache {
     HTTPCache(
-      CacheEndpoint(cache: "v", host: "127.0.0.1", port: port, sites: sites, headers: headers), delays: [],
+      CacheEndpoint(cache: "v", host: "127.0.0.1", port: port, sites: sites), delays: [],
       group: MultiThreadedEventLoopGroup.singleton, logger: Logger(label: "test"))
   }
 
@@ -77,16 +77,21 @@ struct SiteProbeTests {
   func bareRefusals() async throws {
     let probes = Atomic(0)
     let stub = try await StubPurges.start { head in
-      if head.contains("tercet-probe") { probes.add(1, ordering: .relaxed) }
+      if head.contains("/.tercet/probe") { probes.add(1, ordering: .relaxed) }
       return .status(head.contains("x-tags:") ? 200 : 400)
     }
-    let cache = Self.cache(port: stub.endpoint.port, sites: ["one"], headers: ["x-tags"])
+    let cache = Self.cache(port: stub.endpoint.port, sites: ["one"])
     let request = ForwardedPurge(host: "one", path: "/", headers: [Setting("x-tags", "7")])
     for index: UInt64 in 1...3 {
       try await cache.carryOut(.purge([.address(host: "one", path: "/"), .request(request)], through: index))
     }
     let count = probes.load(ordering: .relaxed)
     #expect(count == 1)
+    #expect(await cache.observe().findings == [])
+    let unknown = ForwardedPurge(host: "one", path: "/", headers: [Setting("x-other", "7")])
+    try await cache.carryOut(.purge([.request(unknown)], through: 4))
+    #expect(
+      await cache.observe().findings.map { $0.contains("400 to a PURGE for one with x-other") } == [true])
     await cache.close()
     await stub.stop()
   }

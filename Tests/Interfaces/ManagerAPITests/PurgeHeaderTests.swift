@@ -10,41 +10,61 @@ struct PurgeHeaderTests {
   private static let address = Purge.address(host: "blog", path: "/.*")
   private let manager = FakeManager()
 
-  private func purge(_ headers: String..., times: Int = 1) async throws {
+  private func purge(_ headers: String...) async throws -> String {
     try await Endpoint.withEndpoint(manager) { port, _ async throws in
-      for _ in 0..<times {
-        let answer = try await Endpoint.ask(
-          port, "PURGE /.*", (["Host: blog"] + headers).joined(separator: "\r\n"))
-        #expect(answer.hasPrefix("HTTP/1.1 200 "))
-      }
+      try await Endpoint.ask(port, "PURGE /.*", (["Host: blog"] + headers).joined(separator: "\r\n"))
     }
   }
 
   @Test("a listed header accompanies the purge of the address, and the history does not show its value")
   func listed() async throws {
-    try await purge(
+    let answer = try await purge(
       "X-Purge-Method: regex", "User-Agent: WordPress", "traceparent: 00-1", "Content-Length: 0")
+    #expect(answer.hasPrefix("HTTP/1.1 200 "))
     let request = ForwardedPurge(host: "blog", path: "/.*", headers: [Setting("x-purge-method", "regex")])
     #expect(manager.purgeCalls == [[Self.address, .request(request)]])
-    #expect(manager.droppedHeaders == [])
     #expect(
       await manager.view().state.history.purges.last?.summary == "purge 1 address and 1 request with headers")
   }
 
-  @Test("an unlisted header is dropped, and reported once")
-  func unlisted() async throws {
-    try await purge("X-Magento-Tags-Pattern: item_7", times: 2)
-    #expect(manager.purgeCalls == [[Self.address], [Self.address]])
-    #expect(
-      manager.droppedHeaders == [DroppedHeader(name: "X-Magento-Tags-Pattern", stack: nil, reason: .unlisted)]
-    )
+  @Test(
+    "a purge with an unlisted header purges its address, and its answer names the header",
+    arguments: ["X-Magento-Tags-Pattern", "Surrogate-Key", "X-Purge-Key", "Cache.Tags"])
+  func unlisted(name: String) async throws {
+    let answer = try await purge("\(name): item_7")
+    #expect(answer.hasPrefix("HTTP/1.1 422 "))
+    #expect(answer.contains(name) && answer.contains("purge.headers") && !answer.contains("item_7"))
+    #expect(manager.purgeCalls == [[Self.address]])
   }
 
-  @Test("a purge whose listed headers are too large still purges its address, and is reported")
-  func tooLarge() async throws {
-    try await purge("X-Purge-Method: " + String(repeating: "x", count: PurgeHeaders.maximumBytes))
+  @Test("the headers of clients, of tracing and with credentials are harmless")
+  func harmless() async throws {
+    let names = [
+      "User-Agent", "Accept-Encoding", "traceparent", "tracestate", "baggage", "sentry-trace", "X-B3-SpanId",
+      "x-datadog-trace-id", "X-Amzn-Trace-Id", "X-Cloud-Trace-Context", "uber-trace-id", "X-Request-ID",
+      "Request-Id", "X-Correlation-ID", "ot-baggage-user", "x-ot-span-context", "sw8-x", "X-dynaTrace",
+      "Authorization", "Cookie", "X-Api-Key",
+    ]
+    let answer = try await purge(names.map { "\($0): 1" }.joined(separator: "\r\n"))
+    #expect(answer.hasPrefix("HTTP/1.1 200 "))
     #expect(manager.purgeCalls == [[Self.address]])
-    #expect(manager.droppedHeaders.map(\.reason) == [.unfit])
+  }
+
+  @Test("a purge whose listed headers are too large purges its address, and fails")
+  func tooLarge() async throws {
+    let answer = try await purge(
+      "X-Purge-Method: " + String(repeating: "x", count: PurgeHeaders.maximumBytes))
+    #expect(answer.hasPrefix("HTTP/1.1 422 ") && answer.contains("X-Purge-Method"))
+    #expect(manager.purgeCalls == [[Self.address]])
+  }
+
+  @Test("a listed header fails if the site's labelled cache would miss it", arguments: [true, false])
+  func labelledCache(stackListsIt: Bool) async throws {
+    try manager.deployPurger(
+      sites: ["blog"], headers: stackListsIt ? ["x-purge-method"] : nil, isLabelled: true)
+    let answer = try await purge("X-Purge-Method: regex")
+    #expect(answer.hasPrefix(stackListsIt ? "HTTP/1.1 200 " : "HTTP/1.1 422 "))
+    #expect(answer.contains("site_varnish has the label tercet.cache") != stackListsIt)
   }
 
   @Test(

@@ -18,7 +18,6 @@ public final class FakeManager: ManagerGateway {
     var nextWatcher = 0
     var origins: [String] = []
     var purgeCalls: [[Purge]] = []
-    var droppedHeaders: [DroppedHeader] = []
     var isHolding = false
     var stallsBarriers = false
     var held: [CheckedContinuation<Void, Never>] = []
@@ -169,10 +168,6 @@ public final class FakeManager: ManagerGateway {
   private func check() throws(GatewayError) {
     if let failure = storage.withLock({ $0.failure }) { throw failure }
   }
-
-  public var droppedHeaders: [DroppedHeader] { storage.withLock { $0.droppedHeaders } }
-
-  public func report(_ header: DroppedHeader) { storage.withLock { $0.droppedHeaders.append(header) } }
 
   public func barrier() async throws(GatewayError) {
     if storage.withLock({ $0.stallsBarriers }) { await waitWhileHeld() }

@@ -46,13 +46,10 @@ public struct CacheEndpoint: Hashable, Sendable {
   public var port: Int
   /// Set for a cache that takes only HTTP `PURGE`, at `port`: the hosts that it caches.
   public var sites: [String]?
-  /// The headers that the purger of such a cache lists.
-  public var headers: [String]
   /// For a cache that is driven through its command line: the sites of its stack's purger, if that names it.
   public var purgerSites: [String] = []
 
-  public init(cache: String, host: String, port: Int, sites: [String]? = nil, headers: [String] = []) {
-    self.headers = headers
+  public init(cache: String, host: String, port: Int, sites: [String]? = nil) {
     self.sites = sites
     self.cache = cache
     self.host = host

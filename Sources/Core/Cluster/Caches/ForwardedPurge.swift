@@ -1,4 +1,4 @@
-/// A client's `PURGE` with the headers that the operator has listed. The site's VCL decides what it removes.
+/// A client's `PURGE` with the headers that may say what to purge. The site's VCL decides what it removes.
 public struct ForwardedPurge: Hashable, Codable, Sendable {
   /// The stack whose purger received it; nil for a zone endpoint.
   public var stack: String?
@@ -24,14 +24,32 @@ public struct ForwardedPurge: Hashable, Codable, Sendable {
 
   /// Why its headers cannot be passed on; nil if they can.
   public var headerDiagnostic: String? {
-    if let diagnostic = headers.lazy.map(\.name).compactMap(PurgeHeaders.diagnostic(ofName:)).first {
-      return diagnostic
-    }
+    let names = headers.lazy.filter { !$0.namesKeys }.map(\.name)
+    if let diagnostic = names.compactMap(PurgeHeaders.diagnostic(ofName:)).first { return diagnostic }
     guard headers.allSatisfy({ PurgeHeaders.isValue($0.value) }) else {
       return "a header has a control character"
     }
     return headers.byteCount <= PurgeHeaders.maximumBytes
-      ? nil : "the listed headers of a purge take at most \(PurgeHeaders.maximumBytes) bytes"
+      ? nil : "the headers that are passed on take at most \(PurgeHeaders.maximumBytes) bytes"
+  }
+}
+
+extension Setting {
+  /// Whether it is a header with keys. A `Purge.key` for each accompanies the request.
+  public var namesKeys: Bool { PurgeHeaders.keyNames.contains(name) }
+}
+
+extension Purger {
+  /// Whether a request may flush the stack's caches with the label `tercet.cache`, which take no `PURGE`.
+  public func allowsFlush(by headers: [Setting]) -> Bool {
+    let listed = self.headers ?? []
+    return headers.contains { listed.contains($0.name) }
+  }
+
+  /// Whether the request of a zone endpoint is for one of its sites.
+  public func isConcerned(by request: ForwardedPurge) -> Bool {
+    guard request.stack == nil, let host = request.host else { return false }
+    return sites.contains(host.lowercased())
   }
 }
 
@@ -41,26 +59,5 @@ extension [Setting] {
 
   public func hasBytes(of other: [Setting]) -> Bool {
     elementsEqual(other) { $0.name == $1.name && $0.value.hasBytes(of: $1.value) }
-  }
-}
-
-/// A header of an accepted purge that no cache got.
-public struct DroppedHeader: Hashable, Sendable {
-  public enum Reason: Hashable, Sendable {
-    case unlisted
-    /// It is listed, but the purge's headers are too large or not text.
-    case unfit
-  }
-
-  /// As the client wrote it.
-  public var name: String
-  /// The stack whose purger received it; nil for the zone endpoint.
-  public var stack: String?
-  public var reason: Reason
-
-  public init(name: String, stack: String?, reason: Reason) {
-    self.name = name
-    self.stack = stack
-    self.reason = reason
   }
 }

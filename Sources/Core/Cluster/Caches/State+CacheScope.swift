@@ -11,18 +11,17 @@ extension State {
       switch purge {
       case .address, .ban, .key: purge
       case .flush(let stack): own == nil || own == stack ? .everything : nil
-      case .request(let request): request.stack == own || isListed(request, byPurgerOf: own) ? purge : nil
+      case .request(let request): request.stack == own || isForSite(request, of: cache) ? purge : nil
       }
     }
   }
 
-  /// Whether a zone endpoint's request is for one of a stack's sites, and the stack lists its headers too.
-  private func isListed(_ request: ForwardedPurge, byPurgerOf stack: String?) -> Bool {
-    guard request.stack == nil, let purger = stack.flatMap({ purgers[$0] }), let host = request.host else {
+  /// Whether a zone endpoint's request is for one of the sites of a stack's cache, and that cache can take it.
+  private func isForSite(_ request: ForwardedPurge, of cache: Cache) -> Bool {
+    guard let purger = stack(of: cache).flatMap({ purgers[$0] }), purger.isConcerned(by: request) else {
       return false
     }
-    let listed = purger.headers ?? []
-    return purger.sites.contains(host.lowercased()) && request.headers.allSatisfy { listed.contains($0.name) }
+    return httpPurger(of: cache) != nil || purger.allowsFlush(by: request.headers)
   }
 
   /// Flushes the caches that may hold pages of a stack whose data was replaced.

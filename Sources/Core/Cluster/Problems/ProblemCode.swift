@@ -152,6 +152,7 @@ public enum ProblemCode: OpenEnum {
   case cacheStale
   case purgeFailed
   case purgeIneffective
+  /// Only nodes of 0.6.0 report it.
   case purgeHeaderUnlisted
   case cacheNameConflict
 

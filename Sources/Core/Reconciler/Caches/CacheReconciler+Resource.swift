@@ -6,8 +6,6 @@ extension CacheReconciler: ResourceReconciler {
     switch observation {
     case .cache(let seen):
       return observe(seen)
-    case .droppedHeader(let header):
-      return droppedHeaders.note(header, at: now)
     case .unavailable(.cache, let reason):
       loseCaches()
       outages.begin(.cache, reason: reason)
@@ -18,7 +16,6 @@ extension CacheReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    droppedHeaders.prune(state, at: pass.now)
     purge(state, at: pass.now, &desired)
   }
 

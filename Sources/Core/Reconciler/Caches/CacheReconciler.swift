@@ -77,7 +77,6 @@ package struct CacheReconciler: Sendable {
   package private(set) var nextCachePass = Instant.never
   var attempts = Attempts()
   var outages = Outages()
-  var droppedHeaders = DroppedHeaders()
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
@@ -198,7 +197,7 @@ package struct CacheReconciler: Sendable {
     cacheMemories.update(action.cache) { $0.gap = gap }
   }
 
-  var problems: [Problem] { gapProblems + findings + droppedHeaders.problems(on: node) }
+  var problems: [Problem] { gapProblems + findings }
 
   private var findings: [Problem] {
     cacheMemories.flatMap { name, memory in
@@ -277,8 +276,7 @@ package struct CacheReconciler: Sendable {
         let container = containers.first(where: { $0.task == id }), container.condition == .running,
         let address = container.address
       else { return nil }
-      var endpoint = CacheEndpoint(
-        cache: cache.name, host: address, port: port, sites: purger?.sites, headers: purger?.headers ?? [])
+      var endpoint = CacheEndpoint(cache: cache.name, host: address, port: port, sites: purger?.sites)
       if purger == nil { endpoint.purgerSites = state.purger(of: cache)?.sites ?? [] }
       return endpoint
     }

@@ -108,4 +108,20 @@ struct CacheScopeTests {
       ForwardedPurge(stack: stack, host: "h", path: "/", headers: [Setting("x-a", "1")]))
     #expect(owners(in: state) { state.purges([request], for: $0) == [request] } == [stack ?? "own"])
   }
+
+  @Test(
+    "a zone endpoint's headers reach the caches of their site, but flush a labelled one only if its stack lists them",
+    arguments: [true, false], [true, false])
+  func headersForSite(isLabelled: Bool, isListed: Bool) {
+    var state = cluster([Site(name: "staging"), Site(name: "live", hasCache: isLabelled)]).state
+    for stack in ["staging", "live"] {
+      state.purgers[stack] = Purger(
+        service: ProvidedService(name: "purger"), cache: "web", port: 80, sites: [stack],
+        headers: isListed ? ["x-a"] : nil)
+    }
+    state.setServiceCaches()
+    let request = Purge.request(ForwardedPurge(host: "Live", path: "/", headers: [Setting("x-a", "1")]))
+    let expected = isLabelled && !isListed ? ["own"] : ["live", "own"]
+    #expect(owners(in: state) { state.purges([request], for: $0) == [request] } == expected)
+  }
 }
