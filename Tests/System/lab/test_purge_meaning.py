@@ -2,14 +2,13 @@
 
 import http.client
 import secrets
-import shutil
 import time
 from contextlib import closing
 
 import lab
 import pytest
-from shop_cluster import new_path, stack_file
-from three_zones import ThreeZones, are_current, bash, build_host_image, deploy, remove
+from stack_caches import WORDPRESS, deploy_cache, edition_in, problems, reload_cache
+from three_zones import ThreeZones, remove
 from timing import within
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(ThreeZones())]
@@ -39,39 +38,10 @@ sub vcl_synth {
 %(tercet)s
 %(site)s
 """
-WORDPRESS = """
-sub vcl_recv {
-  if (req.method == "PURGE" && req.http.X-Purge-Method == "regex") { ban("req.url ~ " + req.url); return (synth(200)); }
-}
-"""
 REDIRECT = 'sub vcl_recv { if (req.http.host == "two.example") { return (synth(301)); } }'
 BY_DEVICE = """
 sub vcl_recv {
   if (req.http.host == "two.example" && req.http.User-Agent ~ "Mobile") { set req.url = "/mobile" + req.url; }
-}
-"""
-STACK = """
-x-purger: {cache: varnish, sites: [one.example, two.example], headers: %s}
-services:
-  varnish:
-    image: example/host:1
-    command: varnishd -F -n /tmp/varnish -f /rules/site.vcl -a :80 -T :6082 -S /secret -s malloc,32m -j none
-    volumes: ["/usr:/usr:ro", "%s:/rules:ro", "${TERCET_LAB}/cache-secret:/secret:ro"]
-    deploy: {labels: %s, placement: {constraints: [node.zone == a]}}
-"""
-STACK_RULES = """vcl 4.1;
-import std;
-backend default none;
-%s
-sub vcl_recv {
-  if (req.url == "/.tercet/flush") { ban("obj.status != 0"); return (synth(220)); }
-  if (req.method == "PURGE") { return (purge); }
-}
-sub vcl_backend_error {
-  set beresp.status = 200;
-  set beresp.ttl = 1h;
-  set beresp.http.x-edition = std.random(0, 1000000000);
-  return (deliver);
 }
 """
 
@@ -117,17 +87,15 @@ def purge(path, headers=None):
     assert ask(7480, "PURGE", path, headers or {})[0].status == 200
 
 
-def problems(code):
-    return " ".join(each["message"] for each in lab.status().get("problemDetails", []) if each["code"] == code)
-
-
 def test_header_at_the_zone_endpoint(load):
     load(WORDPRESS)
     before = cached("/post")
     regex = {"X-Purge-Method": "regex"}
-    purge("/p.*", regex)
-    within(10, "the status names the header", lambda: "X-Purge-Method" in problems("purge_header_unlisted"))
-    assert "purge.headers" in problems("purge_header_unlisted")
+    literal = cached("/p.*")
+    response, text = ask(7480, "PURGE", "/p.*", regex)
+    assert response.status == 422
+    assert "X-Purge-Method" in text and "purge.headers" in text
+    within(10, "the URL itself is purged", lambda: edition("/p.*") != literal)
     assert edition("/post") == before
 
     file = lab.DIRECTORY / "cluster/a/tercetd.yaml"
@@ -151,8 +119,27 @@ def test_rewriting_and_hashing(load):
     assert edition("/list?b=2&a=1", visitor) != before
 
 
+@pytest.mark.parametrize("hashed", ["cookie", "one_cookie", "language"])
+def test_hashed_visitors(load, hashed):
+    """Every visitor's copy goes, also under a rewritten URL, and other pages stay."""
+    rule = {
+        "cookie": "hash_data(req.http.Cookie);",
+        "one_cookie": 'if (req.http.Cookie ~ "currency=") { hash_data(regsub(req.http.Cookie, "^.*currency=", "")); }',
+        "language": "hash_data(req.http.Accept-Language);",
+    }[hashed]
+    load(f"sub vcl_recv {{ set req.url = std.querysort(req.url); return (hash); }} sub vcl_hash {{ {rule} }}")
+    visitors = [{}, *({"Cookie": f"currency={each}", "Accept-Language": each} for each in ("de", "fr"))]
+    path = f"/{hashed}?b=2&a=1"
+    before, other = {cached(path, each) for each in visitors}, cached("/other", visitors[1])
+    assert len(before) == len(visitors)
+    lab.tercet("purge", f"http://one.example{path}")
+    assert before.isdisjoint(edition(path, each) for each in visitors)
+    assert edition("/other", visitors[1]) == other
+    assert not problems("purge_ineffective")
+
+
 def test_page_that_survives_is_reported(load):
-    load("sub vcl_hash { hash_data(req.http.Accept-Language); }")
+    load('sub vcl_recv { if (req.http.User-Agent ~ "Mobile") { set req.url = "/mobile" + req.url; } }')
     within(15, "the status says so", lambda: "still cached" in problems("purge_ineffective"))
     load()
     within(15, "the problem ends", lambda: not problems("purge_ineffective"))
@@ -194,54 +181,6 @@ def test_ban_method():
     response, text = ask(7480, "BAN", "/news", {})
     assert response.status == 405
     assert "send PURGE" in text
-
-
-def deploy_cache(stack, rules, headers="[]", labels="{}"):
-    """Returns the directory of its VCL."""
-    directory = new_path("rules")
-    directory.mkdir()
-    (directory / "site.vcl").write_text(STACK_RULES % rules)
-    shutil.copy(lab.ROOT / "deploy/varnish/tercet.vcl", directory)
-    build_host_image()
-    text = STACK % (headers, directory, labels)
-    deploy(stack, stack_file(text.replace(", headers: []", "")))
-    within(60, "its cache is current", lambda: are_current(caches_of(stack), 1))
-    return directory
-
-
-def reload_cache(stack, directory, rules):
-    """Changes the VCL while the task runs."""
-    (directory / "site.vcl").write_text(STACK_RULES % rules)
-    name = f"rules_{secrets.token_hex(4)}"
-    varnishadm = f"docker exec $(docker ps -q -f name={stack}_varnish) varnishadm -t 60 -T 127.0.0.1:6082 -S /secret"
-    bash("a", f"{varnishadm} vcl.load {name} /rules/site.vcl && {varnishadm} vcl.use {name}")
-
-
-def caches_of(stack):
-    return [each for each in lab.status()["caches"] if each["name"].startswith(stack)]
-
-
-def curl_inside(stack, arguments):
-    return bash("a", f"docker exec $(docker ps -q -f name={stack}_varnish) curl -fsS -m 5 -o /dev/null {arguments}")
-
-
-def edition_in(stack):
-    return curl_inside(stack, "-H 'Host: one.example' -w '%header{x-edition}' http://127.0.0.1/post")
-
-
-def test_header_at_the_purger():
-    def purge_all():
-        return curl_inside("blog", "-X PURGE -H 'X-Purge-Method: regex' -w '%{http_code}' 'http://purger/.*'") == "200"
-
-    deploy_cache("blog", WORDPRESS)
-    within(30, "the purge is committed", purge_all)
-    within(10, "the status names the key", lambda: "x-purger" in problems("purge_header_unlisted"))
-    deploy_cache("blog", WORDPRESS, "[X-Purge-Method]")
-    within(10, "the advice ends", lambda: "x-purger" not in problems("purge_header_unlisted"))
-    before = edition_in("blog")
-    within(30, "the purge is committed", purge_all)
-    within(10, "the page is gone", lambda: edition_in("blog") != before)
-    remove("blog")
 
 
 def test_redirected_site():

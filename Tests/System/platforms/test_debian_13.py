@@ -9,6 +9,8 @@ from labs import Flavour
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Flavour(), reusable=False)]
 
+PURGE_TESTS = ["lab/test_purge_meaning.py", "lab/test_whole_purges.py"]
+
 
 def test_quickstart():
     roots.inside("trixie", lab.ROOT / "deploy/quickstart", "--no-build")
@@ -46,6 +48,12 @@ def test_visitor_connections():
 
 def test_varnish_driver():
     roots.swift_tests("trixie", r"^VarnishCacheTests\.")
+
+
+def test_purges():
+    """What a purge removes on Varnish 7.7."""
+    roots.inside("trixie", lab.ROOT / "deploy/install", "plone", "wagtail")
+    roots.system_tests("trixie", *PURGE_TESTS)
 
 
 def test_haproxy_driver():
