@@ -9,6 +9,8 @@ import Raft
 ///
 /// Identical purges in one entry are merged. A purge is *not* merged with an identical one in flight: another
 /// zone may have applied that already, and cached the old page again.
+///
+/// Only one sender's purges share an entry, because the entry's origin decides who may list them.
 struct PurgeBuffer: Sendable {
   private var waiting: Deque<(request: Manager.PurgeRequest, deadline: Instant)> = []
   private var count = 0
@@ -19,6 +21,8 @@ struct PurgeBuffer: Sendable {
   private var underWay: (since: Instant, clients: Int)?
   /// The next entry waits for so many clients, and for no longer than this.
   private var expected = (clients: 0, until: Instant.origin)
+  /// The last entry left another sender's purges behind, which must not wait for more clients too.
+  private var hasSkippedSender = false
 
   /// The longest that an entry waits for clients that were answered.
   static let longestWait = Duration.milliseconds(5)
@@ -30,7 +34,7 @@ struct PurgeBuffer: Sendable {
   static let capacity = 50_000
   static let maximumBytes = 16 << 20
 
-  /// An entry to be: its purges, whom to answer for them, and who asked first.
+  /// An entry to be: its purges, whom to answer for them, and their sender.
   struct Entry {
     var purges: [Purge] = []
     var waiters: [Requests.Waiter] = []
@@ -57,7 +61,7 @@ struct PurgeBuffer: Sendable {
 
   /// Whether the next entry is to go, when none is on its way.
   func isDue(at now: Instant) -> Bool {
-    !isEmpty && (clients >= expected.clients || now >= expected.until || isLargeEnough)
+    !isEmpty && (clients >= expected.clients || now >= expected.until || isLargeEnough || hasSkippedSender)
   }
 
   private var isLargeEnough: Bool { count >= Self.maximumPerEntry || bytes >= Self.maximumEntryBytes }
@@ -72,13 +76,18 @@ struct PurgeBuffer: Sendable {
     expected = (clients + answered, now + min(now - since, Self.longestWait))
   }
 
-  /// The next entry. A request is never split.
+  /// The next entry, which is for the sender of the oldest request. A request is never split.
   mutating func takeEntry() -> Entry {
     var entry = Entry(origin: waiting.first?.request.origin ?? "")
     let isAlone = count == 1
     var known = Set<Purge>(minimumCapacity: isAlone ? 0 : min(count, Self.maximumPerEntry))
     var size = 0
+    var skipped: [(request: Manager.PurgeRequest, deadline: Instant)] = []
     while let (next, deadline) = waiting.first {
+      guard next.origin == entry.origin else {
+        skipped.append(waiting.removeFirst())
+        continue
+      }
       let fits =
         entry.purges.count + next.purges.count <= Self.maximumPerEntry
         && size + next.byteCount <= Self.maximumEntryBytes
@@ -89,6 +98,8 @@ struct PurgeBuffer: Sendable {
       entry.waiters.append(Requests.Waiter(token: next.token, deadline: deadline))
       entry.clients += next.clients
     }
+    hasSkippedSender = !skipped.isEmpty
+    if hasSkippedSender { waiting.prepend(contentsOf: skipped) }
     return entry
   }
 
@@ -122,5 +133,14 @@ struct PurgeBuffer: Sendable {
 }
 
 extension Manager.PurgeRequest {
+  private static let purgerPrefix = "purger/"
+
+  package static func origin(ofPurger stack: String) -> String { purgerPrefix + stack }
+
+  /// The stack whose purger has this origin; nil for any other sender.
+  package static func purger(ofOrigin origin: String) -> String? {
+    origin.hasPrefix(purgerPrefix) ? String(origin.dropFirst(purgerPrefix.count)) : nil
+  }
+
   var byteCount: Int { purges.reduce(0) { $0 + $1.byteCount } }
 }

@@ -193,6 +193,26 @@ struct RequestTests {
     #expect(subject.manager.state.history.purges.count == 2)
   }
 
+  @Test("purges of different senders that wait together get one entry for each sender")
+  func entryOfEachSender() {
+    var subject = Subject.leading()
+    subject.writesAtOnce = false
+    subject.purge("/first", token: 1)
+    for token: UInt64 in 2...8 {
+      let origin = token.isMultiple(of: 2) ? "purger/shop" : "purger/blog"
+      subject.step(
+        .purge([.init(token: token, origin: origin, purges: [.address(host: nil, path: "/\(token)")])]))
+    }
+    subject.writesAtOnce = true
+    subject.flush()
+    subject.pass(.milliseconds(10))
+    #expect(subject.answers.count == 8)
+    #expect(
+      subject.manager.state.history.purges.map { "\($0.origin): \($0.summary)" } == [
+        "door/a: purge 1 address", "purger/shop: purge 4 addresses", "purger/blog: purge 3 addresses",
+      ])
+  }
+
   @Test("whoever was just answered and asks again joins those that wait; without them they go after a moment")
   func joined() {
     for returning: UInt64 in [0, 1, 3] {

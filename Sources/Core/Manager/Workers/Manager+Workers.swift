@@ -54,10 +54,13 @@ extension Manager {
       if leading?.workers.feeds[worker.node]?.position.session == session {
         leading?.workers.feeds[worker.node] = nil
       }
-    case .purge(let request, let purges):
+    case .purge(let request, let purges, let purger):
       let token = clients.relay(request, of: worker.node)
+      // A worker's text enters the history only if it names a purger.
+      let known = purger.flatMap { state.purgers.has($0) ? PurgeRequest.origin(ofPurger: $0) : nil }
       purge(
-        [PurgeRequest(token: token, origin: "door/\(worker.name)", purges: purges)], at: now, into: &effects)
+        [PurgeRequest(token: token, origin: known ?? "door/\(worker.name)", purges: purges)], at: now,
+        into: &effects)
     case .barrier(let request):
       let waiting = clients.barriers.count { clients.relayed[$0.token]?.worker == worker.node }
       guard waiting < Self.barriersPerWorker else { break }

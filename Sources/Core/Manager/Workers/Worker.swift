@@ -76,7 +76,7 @@ public struct Worker: Sendable {
         effects.append(.answer(submission.token, .stopped(reason: "it is a worker; ask a manager")))
       }
     case .purge(let requested):
-      for request in requested { ask(request.token, purging: request.purges, at: now, into: &effects) }
+      for request in requested { ask(request.token, purging: request, at: now, into: &effects) }
     case .barrier(let token):
       ask(token, purging: nil, at: now, into: &effects)
     case .finished(let action, let result):
@@ -208,10 +208,13 @@ public struct Worker: Sendable {
   }
 
   private mutating func ask(
-    _ token: UInt64, purging purges: [Purge]?, at now: Instant, into effects: inout [Effect]
+    _ token: UInt64, purging purge: Manager.PurgeRequest?, at now: Instant, into effects: inout [Effect]
   ) {
     let request = RequestID(high: process, low: token)
-    let frame = (purges.map { WorkerMessage.purge(request, $0) } ?? .barrier(request)).encoded()
+    let message = purge.map {
+      WorkerMessage.purge(request, $0.purges, purger: Manager.PurgeRequest.purger(ofOrigin: $0.origin))
+    }
+    let frame = (message ?? .barrier(request)).encoded()
     let limit = configuration.raft.maximumCommandBytes
     if let reason = haltReason ?? (isRemoved ? "it was removed from the cluster" : nil) {
       effects.append(.answer(token, .stopped(reason: reason)))
@@ -219,7 +222,7 @@ public struct Worker: Sendable {
       let outcome = Outcome.refused(reason: "it takes \(frame.count) bytes; an intent has at most \(limit)")
       effects.append(.answer(token, .applied(Applied(index: state.appliedIndex, outcome: outcome))))
     } else if !requests.add(
-      token, frame, isPurge: purges != nil, at: now, timeout: configuration.requestTimeout)
+      token, frame, isPurge: purge != nil, at: now, timeout: configuration.requestTimeout)
     {
       effects.append(.answer(token, .overloaded))
     }

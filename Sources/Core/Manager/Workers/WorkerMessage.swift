@@ -12,7 +12,8 @@ public enum WorkerMessage: Hashable, Sendable {
   case received(FeedPosition)
   /// To the leader: this session is not the worker's, so a new one has to start.
   case unknownSession(UInt64)
-  case purge(RequestID, [Purge])
+  /// With the stack whose purger got the purges; without one they are from the zone endpoint.
+  case purge(RequestID, [Purge], purger: String? = nil)
   case barrier(RequestID)
   // MARK: From the leader
   /// A part of an encoded `WorkerUpdate`, for one process of the worker.
@@ -45,9 +46,10 @@ extension WorkerMessage: WireCodable {
     case .report(let report): writer.field(1, report)
     case .received(let position): writer.field(2, position)
     case .unknownSession(let session): writer.present(3, session)
-    case .purge(let request, let purges):
+    case .purge(let request, let purges, let purger):
       writer.field(4, request)
       writer.field(1, Intent.purge(purges))
+      if let purger { writer.present(2, purger) }
     case .barrier(let request): writer.field(5, request)
     case .chunk(let position, let process, let term, let totalBytes, let bytes):
       writer.field(6, position)
@@ -75,7 +77,11 @@ extension WorkerMessage: WireCodable {
       guard case .purge(let purges) = try reader.record(Intent.self) else {
         throw .malformed("a worker may only purge")
       }
-      self = .purge(request, purges)
+      var purger: String?
+      while let field = try reader.next() {
+        if field == 2 { purger = try reader.string() } else { try reader.skip() }
+      }
+      self = .purge(request, purges, purger: purger)
     case 5: self = .barrier(try reader.record())
     case 6:
       let position = try reader.record(FeedPosition.self)
