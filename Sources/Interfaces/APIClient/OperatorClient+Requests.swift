@@ -85,6 +85,11 @@ extension OperatorClient {
     try await view(HistoryPage.self, at: "/v1/history?after=\(index)")
   }
 
+  /// The last purges that the operator may see.
+  public func purges(limit: Int) async throws(ClientError) -> PurgeLog {
+    try await view(PurgeLog.self, at: "/v1/purges?limit=\(limit)")
+  }
+
   /// The backups in a database's repository, as one of its nodes reads it now.
   public func backups(ofDatabase name: String) async throws(ClientError) -> BackupList {
     try await document(BackupList.self, Question("/v1/databases/\(Self.escaped(name))/backups"))

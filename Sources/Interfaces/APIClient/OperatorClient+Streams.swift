@@ -32,6 +32,15 @@ extension OperatorClient {
     }
   }
 
+  /// The purges after an index, including new ones as they are applied.
+  public func followPurges(after index: UInt64) -> AsyncThrowingStream<PurgeLog.Record, any Error> {
+    following(from: index) { place in
+      Question("/v1/purges?follow=1&after=\(place)")
+    } place: { (record: PurgeLog.Record) in
+      record.index
+    }
+  }
+
   /// The output of a service's containers on one node. A followed stream resumes when the node's manager
   /// restarts.
   ///

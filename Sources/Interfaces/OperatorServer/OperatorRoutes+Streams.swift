@@ -104,7 +104,7 @@ extension OperatorRoutes {
   /// Streams the events that `next` returns: at once, then after each change of the view, until it returns
   /// nil. Only a manager with a quorum starts a stream. One that has not heard from a leader for a while ends
   /// its streams, so that clients switch to another manager.
-  private func eventStream<Place: Sendable>(
+  func eventStream<Place: Sendable>(
     from start: Place, next: @escaping @Sendable (inout Place) async -> [ServerSentEvent]?
   ) async throws -> Response {
     guard await hasRecentLeaderContact() else {

@@ -48,6 +48,7 @@ struct OperatorRoutes {
     route(
       router, .post, "/v1/recovery/export", for: .admin, needsQuorum: true, isVerbatim: true, postExportQuery)
     route(router, .get, "/v1/history", for: .observer, getHistory)
+    route(router, .get, "/v1/purges", for: .deployer, isVerbatim: true, getPurges)
     route(router, .get, "/v1/databases/{name}/backups", for: .viewer, getBackups)
     route(router, .get, "/v1/cluster/backups", for: .viewer, getClusterBackups)
     route(router, .get, "/v1/databases/{name}/history", for: .observer, getDatabaseHistory)

@@ -29,6 +29,9 @@ public protocol ManagerGateway: Sendable {
   /// This manager's local view, which may be stale.
   func view() async -> ClusterView
 
+  /// The encoded proposals of applied entries, by index. Entries that a snapshot has replaced are missing.
+  func commands(at indexes: [UInt64]) async -> [UInt64: [UInt8]]
+
   /// Yields whenever the view may have changed. Unconsumed notifications are coalesced.
   func changes() async -> AsyncStream<Void>
 

@@ -15,13 +15,21 @@ final class Mailbox: Sendable {
     /// Reply callbacks by token. Each arrives no later than the input that carries its token.
     var waiters: [(token: UInt64, answer: @Sendable (Manager.Answer) -> Void)] = []
     var viewers: [@Sendable (ClusterView) -> Void] = []
+    var logReaders: [LogReader] = []
     var isClosing = false
     /// The memory that each peer's frames take.
     var receivedBytes: [NodeID: Int] = [:]
 
     var isEmpty: Bool {
-      inputs.isEmpty && submissions.isEmpty && purges.isEmpty && viewers.isEmpty && !isClosing
+      inputs.isEmpty && submissions.isEmpty && purges.isEmpty && viewers.isEmpty && logReaders.isEmpty
+        && !isClosing
     }
+  }
+
+  /// Asks for the commands of log entries, and gets those that the log still holds.
+  struct LogReader: Sendable {
+    let indexes: [Index]
+    let answer: @Sendable ([Index: [UInt8]]) -> Void
   }
 
   private struct Guarded {
@@ -93,6 +101,10 @@ final class Mailbox: Sendable {
 
   func view(_ viewer: @escaping @Sendable (ClusterView) -> Void) -> Bool {
     add { content, _ in content.viewers.append(viewer) }
+  }
+
+  func read(_ reader: LogReader) -> Bool {
+    add { content, _ in content.logReaders.append(reader) }
   }
 
   /// Asks the loop to end.

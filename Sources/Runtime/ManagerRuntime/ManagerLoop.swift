@@ -62,6 +62,7 @@ final class ManagerLoop<Core: NodeCore> {
     step(content)
     carryOut()
     answer(content.viewers)
+    answer(content.logReaders)
     setTimer()
   }
 
@@ -74,6 +75,7 @@ final class ManagerLoop<Core: NodeCore> {
     for waiter in last.waiters + rest.waiters { waiter.answer(stopping) }
     waiters = [:]
     answer(last.viewers + rest.viewers)
+    answer(last.logReaders + rest.logReaders)
     handlers.watchers.endLoop()
   }
 
@@ -213,6 +215,17 @@ final class ManagerLoop<Core: NodeCore> {
     guard !viewers.isEmpty else { return }
     let view = Self.view(of: &manager)
     for viewer in viewers { viewer(view) }
+  }
+
+  private func answer(_ readers: [Mailbox.LogReader]) {
+    for reader in readers { reader.answer(Self.commands(at: reader.indexes, of: &manager)) }
+  }
+
+  @inline(never)
+  private static func commands(at indexes: [Index], of manager: inout Core) -> [Index: [UInt8]] {
+    var commands: [Index: [UInt8]] = [:]
+    for index in indexes { commands[index] = manager.command(at: index) }
+    return commands
   }
 
   @inline(never)

@@ -236,6 +236,13 @@ extension ManagerRuntime {
     }
   }
 
+  public func commands(at indexes: [UInt64]) async -> [UInt64: [UInt8]] {
+    await withCheckedContinuation { continuation in
+      let reader = Mailbox.LogReader(indexes: indexes) { continuation.resume(returning: $0) }
+      if !mailbox.read(reader) { continuation.resume(returning: [:]) }
+    }
+  }
+
   public func changes() async -> AsyncStream<Void> { watchers.stream() }
 
   private func ask(

@@ -6,6 +6,7 @@ public import Manager
 import Raft
 public import ServerSupport
 import Synchronization
+import WireFormat
 
 public final class FakeManager: ManagerGateway {
   /// Guards everything against the servers' tasks and the test's.
@@ -17,6 +18,8 @@ public final class FakeManager: ManagerGateway {
     var watchers: [Int: AsyncStream<Void>.Continuation] = [:]
     var nextWatcher = 0
     var origins: [String] = []
+    /// The log's purges, by index.
+    var purgeEntries: [UInt64: Proposal] = [:]
     var purgeCalls: [[Purge]] = []
     var isHolding = false
     var stallsBarriers = false
@@ -86,9 +89,14 @@ public final class FakeManager: ManagerGateway {
   public func setLogs(_ lines: [LogLine]) { storage.withLock { $0.logs = lines } }
 
   /// Changes what this manager sees, and tells the watchers.
-  public func see(_ change: (inout ClusterView) -> Void) {
+  public func see(_ change: (inout ClusterView) -> Void) { update { change(&$0.view) } }
+
+  /// Drops the log's entries, as a snapshot does.
+  public func compactLog() { storage.withLock { $0.purgeEntries = [:] } }
+
+  private func update(_ change: (inout Storage) -> Void) {
     let watchers = storage.withLock { storage in
-      change(&storage.view)
+      change(&storage)
       return Array(storage.watchers.values)
     }
     for watcher in watchers { watcher.yield() }
@@ -106,13 +114,14 @@ public final class FakeManager: ManagerGateway {
   /// - Parameter wallClock: nil for a time that every entry has of its own.
   private func apply(_ proposal: Proposal, _ wallClock: Int64? = nil) -> Applied {
     var applied: Applied?
-    see { view in
+    update { storage in
       var proposal = proposal
-      proposal.wallClockMilliseconds = wallClock ?? 1_700_000_000_000 + Int64(view.state.appliedIndex)
-      let result = view.state.apply(proposal, at: view.state.appliedIndex + 1)
-      view.commitIndex = view.state.appliedIndex
-      for place in view.managers.indices { view.managers[place].appliedIndex = view.commitIndex }
-      applied = result
+      let index = storage.view.state.appliedIndex + 1
+      proposal.wallClockMilliseconds = wallClock ?? 1_700_000_000_000 + Int64(index - 1)
+      applied = storage.view.state.apply(proposal, at: index)
+      storage.view.commitIndex = index
+      for place in storage.view.managers.indices { storage.view.managers[place].appliedIndex = index }
+      if proposal.intent.isPurge { storage.purgeEntries[index] = proposal }
     }
     guard let applied else { preconditionFailure("the change above has run") }
     return applied
@@ -176,6 +185,10 @@ public final class FakeManager: ManagerGateway {
   }
 
   public func view() async -> ClusterView { storage.withLock { $0.view } }
+
+  public func commands(at indexes: [UInt64]) async -> [UInt64: [UInt8]] {
+    storage.withLock { $0.purgeEntries }.filter { indexes.contains($0.key) }.mapValues { $0.encoded() }
+  }
 
   public func changes() async -> AsyncStream<Void> {
     let (stream, continuation) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))

@@ -13,6 +13,7 @@ ROUTES = {
     "GET /v1/operations": f"{READERS} manager",
     "GET /v1/settings": f"{READERS} manager",
     "GET /v1/history": f"{READERS} manager",
+    "GET /v1/purges": "deployer admin",
     "GET /v1/watch": f"{READERS} manager",
     "GET /v1/monitoring": f"{READERS} manager",
     "POST /v1/monitoring/refused-store": "manager",

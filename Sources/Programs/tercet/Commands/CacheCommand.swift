@@ -6,8 +6,8 @@ import Timing
 
 struct CacheCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cache", abstract: "Lists or flushes the caches.",
-    subcommands: [List.self, Flush.self])
+    commandName: "cache", abstract: "Lists the caches or their purges, or flushes them.",
+    subcommands: [List.self, Log.self, Flush.self])
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(

@@ -9,7 +9,8 @@ struct LogCommand: ClusterCommand {
     commandName: "log",
     abstract: "Shows the history of changes.",
     discussion: """
-      For the output of a service's containers, see `tercet logs`.
+      For the output of a service's containers, see `tercet logs`. For the URLs and keys of purges, see \
+      `tercet cache log`.
 
       Examples:
         tercet log --limit 50
