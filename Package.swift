@@ -179,7 +179,7 @@ add(
   in: "Sources/Interfaces",
   module("YAMLReader", ["Quantities", yams]),
   module("MonitoringLabels", ["Cluster"]),
-  module("StackFile", ["YAMLReader", "MonitoringLabels", "Spelling", crypto]),
+  module("StackFile", ["YAMLReader", "MonitoringLabels", "APIDocuments", "Spelling", crypto]),
   module("APIDocuments", ["Cluster"]),
   module("APITransport", [nio, nioPosix, nioSSL, asyncAlgorithms]),
   module("APIClient", ["APIDocuments", "APITransport", "Support", httpClient, nioHTTP1]),

@@ -10,8 +10,10 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
   /// 32 hexadecimal digits, drawn at random for each batch: it counts once, however often it is sent. Without it a
   /// batch that is sent twice is purged twice, which harms nothing.
   public var requestID: RequestID?
-  /// Full URLs or paths. A path is treated like a `PURGE` of it at the zone endpoint.
+  /// Addresses as `BrowserAddress` reads them. A path is treated like a `PURGE` of it at the zone endpoint.
   public var urls: [String] = []
+  /// Whether each of `urls` is one URL, even if it looks like a pattern.
+  public var literal = false
   /// See `BanExpression`.
   public var bans: [String] = []
   /// Tags, as `xkey` or `X-Ids-Involved` carry them.
@@ -22,7 +24,7 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
   public init() {}
 
   private enum CodingKeys: String, CodingKey, CaseIterable {
-    case requestID, urls, bans, keys, softKeys
+    case requestID, urls, literal, bans, keys, softKeys
   }
 
   public init(from decoder: any Decoder) throws {
@@ -39,6 +41,7 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
       try container.decodeIfPresent([String].self, forKey: key) ?? []
     }
     urls = try texts(.urls)
+    literal = try container.decodeIfPresent(Bool.self, forKey: .literal) ?? false
     bans = try texts(.bans)
     keys = try texts(.keys)
     softKeys = try texts(.softKeys)
@@ -47,6 +50,7 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encodeIfPresent(requestID?.hexadecimal, forKey: .requestID)
+    if literal { try container.encode(literal, forKey: .literal) }
     for (key, texts) in [(CodingKeys.urls, urls), (.bans, bans), (.keys, keys), (.softKeys, softKeys)]
     where !texts.isEmpty {
       try container.encode(texts, forKey: key)

@@ -1,3 +1,4 @@
+internal import APIDocuments
 internal import Cluster
 
 /// Reads `x-certificates`.
@@ -72,7 +73,7 @@ struct CertificateReader {
       entry.keyElement.error("the certificate has no `domains`", remedy: "add `domains: [www.example.org]`")
     }
     for item in items {
-      guard let domain = item.nonEmptyText().map(Punycode.host) else { continue }
+      guard let domain = item.nonEmptyText().map({ Punycode.host($0) }) else { continue }
       Self.check(domain, at: item, CertificateRules.remedy(forDomain: domain, hasDNS: record["dns"] != nil))
       if let other = others.first(where: { $0.domains.contains(domain) }) {
         item.error("`\(domain)` belongs to the certificate `\(other.name)` already", remedy: "list it once")

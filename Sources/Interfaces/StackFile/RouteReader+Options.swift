@@ -1,3 +1,4 @@
+internal import APIDocuments
 internal import Cluster
 
 extension RouteReader {

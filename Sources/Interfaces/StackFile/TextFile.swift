@@ -1,7 +1,7 @@
 /// Decodes text files, allowing for byte-order marks and all line endings.
-enum TextFile {
+package enum TextFile {
   /// Without a byte-order mark; nil when it is not UTF-8, or has zeros: Latin letters in UTF-16 would pass otherwise.
-  static func text(of bytes: [UInt8]) -> String? {
+  package static func text(of bytes: [UInt8]) -> String? {
     let mark: [UInt8] = [0xef, 0xbb, 0xbf]
     guard !bytes.contains(0) else { return nil }
     return String(validating: bytes.starts(with: mark) ? bytes.dropFirst(3) : bytes[...], as: UTF8.self)
@@ -13,7 +13,7 @@ enum TextFile {
   }
 
   /// Lines end with LF, CRLF or CR. Other Unicode line separators are content.
-  static func lines(of text: String) -> [Substring] {
+  package static func lines(of text: String) -> [Substring] {
     text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }
   }
 }

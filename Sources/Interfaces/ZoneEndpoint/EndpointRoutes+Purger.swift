@@ -34,7 +34,7 @@ extension EndpointRoutes {
       let keys = try PurgeTarget.keys { head.headers[$0] }
       let addresses = try PurgeTarget.purges(target: head.uri, forPurgerOf: purger.sites)
       let forwarding = PurgeForwarding(head, purger: purger, stack: stack, state: state)
-      return await commit(keys + addresses, forwarding, origin: "purger/\(stack)")
+      return await commit(keys + addresses, forwarding, origin: Manager.PurgeRequest.origin(ofPurger: stack))
     } catch {
       return error.response
     }

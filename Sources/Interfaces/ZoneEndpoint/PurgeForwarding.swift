@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import NIOHTTP1
 
@@ -6,7 +7,7 @@ import NIOHTTP1
 struct PurgeForwarding {
   /// The requests that accompany the purge of the URL.
   private(set) var purges: [Purge] = []
-  /// Names a header that a cache does not get, with the remedy; nil if the purge is carried out whole.
+  /// Names a header that a cache does not get, or a pattern, with the remedy; nil if the purge is carried out whole.
   private(set) var omission: String?
 
   /// Varnish accepts 64 headers by default, and adds some of its own.
@@ -14,7 +15,8 @@ struct PurgeForwarding {
 
   /// Whether a request to the zone endpoint needs no forwarding, as nearly all do.
   static func isPlain(_ head: HTTPRequestHead, listed: [String]) -> Bool {
-    head.headers.allSatisfy { name, _ in
+    guard !head.mayBePattern else { return false }
+    return head.headers.allSatisfy { name, _ in
       let lowered = name.lowercased()
       return PurgeHeaders.isHarmless(lowered) && !listed.contains(lowered)
     }
@@ -23,6 +25,7 @@ struct PurgeForwarding {
   /// For the zone endpoint, which serves all stacks and so passes on only the listed headers.
   init(_ head: HTTPRequestHead, listed: [String], hosts: [String?], state: State) {
     let headers = Headers(head, listed: listed)
+    omission = headers.unreadPattern
     if let name = headers.unlisted.first?.name {
       omission =
         "the header \(headers.spelling(of: name)) is not listed; if the VCL reads it, add it to purge.headers in "
@@ -40,6 +43,7 @@ struct PurgeForwarding {
   /// For a stack's purger, whose requests reach only that stack's caches.
   init(_ head: HTTPRequestHead, purger: Purger, stack: String, state: State) {
     let headers = Headers(head, listed: purger.headers ?? [])
+    omission = headers.unreadPattern
     var passed = headers.listed + headers.unlisted
     if let name = headers.unlisted.first?.name, !purger.allowsFlush(by: passed),
       let cache = state.labelledCache(inStack: stack)
@@ -107,11 +111,26 @@ extension PurgeForwarding {
       ForwardedPurge(stack: stack, host: host, path: PurgeTarget.path(of: head.uri) ?? "/", headers: headers)
     }
 
+    /// The remedy for a URL that looks like a pattern, if no header tells the VCL to read it as one.
+    var unreadPattern: String? {
+      guard head.mayBePattern, listed.isEmpty, unlisted.isEmpty, keys.isEmpty,
+        let ban = PurgeTarget.path(of: head.uri).flatMap(AddressPattern.init)?.ban
+      else { return nil }
+      return
+        "it looks like a pattern, but a purge names one URL; to remove all pages that match, use the ban '\(ban)' "
+        + "with `tercet purge --ban` or POST /v1/purge"
+    }
+
     /// The name as the client has written it.
     func spelling(of name: String) -> String {
       String((head.headers.first { $0.name.lowercased() == name }?.name ?? name).prefix(80))
     }
   }
+}
+
+extension HTTPRequestHead {
+  /// Applications purge real URLs with the other marks of a pattern, and cannot call them literal.
+  fileprivate var mayBePattern: Bool { uri.hasByte(UInt8(ascii: "*")) }
 }
 
 extension State {

@@ -58,7 +58,8 @@ struct Tercet: AsyncParsableCommand {
   @concurrent
   static func start() async {
     do {
-      var command = try parseAsRoot(resolvingSynonyms(in: Array(CommandLine.arguments.dropFirst())))
+      let arguments = PurgeCommand.packingLists(in: Array(CommandLine.arguments.dropFirst()))
+      var command = try parseAsRoot(resolvingSynonyms(in: arguments))
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {

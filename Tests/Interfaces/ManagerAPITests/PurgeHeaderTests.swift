@@ -10,9 +10,9 @@ struct PurgeHeaderTests {
   private static let address = Purge.address(host: "blog", path: "/.*")
   private let manager = FakeManager()
 
-  private func purge(_ headers: String...) async throws -> String {
+  private func purge(_ headers: String..., path: String = "/.*") async throws -> String {
     try await Endpoint.withEndpoint(manager) { port, _ async throws in
-      try await Endpoint.ask(port, "PURGE /.*", (["Host: blog"] + headers).joined(separator: "\r\n"))
+      try await Endpoint.ask(port, "PURGE \(path)", (["Host: blog"] + headers).joined(separator: "\r\n"))
     }
   }
 
@@ -45,9 +45,16 @@ struct PurgeHeaderTests {
       "Request-Id", "X-Correlation-ID", "ot-baggage-user", "x-ot-span-context", "sw8-x", "X-dynaTrace",
       "Authorization", "Cookie", "X-Api-Key",
     ]
-    let answer = try await purge(names.map { "\($0): 1" }.joined(separator: "\r\n"))
+    let answer = try await purge(names.map { "\($0): 1" }.joined(separator: "\r\n"), path: "/a")
     #expect(answer.hasPrefix("HTTP/1.1 200 "))
-    #expect(manager.purgeCalls == [[Self.address]])
+    #expect(manager.purgeCalls == [[.address(host: "blog", path: "/a")]])
+  }
+
+  @Test("a pattern without a header for the VCL is purged as one URL, and its answer names the ban")
+  func pattern() async throws {
+    let answer = try await purge("User-Agent: curl", path: "/news/*")
+    #expect(answer.hasPrefix("HTTP/1.1 422 ") && answer.contains("'obj.http.x-url ~ ^/news/'"), "\(answer)")
+    #expect(manager.purgeCalls == [[.address(host: "blog", path: "/news/*")]])
   }
 
   @Test("a purge whose listed headers are too large purges its address, and fails")

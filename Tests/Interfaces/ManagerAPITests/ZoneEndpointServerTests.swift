@@ -138,6 +138,26 @@ struct ZoneEndpointServerTests {
     }
   }
 
+  @Test("a batch reads its addresses as the command does")
+  func typedBatch() async throws {
+    let manager = FakeManager()
+    try await Self.withEndpoint(manager) { port, _ async throws in
+      let pattern = try await Self.post(port, #"{"urls": ["/ok", "/news/*"]}"#)
+      #expect(
+        pattern.hasPrefix("HTTP/1.1 400 ") && pattern.contains("'obj.http.x-url ~ ^/news/'"), "\(pattern)")
+      _ = try await Self.post(
+        port, #"{"urls": [" https://ana:x@Bücher.example:0443/a#b\r\n", "www.example.org"]}"#)
+      _ = try await Self.post(port, #"{"urls": ["/wiki/A*"], "literal": true}"#)
+      #expect(
+        manager.purgeCalls == [
+          [
+            .address(host: "xn--bcher-kva.example", path: "/a"), .address(host: "www.example.org", path: "/"),
+          ],
+          [.address(host: nil, path: "/wiki/A*")],
+        ])
+    }
+  }
+
   @Test("a batch with a request's identity counts once, however often it is sent")
   func batchOnce() async throws {
     let manager = FakeManager()

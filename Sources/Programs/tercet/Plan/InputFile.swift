@@ -4,9 +4,10 @@ import Quantities
 /// A file that the command line names; `-` is standard input.
 struct InputFile {
   /// A larger file is not a stack file.
-  private static let maximumBytes = 4 << 20
+  private static let stackFileBytes = 4 << 20
 
   let path: String
+  var maximumBytes = stackFileBytes
 
   var isStandardInput: Bool { path == "-" }
 
@@ -32,22 +33,23 @@ struct InputFile {
       throw CommandFailure(.error, "\(name) does not exist; \(remedy)")
     }
     guard !isDirectory.boolValue else { throw CommandFailure(.error, "\(name) is a directory; \(remedy)") }
-    guard let bytes = isStandardInput ? Self.start(of: .standardInput) : Self.start(of: path) else {
+    let handle = isStandardInput ? .standardInput : FileHandle(forReadingAtPath: path)
+    guard let handle, let bytes = Self.start(of: handle, limit: maximumBytes) else {
       throw CommandFailure(.error, "\(name) cannot be read; check its permissions, or \(remedy)")
     }
-    guard bytes.count <= Self.maximumBytes else {
-      throw CommandFailure(.error, "\(name) is larger than \(SizeText(bytes: Self.maximumBytes)); \(remedy)")
+    guard bytes.count <= maximumBytes else {
+      throw CommandFailure(.error, "\(name) is larger than \(SizeText(bytes: maximumBytes)); \(remedy)")
     }
     return bytes
   }
 
-  /// A file's bytes, up to one more than any caller accepts; nil if it cannot be read.
+  /// A file's bytes, up to one more than a stack file may have; nil if it cannot be read.
   static func start(of path: String) -> [UInt8]? {
-    FileHandle(forReadingAtPath: path).flatMap { start(of: $0) }
+    FileHandle(forReadingAtPath: path).flatMap { start(of: $0, limit: stackFileBytes) }
   }
 
   /// Reads from a handle, because the whole-file API does not accept pipes.
-  private static func start(of handle: FileHandle) -> [UInt8]? {
-    try? Array(handle.read(upToCount: maximumBytes + 1) ?? Data())
+  private static func start(of handle: FileHandle, limit: Int) -> [UInt8]? {
+    try? Array(handle.read(upToCount: limit + 1) ?? Data())
   }
 }

@@ -1,17 +1,19 @@
-internal import Foundation
+import Foundation
 
 /// International host names in ASCII (RFC 3492).
 package enum Punycode {
   /// The name as a browser sends it: in lower case, and without a final dot. A label with other characters than letters,
   /// marks and digits stays as it is, and so fails the check of host names.
-  package static func host(_ text: String) -> String {
+  ///
+  /// - Parameter allowsSymbols: encodes such a label too, as browsers do although few registries allow it.
+  package static func host(_ text: String, allowsSymbols: Bool = false) -> String {
     guard text.utf8.count <= 1_024 else { return text }
     var name = text.precomposedStringWithCompatibilityMapping.lowercased()
       .precomposedStringWithCanonicalMapping
     if name.hasSuffix(".") { name.removeLast() }
     return name.split(separator: ".", omittingEmptySubsequences: false).map { label in
       let foreign = label.unicodeScalars.filter { !$0.isASCII }.map(\.properties)
-      let isWord = foreign.allSatisfy { $0.isIDContinue && !$0.isDefaultIgnorableCodePoint }
+      let isWord = allowsSymbols || foreign.allSatisfy { $0.isIDContinue && !$0.isDefaultIgnorableCodePoint }
       guard !foreign.isEmpty, isWord, label.first != "-", label.last != "-" else { return String(label) }
       return "xn--" + encode(label.unicodeScalars.map { Int($0.value) })
     }.joined(separator: ".")
