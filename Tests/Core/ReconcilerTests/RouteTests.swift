@@ -79,6 +79,20 @@ struct RouteTests {
     #expect(balancing.certificates.map(\.hosts) == [["a.test", "b.test"]])
   }
 
+  @Test("only the label lets purges pass, and a published port that takes the purger's purges is HTTP")
+  mutating func purges() throws {
+    var template = TaskTemplate(image: "varnish")
+    template.ports = [Port(target: 7_000, published: 7_000), Port(target: 7_001, published: 7_001)]
+    let varnish = Service(
+      name: "varnish", template: template, labels: [Setting("tercet.allow-purge", "true")])
+    let purger = Purger(
+      service: ProvidedService(name: "purger"), cache: "varnish", port: 7_000, sites: ["c.test"])
+    try commit(.deploy(Stack(name: "blog", services: [varnish], purger: purger)))
+    let frontends = try balance().frontends
+    #expect(frontends.filter(\.allowsPurges).map(\.port) == [7_000, 7_001])
+    #expect(frontends.suffix(2).map(\.applicationProtocol) == [.http, nil])
+  }
+
   @Test("a renewal changes only the certificate, also while Docker is down")
   mutating func renewal() throws {
     var expected = try balance()

@@ -43,6 +43,7 @@ struct EndpointTests {
       "networks: {default: {aliases: ['a\" b']}}", "networks: {default: {aliases: [a..b]}}",
       "deploy: {endpoint_mode: rr}",
       "deploy: {labels: [tercet.http-ports=http]}", "deploy: {labels: [tercet.movable=yes]}",
+      "deploy: {labels: [tercet.allow-purge=yes]}",
     ])
   func errors(keys: String) {
     #expect(diagnostics(file(keys)).filter { $0.severity == .error }.map(\.line) == [4])
