@@ -26,8 +26,9 @@ struct PurgeFile {
   /// - Parameter path: `-` for standard input.
   /// - Throws: `CommandFailure`.
   init(path: String) throws {
-    let file = InputFile(path: path, maximumBytes: Self.maximumBytes)
-    try self.init(try file.contents(remedy: "name a text file with one item a line"), name: file.name)
+    let file = InputFile(path: path)
+    let remedy = "name a text file with one item a line"
+    try self.init(try file.contents(remedy: remedy, maximumBytes: Self.maximumBytes), name: file.name)
   }
 
   init(_ bytes: [UInt8], name: String) throws {

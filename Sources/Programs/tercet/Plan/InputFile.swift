@@ -4,10 +4,9 @@ import Quantities
 /// A file that the command line names; `-` is standard input.
 struct InputFile {
   /// A larger file is not a stack file.
-  private static let stackFileBytes = 4 << 20
+  static let stackFileBytes = 4 << 20
 
   let path: String
-  var maximumBytes = stackFileBytes
 
   var isStandardInput: Bool { path == "-" }
 
@@ -27,7 +26,7 @@ struct InputFile {
   }
 
   /// - Throws: `CommandFailure` with the reason and the remedy.
-  func contents(remedy: String) throws -> [UInt8] {
+  func contents(remedy: String, maximumBytes: Int = stackFileBytes) throws -> [UInt8] {
     var isDirectory: ObjCBool = false
     guard isStandardInput || FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else {
       throw CommandFailure(.error, "\(name) does not exist; \(remedy)")
