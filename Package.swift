@@ -155,7 +155,7 @@ add(
       nioFoundation,
     ]),
   module("PostgresServer", ["Cluster", "Guards", "CPostgres", crypto]),
-  module("VarnishCache", ["Cluster", "ProgramRunner", nio, nioPosix, crypto]),
+  module("VarnishCache", ["Cluster", "ProgramRunner", nio, nioPosix, crypto], exclude: ["README.md"]),
   module(
     "LoadBalancer", ["Cluster", "ProgramRunner", nio, nioPosix, crypto], exclude: ["Rendering/README.md"]),
   module("NodeNetwork", ["Cluster", "Guards", "CMount", crypto, httpClient, nio, nioHTTP1, nioPosix]),
