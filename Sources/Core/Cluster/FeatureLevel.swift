@@ -55,6 +55,10 @@ extension FeatureLevel {
   public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
   /// The rollback of a major upgrade replaces the stack's tasks and flushes its caches, as a restore does.
   static let restartsAfterRollback = FeatureLevel(rawValue: 13)
+  /// A finished update flushes its stack's caches, and a plain deployer may set `ServiceLabel.flushAfterUpdate`.
+  static let flushesAfterUpdates = FeatureLevel(rawValue: 13)
+  /// The queue has each purge's `PurgeQueue.Sender`, so a cache's task can be replaced in place of a flush.
+  public static let replacesCaches = FeatureLevel(rawValue: 13)
   /// A volume's files can be in a database: `SharedVolume`.
   public static let sharesVolumes = FeatureLevel(rawValue: 13)
 }
@@ -78,6 +82,7 @@ extension Intent {
     case .volume(.shared): .sharesVolumes
     case .backup(_, .begin(let request)) where request.source?.includesFiles ?? false: .sharesVolumes
     case .slotData: .keepsAnonymousVolumes
+    case .flushCache: .flushesAfterUpdates
     default: .first
     }
   }

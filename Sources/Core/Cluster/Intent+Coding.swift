@@ -70,6 +70,7 @@ extension Intent: WireRecord {
       $0.add(25, at: 1, 2, { .slotData($0, formerNode: $1 == "" ? nil : $1) }) {
         if case .slotData(let task, let node) = $0 { (task, node ?? "") } else { nil }
       }
+      $0.add(26, Self.flushCache) { if case .flushCache(let cache) = $0 { cache } else { nil } }
       $0.add(30, Self.secret) { if case .secret(let change) = $0 { change } else { nil } }
       $0.add(34, { .job($0.name, $0.change) }) {
         if case .job(let name, let change) = $0 { JobIntent(name: name, change: change) } else { nil }

@@ -151,11 +151,15 @@ extension Intent {
       }
     case .purge(let purges):
       IntentRule("purge \(Self.summary(of: purges))") {
-        $0.purge(purges, proposedAt: $1.wallClockMilliseconds)
+        $0.purge(purges, of: $1)
       }
     case .cachePositions(let positions):
       IntentRule("caches: " + positions.list { "\($0.cache) at \($0.position)" }) { state, _ in
         state.acknowledge(positions)
+      }
+    case .flushCache(let name):
+      IntentRule("flush cache \(name) after an update") {
+        $0.beginAwaitedFlush(of: name, proposedAt: $1.wallClockMilliseconds)
       }
 
     // MARK: Nodes and the cluster

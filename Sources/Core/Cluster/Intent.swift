@@ -68,6 +68,8 @@ public indirect enum Intent: Hashable, Sendable {
   case handOver(ServiceName, [KeptRoute])
   case database(DatabaseStep)
   case cachePositions([CachePosition])
+  /// It is this cache's turn to be flushed after an update: see `Cache.awaitsFlush`.
+  case flushCache(String)
   case managerStep(ManagerStep)
   /// So much of a `ClusterOperation.Deadline` is used up.
   case elapsed(deadline: String, Duration)

@@ -135,6 +135,18 @@ extension CacheReport: WireRecord {
     // Stored plus one, so that position 0 differs from nil.
     let after = coder.value(6, settled.map { $0 + 1 } ?? 0)
     settled = after == 0 ? nil : after - 1
+    coder.field(7, &gap)
+    coder.skipUnknownFields()
+  }
+}
+
+extension CacheGap: WireRecord {
+  public static let blank = Self(missedThrough: 0, sentThrough: 0, needsReplacement: false)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &missedThrough)
+    coder.field(2, &sentThrough)
+    coder.field(3, &needsReplacement)
     coder.skipUnknownFields()
   }
 }

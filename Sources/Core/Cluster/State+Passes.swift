@@ -50,6 +50,10 @@ extension State {
     // Nothing changes tasks or revisions any more. These two passes keep only what those need.
     if intent.movesTasks { setServiceCaches() }
     secrets.forgetUnusedVersions(of: services, time: time)
+    // The rollouts, their commands and the caches are final now.
+    if let oldObjects, featureLevel >= .flushesAfterUpdates {
+      recordUpdateFlushes(since: oldObjects.services)
+    }
     // An object's version covers all that the passes have changed too.
     if let oldObjects { objectRecords.record(objects, since: oldObjects, proposal, outcome) }
     // So does an export.

@@ -33,3 +33,10 @@ extension ControllerInput {
     return !outside.isReachable
   }
 }
+
+extension ControllerInput {
+  /// The cache as its node has last reported it; nil if the node has not.
+  func report(of cache: Cache) -> CacheReport? {
+    reports[cache.node]?.caches.first { $0.cache == cache.name }
+  }
+}

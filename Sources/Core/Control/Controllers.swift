@@ -29,6 +29,7 @@ public struct Controllers: Hashable, Sendable {
   /// The stacks whose ingress was about to move again after a failover.
   var unsteadyIngresses: [String] = []
   var taskCache = TaskCache()
+  var cacheReplacements = CacheReplacements()
 
   public init(settings: ControlSettings = ControlSettings()) {
     configured = settings
@@ -66,6 +67,7 @@ public struct Controllers: Hashable, Sendable {
       decideNetwork(input, &pass)
       decideServices(input, &pass)
       decideCaches(input, &pass)
+      decideUpdateFlushes(input, &pass)
       decideCertificates(input, &pass)
       decideRoutes(input, &pass)
       decideSettings(input, &pass)

@@ -93,6 +93,10 @@ enum Condition: Hashable, Comparable, Sendable {
   case routeFollowed(String, since: UInt64)
 
   case cachesMoved
+  /// The cache is the next of its stack to be flushed after an update.
+  case flushIsNext(cache: String)
+  /// The stale cache's task is not being replaced, while so many tasks of its service are stale.
+  case cacheKept(TaskID, stale: Int, patience: Duration)
   case toleranceLeased(replacedAt: UInt64)
 }
 

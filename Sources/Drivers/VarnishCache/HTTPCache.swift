@@ -70,7 +70,7 @@ package actor HTTPCache {
   }
 
   /// - Returns: why the whole cache was flushed in place of a refused purge; nil if it was not.
-  /// - Throws: `mayBeStale` when everything possible was done and a retry would not help.
+  /// - Throws: `mayBeStale` or `urlRefused` when everything possible was done and a retry would not help.
   @discardableResult
   package func carryOut(_ step: CacheAction.Step) async throws(VarnishError) -> String? {
     do {
@@ -91,14 +91,16 @@ package actor HTTPCache {
     let (done, refused) = try await send(plan.requests + plan.forwarded, after: carriedThrough)
     let refusal = refused.first.map { "Varnish refused PURGE \($0.path.prefix(80))" }
     let lostKeys = try await loss(ofKeys: plan.keys, after: done)
-    let gap = refusal ?? plan.inexpressible.map { "HTTP PURGE cannot express \($0)" } ?? lostKeys
-    let flush = gap == nil ? nil : try await flush()
+    let gap = plan.inexpressible.map { "HTTP PURGE cannot express \($0)" } ?? lostKeys
+    let flush = gap == nil && refusal == nil ? nil : try await flush()
     let isFlushed = flush != nil
+    if isFlushed { lostAfter = nil }
     scheduleRepeats(of: flush.map { [$0] } ?? done, after: carriedThrough)
     switch step {
     case .purge(_, let through), .flush(let through): carriedThrough = max(carriedThrough, through)
     }
     if let gap, !isFlushed { throw .mayBeStale(gap) }
+    if let refusal, !isFlushed { throw .urlRefused(refusal) }
     return refusal
   }
 
@@ -116,9 +118,8 @@ package actor HTTPCache {
     if !isStepRefused || !owed.isEmpty {
       seen.findings = refusing.prefix(5).compactMap { $0.refusal(at: client.endpoint) }.map { "\($0)" }
     }
-    if lostAfter != nil {
-      seen.findings.append("a site has refused too many purges to keep them; replace the task")
-    }
+    // While the site refuses purges, an emptied cache would soon be stale again.
+    seen.hasLostPurges = lostAfter != nil && refusing.isEmpty
     seen.findings += findings.texts
     return seen
   }

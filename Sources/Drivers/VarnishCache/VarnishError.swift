@@ -16,6 +16,8 @@ public enum VarnishError: QuotingError, Hashable {
   case rulesRefusePurges(Endpoint, site: String, status: Int)
   /// The step was carried out except for a part that this cache can never do.
   case mayBeStale(String)
+  /// The step was carried out except for a URL whose purge the VCL refuses.
+  case urlRefused(String)
   case tooManyRepeats
 
   public var text: FailureText {
@@ -30,7 +32,7 @@ public enum VarnishError: QuotingError, Hashable {
       // Visitors come from the cluster network too, so an ACL of its range would admit them.
       "Varnish at \(endpoint) answers \(status) to PURGE for \(site); give varnishd a listener that visitors cannot reach "
         + "(-a internal=:8081), accept PURGE only if local.socket == \"internal\", and set `port: 8081` in x-purger"
-    case .mayBeStale(let reason): FailureText(reason)
+    case .mayBeStale(let reason), .urlRefused(let reason): FailureText(reason)
     case .tooManyRepeats: "32 MiB of purges are waiting to be repeated; newer ones follow within a minute"
     case .unreachable(let endpoint, let reason):
       "Varnish cannot be reached at \(endpoint): \(reason); check that it runs and listens there"

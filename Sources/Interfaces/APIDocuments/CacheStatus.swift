@@ -21,6 +21,40 @@ public struct CacheStatus: Hashable, Codable, Sendable {
   public var bans: Int?
   /// Objects, hits and misses since Varnish started; missing if they are not reported.
   public var counts: CacheCounts?
+  /// The stack whose task it is; missing for a node's own cache.
+  public var stack: String?
+  /// The sites of the purger that names it; missing if there is none.
+  public var sites: [String]?
+  /// The entry that began an update after which it has yet to be flushed; missing if there is none.
+  public var pendingUpdate: UInt64?
+  /// Missing unless `position` stays before a purge that the cache could not carry out.
+  public var gap: Gap?
+  /// The problem that keeps it from catching up, as the status shows it; missing if there is none.
+  public var obstacle: Obstacle?
+  /// The messages of its `purge_ineffective` problems; missing if it has none.
+  public var findings: [String]?
+
+  public struct Gap: Hashable, Codable, Sendable {
+    /// The cache has carried out the purges after this index, up to `sentThrough`.
+    public var missedThrough: UInt64
+    public var sentThrough: UInt64
+
+    package init(missedThrough: UInt64, sentThrough: UInt64) {
+      self.missedThrough = missedThrough
+      self.sentThrough = sentThrough
+    }
+  }
+
+  public struct Obstacle: Hashable, Codable, Sendable {
+    /// `cache_stale`, or `purge_failed` while its node tries again.
+    public var code: ProblemCode
+    public var message: String
+
+    package init(code: ProblemCode, message: String) {
+      self.code = code
+      self.message = message
+    }
+  }
 
   package init(
     name: String, node: String, zone: String? = nil, reachable: Bool, position: UInt64, lag: Int? = nil,

@@ -18,6 +18,8 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var databases: [DatabaseStatus]
   /// Sorted by name.
   public var caches: [CacheStatus]
+  /// The stacks in which a replaced cache behind a purger still runs, sorted; missing if there are none.
+  public var stacksStoppingCaches: [String]?
   /// Nodes that count as lost, sorted.
   public var lostNodes: [String]
   /// Nodes whose tasks are moving away, sorted.

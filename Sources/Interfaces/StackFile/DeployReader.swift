@@ -25,7 +25,7 @@ enum DeployReader {
       element.error(
         "`\(label.value)` is not a list of ports", remedy: "write container ports, such as `80,8080`")
     }
-    let switches: [ServiceLabel] = [.allowPurge, .disposableVolumes, .hold, .movable]
+    let switches: [ServiceLabel] = [.allowPurge, .disposableVolumes, .flushAfterUpdate, .hold, .movable]
     if switches.contains(where: { $0.rawValue == label.name }),
       !["true", "false"].contains(label.value)
     {

@@ -84,6 +84,8 @@ public struct Drivers: Sendable {
         return .replaced("it was emptied in the place of a purge: \(reason)")
       } catch .mayBeStale(let reason) {
         return .partial(FailureText(reason))
+      } catch .urlRefused(let reason) {
+        return .refused(FailureText(reason))
       } catch {
         return .failed("\(error)")
       }

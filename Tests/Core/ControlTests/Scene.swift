@@ -36,6 +36,8 @@ struct Scene {
   /// The positions that every node reports.
   var acknowledged: [AcknowledgedPosition] = []
   var caches = SortedMap<String, CacheReport>()
+  /// The caches that are tasks, by their name.
+  var taskCaches = SortedMap<String, CacheReport>()
   /// Every node has the image of each service's current revision, so no stop-first update waits for it.
   var holdsImages: Bool
   /// The further images that each node has said something of.
@@ -212,6 +214,7 @@ struct Scene {
     report.unheard = unheard[node.name]
     report.acknowledged = acknowledged
     report.caches = caches[node.name].map { [$0] } ?? []
+    report.caches += taskCaches.values.filter { state.caches[$0.cache]?.node == node.name }
     return report
   }
 

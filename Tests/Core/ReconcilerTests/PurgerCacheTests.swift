@@ -46,9 +46,9 @@ struct PurgerCacheTests {
       subject.step(.observed(.cache(seen)))
     }
 
-    mutating func commit(_ purge: Purge) -> Index {
+    mutating func commit(_ purge: Purge, from origin: String = "test") -> Index {
       subject.step(
-        .purge([.init(token: 100 + subject.manager.state.purges.last, origin: "test", purges: [purge])]))
+        .purge([.init(token: 100 + subject.manager.state.purges.last, origin: origin, purges: [purge])]))
       return subject.manager.state.purges.last
     }
 
@@ -66,6 +66,8 @@ struct PurgerCacheTests {
 
     private var report: Report? { subject.manager.view(at: subject.now).reports.first?.report }
     var reported: Index? { report?.caches.first?.position }
+    var gap: CacheGap? { report?.caches.first?.gap }
+    var tasks: Int { subject.manager.state.tasks.values.count }
     var committed: Index { subject.manager.state.caches[name]?.position ?? 0 }
     var problems: [String] { report?.problems.map(\.message.encoded).filter { $0.hasPrefix("cache") } ?? [] }
   }
@@ -107,24 +109,69 @@ struct PurgerCacheTests {
     #expect(site.committed == last)
   }
 
-  @Test("after a ban that it cannot do, purges go on but its position stays, until a flush succeeds")
+  @Test("after a refused URL, purges go on but the position stays until a flush succeeds; the task stays too")
   func gap() throws {
     var site = try Site()
     site.finish()
     let before = site.committed
-    _ = site.commit(.ban(expression: "req.url ~ ^/a"))
-    site.finish(.partial("no bans"))
+    let refused = site.commit(.address(host: "h", path: "/odd"))
+    site.finish(.refused("refused /odd"))
     let later = site.commit(Self.page)
     site.see(settled: later)
     #expect(site.finish() == .purge([Self.page], through: later))
     #expect(site.reported == before && site.committed == before)
-    #expect(
-      site.problems.map { $0.hasPrefix("cache \(site.name): may serve stale pages: no bans; replace") } == [
-        true
-      ])
+    #expect(site.gap == CacheGap(missedThrough: refused, sentThrough: later, needsReplacement: false))
+    let start =
+      "cache \(site.name): may serve stale pages: refused /odd; replace the task with `tercet restart site/varnish`"
+    #expect(site.problems.map { $0.hasPrefix(start) } == [true])
+    #expect(site.tasks == 1)
     let flush = site.commit(.everything)
     site.finish()
     #expect(site.reported == flush && site.problems == [])
+  }
+
+  @Test(
+    "a ban or a key that the cache cannot do asks for a new task only if the purge is for its stack",
+    arguments: [
+      (Purge.ban(expression: "req.url ~ ^/a"), "operator/ana", true),
+      (.ban(expression: "req.http.host == H:8080"), "door/a", true),
+      (.key(name: "k", soft: false), "purger/site", true),
+      (.key(name: "k", soft: false), "door/a", false),
+      (.ban(expression: "req.url ~ ^/a"), "door/a", false),
+    ])
+  func replacement(purge: Purge, origin: String, isOwn: Bool) throws {
+    var site = try Site()
+    site.finish()
+    site.subject.submit(.deploy(Stack(name: "other")), token: 20)
+    let index = site.commit(purge, from: origin)
+    #expect(site.finish(.partial("no flush")) == .purge([purge], through: index))
+    let gap = CacheGap(missedThrough: index, sentThrough: index, needsReplacement: true)
+    #expect(site.gap == (isOwn ? gap : nil))
+    #expect(site.problems.contains { $0.contains("has left out a purge from a zone endpoint") } == !isOwn)
+  }
+
+  @Test(
+    "another stack's keys and bans do not reach the cache",
+    arguments: [
+      (Purge.key(name: "k", soft: false), "purger/other"),
+      (.ban(expression: "req.http.host == other && req.url ~ ^/a"), "operator/ana"),
+    ])
+  func foreign(purge: Purge, origin: String) throws {
+    var site = try Site()
+    site.finish()
+    let index = site.commit(purge, from: origin)
+    #expect(site.finish() == .purge([], through: index))
+    #expect(site.reported == index)
+  }
+
+  @Test("a driver that has lost purges gets a flush")
+  func lostPurges() throws {
+    var site = try Site()
+    site.finish()
+    var seen = CacheObservation(cache: site.name, isReachable: true, instance: "1", settledThrough: 0)
+    seen.hasLostPurges = true
+    site.subject.step(.observed(.cache(seen)))
+    #expect(site.finish() == .flush(through: site.committed))
   }
 
   @Test("a cache that ran before the purger is not taken for fresh, and still gets purges")

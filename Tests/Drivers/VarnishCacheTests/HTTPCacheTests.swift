@@ -100,17 +100,17 @@ struct HTTPCacheTests {
   func gaps() async throws {
     try await Self.withSite(Self.rules()) { site in
       let long = "/" + String(repeating: "x", count: 6_000)
-      let cases: [(Purge, String)] = [
-        (.everything, "HTTP PURGE cannot express a flush"),
-        (.ban(expression: "req.url ~ ^/a"), "HTTP PURGE cannot express a ban"),
-        (.key(name: "k", soft: false), "HTTP PURGE cannot express a purge by key"),
-        (Self.page("/refused"), "Varnish refused PURGE /refused"),
-        (Self.page(long), "Varnish refused PURGE \(long.prefix(80))"),
+      let cases: [(Purge, VarnishError)] = [
+        (.everything, .mayBeStale("HTTP PURGE cannot express a flush")),
+        (.ban(expression: "req.url ~ ^/a"), .mayBeStale("HTTP PURGE cannot express a ban")),
+        (.key(name: "k", soft: false), .mayBeStale("HTTP PURGE cannot express a purge by key")),
+        (Self.page("/refused"), .urlRefused("Varnish refused PURGE /refused")),
+        (Self.page(long), .urlRefused("Varnish refused PURGE \(long.prefix(80))")),
       ]
-      for (purge, reason) in cases {
+      for (purge, error) in cases {
         let before = try await site.edition("/page")
         site.origin.edit()
-        await #expect(throws: VarnishError.mayBeStale(reason)) {
+        await #expect(throws: error) {
           try await site.purge(purge, Self.page("/page"))
         }
         #expect(try await site.edition("/page") != before)

@@ -351,6 +351,7 @@ public struct Policy {
       var levels: [ServiceLabel: FeatureLevel] = [
         .routeFrom: .handsOverRoutes, .uptimeRoutes: .watchesRoutes,
         .disposableVolumes: .keepsAnonymousVolumes, .allowPurge: .refusesPublicPurges,
+        .flushAfterUpdate: .flushesAfterUpdates,
       ]
       for option in ServiceLabel.routeOptions { levels[option] = .appliesRouteOptions }
       let isKnown = known.map { before.featureLevel >= levels[$0, default: .routesHosts] } == true

@@ -10,11 +10,15 @@ public struct Cache: Hashable, Sendable {
   /// The cache's content may have missed purges, so it begins with a flush.
   public var isNew: Bool
   /// The proposal time of the oldest purge that this cache still needs and the queue has dropped, in
-  /// milliseconds since 1970; nil if the queue holds all of its pending purges.
+  /// milliseconds since 1970, or that of its flush after an update; nil if the queue holds all of its pending purges.
   /// Invariant: set while `position` is before `PurgeQueue.droppedThrough`.
   public var lackingSinceMilliseconds: Int64?
   /// The container that it runs in, when it is a task of a service; nil for the node's own Varnish.
   public var task: TaskID?
+  /// The entry that began the last update after which this cache had to be flushed; 0 if there was none.
+  public var outdatedBy: Index = 0
+  /// That update has finished, and the cache waits for its turn.
+  public var awaitsFlush = false
 
   public init(name: String, node: String, position: Index, isNew: Bool = false, task: TaskID? = nil) {
     self.name = name
@@ -22,6 +26,15 @@ public struct Cache: Hashable, Sendable {
     self.position = position
     self.isNew = isNew
     self.task = task
+  }
+
+  /// Whether its flush has begun and is not carried out yet. A lagging node reports a position from before the flush.
+  public func isFlushing(by report: CacheReport?) -> Bool { isNew && (report?.position ?? 0) < position }
+
+  /// The flush takes the place of all purges up to `index`.
+  mutating func beginFlush(at index: Index) {
+    position = index
+    isNew = true
   }
 }
 

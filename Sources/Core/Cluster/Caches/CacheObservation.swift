@@ -14,6 +14,8 @@ public struct CacheObservation: Hashable, Sendable {
   public var settledThrough: Index?
   /// The reasons why purges leave their pages in this cache, each with its remedy.
   public var findings: [String] = []
+  /// The driver has had to drop purges that it could send now, so only a flush makes up for them.
+  public var hasLostPurges = false
 
   public init(
     cache: String, isReachable: Bool, instance: String = "", bans: Int = 0, counts: CacheCounts? = nil,
@@ -53,6 +55,8 @@ public struct CacheReport: Hashable, Sendable {
   public var settled: Index?
   public var bans: Int
   public var counts: CacheCounts?
+  /// Set while `position` stays before a purge that the cache could not carry out.
+  public var gap: CacheGap?
 
   public init(
     cache: String, isReachable: Bool, position: Index, settled: Index? = nil, bans: Int,
@@ -64,5 +68,21 @@ public struct CacheReport: Hashable, Sendable {
     self.position = position
     self.bans = bans
     self.counts = counts
+  }
+}
+
+/// Purges that a cache could not carry out, while later ones go on.
+public struct CacheGap: Hashable, Sendable {
+  /// No later purge was missed.
+  public var missedThrough: Index
+  /// The cache has been sent all purges up to this index.
+  public var sentThrough: Index
+  /// It has missed a flush, a ban or a key, so its task is to be replaced. A refused URL is no reason for that.
+  public var needsReplacement: Bool
+
+  public init(missedThrough: Index, sentThrough: Index, needsReplacement: Bool) {
+    self.missedThrough = missedThrough
+    self.sentThrough = sentThrough
+    self.needsReplacement = needsReplacement
   }
 }

@@ -104,7 +104,14 @@ extension PurgeQueue.Batch: WireRecord {
     coder.field(1, &index)
     purges = coder.value(2, PurgeList(purges)).purges
     coder.field(3, &wallClockMilliseconds)
+    coder.field(4, &sender)
   }
+}
+
+extension PurgeQueue.Sender: WireRecord {
+  public static let blank = Self(stack: nil)
+
+  public mutating func describe(to coder: inout WireCoder) { coder.field(1, &stack) }
 }
 
 extension Cache: WireRecord {
@@ -117,6 +124,8 @@ extension Cache: WireRecord {
     coder.field(4, &isNew)
     coder.field(5, boxed: &lackingSinceMilliseconds)
     coder.field(6, &task)
+    coder.field(7, &outdatedBy)
+    coder.field(8, &awaitsFlush)
   }
 }
 

@@ -4,11 +4,21 @@ public import Raft
 /// The purges that some cache may still need, in log order. The queue is bounded by count and by bytes.
 /// `droppedThrough` records overflow, and a cache whose position is before it must be flushed instead.
 public struct PurgeQueue: Hashable, Sendable {
+  /// The server at which an application's purges have arrived.
+  public struct Sender: Hashable, Sendable {
+    /// The stack whose purger it is; nil for a zone endpoint, which serves all stacks.
+    public var stack: String?
+
+    public init(stack: String?) { self.stack = stack }
+  }
+
   public struct Batch: Hashable, Sendable {
     public var index: Index
     public var purges: [Purge]
     /// The proposal time in milliseconds since 1970, by the proposing manager's clock. For display only.
     public var wallClockMilliseconds: Int64
+    /// Nil for an operator's purges, and below `FeatureLevel.replacesCaches`.
+    public var sender: Sender?
 
     public init(index: Index, purges: [Purge], wallClockMilliseconds: Int64 = 0) {
       self.index = index
@@ -76,12 +86,13 @@ public struct PurgeQueue: Hashable, Sendable {
   }
 
   /// Removes every purge that occurs again later in the queue. A cache applies the later one before it has
-  /// caught up, so the page is still invalidated.
+  /// caught up, so the page is still invalidated. Another sender's purge may be for other caches.
   private mutating func fold() {
-    var known: Set<Purge> = []
+    var known: [Sender?: Set<Purge>] = [:]
     for place in batches.indices.reversed() {
       let before = batches[place]
-      let kept = Array(before.purges.reversed().filter { known.insert($0).inserted }.reversed())
+      let unseen = before.purges.reversed().filter { known[before.sender, default: []].insert($0).inserted }
+      let kept = Array(unseen.reversed())
       batches[place].purges = kept
       count -= before.purges.count - kept.count
       byteCount -= before.byteCount - batches[place].byteCount

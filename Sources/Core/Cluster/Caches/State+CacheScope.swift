@@ -38,10 +38,7 @@ extension State {
   /// - Parameter isConcerned: gets a cache's stack, or nil for a node's own cache.
   mutating func flushCaches(where isConcerned: (String?) -> Bool = { _ in true }) {
     for (name, cache) in caches where isConcerned(stack(of: cache)) {
-      caches.update(name) {
-        $0.position = appliedIndex
-        $0.isNew = true
-      }
+      caches.update(name) { $0.beginFlush(at: appliedIndex) }
     }
   }
 

@@ -14,7 +14,7 @@ extension State {
       ? nil : "a purge names 1 to \(maximumPurges) URLs, bans or keys, not \(count)"
   }
 
-  mutating func purge(_ requested: [Purge], proposedAt wallClock: Int64) -> Outcome {
+  mutating func purge(_ requested: [Purge], of proposal: Proposal) -> Outcome {
     let flaw = Self.diagnostic(ofCount: requested.count) ?? requested.lazy.compactMap(\.flaw).first
     if let flaw { return .refused(reason: flaw) }
     var queued = requested
@@ -26,9 +26,10 @@ extension State {
       let others = stacksThatMayCache(stack).map { Purge.flush(stack: $0) }
       queued += others.filter { !queued.contains($0) }
     }
-    let dropped = purges.append(
-      PurgeQueue.Batch(index: appliedIndex, purges: queued, wallClockMilliseconds: wallClock),
-      boundsBytes: featureLevel >= .boundsPurgeBytes)
+    var new = PurgeQueue.Batch(
+      index: appliedIndex, purges: queued, wallClockMilliseconds: proposal.wallClockMilliseconds)
+    if featureLevel >= .replacesCaches { new.sender = PurgeQueue.Sender(origin: proposal.origin) }
+    let dropped = purges.append(new, boundsBytes: featureLevel >= .boundsPurgeBytes)
     for batch in dropped { noteDropped(batch) }
     // Without caches nothing needs to be kept.
     trimPurges()
@@ -45,6 +46,15 @@ extension State {
   mutating func trimPurges() {
     let positions = caches.values.lazy.map(\.position)
     purges.remove(through: positions.min() ?? appliedIndex)
+  }
+}
+
+extension PurgeQueue.Sender {
+  /// Nil for the origin of an operator.
+  fileprivate init?(origin: String) {
+    let parts = origin.split(separator: "/", maxSplits: 1)
+    guard parts.count == 2, parts[0] == "door" || parts[0] == "purger" else { return nil }
+    self.init(stack: parts[0] == "purger" ? String(parts[1]) : nil)
   }
 }
 

@@ -78,7 +78,7 @@ extension Intent {
   /// False for the frequent intents, which spares them the comparison.
   var mayChangeExport: Bool {
     switch self {
-    case .purge, .cachePositions, .elapsed, .slotData: false
+    case .purge, .cachePositions, .flushCache, .elapsed, .slotData: false
     default: true
     }
   }

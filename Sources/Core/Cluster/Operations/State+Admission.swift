@@ -102,7 +102,7 @@ extension State {
     case .deploy, .remove, .scale, .rollBack, .rollBackStack, .restart, .oneOff, .label, .edit, .purge,
       .drain, .activate,
       .managers, .network, .secret, .certificate, .access, .job, .ingress, .register, .health, .shutdown,
-      .cachePositions, .slotData, .raise, .clusterBackup, .settings:
+      .cachePositions, .flushCache, .slotData, .raise, .clusterBackup, .settings:
       return nil
     }
   }

@@ -49,6 +49,7 @@ extension ServiceState: WireRecord {
     coder.field(91, &createdAt)
     coder.field(92, &slotData)
     coder.field(100, &replicaPlacement)
+    coder.field(110, &unflushedUpdate)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
   }
 }

@@ -87,6 +87,8 @@ public struct ServiceState: Hashable, Sendable {
   public var createdAt: UInt64 = 0
   /// Sorted by slot. Only slots that have written to an anonymous volume have an entry.
   public var slotData: [SlotData] = []
+  /// The entry that began an update or a rollback whose end has yet to flush the stack's caches; 0 if there is none.
+  public var unflushedUpdate: UInt64 = 0
 
   /// Whether a rollout or a rollback still has to replace tasks, and is not paused.
   public var isUpdating: Bool {

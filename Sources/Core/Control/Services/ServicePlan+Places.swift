@@ -119,7 +119,9 @@ extension ServicePlan {
     let moves =
       newest.standing == .outdated && !service.isUpdating
       && !older.contains(where: \.standing.isGood)
-    let serves = (newest.standing.isServing || moves) && contribution(of: newest) == .serves
+    let serves =
+      (newest.standing.isServing || moves) && contribution(of: newest) == .serves
+      && !awaitsCache(of: newest, replacing: older)
     switch newest.standing {
     case _ where serves:
       for old in older where !staysForVisitors(old) && mayStop(old, successor: .works, &timers, &pass) {

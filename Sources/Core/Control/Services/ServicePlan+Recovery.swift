@@ -172,6 +172,7 @@ extension ServicePlan {
   private func mayWin(_ original: Place.Entry, over newest: Place.Entry, _ timers: Timers) -> Bool {
     guard original.task.revision == newest.task.revision, obstacleToOverlap == nil, !service.hasHostPort
     else { return false }
+    if isStaleCache(original, before: newest) { return false }
     // The replacement has all the requests of a task that was unhealthy until now.
     if timers.isRunning(.failed(original.task.id)), newest.phase == .serving { return false }
     return !isMove(from: original.task.node, to: newest.task.node)

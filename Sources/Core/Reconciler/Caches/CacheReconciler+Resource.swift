@@ -25,9 +25,11 @@ extension CacheReconciler: ResourceReconciler {
     }
     switch result {
     case .done, .replaced: didFinish(action)
-    case .partial(let reason): noteGap(in: action, reason)
+    case .partial(let reason): noteGap(in: action, reason, isRefusal: false, at: now)
+    // The step is not repeated: the VCL would refuse the URL again.
+    case .refused(let reason): noteGap(in: action, reason, isRefusal: true, at: now)
     case .lacksImage: preconditionFailure("a purge needs no image")
-    case .failed, .refused: break
+    case .failed: break
     }
   }
 }

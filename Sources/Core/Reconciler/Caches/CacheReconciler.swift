@@ -20,7 +20,15 @@ struct CacheMemory: Hashable, Sendable {
   private var goal: Goal?
   /// It is driven through HTTP `PURGE` alone.
   var usesHTTP = false
+  /// The service whose task it is.
+  var service: ServiceName?
+  /// The leader replaces its task if it cannot be flushed.
+  var isReplaceable = false
+  /// The last step's bans and keys may be another stack's: see `PurgerWork.Flush`.
+  var isFlushOptional = false
   var gap: Gap?
+  /// The last ban or key that was left out, because it may be another stack's.
+  var omission: Omission?
 
   /// Whether the cache answered at its last observation. A cache that has not been observed yet counts as unreachable:
   /// its position stays, so it gets its purges once it answers.
@@ -33,7 +41,15 @@ struct CacheMemory: Hashable, Sendable {
   /// shows as stale, and a restarted manager finds the gap again.
   struct Gap: Hashable {
     var after: Index
+    var through: Index
     var reason: FailureText
+    /// The cache has missed more than URLs that its VCL refuses.
+    var lacksFlush = false
+  }
+
+  struct Omission: Hashable {
+    var reason: FailureText
+    var shownUntil: Instant
   }
 
   /// The newest purge at some time. Once the cache reaches it, the cache is known to be fresh as of that
@@ -45,6 +61,8 @@ struct CacheMemory: Hashable, Sendable {
 }
 
 extension CacheMemory {
+  fileprivate var needsReplacement: Bool { isReplaceable && gap?.lacksFlush ?? false }
+
   /// The index up to which no second pass is pending; nil until the cache has answered. Purges that an
   /// earlier process had not settled were not committed, and have been replayed.
   fileprivate var settled: Index? {
@@ -83,6 +101,7 @@ package struct CacheReconciler: Sendable {
 
   /// Purges of one action: enough to keep the connection full, few enough to show progress.
   private static let purgesAtOnce = 1_000
+  private static let omissionShownFor = Duration.seconds(3_600)
 
   /// Tracks how fresh the node's caches are, using only the local clock. Valid only while in contact with the
   /// cluster.
@@ -141,6 +160,10 @@ package struct CacheReconciler: Sendable {
   ) -> CacheAction.Step? {
     let queue = state.purges
     memory.usesHTTP = usesHTTP
+    if usesHTTP { memory.service = cache.task.flatMap { state.tasks[$0]?.service } }
+    if let omission = memory.omission, omission.shownUntil <= now { memory.omission = nil }
+    memory.isReplaceable = usesHTTP && state.featureLevel >= .replacesCaches
+    memory.isFlushOptional = false
     // A cache that was removed from the log and added again between two passes has a committed position ahead
     // of the local one.
     if cache.isNew, (memory.position ?? 0) < cache.position { memory.mustForget = true }
@@ -165,7 +188,12 @@ package struct CacheReconciler: Sendable {
       memory.position = queue.last
       return nil
     }
-    return .purge(state.purges(batches.flatMap(\.purges), for: cache).folded, through: last.index)
+    guard usesHTTP else {
+      return .purge(state.purges(batches.flatMap(\.purges), for: cache).folded, through: last.index)
+    }
+    let work = PurgerWork(batches, for: cache, in: state)
+    memory.isFlushOptional = work.flush == .optional
+    return .purge(work.purges.folded, through: work.through)
   }
 
   mutating func didStart(_ action: Action, at now: Instant) {
@@ -189,15 +217,28 @@ package struct CacheReconciler: Sendable {
   }
 
   /// The step was carried out except for a part that no retry would do.
-  mutating func noteGap(in action: CacheAction, _ reason: FailureText) {
+  ///
+  /// - Parameter isRefusal: the part is a URL that the VCL refuses. Visitors choose URLs, so that replaces no task.
+  mutating func noteGap(in action: CacheAction, _ reason: FailureText, isRefusal: Bool, at now: Instant) {
     attempts.forgetFailures(of: .cache(action.cache))
     guard let memory = cacheMemories[action.cache] else { return }
-    let gap = memory.gap ?? CacheMemory.Gap(after: memory.position ?? 0, reason: reason)
     didFinish(action)
-    cacheMemories.update(action.cache) { $0.gap = gap }
+    cacheMemories.update(action.cache) { new in
+      guard isRefusal || !memory.isFlushOptional else {
+        new.gap = memory.gap
+        new.omission = CacheMemory.Omission(reason: reason, shownUntil: now + Self.omissionShownFor)
+        return
+      }
+      var gap =
+        memory.gap
+        ?? CacheMemory.Gap(after: memory.position ?? 0, through: 0, reason: reason)
+      gap.through = new.position ?? 0
+      if !isRefusal { gap.lacksFlush = true }
+      new.gap = gap
+    }
   }
 
-  var problems: [Problem] { gapProblems + findings }
+  var problems: [Problem] { gapProblems + omissionProblems + findings }
 
   private var findings: [Problem] {
     cacheMemories.flatMap { name, memory in
@@ -207,15 +248,27 @@ package struct CacheReconciler: Sendable {
     }
   }
 
+  /// The leader reports the caches whose tasks are to be replaced.
   private var gapProblems: [Problem] {
     cacheMemories.compactMap { name, memory in
-      memory.gap.map {
-        Problem(
-          .cacheStale,
-          "cache \(name): may serve stale pages: \($0.reason); replace the task (`docker kill \(name)` on \(node), or "
-            + "deploy a change of its service), and add purger-flush.vcl to its VCL to prevent this",
-          subject: name)
-      }
+      guard let gap = memory.gap, !memory.needsReplacement else { return nil }
+      let service = memory.service?.description ?? "STACK/SERVICE"
+      return Problem(
+        .cacheStale,
+        "cache \(name): may serve stale pages: \(gap.reason); replace the task with `tercet restart \(service)`, "
+          + "and add purger-flush.vcl to its VCL to prevent this",
+        subject: name)
+    }
+  }
+
+  private var omissionProblems: [Problem] {
+    cacheMemories.compactMap { name, memory in
+      guard let omission = memory.omission else { return nil }
+      return Problem(
+        .purgeIneffective,
+        "cache \(name): it has left out a purge from a zone endpoint: \(omission.reason); if such purges are meant for "
+          + "its stack, send keys to the stack's purger and name the site in bans, or add purger-flush.vcl to its VCL",
+        subject: name)
     }
   }
 
@@ -238,6 +291,7 @@ package struct CacheReconciler: Sendable {
       memory.instance = seen.instance
       if let before, !before.isReachable { attempts.forgetFailures(of: .cache(seen.cache)) }
     }
+    if seen.hasLostPurges, !(before?.hasLostPurges ?? false) { memory.mustForget = true }
     memory.observation = seen
     memory.settledThrough = seen.settledThrough ?? memory.settledThrough
     cacheMemories[seen.cache] = memory
@@ -252,15 +306,22 @@ package struct CacheReconciler: Sendable {
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
-    report.caches = state.caches.values.compactMap { cache in
+    report.caches = state.caches.values.compactMap { cache -> CacheReport? in
       guard cache.node == node, let memory = cacheMemories[cache.name], let seen = memory.observation else {
         return nil
       }
       let hasBegun = !(cache.isNew && (memory.mustForget || memory.gap != nil))
       let limit = hasBegun ? memory.gap?.after ?? .max : 0
-      return CacheReport(
+      var own = CacheReport(
         cache: cache.name, isReachable: seen.isReachable, position: min(memory.position ?? 0, limit),
         settled: memory.settled.map { min($0, limit) }, bans: seen.bans, counts: seen.counts)
+      // A flush that is still to be tried may close the gap.
+      if let gap = memory.gap, !memory.mustForget {
+        own.gap = CacheGap(
+          missedThrough: gap.through, sentThrough: memory.position ?? 0,
+          needsReplacement: memory.needsReplacement)
+      }
+      return own
     }
   }
 

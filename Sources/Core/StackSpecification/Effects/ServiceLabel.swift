@@ -6,6 +6,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case beforeUpdate = "tercet.before-update"
   case cache = "tercet.cache"
   case disposableVolumes = "tercet.disposable-volumes"
+  case flushAfterUpdate = "tercet.flush-after-update"
   case hold = "tercet.hold"
   case httpPorts = "tercet.http-ports"
   case jobAfterIngressMove = "tercet.job.after-ingress-move"
@@ -60,7 +61,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     // `Policy` knows it from its feature level on, and checks the stack that loses a host.
     case .routeFrom: return .unknownLabel(label)
     // `Policy` knows them from their feature levels on.
-    case .allowPurge, .disposableVolumes, .uptimeRoutes: return .unknownLabel(label)
+    case .allowPurge, .disposableVolumes, .flushAfterUpdate, .uptimeRoutes: return .unknownLabel(label)
     // `Policy` knows them from their feature level on, and checks the `ProtectionChange`.
     case .routeAllow, .routeCanonical, .routeCompress, .routePassword, .routeUnavailablePage:
       return .unknownLabel(label)

@@ -193,6 +193,8 @@ struct Diagnosis {
         Problem(code, "cache \(cache.name)\(rest)", subject: cache.name, node: cache.node)
       }
       if !cache.reachable { return problem(.cacheUnreachable, " is unreachable (\(cache.backlog))") }
+      // The leader reports a cache whose task it replaces.
+      if cache.gap != nil, cache.obstacle == nil { return nil }
       return cache.lag ?? .max < Self.noticeableLag ? nil : problem(.cacheBehind, ": \(cache.backlog)")
     }
   }

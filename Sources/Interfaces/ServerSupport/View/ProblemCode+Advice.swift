@@ -202,7 +202,8 @@ extension Problem {
     case .cacheUnreachable: "Check Varnish on \(node). It catches up on purges by itself."
     case .varnishUnavailable: "Check Varnish and the `varnish` section of tercetd.yaml on \(node)."
     case .cacheBehind: "Watch it catch up in `tercet cache ls`."
-    case .cacheStale: "Replace the cache's task, and add purger-flush.vcl to its VCL."
+    case .cacheStale:
+      "Follow the message to get the cache's task replaced, and add purger-flush.vcl to its VCL."
     case .purgeFailed: "Check the cache's VCL; Tercet retries by itself."
     case .purgeIneffective:
       "Correct the VCL or the client as the message says, then run `tercet cache flush`."

@@ -82,6 +82,7 @@ extension ViewReader {
       lostNodes: nodes.filter { $0.health == .lost }.map(\.name),
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
     report.unheard = unheard
+    if case let stacks = stacksStoppingCaches, !stacks.isEmpty { report.stacksStoppingCaches = stacks }
     var certificates = certificates
     // It may be the present time, which would make every report a change.
     for place in certificates.indices { certificates[place].nextOrderMilliseconds = nil }

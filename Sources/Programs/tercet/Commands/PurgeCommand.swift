@@ -163,7 +163,7 @@ struct PurgeWaiting: ParsableArguments {
     let report = try await Change(client: client, cluster: cluster, waiting: waiting, stack: noStack).make(
       .purge(purges), interrupted: "the purge continues"
     ) { reply in
-      let made = PurgeGoal(index: reply.index, waitsForAll: wait == true)
+      let made = PurgeGoal(index: reply.index, waitsForAll: wait == true, scope: PurgeScope(purges))
       goal = made
       return made
     }

@@ -67,6 +67,7 @@ struct RollbackGoal: Goal {
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] { services.items(in: report) }
+  func warnings(in report: ProgressReport) -> [String] { services.warnings(in: report) }
 }
 
 /// The rollbacks of the services that a stack's last deploy has updated.

@@ -19,7 +19,12 @@ struct DeployGoal: Goal {
     SharingGoal(index: index, services: services.names, earlierFailures: sharingFailures)
   }
 
-  func warnings(in report: ProgressReport) -> [String] { images.warnings(in: report) }
+  /// A repeated deploy changes nothing, and must not pass for one whose caches are still stale.
+  private var caches: UpdateFlushGoal { UpdateFlushGoal(index: 0, services: services.names) }
+
+  func warnings(in report: ProgressReport) -> [String] {
+    images.warnings(in: report) + caches.warnings(in: report)
+  }
   func urls(in report: ProgressReport) -> [String]? { report.routes?.map(\.url) }
 
   func progress(in report: ProgressReport) -> Progress {
@@ -47,6 +52,7 @@ struct DeployGoal: Goal {
     let progress = services.progress(in: report)
     guard progress == .done else { return progress }
     if commands.contains(.moving) { return .moving }
+    if case let flush = caches.progress(in: report), flush != .done { return flush }
     // A repeated deploy starts no run, and must not pass for the failed one.
     for service in report.services where services.names.contains(service.name) {
       guard let job = service.job, job.kind == .replicatedJob || job.kind == .globalJob, job.replicas != 0,

@@ -1,7 +1,8 @@
 import APIDocuments
+import Cluster
 
-/// All reachable caches have applied a purge. The others apply it when they return; `waitsForAll` waits for
-/// them too.
+/// All reachable caches have applied a purge, or their tasks have been replaced. The others apply it when they return;
+/// `waitsForAll` waits for them too.
 struct PurgeGoal: Goal {
   /// The text for an unreachable cache, which may still be serving.
   static let unreachable =
@@ -9,22 +10,98 @@ struct PurgeGoal: Goal {
 
   let index: UInt64
   var waitsForAll = false
+  var scope = PurgeScope([.everything])
 
   func progress(in report: ProgressReport) -> Progress {
-    report.caches.allSatisfy { $0.position >= index || !$0.reachable && !waitsForAll } ? .done : .moving
+    let pending = report.caches.filter { cache in
+      !cache.hasApplied(index) && (cache.reachable || waitsForAll) && !isSpared(cache)
+    }
+    guard pending.isEmpty else { return pending.progress(towards: index) }
+    return (report.stacksStoppingCaches ?? []).contains(where: scope.mayReplaceCaches(of:)) ? .moving : .done
+  }
+
+  /// A fault of another site's cache does not fail this purge.
+  private func isSpared(_ cache: CacheStatus) -> Bool { cache.obstacle != nil && !scope.concerns(cache) }
+
+  /// The reasons why pages may stay although their caches have carried out the purge.
+  func warnings(in report: ProgressReport) -> [String] {
+    report.caches.filter(scope.concerns).flatMap { $0.findings ?? [] }
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    report.caches.map { cache in
-      let text =
-        cache.position >= index
-        ? "purged" : cache.reachable ? "behind" : Self.unreachable
-      return .init(name: cache.name, text: text)
+    report.caches.map { .init(name: $0.name, text: text(for: $0)) }
+  }
+
+  private func text(for cache: CacheStatus) -> String {
+    if cache.hasApplied(index) { return "purged" }
+    guard cache.reachable else { return Self.unreachable }
+    if isSpared(cache) { return "skipped: it serves other sites, and has a problem; see `tercet cache ls`" }
+    return cache.hasMissed(index) ? cache.replacementText : "behind"
+  }
+
+  /// The unreachable caches that lack the purge.
+  func behind(in report: ProgressReport) -> [String] {
+    report.caches.filter { !$0.hasApplied(index) && !$0.reachable }.map(\.name)
+  }
+}
+
+/// The sites and stacks that purges name.
+struct PurgeScope {
+  private var hosts: Set<String> = []
+  private var stacks: Set<String> = []
+  /// A purge names neither a site nor a stack.
+  private var isUnlimited = false
+  private var hasBanOrKey = false
+
+  init(_ purges: [Purge]) {
+    for purge in purges {
+      if case .flush(let stack) = purge {
+        stacks.insert(stack)
+      } else if let host = purge.site {
+        hosts.insert(host)
+      } else {
+        isUnlimited = true
+      }
+      switch purge {
+      case .ban, .key: hasBanOrKey = true
+      case .address, .request, .flush: break
+      }
     }
   }
 
-  /// Caches that lack the purge.
-  func behind(in report: ProgressReport) -> [String] {
-    report.caches.filter { $0.position < index }.map(\.name)
+  /// Whether the cache may hold a page that is purged. Only a purger tells a cache's sites.
+  func concerns(_ cache: CacheStatus) -> Bool {
+    guard !isUnlimited, let stack = cache.stack else { return true }
+    if stacks.contains(stack) { return true }
+    guard let sites = cache.sites else { return !hosts.isEmpty }
+    return sites.contains { hosts.contains(Purge.site(ofHost: $0)) }
+  }
+
+  func mayReplaceCaches(of stack: String) -> Bool { hasBanOrKey || stacks.contains(stack) }
+}
+
+extension CacheStatus {
+  /// A cache that needs a flush has the position of that flush already.
+  fileprivate func hasApplied(_ index: UInt64) -> Bool {
+    if position >= index, lag != nil { return true }
+    guard let gap else { return false }
+    return gap.missedThrough < index && index <= gap.sentThrough
+  }
+
+  fileprivate func hasMissed(_ index: UInt64) -> Bool {
+    guard let gap else { return false }
+    return gap.missedThrough >= index
+  }
+
+  var replacementText: String { obstacle == nil ? "cannot be flushed; its task is being replaced" : "stale" }
+}
+
+extension [CacheStatus] {
+  /// The progress of caches that lack the entry. Its text is the status' own, with the remedy.
+  func progress(towards index: UInt64) -> Progress {
+    let stale = filter { $0.hasMissed(index) }.compactMap(\.obstacle).filter { $0.code == .cacheStale }
+    if !stale.isEmpty { return .stuck(stale.map(\.message).joined(separator: "\n")) }
+    let failures = compactMap(\.obstacle).filter { $0.code == .purgeFailed }
+    return failures.isEmpty ? .moving : .halted(failures.map(\.message).joined(separator: "\n"))
   }
 }

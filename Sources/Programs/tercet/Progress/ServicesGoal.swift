@@ -7,6 +7,8 @@ struct ServicesGoal: Goal {
   /// `stack/service`.
   let names: [String]
 
+  private var caches: UpdateFlushGoal { UpdateFlushGoal(index: index, services: names) }
+
   func progress(in report: ProgressReport) -> Progress {
     var rolledBack: [String] = []
     var stuck: [String] = []
@@ -39,20 +41,25 @@ struct ServicesGoal: Goal {
       }
     }
     if isMoving { return halt ?? .moving }
+    let flush = caches.progress(in: report)
+    // A failed update is the cause to report, also if a cache then stays stale.
+    if flush == .moving { return .moving }
     if !rolledBack.isEmpty {
       let paused = stuck.isEmpty ? "" : "; paused: " + stuck.joined(separator: "; ")
       return .rolledBack("rolled back: " + rolledBack.joined(separator: "; ") + paused)
     }
     if !stuck.isEmpty { return .stuck("the rollout is paused: " + stuck.joined(separator: "; ")) }
-    return .done
+    return flush
   }
+
+  func warnings(in report: ProgressReport) -> [String] { caches.warnings(in: report) }
 
   func startingServices(in report: ProgressReport) -> [ServiceStatus] {
     report.services.filter { names.contains($0.name) }
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    report.services.filter { names.contains($0.name) }.flatMap(Self.items)
+    report.services.filter { names.contains($0.name) }.flatMap(Self.items) + caches.items(in: report)
   }
 
   static func items(_ service: ServiceStatus) -> [ProgressDisplay.Item] {

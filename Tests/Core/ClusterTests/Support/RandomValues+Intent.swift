@@ -19,7 +19,7 @@ extension RandomValues {
     case 1: .remove(stack: text())
     case 2: .scale(serviceName(), replicas: int())
     case 3: bool() ? .promote(database: text()) : .clusterBackup(clusterBackupChange())
-    case 4: .purge(purges())
+    case 4: bool() ? .purge(purges()) : .flushCache(text())
     case 5: .drain(node: text(), allowsDowntime: bool())
     case 6:
       bool() ? (bool() ? .activate(node: text()) : .adoption(adoptionChange())) : .settings(settingsChange())

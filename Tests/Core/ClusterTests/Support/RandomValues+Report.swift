@@ -159,9 +159,13 @@ extension RandomValues {
   }
 
   mutating func cacheReport() -> CacheReport {
-    CacheReport(
+    var report = CacheReport(
       cache: text(), isReachable: bool(), position: uint(), settled: optional { max(1, $0.uint() / 2) },
       bans: int(),
       counts: optional { CacheCounts(objects: $0.uint(), hits: $0.uint(), misses: $0.uint()) })
+    report.gap = optional {
+      CacheGap(missedThrough: $0.uint(), sentThrough: $0.uint(), needsReplacement: $0.bool())
+    }
+    return report
   }
 }

@@ -39,6 +39,7 @@ extension RandomValues {
     state.keptRoutes = list { $0.keptRoute() }
     state.isLeaving = bool()
     state.createdAt = uint()
+    state.unflushedUpdate = uint()
     state.slotData = list { $0.slotData() }
     state.replicaPlacement = optional { $0.bool() ? .pinned : .split }
     state.previousRevision = optional { $0.uint() }
@@ -183,8 +184,10 @@ extension RandomValues {
   }
 
   mutating func purgeBatch(after index: Index) -> PurgeQueue.Batch {
-    PurgeQueue.Batch(
+    var batch = PurgeQueue.Batch(
       index: index + 1 + UInt64(below(1000)), purges: purges(), wallClockMilliseconds: int64())
+    batch.sender = optional { values in PurgeQueue.Sender(stack: values.optional { $0.text() }) }
+    return batch
   }
 
   /// Read from bytes: only `apply` can fill a queue otherwise.
@@ -205,6 +208,8 @@ extension RandomValues {
     var cache = Cache(
       name: text(), node: text(), position: uint(), isNew: bool(), task: optional { $0.taskID() })
     cache.lackingSinceMilliseconds = optional { $0.int64() }
+    cache.outdatedBy = uint()
+    cache.awaitsFlush = bool()
     return cache
   }
 

@@ -1,0 +1,73 @@
+import APIDocuments
+import Cluster
+import Testing
+
+@testable import tercet
+
+@Suite("Commands that wait for caches")
+struct CacheGoalTests {
+  private static let stale = CacheStatus.Obstacle(code: .cacheStale, message: "stale; restart it")
+
+  /// A cache of `shop` that has missed entry 10, and has been sent the purges up to 20.
+  private static func report(_ change: (inout CacheStatus) -> Void = { _ in }) -> ProgressReport {
+    var cache = CacheStatus(name: "v", node: "a", reachable: true, position: 5, lag: 2)
+    cache.stack = "shop"
+    cache.sites = ["shop.test"]
+    cache.gap = .init(missedThrough: 10, sentThrough: 20)
+    change(&cache)
+    return ProgressReport(
+      appliedIndex: 30, answeredBy: "a", isCurrent: true, services: [], databases: [], caches: [cache],
+      lostNodes: [], drainedNodes: [])
+  }
+
+  @Test("a missed flush waits for the new task and the old one's end, or ends with the status' remedy")
+  func missedFlush() {
+    let goal = PurgeGoal(index: 10)
+    #expect(goal.progress(in: Self.report()) == .moving)
+    #expect(goal.progress(in: Self.report { $0.obstacle = Self.stale }) == .stuck("stale; restart it"))
+    var replaced = Self.report()
+    replaced.caches = []
+    replaced.stacksStoppingCaches = ["shop"]
+    #expect(goal.progress(in: replaced) == .moving)
+    replaced.stacksStoppingCaches = nil
+    #expect(goal.progress(in: replaced) == .done)
+  }
+
+  @Test("a later purge is done once the stale cache has carried it out")
+  func laterPurge() {
+    let report = Self.report { $0.obstacle = Self.stale }
+    #expect(PurgeGoal(index: 20).progress(in: report) == .done)
+    #expect(PurgeGoal(index: 21).progress(in: report) == .moving)
+  }
+
+  @Test("a cache that fails all purges halts only the purges that may be for its pages")
+  func otherSite() {
+    let report = Self.report {
+      $0.gap = nil
+      $0.obstacle = .init(code: .purgeFailed, message: "405")
+    }
+    let cases: [(Purge, Progress)] = [
+      (.address(host: "blog.test", path: "/"), .done), (.flush(stack: "blog"), .done),
+      (.address(host: "shop.test:8080", path: "/"), .halted("405")), (.flush(stack: "shop"), .halted("405")),
+      (.address(host: nil, path: "/"), .halted("405")),
+    ]
+    for (purge, expected) in cases {
+      #expect(PurgeGoal(index: 10, scope: PurgeScope([purge])).progress(in: report) == expected, "\(purge)")
+    }
+  }
+
+  @Test("an update waits for its own stack's reachable caches")
+  func update() {
+    let pending = Self.report { $0.pendingUpdate = 8 }
+    let goal = UpdateFlushGoal(index: 8, services: ["shop/web"])
+    #expect(goal.progress(in: pending) == .moving)
+    #expect(UpdateFlushGoal(index: 9, services: ["shop/web"]).progress(in: pending) == .done)
+    #expect(UpdateFlushGoal(index: 8, services: ["blog/web"]).progress(in: pending) == .done)
+    var changed = pending
+    changed.caches[0].obstacle = Self.stale
+    #expect(goal.progress(in: changed) == .stuck("stale; restart it"))
+    changed.caches[0].reachable = false
+    #expect(goal.progress(in: changed) == .done)
+    #expect(goal.warnings(in: changed).count == 1)
+  }
+}
