@@ -21,7 +21,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   // The ingress
   case addressInUse, dampedIngress, rateLimit, routedByProvider, routedNodeFailed
   // Intended waits
-  case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate, fillRetry
+  case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate, fillRetry, replacementPause
   // The models
   case lateStart, shortCertificate
 
@@ -321,6 +321,12 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.convergence],
         reason: "An orphan keeps its address while its service waits for a volume.",
         end: "After 5 minutes.")
+    case .replacementPause:
+      Terms(
+        scope: [.convergence],
+        reason:
+          "A cache that cannot be flushed is replaced at a bounded rate, and the status shows it meanwhile.",
+        end: "After 160 s.")
     case .avoidedNode:
       Terms(
         scope: [.convergence],

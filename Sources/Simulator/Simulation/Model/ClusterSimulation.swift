@@ -27,8 +27,10 @@ public struct ClusterSimulation: Sendable {
   public var watched: [Invariant] = []
   /// Whether the example stack has a global service too.
   var hasAgents = false
-  /// Whether the agents are caches: true for half of the seeds.
-  var agentsAreCaches: Bool { chance.below(2, .setting) == 0 }
+  /// Whether the agents are caches behind a purger, which cannot be flushed.
+  var hasPurger = false
+  /// Whether the agents have the label of caches: true for half of the seeds without a purger.
+  var agentsAreCaches: Bool { !hasPurger && chance.below(2, .setting) == 0 }
   /// The number of run-to-completion tasks in the example stack.
   var jobs = 0
   /// Whether it has a service with a local volume.

@@ -13,7 +13,7 @@ extension ClusterSimulation {
     case .onePrimary: hasOnePrimary
     case .primaryReachable: hasReachablePrimary
     case .desiredIsActual: operationShortfall == nil && runsDesiredState
-    case .allPurged: hasPurgedAll
+    case .allPurged: cacheShortfall == nil
     case .levelRaised: newestState?.featureLevel == understoodByAll
     case .networkReady: networkShortfall == nil
     case .freshIntent, .freshRow: true
@@ -23,8 +23,12 @@ extension ClusterSimulation {
   /// For how long a node is avoided after it could not start a task, according to `services.md`.
   private static let nodeAvoidedFor = Duration.seconds(120)
 
+  /// The longest pause between two replacements of a cache's task, according to `purging.md`.
+  private static let longestReplacementPause = Duration.seconds(160)
+
   /// Whether an intended wait holds the cluster up, and has not exceeded its length: a provider's rate limit, the
-  /// retention of an orphan, the avoidance of a node, or the delay after a failed fill.
+  /// retention of an orphan, the avoidance of a node, the delay after a failed fill, or the pause between replacements
+  /// of a cache.
   mutating func waitsByDesign(for goals: [Scenario.Goal], since start: Instant) -> Bool {
     let isRetained =
       now - start < .seconds(300) && hasActiveNetwork && hasIrreplaceableOrphan
@@ -33,11 +37,16 @@ extension ClusterSimulation {
       now - start < Self.nodeAvoidedFor
       && ["docker full", "mount missing", "mount failing"].contains { faults[$0] != nil }
       && reportedProblems.contains { $0.code == .nodeFailing }
+    let isPaced =
+      now - start < Self.longestReplacementPause && hasPurger
+      && goals.allSatisfy { $0 == .allPurged || meets($0) }
+      && reportedProblems.contains { $0.code == .cacheBehind }
     return isExcused(
       .convergence,
       by: [
         .rateLimit: now - start < rateLimitWait && isRateLimited, .retainedOrphan: isRetained,
         .avoidedNode: isAvoided, .fillRetry: now - start < .seconds(300) && awaitsFillRetry,
+        .replacementPause: isPaced,
       ])
   }
 
@@ -187,17 +196,14 @@ extension ClusterSimulation {
 
   private var understoodByAll: FeatureLevel? { taken.map { machines[$0].configuration.featureLevel }.min() }
 
-  private var hasPurgedAll: Bool {
-    guard let state = newestState else { return false }
-    return state.caches.values.allSatisfy { $0.position >= state.purges.last }
-  }
-
   /// A page that some cache still holds though its purge was acknowledged; nil if there is none.
   var stalePage: (path: String, machine: String)? {
     for edit in edits where isAccepted(edit) {
       for machine in machines where machine.node.cache != nil {
         let own = edit.way == .stackHeader ? [] : [machine.cache]
-        let contained = edit.way == .header ? [] : Array(machine.contained.values)
+        let contained =
+          edit.way == .header
+          ? [] : machine.contained.keys.filter { !mayStayStale($0) }.compactMap(machine.cache(named:))
         let versions = (own + contained).compactMap { $0.version(of: edit.path) }
         if versions.contains(where: { $0 < edit.edition }) { return (edit.path, machine.name) }
       }
@@ -264,8 +270,7 @@ extension ClusterSimulation {
         + ", rollouts \(newestState?.services.values.compactMap(\.rollout?.phase) ?? []), server not as deployed: \(misconfigured ?? "none"), "
         + (newestState.map(followsSchedule) == false ? "the cron job is behind, " : "")
         + "work \(newestState.map(hasDoneWork) == false ? "not done" : "done"), problems \(problems)"
-    case .allPurged:
-      "positions \(newestState?.caches.values.map(\.position) ?? []) of \(newestState?.purges.last ?? 0)"
+    case .allPurged: "\(cacheShortfall ?? ""), problems \(problems)"
     case .levelRaised:
       "feature level \(newestState?.featureLevel.rawValue ?? 0), understood by all \(understoodByAll?.rawValue ?? 0)"
     case .primaryReachable: "no primary takes writes in a zone that visitors can reach"

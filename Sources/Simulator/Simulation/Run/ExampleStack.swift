@@ -61,6 +61,6 @@ extension ClusterSimulation {
   func addingExtras(to stack: Stack) -> Stack {
     let whole = addingUpdateCommands(
       to: addingEventJob(to: addingIngress(to: addingRoutes(to: addingPloneCheck(to: stack)))))
-    return addingPassword(to: whole)
+    return addingPassword(to: addingPurger(to: whole))
   }
 }

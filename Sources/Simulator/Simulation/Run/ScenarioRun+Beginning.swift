@@ -30,7 +30,8 @@ extension ScenarioRun {
     simulation.run(within: limit) { simulation in
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
-    if scenario.settings.contains(.network) || simulation.hasRoutes || simulation.sharing.isActive {
+    let needsNetwork = simulation.hasRoutes || simulation.sharing.isActive || simulation.hasPurger
+    if scenario.settings.contains(.network) || needsNetwork {
       enableNetwork(within: limit)
     }
     if scenario.settings.contains(.rehearsal) { beginRehearsal(within: limit) }

@@ -27,7 +27,8 @@ public struct ScenarioRun: Sendable {
     simulation.watched = scenario.always
     if !scenario.allowsMisses { simulation.invariants.comparisonInterval = 1 }
     simulation.isDrawn = scenario.allowsMisses
-    simulation.hasAgents = scenario.settings.contains(.agents)
+    simulation.hasPurger = scenario.settings.contains(.purger)
+    simulation.hasAgents = scenario.settings.contains(.agents) || simulation.hasPurger
     simulation.jobs = scenario.jobs
     for index in simulation.machines.indices where scenario.settings.contains(.tightMemory) {
       simulation.machines[index].containers.memoryLimitBytes = ExampleStack.memoryLimitBytes

@@ -152,6 +152,8 @@ extension Scenario {
     case anonymousVolumes(AnonymousVolumeKind)
     /// The run has shared volumes, the store's among them. It implies `volume` and `network`.
     case sharing(SharingStart)
+    /// The agents are caches behind a purger, and cannot be flushed. It implies `agents` and `network`.
+    case purger
   }
 
   /// `load clients 4 rate 20/s mix insert:60 scale:20 purge:20 until 90s`

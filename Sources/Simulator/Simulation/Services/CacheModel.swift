@@ -4,6 +4,8 @@ import Raft
 /// Varnish on one machine: its cached pages and the purges it has received.
 public struct CacheModel: Sendable {
   public var isReachable = true
+  /// False behind a purger whose VCL has no rule for a flush. It then removes only the pages that purges name.
+  var canFlush = true
   var isSlow = false
   var isHalfDone = false
   var answersTwice = false
@@ -26,6 +28,15 @@ public struct CacheModel: Sendable {
   /// The site's VCL purges the page that this header of a request names.
   static let pageHeader = "x-page"
 
+  init(canFlush: Bool = true) { self.canFlush = canFlush }
+
+  /// Whether the step needs a flush that this cache cannot do.
+  func leavesOut(_ step: CacheAction.Step) -> Bool {
+    guard !canFlush else { return false }
+    guard case .purge(let purges, _) = step else { return true }
+    return purges.contains { Self.page(of: $0) == nil }
+  }
+
   mutating func fetch(_ path: String, version: UInt64) { pages[path] = max(pages[path] ?? 0, version) }
 
   /// The version a visitor is served without asking the origin; nil for a miss.
@@ -36,6 +47,8 @@ public struct CacheModel: Sendable {
   mutating func take(_ step: CacheAction.Step, life: Int, isKnown: Bool) -> String? {
     let (through, isAhead) =
       switch step {
+      // An empty step is the probe of a cache behind a purger.
+      case .purge([], let through) where !canFlush: (through, through >= newest?.through ?? 0)
       case .purge(_, let through): (through, through > newest?.through ?? 0)
       case .flush(let through): (through, through >= newest?.through ?? 0)
       }
@@ -62,11 +75,11 @@ public struct CacheModel: Sendable {
 
   private mutating func forget(_ step: CacheAction.Step) {
     guard case .purge(let purged, _) = step else {
-      pages = [:]
+      if canFlush { pages = [:] }
       return
     }
     for purge in purged {
-      if let path = Self.page(of: purge) { pages[path] = nil } else { pages = [:] }
+      if let path = Self.page(of: purge) { pages[path] = nil } else if canFlush { pages = [:] }
     }
   }
 

@@ -175,8 +175,8 @@ extension ClusterSimulation {
     else {
       return
     }
-    if agentsAreCaches, launch.task.service == ExampleStack.agent {
-      machines[index].contained[launch.task.containerName] = CacheModel()
+    if agentsAreCaches || hasPurger, launch.task.service == ExampleStack.agent {
+      machines[index].contained[launch.task.containerName] = CacheModel(canFlush: !hasPurger)
     }
     schedule(.health(machine: index, launch.task.id, started.health), after: started.healthAfter)
   }
@@ -258,7 +258,8 @@ extension ClusterSimulation {
       schedule(
         .secondPass(machine: index, life: life, action, behind: previous), after: Self.secondPassAfter)
     }
-    return isHalfDone ? .failed("the connection broke") : .done
+    if isHalfDone { return .failed("the connection broke") }
+    return cache.leavesOut(action.step) ? .partial("HTTP PURGE cannot express a flush") : .done
   }
 
   /// Fetches in flight during a purge have completed by then.

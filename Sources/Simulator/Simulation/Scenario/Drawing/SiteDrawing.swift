@@ -108,6 +108,7 @@ struct SiteDrawing: Sendable {
     case .tightMemory: (8, [.tightMemory])
     case .scheduler: (5, SchedulerKind.allCases.map { .scheduler($0) })
     case .anonymousVolumes: (4, [.kept, .kept, .kept, .disposable].map { .anonymousVolumes($0) })
+    case .purger: has(.network) ? (3, [.purger]) : nil
     // See `addSharing`.
     case .sharing: nil
     }

@@ -49,6 +49,7 @@ enum StoryTopic: CaseIterable, Sendable {
       self == .services
     case .routes: self == .routes || self == .roles
     case .deployers: self == .roles
+    case .purger: self == .caches
     case .volume: self == .volumes
     case .ingress, .proxy, .provider, .addressInUse, .mortalGuards, .events: self == .ingress
     case .snapshotEntries, .entriesKept, .chunkBytes, .inFlight, .uncommittedBytes, .transferAfter:

@@ -94,6 +94,7 @@ extension ScenarioLine {
       case .program: .program(try program())
       case .tolerance: .tolerance(try tolerance())
       case .ploneCheck: try flag(.ploneCheck, "plone")
+      case .purger: try flag(.purger, "without-flush")
       case .deployers: try flag(.deployers, "plain")
       case .tightMemory: try flag(.tightMemory, "tight")
       case .scheduler: .scheduler(try choice("a kind of scheduler"))
@@ -234,6 +235,7 @@ extension Scenario.ScenarioSetting {
     case deployers
     case anonymousVolumes = "anonymous-volumes"
     case sharing
+    case purger
   }
 
   var key: Key {
@@ -269,6 +271,7 @@ extension Scenario.ScenarioSetting {
     case .rehearsal: .rehearsal
     case .tolerance: .tolerance
     case .ploneCheck: .ploneCheck
+    case .purger: .purger
     case .tightMemory: .tightMemory
     case .scheduler: .scheduler
     case .anonymousVolumes: .anonymousVolumes
@@ -306,6 +309,7 @@ extension Scenario.ScenarioSetting {
       case .mortalGuards: "mortal"
       case .rehearsal: "unconfirmed"
       case .ploneCheck: "plone"
+      case .purger: "without-flush"
       case .tightMemory: "tight"
       case .deployers: "plain"
       case .scheduler(let kind): kind.rawValue
