@@ -37,6 +37,7 @@ struct CacheGoalTests {
   func laterPurge() {
     let report = Self.report { $0.obstacle = Self.stale }
     #expect(PurgeGoal(index: 20).progress(in: report) == .done)
+    #expect(PurgeGoal(index: 20, firstIndex: 10).progress(in: report) == .stuck("stale; restart it"))
     #expect(PurgeGoal(index: 21).progress(in: report) == .moving)
   }
 

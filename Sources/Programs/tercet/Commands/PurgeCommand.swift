@@ -107,12 +107,7 @@ struct PurgeCommand: ClusterCommand {
     var purges = try namedPurges()
     for path in addressFiles { purges += try PurgeFile(path: path).addresses(areLiteral: literal) }
     for path in keyFile { purges += try PurgeFile(path: path).keys() }
-    var parts = Self.parts(of: purges)
-    let last = parts.popLast() ?? []
-    // A cache applies purges in order, so it is enough to wait for the last part.
-    Interrupt.announce("only a part was purged; run the command again")
-    for part in parts { _ = try await client.submit(.purge(part)) }
-    try await waiting.purge(last, with: client, cluster)
+    try await waiting.purge(purges, with: client, cluster)
   }
 
   /// The purges without repeats, in parts that each fit into an intent.
@@ -159,11 +154,20 @@ struct PurgeWaiting: ParsableArguments {
     waiting.timeout = timeout
     // No stack has this name, so the progress reports contain no services.
     let noStack = "-"
+    var parts = PurgeCommand.parts(of: purges)
+    let last = parts.popLast() ?? []
+    var firstIndex: UInt64?
+    if !parts.isEmpty { Interrupt.announce("only a part was purged; run the command again") }
+    for part in parts {
+      let reply = try await client.submit(.purge(part))
+      firstIndex = firstIndex ?? reply.index
+    }
     var goal: PurgeGoal?
     let report = try await Change(client: client, cluster: cluster, waiting: waiting, stack: noStack).make(
-      .purge(purges), interrupted: "the purge continues"
+      .purge(last), interrupted: "the purge continues"
     ) { reply in
-      let made = PurgeGoal(index: reply.index, waitsForAll: wait == true, scope: PurgeScope(purges))
+      let made = PurgeGoal(
+        index: reply.index, waitsForAll: wait == true, scope: PurgeScope(purges), firstIndex: firstIndex)
       goal = made
       return made
     }

@@ -11,12 +11,16 @@ struct PurgeGoal: Goal {
   let index: UInt64
   var waitsForAll = false
   var scope = PurgeScope([.everything])
+  /// The first entry of a list that takes several; `index` is then the last.
+  var firstIndex: UInt64?
+
+  private var entries: ClosedRange<UInt64> { min(firstIndex ?? index, index)...index }
 
   func progress(in report: ProgressReport) -> Progress {
     let pending = report.caches.filter { cache in
-      !cache.hasApplied(index) && (cache.reachable || waitsForAll) && !isSpared(cache)
+      !cache.hasApplied(entries) && (cache.reachable || waitsForAll) && !isSpared(cache)
     }
-    guard pending.isEmpty else { return pending.progress(towards: index) }
+    guard pending.isEmpty else { return pending.progress(towards: entries.lowerBound) }
     return (report.stacksStoppingCaches ?? []).contains(where: scope.mayReplaceCaches(of:)) ? .moving : .done
   }
 
@@ -33,15 +37,15 @@ struct PurgeGoal: Goal {
   }
 
   private func text(for cache: CacheStatus) -> String {
-    if cache.hasApplied(index) { return "purged" }
+    if cache.hasApplied(entries) { return "purged" }
     guard cache.reachable else { return Self.unreachable }
     if isSpared(cache) { return "skipped: it serves other sites, and has a problem; see `tercet cache ls`" }
-    return cache.hasMissed(index) ? cache.replacementText : "behind"
+    return cache.hasMissed(entries.lowerBound) ? cache.replacementText : "behind"
   }
 
   /// The unreachable caches that lack the purge.
   func behind(in report: ProgressReport) -> [String] {
-    report.caches.filter { !$0.hasApplied(index) && !$0.reachable }.map(\.name)
+    report.caches.filter { !$0.hasApplied(entries) && !$0.reachable }.map(\.name)
   }
 }
 
@@ -82,10 +86,10 @@ struct PurgeScope {
 
 extension CacheStatus {
   /// A cache that needs a flush has the position of that flush already.
-  fileprivate func hasApplied(_ index: UInt64) -> Bool {
-    if position >= index, lag != nil { return true }
+  fileprivate func hasApplied(_ entries: ClosedRange<UInt64>) -> Bool {
+    if position >= entries.upperBound, lag != nil { return true }
     guard let gap else { return false }
-    return gap.missedThrough < index && index <= gap.sentThrough
+    return gap.missedThrough < entries.lowerBound && entries.upperBound <= gap.sentThrough
   }
 
   fileprivate func hasMissed(_ index: UInt64) -> Bool {
