@@ -60,7 +60,8 @@ extension StackFile.Contents {
     throw CommandFailure(
       .error,
       "nothing was changed: Traefik's Docker provider would not find the tasks of "
-        + "\(servicesHiddenFromTraefik.joined(separator: ", ")) on other nodes; use its Swarm provider, or give "
-        + "Traefik and those services the same constraint `node.hostname == NODE`")
+        + "\(servicesHiddenFromTraefik.joined(separator: ", ")) on other nodes; use its Swarm provider and "
+        + "move their labels to `deploy.labels`, or give Traefik and those services the same constraint "
+        + "`node.hostname == NODE`")
   }
 }
