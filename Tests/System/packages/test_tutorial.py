@@ -211,10 +211,18 @@ def add_data(machines):
     machines.command("tercet db psql site -- -c 'create table kept as select 4711 as number'")
 
 
+def change_password(machines):
+    """The page leaves this step out, because the deploy rightly warns of failed requests."""
+    machines.command("sed -i 's/^DB_PASSWORD=.*/DB_PASSWORD=change-me-3/' site.env")
+    (deploy,) = commands("A site")
+    check("gets a new password" in machines.command(deploy), "the deploy warns of the new password")
+
+
 def check_total_loss(machines):
     key, enable, *changes = commands("Back up the cluster")
     run_with_directory(machines, [key, enable])
     add_data(machines)
+    change_password(machines)
     run_with_directory(machines, changes)
     issued = certificate(machines)
     for each in machines.all:
