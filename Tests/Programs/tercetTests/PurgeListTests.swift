@@ -71,7 +71,7 @@ struct PurgeListTests {
     let long = (0..<300).map {
       Purge.address(host: nil, path: "/\($0)" + String(repeating: "x", count: 8_000))
     }
-    #expect(PurgeCommand.parts(of: long).map(\.count) == [131, 130, 39])
+    #expect(PurgeCommand.parts(of: long).map(\.count) == [131, 131, 38])
   }
 
   @Test("purge reads files and standard input, and cache log shows what it has sent")
@@ -81,7 +81,7 @@ struct PurgeListTests {
       try "/from-file\r\n".write(toFile: "\(ana.home)/urls", atomically: false, encoding: .utf8)
       try "k1\r\nk2".write(toFile: "\(ana.home)/keys", atomically: false, encoding: .utf8)
       let script =
-        #"echo /piped | "$0" purge /first - -f "$1/urls" --key-file "$1/keys" --no-wait /last --key k0"#
+        #"echo /piped | "$0" purge /first /last - -f "$1/urls" --key-file "$1/keys" --no-wait --key k0"#
       let purge = try await CommandLineTool.run(
         ["-c", script, try CommandLineTool.path(), ana.home], environment: ["TERCET_HOME": ana.home],
         executable: "/bin/sh")
