@@ -9,7 +9,7 @@ from labs import Flavour
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Flavour(), reusable=False)]
 
-PURGE_TESTS = ["lab/test_purge_meaning.py", "lab/test_whole_purges.py"]
+PURGE_TESTS = ["lab/test_purge_meaning.py", "lab/test_stale_caches.py", "lab/test_whole_purges.py"]
 
 
 def test_quickstart():
