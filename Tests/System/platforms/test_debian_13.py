@@ -9,7 +9,12 @@ from labs import Flavour
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Flavour(), reusable=False)]
 
-PURGE_TESTS = ["lab/test_purge_meaning.py", "lab/test_stale_caches.py", "lab/test_whole_purges.py"]
+PURGE_TESTS = [
+    "lab/test_purge_meaning.py",
+    "lab/test_stale_caches.py",
+    "lab/test_whole_purges.py",
+    "lab/test_purge_addresses.py",
+]
 
 
 def test_quickstart():
