@@ -45,7 +45,7 @@ extension State {
     storage.recordVolumes(after: intent, isAccepted: outcome == .accepted)
     if let raise { migrateVolumes(at: raise) }
     // A fill needs its volume's home. A new generation only ends tasks, which moves no home.
-    if hadSharedVolumes || !sharedVolumes.isEmpty { followSharedVolumes() }
+    if hadSharedVolumes || !sharedVolumes.isEmpty { followSharedVolumes(isRecovery: intent.isRecovery) }
     if case .accepted = outcome { endOperations(after: proposal) }
     // Nothing changes tasks or revisions any more. These two passes keep only what those need.
     if intent.movesTasks { setServiceCaches() }
@@ -65,7 +65,7 @@ extension State {
   /// Ends the operations that an accepted intent has completed or made pointless.
   private mutating func endOperations(after proposal: Proposal) {
     let time = proposal.wallClockMilliseconds
-    let isRecovery = if case .recovery = proposal.intent { true } else { false }
+    let isRecovery = proposal.intent.isRecovery
     // Runs end by their own database or volume first, and then because their partner has ended.
     for (stack, source) in backups.recordRuns(after: proposal) {
       flushCaches(afterRestoring: stack, from: source)
@@ -90,6 +90,8 @@ extension State {
 }
 
 extension Intent {
+  fileprivate var isRecovery: Bool { if case .recovery = self { true } else { false } }
+
   /// Whether it may change tasks or the labels of their services.
   fileprivate var movesTasks: Bool {
     switch self {

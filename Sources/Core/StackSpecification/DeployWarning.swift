@@ -10,7 +10,7 @@ public struct DeployWarning: Hashable, Sendable {
     /// It protects nothing, and no data depends on it.
     case withoutEffect
     /// A value is read in a way that may surprise.
-    /// `docker stack` gives the same result, so a file that worked under Swarm works here.
+    /// `docker stack` gives the same result, so a stack file keeps the meaning that it has in Swarm.
     case asInSwarm
     /// The file asks for something unusual.
     /// It gets exactly that, and the file itself shows it.

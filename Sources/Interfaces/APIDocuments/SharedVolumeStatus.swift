@@ -84,9 +84,7 @@ public struct SharedVolumeStatus: Hashable, Codable, Sendable {
   /// The answer to a request for the volume's own backups.
   package var backupAdvice: String {
     guard inDatabase else {
-      return
-        "volume \(name) has no backups until its files are in database \(database); for its earlier ones, deploy it with "
-        + "`x-backup` in place of `x-shared`"
+      return "volume \(name) has no backups, and its files are not in database \(database) yet"
     }
     let advice =
       backedUp

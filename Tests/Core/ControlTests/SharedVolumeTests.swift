@@ -154,6 +154,62 @@ struct SharedVolumeTests {
     #expect(scene.shared == nil && scene.apply(.databaseChange("db", .remove)) == .accepted)
   }
 
+  // MARK: The local copy until the fill has ended
+
+  private static func backedUp(sharing: Bool) throws -> Stack {
+    let backup = BackupSettings(repository: "/backups", schedule: try Schedule("@yearly"))
+    var stack = sharing ? Stack.sharing(replicas: 1) : Stack.withLocalVolume
+    stack.databases[0].backup = backup
+    if !sharing { stack.volumes = [VolumeSpecification(name: "data", source: "shop_data", backup: backup)] }
+    return stack
+  }
+
+  @Test("a volume keeps its backups until the database has its files")
+  func keptBackups() throws {
+    var scene = Scene.deployed(try Self.backedUp(sharing: false))
+    let before = try #require(scene.state.volumes["shop/data"])
+    scene.deploy(try Self.backedUp(sharing: true))
+    try scene.endFillStep(.failed)
+    #expect(scene.state.volumes["shop/data"] == before)
+    #expect(scene.apply(.deploy(try Self.backedUp(sharing: true))) == .unchanged)
+    #expect(scene.apply(.deploy(Self.blog)) == .accepted)
+    scene.accept(.volume(.backup("shop/data", .begin(BackupRequest(.backup)))))
+    scene.act(after: .seconds(3))
+    #expect(scene.shared?.fill?.attempt == nil, "the next attempt waits for the backup")
+    scene.accept(.volume(.backup("shop/data", .cancel)))
+    scene.act(after: .seconds(3))
+    try scene.endFillStep()
+    try scene.endFillStep()
+    #expect(scene.shared?.fill == nil && scene.state.volumes.isEmpty)
+    #expect(scene.apply(.deploy(try Self.backedUp(sharing: true))) == .unchanged)
+  }
+
+  @Test("an export from before the fill's end restores the volume first, and does not share an empty one")
+  func importedBeforeFill() throws {
+    var exported = try Self.backedUp(sharing: true)
+    exported.volumes = try Self.backedUp(sharing: false).volumes
+    exported.volumes?[0].awaitsRestore = true
+    let scene = Scene.deployed(exported)
+    #expect(scene.shared?.fill != nil && scene.shared?.fill?.attempt == nil && scene.places == [])
+  }
+
+  @Test(
+    "the last pass marks the local copy, which only a log that knows the fill's end accepts",
+    arguments: [BackupOutcome.Verdict.succeeded, .failed])
+  func sentMark(verdict: BackupOutcome.Verdict) throws {
+    var scene = Scene.deployed(.withLocalVolume)
+    let node = scene.task(1).node
+    var earlier = try #require(scene.state.storage.proof(ofVolume: "shop_data", on: node))
+    // The node has confirmed its first mark.
+    earlier.oldest = earlier.epoch
+    scene.deploy(.sharing(replicas: 1))
+    try scene.endFillStep()
+    let sent = try #require(scene.state.volumePlan(on: node).steps.first?.proofs.first).epoch
+    #expect(sent > earlier.epoch && earlier.verdict(on: .epoch(sent)) != .fits)
+    try scene.endFillStep(verdict)
+    #expect(scene.state.storage.proof(ofVolume: "shop_data", on: node)?.epoch == sent)
+  }
+
   // MARK: Refusals
 
   private static func cause(_ outcome: Outcome) -> SharingRefusal.Cause? {

@@ -190,8 +190,10 @@ public struct Policy {
         "volume \(name) is shared with another stack or bound to the host, which needs a privileged deployer"
     case .deploy(let request):
       let kept = (request.volumes ?? []).filter { $0.backup != nil }.map(\.name)
+      // A privileged deployer has already replaced the `x-backup` of these with `x-shared`.
+      let replaced = (request.sharedVolumes ?? []).map(\.source).filter(before.storage.isBeingShared)
       let dropped = before.volumes.specifications(ofStack: stack)?.first {
-        $0.backup != nil && !kept.contains($0.name)
+        $0.backup != nil && !kept.contains($0.name) && !replaced.contains($0.source)
       }
       return dropped.map { "volume \($0.name): removing its backup needs a privileged deployer" }
     default: return nil

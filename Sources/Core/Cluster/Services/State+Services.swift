@@ -10,8 +10,10 @@ extension State {
     guard var stack = ports.assigningPorts(in: ports.assigningDatabasePorts(in: stack)) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
-    if featureLevel >= .balancesUDP, network?.isActive != true { stack = stack.withUDPOnHosts }
-    if network?.isActive != true { stack = stack.withoutClientScopes }
+    let hasActiveNetwork = network?.isActive ?? false
+    if featureLevel >= .balancesUDP, !hasActiveNetwork { stack = stack.withUDPOnHosts }
+    if !hasActiveNetwork { stack = stack.withoutClientScopes }
+    stack = keepingBackupsUntilShared(in: stack)
     if let reason = refusal(of: stack) ?? imageRefusal(of: stack) { return .refused(reason: reason) }
     if let reason = ingresses.refusal(of: stack, nodes: nodes, range: network?.range) {
       return .refused(reason: reason)

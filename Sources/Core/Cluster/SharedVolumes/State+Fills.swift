@@ -44,9 +44,14 @@ extension State {
   /// Whether the leader may begin an attempt, as far as the volume itself is concerned.
   public func isReadyForFill(_ volume: SharedVolume) -> Bool {
     guard let fill = volume.fill, fill.attempt == nil else { return false }
-    return volume.data != nil && localVolumes[volume.source]?.searchedSince == nil
-      && !hasSeveralCopies(volume)
+    return volume.data != nil && !awaitsLocalFiles(volume) && !hasSeveralCopies(volume)
       && !services.users(of: [volume.source]).isEmpty
+  }
+
+  /// Whether a search or a restore has yet to supply the files that a fill would copy. Both report their own obstacles.
+  public func awaitsLocalFiles(_ volume: SharedVolume) -> Bool {
+    localVolumes[volume.source]?.searchedSince != nil
+      || volumes.backedUp(source: volume.source)?.awaitsRestore ?? false
   }
 
   /// The limit for the last pass, during which services may be stopped.
@@ -75,7 +80,10 @@ extension State {
         id: attempt.stepID, token: attempt.token, subject: "shared volume \(volume.name)",
         storage: [attempt.origin].compactMap(\.self), work: .fill(job))
       if attempt.origin != nil {
-        step.proofs = [storage.proof(ofVolume: volume.source, on: node)].compactMap(\.self)
+        let proof =
+          storage.pendingProof(ofVolume: volume.source, on: node)
+          ?? storage.proof(ofVolume: volume.source, on: node)
+        step.proofs = [proof].compactMap(\.self)
       }
       if attempt.stopsServices { step.awaitedServices = services.users(of: [volume.source]) }
       return step
@@ -140,23 +148,33 @@ extension State {
     }
     var next = self
     next.sharedVolumes.update(volume.source) { $0.fill?.attempt = attempt }
-    let isInUse =
-      !volume.isInForce && attempt.origin != nil && !servicesWithTasks(mounting: volume.source).isEmpty
-    guard isInUse || next.beginLastPass(of: volume) else { return false }
+    guard attempt.origin != nil && usesLocalCopy(volume) || next.beginLastPass(of: volume) else {
+      return false
+    }
     self = next
     return true
+  }
+
+  /// Whether services use the local volume, or would at their next start.
+  private func usesLocalCopy(_ volume: SharedVolume) -> Bool {
+    !volume.isInForce && (hasLiveOrigin(volume) || !servicesWithTasks(mounting: volume.source).isEmpty)
   }
 
   /// Returns false while a job or a one-off container uses the local volume.
   private mutating func beginLastPass(of volume: SharedVolume) -> Bool {
     let source = volume.source
-    let isUsed = !volume.isInForce && (hasLiveOrigin(volume) || !servicesWithTasks(mounting: source).isEmpty)
+    let isUsed = usesLocalCopy(volume)
     guard !isUsed || storage.runningCommand(on: [source]) == nil else { return false }
     sharedVolumes.update(source) {
       $0.fill?.attempt?.phase = .finishing
       $0.fill?.attempt?.stopsServices = isUsed
     }
     guard isUsed else { return true }
+    // As in a move, the last pass marks the local copy as sent. If the managers lose the rest of the fill, the mark keeps
+    // the services from returning to outdated files. The first pass has checked the former mark.
+    if let node = originNode(of: volume), storage.proof(ofVolume: source, on: node) != nil {
+      storage.reserveEpochs(for: [source])
+    }
     // A task of a withdrawn revision may mount it too.
     for name in servicesWithTasks(mounting: source) { stopService(name) }
     stopHeldServices()
@@ -164,6 +182,8 @@ extension State {
   }
 
   private mutating func endFill(of source: String) {
+    storage.cancelEpochs(for: [source], sentBy: sharedVolumes[source]?.fill?.attempt?.node)
+    if let replaced = volumes.backedUp(source: source) { storage.remove(replaced) }
     sharedVolumes.update(source) {
       $0.fill = nil
       $0.isInForce = true
@@ -174,8 +194,11 @@ extension State {
   }
 
   /// Services that were stopped start again on the local volume, which the attempt has only read.
-  mutating func failAttempt(of source: String, _ reason: FailureText) {
+  ///
+  /// - Parameter isInDoubt: lost entries may have completed the fill, so a local copy that was sent waits for an operator.
+  mutating func failAttempt(of source: String, _ reason: FailureText, isInDoubt: Bool = false) {
     guard let attempt = sharedVolumes[source]?.fill?.attempt else { return }
+    if attempt.stopsServices { storage.cancelEpochs(for: [source], sentBy: isInDoubt ? nil : attempt.node) }
     sharedVolumes.update(source) {
       $0.fill?.attempt = nil
       $0.fill?.failures += 1
@@ -185,13 +208,17 @@ extension State {
   }
 
   /// Ends the attempts that no longer copy the volume's data.
-  mutating func endBrokenFills() {
+  mutating func endBrokenFills(isRecovery: Bool) {
     for volume in sharedVolumes.values {
       guard let attempt = volume.fill?.attempt else { continue }
+      guard !isRecovery else {
+        failAttempt(of: volume.source, "the cluster was recovered meanwhile", isInDoubt: true)
+        continue
+      }
       let copied = attempt.origin == nil ? nil : attempt.node
-      let isSearched = localVolumes[volume.source]?.searchedSince != nil
       guard
-        originNode(of: volume) != copied || !nodes.has(attempt.node) || hasSeveralCopies(volume) || isSearched
+        originNode(of: volume) != copied || !nodes.has(attempt.node) || hasSeveralCopies(volume)
+          || awaitsLocalFiles(volume)
       else { continue }
       failAttempt(of: volume.source, "its services, its local volume or its node changed meanwhile")
     }

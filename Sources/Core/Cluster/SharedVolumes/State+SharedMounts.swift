@@ -76,7 +76,8 @@ extension State {
 
 extension State {
   /// Lets the volumes follow their databases' data, and the databases follow their volumes.
-  mutating func followSharedVolumes() {
+  mutating func followSharedVolumes(isRecovery: Bool) {
+    endBrokenFills(isRecovery: isRecovery)
     for volume in sharedVolumes.values {
       guard let database = databases[volume.specification.database] else { continue }
       let data = database.systemIdentifier.map {
@@ -86,7 +87,6 @@ extension State {
       sharedVolumes.update(volume.source) { $0.data = data }
       if let former = volume.data, !database.continues(former, as: data) { beginGeneration(of: volume) }
     }
-    endBrokenFills()
     for (name, database) in databases {
       let stores = sharedVolumes.inDatabase(name).map(\.store)
       guard stores != database.specification.fileStores ?? [] else { continue }

@@ -10,6 +10,19 @@ extension State {
     return own.isEmpty ? nil : own.map(\.specification).sorted { $0.name < $1.name }
   }
 
+  /// A stack file has `x-shared` in place of `x-backup`. The volume keeps its backups until the database has its files.
+  func keepingBackupsUntilShared(in stack: Stack) -> Stack {
+    let declared = stack.volumes ?? []
+    let kept = (stack.sharedVolumes ?? []).compactMap { volumes.backedUp(source: $0.source) }.filter {
+      volume in
+      volume.stack == stack.name && !declared.contains { $0.source == volume.specification.source }
+    }
+    guard !kept.isEmpty else { return stack }
+    var result = stack
+    result.volumes = declared + kept.map(\.specification)
+    return result
+  }
+
   /// Why the stack cannot be deployed beside the shared volumes, or with its own; nil if it can.
   func sharingRefusal(of stack: Stack) -> SharingRefusal? {
     let declared = stack.sharedVolumes ?? []
@@ -18,7 +31,7 @@ extension State {
     var kept = sharedVolumes.values.filter { $0.stack != stack.name || $0.isInForce || $0.isDeleted }
     for specification in declared {
       if let refusal = refusal(of: specification, in: stack, beside: kept) { return refusal }
-      kept.removeAll { $0.source == specification.source }
+      guard !kept.contains(where: { $0.source == specification.source }) else { continue }
       kept.append(SharedVolume(stack: stack.name, specification: specification, secret: "", generation: 0))
     }
     return kept.lazy.filter { !$0.isDeleted }.compactMap { self.refusal(ofKeeping: $0, beside: stack) }.first
@@ -55,7 +68,7 @@ extension State {
       return refuse(.tooMany, new.database)
     }
     if let local = volumes.backedUp(source: new.source) {
-      if local.awaitsRestore { return refuse(.awaitsRestore) }
+      if local.awaitsRestore, !sharedVolumes.has(new.source) { return refuse(.awaitsRestore) }
       if database.backup == nil { return refuse(.losesBackup, new.database) }
     }
     return foreignUser(of: new.source, besides: stack).map { refuse(.foreignDriver, "\($0)") }
@@ -67,7 +80,11 @@ extension State {
     let local =
       (stack.volumes ?? []).map { VolumeState(stack: stack.name, specification: $0) }
       + volumes.values.filter { $0.stack != stack.name }
-    if let twin = local.first(where: { $0.specification.source == source }) {
+    let twins = local.filter { $0.specification.source == source }
+    let keepsBackups = { (twin: VolumeState) in
+      !volume.isInForce && twin.stack == volume.stack && twin.specification.backup != nil
+    }
+    if let twin = twins.first(where: { !keepsBackups($0) }) {
       return SharingRefusal(.declaredAsLocal, volume: source, subject: twin.name)
     }
     guard volume.stack == stack.name else { return nil }
@@ -108,6 +125,7 @@ extension State {
       if isDeclared || volume.isInForce || volume.isDeleted {
         sharedVolumes.update(volume.source) { $0.isDeclared = isDeclared }
       } else {
+        failAttempt(of: volume.source, "its `x-shared` was removed")
         // The store stays, because a restore may have brought files into it.
         sharedVolumes[volume.source] = nil
       }

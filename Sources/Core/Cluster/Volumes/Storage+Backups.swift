@@ -116,10 +116,11 @@ extension Storage {
     }
   }
 
-  /// Frees the epochs of the moves and restores that have ended.
+  /// Frees the epochs of the moves, fills and restores that have ended.
   mutating func cancelUnusedEpochs() {
     for (name, volume) in localVolumes where volume.pendingEpoch != nil && !isMoving(volume: name) {
-      if volumes.backedUp(source: name)?.backups.run?.phase != .opening {
+      let isFilling = sharedVolumes[name]?.stopsServices ?? false
+      if !isFilling, volumes.backedUp(source: name)?.backups.run?.phase != .opening {
         cancelEpochs(for: [name], sentBy: nil)
       }
     }

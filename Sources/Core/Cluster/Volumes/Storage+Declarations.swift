@@ -70,17 +70,19 @@ extension Storage {
     return volumes != before
   }
 
-  /// The backups belong to the data, so they go on if the volume is declared again.
   mutating func removeVolumes(ofStack stack: String) {
-    for var volume in volumes.values where volume.stack == stack && volume.specification.backup != nil {
-      let source = volume.specification.source
-      volume.specification = VolumeSpecification(name: volume.specification.name, source: source, backup: nil)
-      volume.backups.run = nil
-      if wasWritten(source) || volume.awaitsRestore {
-        localVolumes.update(source) { $0.formerBackups = volume }
-      }
-    }
-    volumes.removeAll { $1.stack == stack }
+    for volume in volumes.values where volume.stack == stack { remove(volume) }
+  }
+
+  /// The backups belong to the data, so they go on if the volume is declared again.
+  mutating func remove(_ volume: VolumeState) {
+    volumes[volume.name] = nil
+    let source = volume.specification.source
+    guard volume.specification.backup != nil, wasWritten(source) || volume.awaitsRestore else { return }
+    var former = volume
+    former.specification = VolumeSpecification(name: volume.specification.name, source: source, backup: nil)
+    former.backups.run = nil
+    localVolumes.update(source) { $0.formerBackups = former }
   }
 
   func wasWritten(_ source: String) -> Bool {

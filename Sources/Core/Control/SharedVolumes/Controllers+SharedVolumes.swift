@@ -41,8 +41,8 @@ extension Controllers {
         .sharingFailed, "volume \(volume.source) could not be shared, which is tried again: \(failure)",
         subject: volume.source)
     }
-    guard let attempt = fill.attempt else { return nextAttempt(of: fill, volume, input, &pass) }
-    return end(of: attempt, volume, input, &pass).map { .endStep(attempt.stepID, $0) }
+    guard let attempt = fill.attempt else { return nextAttempt(of: fill, for: volume, input, &pass) }
+    return end(of: attempt, for: volume, input, &pass).map { .endStep(attempt.stepID, $0) }
   }
 
   private func mount(of volume: SharedVolume, on node: String, _ input: ControllerInput) -> MountObservation?
@@ -62,12 +62,13 @@ extension Controllers {
   // MARK: Beginning
 
   private mutating func nextAttempt(
-    of fill: SharedVolume.Fill, _ volume: SharedVolume, _ input: ControllerInput, _ pass: inout ControllerPass
+    of fill: SharedVolume.Fill, for volume: SharedVolume, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> SharingChange? {
     let state = input.state
-    // A restore may bring the files, and the search reports its own obstacles.
+    // A restore of the database may bring the files.
     guard !state.heldStacks.contains(volume.stack), !state.isRestoringInPlace(stack: volume.stack),
-      state.localVolumes[volume.source]?.searchedSince == nil
+      !state.awaitsLocalFiles(volume)
     else { return nil }
     let node = fillingNode(for: volume, after: fill.failures, input)
     if let obstacle = obstacle(toFilling: volume, on: node, input) {
@@ -110,23 +111,14 @@ extension Controllers {
       return "node \(node), which has its local files, is lost or has no container engine"
     }
     guard state.sharedMount(of: volume.source) != nil else { return "the cluster network is not active" }
-    guard isStoreCurrent(volume, input) else {
-      return "database \(volume.specification.database) is not ready"
-    }
-    guard !volume.isInForce, state.hasLiveOrigin(volume),
-      let command = state.storage.runningCommand(on: [volume.source]),
-      state.services.users(of: [volume.source]).allSatisfy({
-        state.isJob($0) || input.index.tasks(of: $0).isEmpty
-      })
-    else { return nil }
-    return "a container of \(command) is using it"
+    return isStoreCurrent(volume, input) ? nil : "database \(volume.specification.database) is not ready"
   }
 
   // MARK: Ending
 
   /// How the attempt's present phase has ended; nil while it goes on.
   private mutating func end(
-    of attempt: SharedVolume.Attempt, _ volume: SharedVolume, _ input: ControllerInput,
+    of attempt: SharedVolume.Attempt, for volume: SharedVolume, _ input: ControllerInput,
     _ pass: inout ControllerPass
   ) -> BackupOutcome? {
     let node = attempt.node

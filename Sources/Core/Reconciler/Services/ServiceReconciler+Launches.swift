@@ -25,7 +25,7 @@ extension ServiceReconciler {
       let template = service.template(of: task.revision),
       !state.secrets.awaitsCertificate(template), !state.storage.mountsStaleCopy(template, on: node),
       state.pins.hasData(for: task.service, revision: task.revision, on: node),
-      hasSharedVolumes(for: task, template, pass, state)
+      hasSharedVolumes(of: template, for: task, pass, state)
     else { return false }
     for orphan in runningOrphans {
       if isInTheWay(orphan, of: task, template, in: service, state) { return false }

@@ -7,10 +7,8 @@ extension ServiceReconciler {
   /// Whether the node serves all shared volumes of a task. If it cannot mount one, the launch fails, and the leader
   /// prefers another node.
   mutating func hasSharedVolumes(
-    for task: DesiredTask, _ template: TaskTemplate, _ pass: Pass, _ state: State
-  )
-    -> Bool
-  {
+    of template: TaskTemplate, for task: DesiredTask, _ pass: Pass, _ state: State
+  ) -> Bool {
     guard state.unfilledVolume(of: template) == nil else { return false }
     for source in template.sharedSources {
       let mount = pass.facts.sharedMounts?.first { $0.id == state.sharedVolumes[source]?.mountID }

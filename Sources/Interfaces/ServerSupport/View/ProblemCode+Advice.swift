@@ -185,7 +185,7 @@ extension Problem {
         + "anywhere. Mark a cache with `x-disposable` instead."
     case .volumeFailed: "Remove that cause; the node tries again by itself."
     case .sharingFailed:
-      "Remove that cause; Tercet tries again by itself. The local files are unchanged, but have no backup until then."
+      "Remove that cause; Tercet tries again by itself. The local files are unchanged."
     case .mountFailed:
       "Check the volume's database with `tercet db status`, and JuiceFS on \(node) with `tercet doctor`. The node "
         + "tries again by itself."

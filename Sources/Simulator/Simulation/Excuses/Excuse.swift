@@ -15,7 +15,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   // Databases
   case acceptedLoss, undetectableRevert, replacedData, abandonedPrimary, onlyCopy
   // Recoveries
-  case excludedManagers, lostFailover, lostTask, lostRecords, lostSharing
+  case excludedManagers, lostFailover, lostTask, lostRecords
   // Volumes
   case releasedData, unconfirmedMark, uncertainMark, earlyReader
   // The ingress
@@ -262,15 +262,9 @@ public enum Excuse: String, CaseIterable, Sendable {
         ],
         reason: "A recovery has lost requests, runs, orders and addresses.",
         end: "At once; the checks go on from the recovered log.", manual: "nodes.md#after-a-recovery")
-    case .lostSharing:
-      Terms(
-        scope: [.tasksStartWithFiles, .sharedFilesAreKept],
-        reason:
-          "A recovery has lost the entry that put a shared volume in force, so its local copy counts again.",
-        end: "The volume is in force again.", manual: "nodes.md#after-a-recovery")
     case .releasedData:
       Terms(
-        scope: [.dataStaysWithTask, .oneVolumeWriter],
+        scope: [.dataStaysWithTask, .oneVolumeWriter, .sharedFilesAreKept],
         reason: "A release, a restore, `accept` or `forget` has given a volume's data up.",
         end: "Its next writer starts.", manual: "guide/disaster-recovery.md#the-node-of-a-volume-is-lost")
     case .unconfirmedMark:

@@ -36,6 +36,7 @@ extension ClusterSimulation {
     if recovery?.isLossy == true { excuseLostEntries() }
     // Addresses in lost entries are allocated again.
     if losesCommits { addresses = AddressRule() }
+    if losesCommits { noteRecoveryOfSharedVolumes(after: invariants.appliedAnywhere) }
     noteRecoveryOfVolumes(losingCommits: losesCommits)
     forgetLostOperations()
     if losesCommits { cron.forgetRecords() }
@@ -67,7 +68,6 @@ extension ClusterSimulation {
     let tasks = (operations.launched.map(\.id) + operations.tasks.keys).filter { $0.placedAt > last }
     recovery?.lostTasks = Set(tasks)
     noteLostSteps(after: last)
-    noteRecoveryOfSharedVolumes(after: last)
     grant(.lostRecords, for: .linearizable)
     provider?.forgetCalls()
     issuer?.forgetOrders(after: last)

@@ -34,7 +34,7 @@ extension ClusterSimulation {
       } else if sharing.files.hasFiles(of: store, in: server.wal) {
         violate(
           .sharedFilesAreKept, "\(machines[index].name) sets acknowledged files of \(source) aside",
-          unless: [.lostSharing: sharing.forgotten.contains(source)])
+          unless: [.releasedData: sharing.forgotten.contains(source) && volumes[source].allows(content)])
       }
     }
     work.row = commit(change, to: store, of: database, at: host)

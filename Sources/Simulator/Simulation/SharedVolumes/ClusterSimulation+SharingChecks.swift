@@ -50,10 +50,10 @@ extension ClusterSimulation {
       .sharedFilesAreKept, "\(machines[index].name) drops the files of \(inUse.source), which is in force")
   }
 
-  /// The recovered log may not know that a volume has been shared.
+  /// The recovered log may not know that a volume has been shared. No local copy has its newest files then.
   mutating func noteRecoveryOfSharedVolumes(after last: UInt64) {
     for (source, index) in sharing.inForceAt where index > last {
-      grant(.lostSharing, for: .tasksStartWithFiles)
+      if volumes[source].newest != nil { volumes[source].newest = [] }
       sharing.inForceAt[source] = nil
       sharing.forgotten.insert(source)
     }

@@ -108,7 +108,7 @@ extension ClusterSimulation {
     let mayHaveHadData = isEmpty && (history.wasDeleted || history.wasAwaited || recovery != nil)
     // A container that was starting has created it anew after a deletion.
     let isRecreated = history.wasDeleted && directory.mark == nil
-    // Nobody knows how far the move got that wrote this mark.
+    // Nobody knows how far the move or the fill got that wrote this mark.
     let isOfLostMove = directory.predatesRecovery && directory.mark ?? 0 > proof.epoch
     violate(
       .rightDataIsAccepted, "\(machines[index].name) has the newest data, and says: \(reason)",

@@ -68,7 +68,8 @@ public struct VolumeProof: Hashable, Sendable {
         : mismatch("lacks its data: it was created anew, replaced or set aside, or its disk is not mounted")
     case .epoch(let found) where found < oldest: mismatch("holds an older copy of its data")
     case .epoch(let found) where found > epoch && oldest > 0:
-      mismatch("was moved or restored by an entry that the managers have lost, so a newer copy may exist")
+      mismatch(
+        "was moved, shared or restored by an entry that the managers have lost, so a newer copy may exist")
     case .epoch(let found): found < epoch ? .needsMark : .fits
     }
   }

@@ -63,10 +63,10 @@ struct BackupCommand: ParsableCommand {
     guard !name.namesVolume else {
       try await client.requireMinimumLevel()
       let status = try await client.status(isCurrent: true)
-      if let shared = status.sharedVolumes?.first(where: { $0.name == name }) {
-        throw CommandFailure(.error, shared.backupAdvice)
-      }
       guard let volume = status.volumes?.first(where: { $0.name == name }) else {
+        if let shared = status.sharedVolumes?.first(where: { $0.name == name }) {
+          throw CommandFailure(.error, shared.backupAdvice)
+        }
         throw CommandFailure(.error, "there is no volume \(name); `tercet status` lists those with backups")
       }
       guard let backup = volume.backup else {

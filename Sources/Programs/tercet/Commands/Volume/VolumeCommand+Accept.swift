@@ -14,6 +14,8 @@ extension VolumeCommand {
         - Its disk is not mounted: mount it. Nothing has to be accepted.
         - The data is lost: run `tercet backup restore STACK/VOLUME --in-place`.
         - Another node has a newer copy: accept that with --node. The services move there, so name all of their volumes.
+        - A recovery of the managers has lost the volume's sharing: its newer files are in the database. Deploy it with \
+        `x-shared`, the same key and a new `name:`. Nothing has to be accepted.
         - A copy that was set aside is the right one: scale the services to 0, rename it to the volume's directory, and \
         accept the volume on that node.
         - A deploy was refused because several nodes have data in a new volume: accept one of them with --node.
