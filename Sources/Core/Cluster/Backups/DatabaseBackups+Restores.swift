@@ -64,6 +64,9 @@ extension DatabaseBackups {
     copy.roles = source.roles?.map { DatabaseRole(name: $0.name, access: $0.access, password: $0.password) }
     copy.locale = source.locale
     copy.clientScope = source.clientScope
+    if source.clientScope != nil, !source.scopeNetworks.isEmpty {
+      copy.inheritedNetworks = source.scopeNetworks
+    }
     return copy
   }
 

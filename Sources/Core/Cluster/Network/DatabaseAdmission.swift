@@ -12,7 +12,7 @@ struct DatabaseAdmission: Equatable, Sendable {
     port = specification.port
     owner = NameTable.Owner(
       name: ServiceName(stack: database.stack, service: specification.name),
-      networks: specification.service?.networks ?? [], aliases: [])
+      networks: specification.scopeNetworks, aliases: [])
     listed = specification.clientNetworks.compactMap { IPPrefix($0) }
   }
 

@@ -297,6 +297,7 @@ extension Database {
       owner: specification.owner)
     shared.service = specification.service
     shared.clientScope = specification.clientScope
+    shared.inheritedNetworks = specification.inheritedNetworks
     if specification.clientScope != nil { shared.clientNetworks = specification.clientNetworks }
     var result = Database(specification: shared, stack: stack, epoch: epoch, mode: mode)
     // The two are told apart by the history, which a worker does not get.

@@ -7,6 +7,9 @@ public enum ClientScope: String, Hashable, Codable, Sendable, CaseIterable {
 }
 
 extension DatabaseSpecification {
+  /// The networks whose containers its `clientScope` admits. If empty, it admits those of its stack.
+  public var scopeNetworks: [String] { service?.networks ?? inheritedNetworks ?? [] }
+
   /// The specification that a deploy stores. Clients may rely on a deployed database that admits every container, so it
   /// keeps doing so until its list changes.
   public func settlingClients(after deployed: DatabaseSpecification?) -> DatabaseSpecification {

@@ -24,6 +24,7 @@ extension DatabaseSpecification: WireRecord {
     coder.field(62, &locale)
     coder.field(63, nonEmpty: &fileStores)
     coder.field(64, &clientScope)
+    coder.field(65, nonEmpty: &inheritedNetworks)
   }
 }
 

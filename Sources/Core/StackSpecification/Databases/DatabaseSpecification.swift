@@ -36,6 +36,8 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var locale: String?
   /// Nil if every container of the cluster may connect.
   public var clientScope: ClientScope?
+  /// The `scopeNetworks` that a restored copy has from its source; nil if there are none. JSON lacks them.
+  public var inheritedNetworks: [String]?
   /// Those of its shared volumes; nil if there are none. The state derives them, so JSON lacks them.
   public var fileStores: [FileStore]?
 

@@ -114,7 +114,7 @@ extension DatabaseSpecification {
     _ =
       DatabaseSpecification.init(
         name:zones:port:owner:password:passwordSecret:parameters:clientNetworks:relaxAfter:profile:
-        vacuumSchedule:service:backup:extensions:roles:locale:clientScope:fileStores:)
+        vacuumSchedule:service:backup:extensions:roles:locale:clientScope:inheritedNetworks:fileStores:)
     let settings: [StackEffect] = [
       .parameters(database: name, parameters), .backup(database: name, backup),
       .databaseSetup(database: name, extensions ?? [], roles ?? []),

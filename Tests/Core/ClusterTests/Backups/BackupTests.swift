@@ -197,6 +197,20 @@ struct BackupTests {
     #expect(database?.epoch == before?.epoch)
   }
 
+  @Test("a restored copy admits the containers that its source admits")
+  mutating func clientsOfCopy() {
+    let settings = NetworkSettings(range: "172.16.0.0/18")
+    replica.accept(.network(.enable(settings)), .network(.activate(settings)))
+    specification.service = ProvidedService(name: "postgres", networks: ["shop_back"])
+    specification.clientScope = .ownNetworks
+    specification.clientNetworks = ["192.0.2.7/32"]
+    replica.accept(deployment)
+    begin(.restore, copy: "old")
+    finish()
+    let copy = replica.state.databases["old"]?.specification
+    #expect(copy?.clientScope == .ownNetworks && copy?.scopeNetworks == ["shop_back"])
+  }
+
   @Test("a restored copy that does not start can be cancelled, and backups go on", arguments: [true, false])
   mutating func copyAbandoned(byOperator: Bool) {
     begin(.restore, copy: "old")

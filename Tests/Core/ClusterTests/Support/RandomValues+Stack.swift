@@ -175,6 +175,7 @@ extension RandomValues {
       return [role]
     }
     database.locale = optional { $0.text() }
+    database.inheritedNetworks = optional { [$0.text()] }
     database.fileStores = optional { [$0.fileStore()] }
     return database
   }
