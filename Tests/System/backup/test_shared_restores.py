@@ -111,6 +111,14 @@ class Site:
         say(tercet("backup", "restore", self.name, "--to", time, "--in-place", "--confirm", self.name))
         self.wait_until_settled()
 
+    def wait_for_backup(self):
+        """Restored data can be neither drilled nor restored before its first backup, which follows by itself."""
+
+        def is_backed_up():
+            return all(each["code"] != "backup_missing" for each in lab.status().get("problemDetails", []))
+
+        within(180, f"the present data of {self.name} has a backup", is_backed_up, interval=1)
+
 
 @dataclass
 class Production:
@@ -175,8 +183,7 @@ def test_restore_to_a_time(production):
     site.upload(first, "newer", 20)
     check(site.inodes(second, "new") & lost_inodes, "IDs are reused")
     site.check_files()
-    # The restored data begins a new history, which has no backup yet.
-    tercet("backup", "create", site.name)
+    site.wait_for_backup()
     tercet("backup", "verify", site.name)
     within(60, "the status has no fault", lambda: not faults(), interval=1)
 
@@ -256,9 +263,12 @@ def test_restore_to_before_sharing(production):
     site.restore(production.before_sharing)
     check(site.rows() == production.local_files, "the rows are those of that time")
     for zone in lab.DATA_ZONES:
-        check(site.files(zone) == production.local_files, f"{zone} has the files of that time, and no others")
+        differences = sorted(site.files(zone).items() ^ production.local_files.items())
+        check(not differences, f"{zone} has the files of that time, and no others{differences or ''}")
+    for zone in lab.DATA_ZONES:
         site.upload(zone, f"again-{zone}")
     site.check_files()
+    site.wait_for_backup()
 
 
 @pytest.mark.lab(WithUploads(), reusable=False)
