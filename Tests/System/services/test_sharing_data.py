@@ -174,19 +174,26 @@ def import_image_with_files():
         lab.docker(zone, "import", *changes, str(archive), "example/files:1")
 
 
+def local_volumes(zone):
+    """A container that protects an image from pruning gets that image's VOLUME. Such volumes are left out."""
+    holders = "ps", "--all", "--no-trunc", "--filter", "name=^tercet-retained-", "--format", "{{.Mounts}}"
+    return set(lab.docker(zone, "volume", "ls", "--quiet").split()) - set(lab.docker(zone, *holders).split())
+
+
 def test_image_files(stack):
     """An image fills a new volume under two replicas. A job and a one-off container see the same files."""
     import_image_with_files()
     script = "busybox cat /data/theme-* | busybox wc -c >/data/seen-$$(busybox hostname) && exec busybox sleep 3600"
     web = service("data", replicas=2) | {"image": "example/files:1", "user": "33:33", "command": ["sh", "-c", script]}
-    volumes = {zone: lab.docker(zone, "volume", "ls", "--quiet") for zone in lab.DATA_ZONES}
+    volumes = {zone: local_volumes(zone) for zone in lab.DATA_ZONES}
     deploy(stack, is_shared=True, web=web, reader=job("data"))
     running = replicas(stack, "web")
     for each in running:
         seen = shell(each, "busybox cat /data/seen-*; busybox stat -c '%u:%g %a' /data").split()
         check(seen == [str(5 * IMAGE_FILES)] * 2 + ["33:33", "750"], f"both have started on all files ({seen})")
         zone = each[0]
-        check(lab.docker(zone, "volume", "ls", "--quiet") == volumes[zone], f"{zone} has no new local volume")
+        added = local_volumes(zone) - volumes[zone]
+        check(not added, f"{zone} has no new local volume{added or ''}")
         check("tercet-image-files" not in lab.docker(zone, "ps", "--all"), "and no container for the copy")
 
     step("a one-off container and a job")
