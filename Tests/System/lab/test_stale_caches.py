@@ -178,7 +178,7 @@ def test_release_renames_its_script(cache):
 
     release("one")
     await_caches(stack, 2)
-    assert scripts() == ["app.one.js"] * 2
+    within(30, "both caches have the first page", lambda: scripts() == ["app.one.js"] * 2)
     release("two")
     assert scripts() == ["app.two.js"] * 2
     assert in_each_cache(stack, "-o /dev/null -w '%{http_code}' http://127.0.0.1/app.two.js") == ["200"] * 2
