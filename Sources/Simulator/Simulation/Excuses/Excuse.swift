@@ -320,7 +320,7 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.convergence],
         reason:
           "A cache that cannot be flushed is replaced at a bounded rate, and the status shows it meanwhile.",
-        end: "After 160 s.")
+        end: "After 160 s.", manual: "purging.md#flushes-and-replaced-tasks")
     case .avoidedNode:
       Terms(
         scope: [.convergence],
