@@ -91,6 +91,26 @@ struct SingleStartTests {
     #expect(scene.tasks.contains { $0.node == "b1" })
   }
 
+  @Test("a task with a health check stays when its label moves, until the service is restarted")
+  mutating func relabelledServer() {
+    scene.accept(.label(LabelChange(node: "a1", set: [Setting("loader", "yes")])))
+    scene.accept(
+      .deploy(.replicated(1)) {
+        $0.restart.condition = .none
+        $0.template.healthcheck = Healthcheck(test: ["CMD", "true"])
+        $0.placement.constraints = [Constraint(attribute: .label("loader"), isEqual: true, value: "yes")]
+      })
+    scene.settle()
+    let before = scene.tasks
+    scene.accept(.label(LabelChange(node: "a1", set: [Setting("loader", "no")])))
+    scene.accept(.label(LabelChange(node: "b1", set: [Setting("loader", "yes")])))
+    for _ in 0..<3 { scene.act(after: .seconds(30)) }
+    #expect(scene.tasks == before)
+    scene.accept(.restart(.web))
+    scene.settle()
+    #expect(scene.places == ["b1"])
+  }
+
   @Test("an unhealthy task is not replaced")
   mutating func unhealthy() {
     let before = start()

@@ -248,7 +248,11 @@ extension ServicePlan {
   private var isNeverRestarted: Bool { service.isNeverRestarted }
 
   /// Whether another task may take this one's place, for whatever reason it would move.
-  func mayStartAgain(_ task: DesiredTask) -> Bool { !isNeverRestarted || hasNewRevision(for: task) }
+  func mayStartAgain(_ task: DesiredTask) -> Bool {
+    guard service.specification.restart.condition == .none, !hasNewRevision(for: task) else { return true }
+    let isNodeUsable = input.state.nodes[task.node]?.takesTasks ?? false
+    return !isNeverRestarted && (!isNodeUsable || input.standing(of: task, in: service) == .lost)
+  }
 
   /// Whether an update is to replace the task. A paused one leaves it alone.
   func hasNewRevision(for task: DesiredTask) -> Bool {
