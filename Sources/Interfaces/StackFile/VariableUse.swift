@@ -41,19 +41,18 @@ final class VariableUse {
 
   /// Records that a variable's value has become a part of a text.
   func noteInsertion(into text: String, writtenAs raw: String, at place: Place) {
-    guard place.path.hasSuffix("]"), let bracket = place.path.lastIndex(of: "[") else {
-      insertedPlaces.insert(place)
-      inserted.set(place.path, isInserted: true)
-      return
+    insertedPlaces.insert(place)
+    inserted.set(place.path, isInserted: true)
+    // A plan shows all hosts as one value.
+    if let hosts = place.path.firstRange(of: ".extra_hosts") {
+      inserted.set(String(place.path[..<hosts.upperBound]), isInserted: true)
     }
+    guard place.path.hasSuffix("]"), let bracket = place.path.lastIndex(of: "[") else { return }
     // The item is a word of a command, or `NAME=value`.
     let list = String(place.path[..<bracket])
     inserted.set(list, isInserted: true)
-    inserted.set(place.path, isInserted: true)
     let (name, value) = text.assignment
-    guard value != raw.assignment.value else { return }
-    insertedPlaces.insert(place)
-    inserted.set("\(list).\(name)", isInserted: true)
+    if value != raw.assignment.value { inserted.set("\(list).\(name)", isInserted: true) }
   }
 
   func hasInsertedValue(at place: Place) -> Bool { insertedPlaces.contains(place) }

@@ -38,11 +38,17 @@ struct PlanSecretTests {
     web("labels: [a.b=$V]"), web("labels: ['a.$TAG=$V']"), web("deploy: {labels: {a: $V}}"),
     web("deploy: {labels: [tercet.before-update=run $V]}"),
     web("logging: {driver: fluentd, options: {tag: $V}}"), web("user: $V"), web("working_dir: /$V"),
-    web("hostname: $V"), web("extra_hosts: ['$V:192.0.2.1']"),
+    web("hostname: $V"), web("extra_hosts: ['$V:192.0.2.1']"), web("environment: {'hooks[0]': $V}"),
     web("volumes: ['v:/v']", rest: "volumes: {v: {driver_opts: {type: nfs, device: ':/a', o: $V}}}"),
     web("volumes: ['v:/v']", rest: "volumes: {v: {x-backup: {repository: /backups, before: run $V}}}"),
     web("tty: true", rest: "x-databases: {d: {zones: [a], password: p, parameters: {app.licence: $V}}}"),
   ]
+
+  @Test("a host's address from a variable is hidden in a mapping too")
+  func hosts() throws {
+    let contents = try read([Self.web("extra_hosts: {db: $V}")], value: "192.0.2.77")
+    #expect(!plan(from: nil, to: contents).text(.pipe, showsDefaults: true).contains("192.0.2.77"))
+  }
 
   @Test(
     "a value from a variable or a file is hidden when it is added, changed, replaced or removed",
