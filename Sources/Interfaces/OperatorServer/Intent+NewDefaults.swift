@@ -9,7 +9,9 @@ extension Intent {
     }
     // Otherwise the database would count as one from before scopes, and no later deploy would close it.
     for (place, database) in stack.databases.enumerated() where database.clientScope == nil {
-      stack.databases[place].clientScope = state.databases[database.name]?.specification.clientScope
+      guard state.databases[database.name]?.specification.clientScope != nil else { continue }
+      let isDefault = database.clientNetworks == DatabaseSpecification.privateNetworks
+      stack.databases[place].clientScope = isDefault ? .unstated : .ownNetworks
     }
     return .deploy(state.featureLevel < .scopesDatabaseClients ? stack.withoutClientScopes : stack)
   }

@@ -9,9 +9,6 @@ enum DatabaseReader {
       "service", "backup",
     ] + DatabaseTuning.keys + DatabaseSetupReader.keys)
 
-  /// The networks for private use: RFC 1918 and RFC 4193.
-  static let privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"]
-
   static func read(_ field: Field, services: [Service], secrets: SecretDefinitions) -> DatabaseSpecification?
   {
     guard let record = Record(field.value, keys) else { return nil }
@@ -24,7 +21,7 @@ enum DatabaseReader {
       name: field.key, zones: readZones(zones), port: record["port"]?.port() ?? 0,
       owner: readOwner(record, database: field), password: record["password"]?.text() ?? "",
       parameters: record["parameters"].map(DatabaseParameterReader.read) ?? [],
-      clientNetworks: record["clients"].map(readClients) ?? privateNetworks,
+      clientNetworks: record["clients"].map(readClients) ?? DatabaseSpecification.privateNetworks,
       relaxAfter: record["relax_after"].map(readRelaxAfter) ?? .seconds(5))
     database.clientScope = record["clients"] == nil ? .unstated : .ownNetworks
     DatabaseTuning.read(record, into: &database)

@@ -7,9 +7,11 @@ import Testing
 
 @Suite("Checks before a change is submitted")
 struct ChangeCheckTests {
-  private func stack(web: String = "", database: String = "zones: [a, b]") throws -> Stack {
+  private func stack(web: String = "", database: String = "zones: [a, b]", rest: String = "") throws -> Stack
+  {
     try StackFile.parse(
-      text: "services: {web: {image: i, \(web)}}\nx-databases: {db: {owner: o, password: p, \(database)}}",
+      text:
+        "services: {web: {image: i, \(web)}}\nx-databases: {db: {owner: o, password: p, \(database)}}\n\(rest)",
       fileName: "shop.yml", stackName: "shop",
       surroundings: .init(variables: { _ in nil }, readFile: { _ in nil }, directory: "/project")
     ).0
@@ -30,13 +32,23 @@ struct ChangeCheckTests {
     #expect(try stack().accessWarnings(replacing: new).isEmpty)
   }
 
+  @Test(
+    "a service that leaves its isolation needs --prune",
+    arguments: [("[back]", "{}"), ("[back, default]", "{internal: true}"), ("[default]", "{internal: true}")])
+  func isolation(networks: String, back: String) throws {
+    let isolated = try stack(web: "networks: [back]", rest: "networks: {back: {internal: true}}")
+    let open = try stack(web: "networks: \(networks)", rest: "networks: {back: \(back)}")
+    #expect(open.openings(replacing: isolated).map { $0.contains("would reach the outside") } == [true])
+    #expect(isolated.openings(replacing: open).isEmpty && isolated.openings(replacing: isolated).isEmpty)
+  }
+
   @Test("a port that gets an address has a warning, and one that loses its address needs --prune")
   func ports() throws {
     let open = try stack(web: "ports: ['90:80']")
     let local = try stack(web: "ports: ['127.0.0.1:90:80']")
     #expect(local.accessWarnings(replacing: open).first?.text.contains("only to 127.0.0.1") == true)
-    #expect(open.openedPorts(replacing: local).map { $0.contains("would open on all addresses") } == [true])
-    #expect(local.openedPorts(replacing: open).isEmpty && open.openedPorts(replacing: open).isEmpty)
+    #expect(open.openings(replacing: local).map { $0.contains("would open on all addresses") } == [true])
+    #expect(local.openings(replacing: open).isEmpty && open.openings(replacing: open).isEmpty)
     #expect(local.accessWarnings(replacing: nil).isEmpty)
   }
 

@@ -7,6 +7,9 @@ public enum ClientScope: String, Hashable, Codable, Sendable, CaseIterable {
 }
 
 extension DatabaseSpecification {
+  /// The networks for private use: RFC 1918 and RFC 4193. They are the list of a stack file without `clients`.
+  public static let privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"]
+
   /// The networks whose containers its `clientScope` admits. If empty, it admits those of its stack.
   public var scopeNetworks: [String] { service?.networks ?? inheritedNetworks ?? [] }
 

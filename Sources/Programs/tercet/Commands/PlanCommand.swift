@@ -41,8 +41,8 @@ struct PlanCommand: ClusterCommand {
     let deployed = pinned.deployed
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.warn(.refusalAhead, obstacle) }
-    for port in desired.openedPorts(replacing: deployed) {
-      StandardError.warn(.refusalAhead, "\(port); a deploy needs --prune for that")
+    for opening in desired.openings(replacing: deployed) {
+      StandardError.warn(.refusalAhead, "\(opening); a deploy needs --prune for that")
     }
     StandardError.warn(await warnings)
     try await ChangeCheck.run(from: deployed, to: desired, directory: file.directory, client)

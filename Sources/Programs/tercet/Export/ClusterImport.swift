@@ -154,15 +154,8 @@ struct ClusterImport {
   private func checkNothingEnds() async throws {
     var lines: [String] = []
     for stack in export.stacks {
-      guard let deployed = try await client.stack(named: stack.name) else { continue }
-      lines += stack.endingBackups(replacing: deployed).map { "\($0.forecast); to end them, pass --prune" }
-      var openings = stack.openedPorts(replacing: deployed)
-      // The managers would refuse the stack too, but only after the export's secrets have replaced the present ones.
-      if deployed.services.contains(where: { $0.routeOptions?.isProtected ?? false }) {
-        let planned = try await StackSecrets(of: stack, client).planned
-        openings += try await [client.forecast(for: planned).opening].compactMap(\.self)
-      }
-      lines += openings.map { "\($0); if that is intended, pass --prune" }
+      // The managers would refuse an opened route too, but only after the export's secrets have replaced the present ones.
+      lines += try await stack.losses(replacing: client.stack(named: stack.name), client)
     }
     guard !lines.isEmpty else { return }
     throw CommandFailure(.error, "nothing was changed: " + lines.joined(separator: "\n"))

@@ -20,19 +20,16 @@ struct DeployCheck {
   /// - Throws: `CommandFailure` with the first refusal.
   func run() async throws {
     let deployed = try await client.stack(named: stack.name)
-    if !prunes { try checkNothingIsRemoved(from: deployed) }
+    if !prunes { try await checkNothingIsRemoved(from: deployed) }
     try await ChangeCheck.run(from: deployed, to: stack, directory: directory, client)
     try await checkNetwork()
   }
 
-  /// Refuses to remove services, to end backups or to open ports without `--prune`: the file may be the wrong one, or
-  /// incomplete. The managers do the same for the routes' protections, which depend on other stacks too.
-  private func checkNothingIsRemoved(from deployed: Stack?) throws {
+  /// Refuses to remove services, or to end backups or protections, without `--prune`: the file may be the wrong one, or
+  /// incomplete.
+  private func checkNothingIsRemoved(from deployed: Stack?) async throws {
     // `--prune` permits all of them at once, so the operator has to see all.
-    let refusals =
-      serviceRefusals(from: deployed)
-      + stack.endingBackups(replacing: deployed).map { "\($0.forecast); to end them, pass --prune" }
-      + stack.openedPorts(replacing: deployed).map { "\($0); to open it, pass --prune" }
+    let refusals = try await serviceRefusals(from: deployed) + stack.losses(replacing: deployed, client)
     guard !refusals.isEmpty else { return }
     throw CommandFailure(.error, "nothing was changed: " + refusals.joined(separator: "\n"))
   }

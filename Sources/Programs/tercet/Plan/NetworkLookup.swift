@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import Cluster
 
 /// Reads the cluster network's status once, and only for a stack that depends on it.
 final class NetworkLookup {
@@ -15,4 +16,10 @@ final class NetworkLookup {
   }
 
   func isActive() async throws -> Bool { try await status()?.active ?? false }
+
+  /// Whether a database can admit only the containers on its own networks.
+  func tellsContainersApart() async throws -> Bool {
+    guard try await isActive() else { return false }
+    return try await client.featureLevel() ?? .first >= .scopesDatabaseClients
+  }
 }

@@ -25,11 +25,17 @@ extension Stack {
     return ports + closed + changed.map { DeployWarning(.asWritten, $0) }
   }
 
-  /// Names the ports that would lose their address, as they do if an override file is left out.
-  func openedPorts(replacing deployed: Stack?) -> [String] {
-    portChanges(replacing: deployed).filter { $0.address == nil }.map {
+  /// Names the ports that would lose their address, and the services that would lose their isolation. Both happen if an
+  /// override file is left out.
+  func openings(replacing deployed: Stack?) -> [String] {
+    let ports = portChanges(replacing: deployed).filter { $0.address == nil }.map {
       "\($0.subject), and would open on all addresses"
     }
+    let isolated = Set((deployed?.services ?? []).filter(\.isIsolated).map(\.name))
+    return ports
+      + services.filter { isolated.contains($0.name) && !$0.isIsolated }.map {
+        "service \($0.name) was only on `internal` networks, and would reach the outside"
+      }
   }
 
   private func portChanges(replacing deployed: Stack?) -> [AddressChange] {
@@ -47,6 +53,10 @@ private struct AddressChange {
 }
 
 extension Service {
+  fileprivate var isIsolated: Bool {
+    !internalNetworks.isEmpty && template.networks.allSatisfy(internalNetworks.contains)
+  }
+
   fileprivate func portChanges(replacing old: Service?) -> [AddressChange] {
     template.ports.compactMap { port in
       guard let before = old?.template.ports.first(where: port.isSameListener), before.address != port.address

@@ -5,6 +5,12 @@ import StackFile
 extension Stack {
   /// The stack as this cluster's network can run it. Warnings go to standard error.
   func fitted(to network: NetworkLookup) async throws -> Stack {
+    let stack = try await withUDP(fittedTo: network)
+    guard !databases.isEmpty, try await !network.tellsContainersApart() else { return stack }
+    return stack.withoutClientScopes
+  }
+
+  private func withUDP(fittedTo network: NetworkLookup) async throws -> Stack {
     let onHosts = withUDPOnHosts
     guard onHosts != self || services.contains(where: { !$0.template.nameServers.isEmpty }) else {
       return self
