@@ -89,7 +89,7 @@ struct RelayJuiceFSTests {
       let stored = try await database.sql("SELECT value FROM jfs_setting")
       let mount = try await database.mount()
       #expect(try await database.sql("SELECT value FROM jfs_setting") == stored)
-      let shown = try await python("print(open(sys.argv[1] + '/.config').read())", mount.path) + stored
+      let shown = try await python("print(open(sys.argv[1] + '/.jfs.config').read())", mount.path) + stored
       #expect(shown.contains("BlockSize"))
       #expect(!shown.contains(RelayedDatabase.credentials.password) && !shown.contains("login"))
     }

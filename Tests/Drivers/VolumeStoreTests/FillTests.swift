@@ -162,11 +162,22 @@ struct FillTests {
     }
   }
 
+  @Test("without a local volume an unfinished copy is kept, and no empty volume takes its place")
+  func unfinished() async throws {
+    try await Node.with(.memory) { node in
+      try node.shell("mkdir \(node.shared)/incoming; touch \(node.shared)/incoming/left")
+      try await expectFailure(
+        of: node.fillStep("t", isLast: true, origin: nil, storage: []), on: node, saying: "an unfinished copy"
+      )
+      #expect(try node.shell("cd \(node.shared); find * -printf '%p,'") == "incoming,incoming/left,")
+    }
+  }
+
   @Test(
     "without a local volume the shared one begins empty, as a new one in Docker", arguments: [false, true])
   func empty(isNamed: Bool) async throws {
     try await Node.with(.memory) { node in
-      try node.shell("mkdir -m 700 \(node.shared)/incoming; touch \(node.shared)/incoming/left")
+      try node.shell("mkdir -m 700 \(node.shared)/incoming")
       let storage = isNamed ? [Mount(storageNamed: "never_created")] : []
       #expect(
         try await node.perform(node.fillStep("t", isLast: true, origin: nil, storage: storage)).verdict

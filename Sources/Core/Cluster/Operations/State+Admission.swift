@@ -25,6 +25,8 @@ private struct Applicant {
       && [.databaseRestore, .databaseCopy, .jointRestore].contains(other.kind)
     switch kind {
     case .databaseUpgrade, .volumeSharing: return false
+    // A fill's first pass only reads the volume, and has no time limit.
+    case .volumeBackup where other.kind == .volumeSharing: return !other.stopsServices
     case .volumeBackup, .volumeDrill: return onlyAwaitsServices && !isScheduled
     case .switchover, .databaseRestart: return yields || other.kind == .databaseRestart && !isScheduled
     case .databaseReinit: return yields || isRepair

@@ -54,6 +54,12 @@ extension State {
       || volumes.backedUp(source: volume.source)?.awaitsRestore ?? false
   }
 
+  /// Describes the work on the local volume for whose end the last pass has to wait; nil if there is none.
+  public func obstacle(toLastPassOf volume: SharedVolume) -> String? {
+    if let command = storage.runningCommand(on: [volume.source]) { return "a container of \(command)" }
+    return volumes.backedUp(source: volume.source)?.backups.run == nil ? nil : "its backup"
+  }
+
   /// The limit for the last pass, during which services may be stopped.
   public func deadline(of attempt: SharedVolume.Attempt) -> ClusterOperation.Deadline? {
     attempt.phase == .finishing && attempt.stopsServices
@@ -160,11 +166,11 @@ extension State {
     !volume.isInForce && (hasLiveOrigin(volume) || !servicesWithTasks(mounting: volume.source).isEmpty)
   }
 
-  /// Returns false while a job or a one-off container uses the local volume.
+  /// Returns false while a job, a one-off container or a backup uses the local volume.
   private mutating func beginLastPass(of volume: SharedVolume) -> Bool {
     let source = volume.source
     let isUsed = usesLocalCopy(volume)
-    guard !isUsed || storage.runningCommand(on: [source]) == nil else { return false }
+    guard !isUsed || obstacle(toLastPassOf: volume) == nil else { return false }
     sharedVolumes.update(source) {
       $0.fill?.attempt?.phase = .finishing
       $0.fill?.attempt?.stopsServices = isUsed

@@ -111,7 +111,12 @@ extension Controllers {
       return "node \(node), which has its local files, is lost or has no container engine"
     }
     guard state.sharedMount(of: volume.source) != nil else { return "the cluster network is not active" }
-    return isStoreCurrent(volume, input) ? nil : "database \(volume.specification.database) is not ready"
+    let database = volume.specification.database
+    guard isStoreCurrent(volume, input) else { return "database \(database) is not ready" }
+    // The end of the fill ends the volume's own backups.
+    guard state.volumes.backedUp(source: volume.source) != nil else { return nil }
+    let isBackedUp = state.databases[database]?.backups.lastGoodBackup != nil
+    return isBackedUp ? nil : "database \(database) has no backup yet to take the place of the volume's"
   }
 
   // MARK: Ending
@@ -137,6 +142,6 @@ extension Controllers {
     guard attempt.phase == .copying else { return outcome }
     // The stop is next. It waits for jobs, and must not begin while it could not end.
     let isSteady = mount(of: volume, on: node, input)?.answers ?? false
-    return isSteady && input.state.storage.runningCommand(on: [volume.source]) == nil ? outcome : nil
+    return isSteady && input.state.obstacle(toLastPassOf: volume) == nil ? outcome : nil
   }
 }

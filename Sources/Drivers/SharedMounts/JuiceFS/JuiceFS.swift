@@ -56,6 +56,8 @@ package struct JuiceFS: Sendable {
       ["--heartbeat", "0"],
       // The keeper's probe needs a request that JuiceFS answers without the database.
       ["--fast-statfs"],
+      // JuiceFS takes `.control` in any directory for its control file. With the prefix it is not a name that people use.
+      ["--prefix-internal"],
       // Other nodes see a change at once.
       ["--attr-cache", "0", "--entry-cache", "0", "--dir-entry-cache", "0"],
       ["--cache-dir", cacheDirectory, "--cache-size", "\(Self.cacheMebibytes)M"],

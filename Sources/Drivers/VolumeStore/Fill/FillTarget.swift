@@ -45,6 +45,12 @@ struct FillTarget: Sendable {
     return contents
   }
 
+  func hasIncomingFiles() async throws -> Bool {
+    let name = SharedDirectory.incoming
+    let script = "if test -d \(name); then find \(name) -mindepth 1 -printf . -quit; fi"
+    return try await !run(script, toDo: "read the shared volume").isEmpty
+  }
+
   /// Replaces `incoming` with an empty directory, whose owner and mode are those of a new volume in Docker.
   ///
   /// - Returns: its inode.

@@ -36,6 +36,7 @@ struct VolumeFill: Sendable {
   private func copy(into present: Substring?) async throws -> Substring {
     // The proofs have passed, so a volume that the engine lacks was never created.
     guard let storage, let directory = try await workspace.existingDirectory(of: storage) else {
+      if try await target.hasIncomingFiles() { throw unfinishedCopy }
       return try await target.createIncoming()
     }
     try await blocking { try directory.requireData() }
@@ -84,6 +85,15 @@ struct VolumeFill: Sendable {
     try await target.discardIncoming()
     guard job.liveOrigin == nil else { throw foreignFiles }
     return BackupOutcome(.succeeded, "the database has the volume's files already")
+  }
+
+  /// A database can be restored or recovered to a time at which the copy was under way.
+  private var unfinishedCopy: VolumeError {
+    VolumeError(
+      "the database has an unfinished copy of this volume, and no node has the local volume \(job.mount.source) to "
+        + "finish it. Restore the database to a later time, or deploy the volume with `x-backup` and restore its own "
+        + "backup. To begin empty, give the volume another key"
+    )
   }
 
   private var foreignFiles: VolumeError {

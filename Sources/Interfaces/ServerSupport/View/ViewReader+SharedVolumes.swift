@@ -82,7 +82,9 @@ extension ViewReader {
       isMounted ? progress(ofStep: attempt.stepID, on: attempt.node, using: [volume.source]) : "mounting"
     if attempt.origin == nil { return "node \(attempt.node) creates it in \(database): \(step)" }
     let files = attempt.stopsServices ? "the rest, with its services stopped," : "its files"
+    let awaited = attempt.phase == .copying ? state.obstacle(toLastPassOf: volume) : nil
     return "node \(attempt.node) copies \(files) into \(database): \(step)"
+      + (awaited.map { "; the last pass waits for \($0)" } ?? "")
   }
 
   private func obstacle(toFilling volume: SharedVolume) -> String? {

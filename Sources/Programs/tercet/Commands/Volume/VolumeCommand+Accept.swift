@@ -122,6 +122,8 @@ extension VolumeList {
     let newer = filled.filter { $0.node != node && volume.isNewer($0) == true }.map(\.node)
     return "\(volume.name) \(content)."
       + left.map { " Its copy on node \($0) is no longer used." }.joined()
+      + (volume.shared.map { " These files replace any in database \($0.database), which may be newer." }
+        ?? "")
       + newer.filter { !left.contains($0) }.map { " Node \($0) has a newer copy." }.joined()
   }
 }

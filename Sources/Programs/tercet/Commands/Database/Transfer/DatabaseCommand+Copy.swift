@@ -80,6 +80,7 @@ extension DatabaseCommand {
       let status = try await client.status(isCurrent: true)
       let stack = try status.database(named: target).stack
       if order.repository == nil { _ = try status.database(named: source) }
+      if sql != nil, !files { try await checkNoFilesReturn(to: status.sharedVolumes(in: target), client) }
       let outcome = sql == nil || files ? "are replaced too" : "are discarded; --files copies the source's"
       try Question.confirm(
         "This replaces the data of database \(target) with a copy of \(source), and restarts stack \(stack)."
@@ -104,6 +105,19 @@ extension DatabaseCommand {
       for job in status.jobs ?? [] where job.kind == .update && job.name.hasPrefix(stack + "/") {
         Terminal.standardOutput.line("If the source runs an older version, run `tercet job run \(job.name)`.")
       }
+    }
+
+    /// A shared volume whose files are discarded is filled again from its kept local copy.
+    private func checkNoFilesReturn(to shared: [SharedVolumeStatus], _ client: OperatorClient) async throws {
+      guard !shared.isEmpty else { return }
+      let kept = try await client.volumes().volumes.first { volume in
+        volume.isInDatabase && volume.usedOn != nil && shared.contains { $0.source == volume.source }
+      }
+      guard let kept else { return }
+      throw CommandFailure(
+        .error,
+        "nothing was changed: volume \(kept.name) would get the files from before it was shared; delete them with "
+          + "`tercet volume remove \(kept.source) --local-copy`, or copy the source's files with --files")
     }
 
     /// An empty file is refused: it would leave the data as it is, unnoticed.
