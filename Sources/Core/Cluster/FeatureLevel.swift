@@ -59,6 +59,10 @@ extension FeatureLevel {
   static let flushesAfterUpdates = FeatureLevel(rawValue: 13)
   /// The queue has each purge's `PurgeQueue.Sender`, so a cache's task can be replaced in place of a flush.
   public static let replacesCaches = FeatureLevel(rawValue: 13)
+  /// Cron and event jobs return with a service whose update has failed, if they share its change.
+  static let rollsJobsBack = FeatureLevel(rawValue: 13)
+  /// A deploy of the version in force ends the report of a rollback to it.
+  static let acceptsRollbacks = FeatureLevel(rawValue: 13)
   /// A volume's files can be in a database: `SharedVolume`.
   public static let sharesVolumes = FeatureLevel(rawValue: 13)
 }

@@ -76,6 +76,55 @@ struct DeployGroupTests {
     #expect(scene.state.groups.isEmpty)
   }
 
+  @Test("a deploy of the former file ends the report of a rollback")
+  mutating func revertedFile() {
+    update()
+    crash(.web)
+    let tasks = scene.state.tasks
+    #expect(scene.apply(.deploy(stack(1, .rollBack) { _ in })) == .accepted)
+    pass(2)
+    #expect(scene.rollout == .completed && workerPhase == .completed && scene.state.tasks == tasks)
+    #expect(scene.apply(.deploy(stack(1, .rollBack) { _ in })) == .unchanged)
+  }
+
+  enum ChangedPart: CaseIterable { case image, config, variable, unrelated }
+
+  @Test(
+    "a cron or event job returns with the service whose change it shares, and does not run for that",
+    arguments: ChangedPart.allCases, [true, false])
+  mutating func jobs(change: ChangedPart, isScheduled: Bool) throws {
+    let name = ServiceName(stack: "shop", service: "tidy")
+    var job = Service(name: name.service, template: TaskTemplate(image: "tidy:1"))
+    job.job = Job(schedule: isScheduled ? try Schedule("@yearly") : nil)
+    if !isScheduled { job.job?.runsAfterOutageOf = ["worker"] }
+    var templates: [TaskTemplate?] = []
+    for version in [1, 2] {
+      let file = stack(version, .rollBack) { stack in
+        let config = SecretID(.config, "settings")
+        stack.secrets = [
+          SecretDefinition(config, version: "v\(version)", content: SecretContent([UInt8(version)]))
+        ]
+        stack.services[0].template.secrets = [SecretMount(config, target: "/settings")]
+        stack.services[0].template.environment = [Setting("MODE", "\(version)")]
+        var changed = job
+        switch change {
+        case .image: changed.template.image = stack.services[0].template.image
+        case .config: changed.template.secrets = stack.services[0].template.secrets
+        case .variable: changed.template.environment = stack.services[0].template.environment
+        case .unrelated: changed.template.image = "tidy:\(version)"
+        }
+        stack.services.insert(changed, at: 0)
+      }
+      scene.accept(.deploy(file))
+      templates.append(scene.state.services[name]?.specification.template)
+      pass(5)
+    }
+    crash(.web)
+    #expect(running == ["1", "1"] && templates[0] != templates[1])
+    #expect(scene.state.services[name]?.specification.template == templates[change == .unrelated ? 1 : 0])
+    #expect(scene.state.jobs[name]?.runs == [])
+  }
+
   @Test("a service that has finished stays under watch, and its crash fails the other")
   mutating func watch() {
     update()

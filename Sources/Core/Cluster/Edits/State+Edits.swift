@@ -177,7 +177,7 @@ extension State {
       deployment != nil || former[name]?.specification.template != services[name]?.specification.template
     workloads.holdDependents(
       among: isDeployed ? [name.service] : [], of: name.stack, after: former, in: deployment)
-    // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.
+    // Below `FeatureLevel.acceptsRollbacks`, only an edit ends the report of an earlier rollback.
     if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
     if services.serviceBlockingChallenges == name,
       let certificate = certificates.declared.first(where: { $0.specification.usesHTTPChallenge })

@@ -270,7 +270,10 @@ extension State {
     }
     service.rollout = rollout
     services[name] = service
-    if case .rollBack = event { tls.retireUnusedCertificates() }
+    if case .rollBack = event {
+      takeBackJobs(sharingChangeWith: name, rejected: revision)
+      tls.retireUnusedCertificates()
+    }
     return .accepted
   }
 }

@@ -25,6 +25,9 @@ public struct Workloads {
       state.begin(service.template, at: log.index, level: log.level)
     } else {
       state.recordRoutes()
+      if log.level >= .acceptsRollbacks, case .rolledBack? = state.rollout?.phase {
+        state.rollout?.phase = .completed
+      }
     }
     services[name] = state
   }

@@ -102,7 +102,8 @@ struct StateEditTests {
     replica.accept(.rollout(shopWeb, revision: good, .completed))
     replica.accept(put("web", version: webVersion))
     let service = replica.state.services[shopWeb]
-    #expect(service?.revision == good && service?.rollout == nil && service?.rollbackTarget == nil)
+    #expect(
+      service?.revision == good && service?.rollout?.phase == .completed && service?.rollbackTarget == nil)
   }
 
   @Test("an edit does not retry the paused rollout of another service")

@@ -202,7 +202,7 @@ extension State {
 }
 
 extension Workloads {
-  fileprivate mutating func takeBack(
+  mutating func takeBack(
     _ name: ServiceName, to number: UInt64, undoing index: UInt64, _ cause: Rollout.Cause
   ) {
     guard var service = services[name], let template = service.template(of: number) else { return }

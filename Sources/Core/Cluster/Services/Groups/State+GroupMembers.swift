@@ -68,7 +68,7 @@ extension ServiceState {
 
 extension TaskTemplate {
   /// The image's name, digest and IDs. One build may have a name for each service.
-  fileprivate var imageIdentities: Set<String> {
+  var imageIdentities: Set<String> {
     let digest = ImageRequest(image, pin: imagePin).digest
     return Set([ImageName(image).canonical] + (digest.map { [$0] } ?? []) + (imagePin?.distinctIDs ?? []))
   }

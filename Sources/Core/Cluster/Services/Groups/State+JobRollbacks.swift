@@ -1,0 +1,48 @@
+// A job has no update that could fail, so it follows the services with which it shares a change.
+
+/// A part of a template that several services can have in common.
+private enum SharedPart: Hashable {
+  case image(String)
+  case secret(SecretID, version: String?)
+  case variable(Setting)
+}
+
+extension TaskTemplate {
+  private var sharedParts: Set<SharedPart> {
+    Set(imageIdentities.map(SharedPart.image))
+      .union((secrets ?? []).map { .secret($0.id, version: $0.version) })
+      .union(environment.map(SharedPart.variable))
+  }
+
+  fileprivate func parts(newSince former: TaskTemplate) -> Set<SharedPart> {
+    sharedParts.subtracting(former.sharedParts)
+  }
+}
+
+extension State {
+  /// Returns the stack's cron and event jobs that got a part of a service's rejected version in the same deploy. Call it
+  /// when the service begins to roll back.
+  mutating func takeBackJobs(sharingChangeWith name: ServiceName, rejected: UInt64) {
+    guard featureLevel >= .rollsJobsBack, let service = services[name],
+      let changes = service.template(of: rejected)?.parts(newSince: service.specification.template)
+    else { return }
+    for (other, job) in services where other.stack == name.stack && job.followsRollbacks {
+      // Docker's client deploys each service in an entry of its own.
+      let isSameDeploy = job.revision == rejected || isInLastDeploy(name) && isInLastDeploy(other)
+      guard isSameDeploy, let former = job.rollbackTarget, former < job.revision,
+        let template = job.template(of: former),
+        !job.specification.template.parts(newSince: template).isDisjoint(with: changes),
+        obstacle(toReturning: other, to: former) == nil
+      else { continue }
+      workloads.takeBack(other, to: former, undoing: rejected, .failure("\(name) was rolled back"))
+    }
+  }
+}
+
+extension ServiceState {
+  /// A job that runs at each deploy may have migrated data, and keeps its version.
+  fileprivate var followsRollbacks: Bool {
+    guard let job = specification.job, updatedService == nil else { return false }
+    return !job.runsOnDeploy
+  }
+}
