@@ -33,8 +33,11 @@ struct PurgeForwarding {
     }
     let requests = hosts.map { headers.request(with: headers.listed, stack: nil, host: $0) }
     guard let name = headers.listed.first?.name, add(requests, of: headers) else { return }
-    for (stack, purger) in state.purgers
-    where requests.contains(where: purger.isConcerned) && !purger.allowsFlush(by: headers.listed) {
+    let concerned = state.purgers.filter { requests.contains(where: $0.1.isConcerned) }
+    if concerned.isEmpty, state.hasOnlyCachesOfStacks {
+      omission = omission ?? Self.reachesNoCache(header: headers.spelling(of: name), hosts: hosts)
+    }
+    for (stack, purger) in concerned where !purger.allowsFlush(by: headers.listed) {
       guard let cache = state.labelledCache(inStack: stack) else { continue }
       omission = omission ?? Self.wouldFlush(cache, header: headers.spelling(of: name))
     }
@@ -75,6 +78,13 @@ struct PurgeForwarding {
     // The decoder replaces invalid UTF-8 with U+FFFD, so the VCL would get another value.
     if request.headers.contains(where: \.value.holdsReplacement) { return "a value is not valid UTF-8" }
     return Purge.request(request).diagnostic
+  }
+
+  private static func reachesNoCache(header: String, hosts: [String?]) -> String {
+    let site = hosts.compactMap(\.self).first.map { String($0.prefix(80)) } ?? "the request's host"
+    return
+      "no cache gets the header \(header), because no x-purger has \(site) in its `sites`; add the site there "
+      + "and name it in the Host header, or send the purge to the stack's x-purger"
   }
 
   private static func wouldFlush(_ cache: ServiceName, header: String) -> String {
@@ -134,6 +144,11 @@ extension HTTPRequestHead {
 }
 
 extension State {
+  /// A node's own cache gets every request of a zone endpoint. Without any cache, no page can stay.
+  fileprivate var hasOnlyCachesOfStacks: Bool {
+    !caches.isEmpty && caches.values.allSatisfy { $0.task != nil }
+  }
+
   fileprivate func labelledCache(inStack stack: String) -> ServiceName? {
     services.keys.first { $0.stack == stack && services[$0]?.specification.cachePort != nil }
   }

@@ -75,6 +75,30 @@ struct PurgeHeaderTests {
   }
 
   @Test(
+    "a listed header fails if there are caches, and none of them gets it",
+    arguments: [("blog", false, 200), ("shop", false, 422), (nil, false, 422), (nil, true, 200)]
+      as [(String?, Bool, Int)])
+  func noCacheGetsIt(purgerSite: String?, nodeHasCache: Bool, status: Int) async throws {
+    manager.registerNodes()
+    for var node in await manager.view().state.nodes.values.map(\.description) where !nodeHasCache {
+      node.cache = nil
+      manager.decide(.register(node))
+    }
+    if let purgerSite {
+      try manager.deployPurger(sites: [purgerSite], headers: nil, isLabelled: false)
+    } else {
+      let labels = [Setting(Service.cacheLabel, "true")]
+      let varnish = Service(name: "varnish", template: TaskTemplate(image: "v"), labels: labels)
+      manager.decide(.deploy(Stack(name: "site", services: [varnish])))
+    }
+    await manager.place(ServiceName(stack: "site", service: "varnish"))
+    let answer = try await purge("X-Purge-Method: regex")
+    #expect(answer.hasPrefix("HTTP/1.1 \(status) "), "\(answer)")
+    #expect(answer.contains("no x-purger has blog in its `sites`") == (status == 422))
+    #expect(manager.purgeCalls.first?.first == Self.address)
+  }
+
+  @Test(
     "the answer to another method of purging names what to send instead", arguments: ["BAN", "PURGEKEYS"])
   func methods(method: String) async throws {
     try await Endpoint.withEndpoint(manager) { port, _ async throws in
