@@ -90,12 +90,12 @@ package actor HTTPCache {
     noteBareAddresses(in: plan)
     let (done, refused) = try await send(plan.requests + plan.forwarded, after: carriedThrough)
     let refusal = refused.first.map { "Varnish refused PURGE \($0.path.prefix(80))" }
-    let lostKeys = try await loss(ofKeys: plan.keys, after: done)
-    let gap = plan.inexpressible.map { "HTTP PURGE cannot express \($0)" } ?? lostKeys
+    let byKey = try await purge(plan.keys, besides: done)
+    let gap = plan.inexpressible.map { "HTTP PURGE cannot express \($0)" } ?? byKey.loss
     let flush = gap == nil && refusal == nil ? nil : try await flush()
     let isFlushed = flush != nil
     if isFlushed { lostAfter = nil }
-    scheduleRepeats(of: flush.map { [$0] } ?? done, after: carriedThrough)
+    scheduleRepeats(of: flush.map { [$0] } ?? done + byKey.done, after: carriedThrough)
     switch step {
     case .purge(_, let through), .flush(let through): carriedThrough = max(carriedThrough, through)
     }
@@ -180,31 +180,64 @@ package actor HTTPCache {
     }
   }
 
-  /// Why some of the keys may not have been purged by the accepted requests; nil if all were.
-  private func loss(ofKeys keys: Set<Purge>, after done: [PurgeRequest]) async throws(VarnishError) -> String?
-  {
-    guard !keys.isEmpty else { return nil }
+  // MARK: Keys
+
+  /// Purges the keys that the accepted requests have not purged, as far as the VCL has rules for keys.
+  ///
+  /// - Returns: the further requests that Varnish has accepted, and why a key may not have been purged.
+  private func purge(_ keys: Set<Purge>, besides done: [PurgeRequest]) async throws(VarnishError) -> (
+    done: [PurgeRequest], loss: String?
+  ) {
+    guard !keys.isEmpty else { return ([], nil) }
     var left = keys
-    var reason = "HTTP PURGE cannot express a purge by key"
+    var unread = "xkey or /@@purgebyid/"
     for request in done {
       for header in request.headers where header.namesKeys {
-        if try await readsKeys(in: header.name, on: request.host) {
+        if try await has(.header(header.name), on: request.host) {
           left.subtract(PurgeHeaders.keys(in: header).map { Purge.key(name: $0.name, soft: $0.isSoft) })
         } else {
-          reason =
-            "the VCL gives no sign that it reads \(header.name): answer such a PURGE with a reason of its own"
+          unread = header.name
         }
       }
     }
-    return left.isEmpty ? nil : reason
+    guard let requests = try await requests(forKeys: left) else {
+      return (
+        [], "the VCL gives no sign that it reads \(unread): answer such a PURGE with a reason of its own"
+      )
+    }
+    let accepted = try await send(requests, after: carriedThrough).done
+    return (accepted, accepted.count == requests.count ? nil : "Varnish refused a PURGE by key")
   }
 
-  private func readsKeys(in header: String, on host: String) async throws(VarnishError) -> Bool {
+  /// Nil if a site has no rule for one of the keys.
+  private func requests(forKeys keys: Set<Purge>) async throws(VarnishError) -> [PurgeRequest]? {
+    var requests: [PurgeRequest] = []
+    for case .key(let key, let isSoft) in keys {
+      for host in hosts {
+        let own = try await rules(forSoftKey: isSoft, on: host).compactMap {
+          $0.request(for: key, host: host)
+        }
+        guard !own.isEmpty else { return nil }
+        requests += own
+      }
+    }
+    return requests
+  }
+
+  /// A VCL without a rule for soft keys removes their pages at once.
+  private func rules(forSoftKey isSoft: Bool, on host: String) async throws(VarnishError) -> [KeyRule] {
+    if isSoft, try await has(.soft, on: host) { return [.soft] }
+    var found: [KeyRule] = []
+    for rule in KeyRule.hard where try await has(rule, on: host) { found.append(rule) }
+    return found
+  }
+
+  private func has(_ rule: KeyRule, on host: String) async throws(VarnishError) -> Bool {
     guard let site = probed[host] else { return false }
-    if let known = site.readsKeys[header] { return known }
-    let isRead = try await site.probeKeys(in: header, with: client)
-    probed[host]?.readsKeys[header] = isRead
-    return isRead
+    if let known = site.keyRules[rule] { return known }
+    let isFound = try await site.probe(rule, with: client)
+    probed[host]?.keyRules[rule] = isFound
+    return isFound
   }
 
   // MARK: Requests

@@ -5,7 +5,7 @@ struct HTTPPurgePlan {
   private(set) var requests: [PurgeRequest] = []
   /// The requests with headers for the site's VCL.
   private(set) var forwarded: [PurgeRequest] = []
-  /// The purges by key that only a header of those requests can carry out.
+  /// The purges by key that need a `KeyRule`. A header of those requests may carry them out.
   private(set) var keys = Set<Purge>()
   /// The part of the step that no `PURGE` of an address expresses, such as "a ban"; nil if there is none.
   private(set) var inexpressible: String?

@@ -14,8 +14,8 @@ struct HTTPSite: Sendable {
   let acceptance: Acceptance
   /// The schemes with which the VCL accepts a purge too. It may cache a page for each.
   private(set) var schemes: [String] = []
-  /// Whether the VCL reads a header with keys, by the header's name; missing until it was needed.
-  var readsKeys: [String: Bool] = [:]
+  /// Whether the VCL has a rule for keys; missing until it was needed.
+  var keyRules: [KeyRule: Bool] = [:]
 
   private static let probePath = "/.tercet/probe"
 
@@ -34,12 +34,19 @@ struct HTTPSite: Sendable {
     acceptance = status == 400 ? .withHeaders : .refused(status: status)
   }
 
-  /// Whether the VCL reads a header with keys. A VCL without such a rule purges the URL and answers 200 too, so only
+  /// Whether the VCL has a rule for keys. A VCL without such a rule purges the URL and answers 200 too, so only
   /// another status or reason phrase is evidence, such as "Invalidated 0 objects" in the example of vmod xkey.
-  func probeKeys(in header: String, with client: HTTPPurgeClient) async throws(VarnishError) -> Bool {
+  func probe(_ rule: KeyRule, with client: HTTPPurgeClient) async throws(VarnishError) -> Bool {
     var probe = PurgeRequest(host: host, path: Self.probePath)
     let bare = try await client.answer(to: probe)
-    probe.headers = [Setting(header, "tercet-probe")]
+    switch rule {
+    case .header(let name): probe.headers = [Setting(name, "tercet-probe")]
+    case .purgeByID:
+      // The answer is no evidence if it changes with any path, as when the reason repeats the URL.
+      probe.path = "/@@tercet/tercet-probe"
+      guard try await client.answer(to: probe) == bare else { return false }
+      probe.path = "/@@purgebyid/tercet-probe"
+    }
     let tagged = try await client.answer(to: probe)
     return SiteAnswer.isPurged(tagged.status) && tagged != bare
   }

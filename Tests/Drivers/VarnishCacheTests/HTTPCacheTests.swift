@@ -100,10 +100,12 @@ struct HTTPCacheTests {
   func gaps() async throws {
     try await Self.withSite(Self.rules()) { site in
       let long = "/" + String(repeating: "x", count: 6_000)
+      let noKeyRule =
+        "the VCL gives no sign that it reads xkey or /@@purgebyid/: answer such a PURGE with a reason of its own"
       let cases: [(Purge, VarnishError)] = [
         (.everything, .mayBeStale("HTTP PURGE cannot express a flush")),
         (.ban(expression: "req.url ~ ^/a"), .mayBeStale("HTTP PURGE cannot express a ban")),
-        (.key(name: "k", soft: false), .mayBeStale("HTTP PURGE cannot express a purge by key")),
+        (.key(name: "k", soft: false), .mayBeStale(noKeyRule)),
         (Self.page("/refused"), .urlRefused("Varnish refused PURGE /refused")),
         (Self.page(long), .urlRefused("Varnish refused PURGE \(long.prefix(80))")),
       ]

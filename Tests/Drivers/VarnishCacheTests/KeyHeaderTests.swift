@@ -7,7 +7,7 @@ import Testing
 import VarnishCache
 
 @Suite(
-  "Keys that a stack's purger passes on", .serialized, .timeLimit(.minutes(3)), .needs("Varnish"),
+  "Keys for a cache behind a purger", .serialized, .timeLimit(.minutes(3)), .needs("Varnish"),
   .timed(.servers))
 struct KeyHeaderTests {
   /// The example of vmod xkey.
@@ -16,6 +16,15 @@ struct KeyHeaderTests {
     sub vcl_recv {
       if (req.method == "PURGE" && req.http.xkey) {
         return (synth(200, "Invalidated " + xkey.purge(req.http.xkey) + " objects"));
+      }
+    }
+    """
+  /// The rule of collective.purgebyid, for the tags of these tests.
+  private static let idRule = """
+    sub vcl_recv {
+      if (req.method == "PURGE" && req.url ~ "^/@@purgebyid/") {
+        ban("obj.http.xkey ~ " + regsub(req.url, "^/@@purgebyid/", ""));
+        return (synth(200, "Ban added"));
       }
     }
     """
@@ -74,6 +83,30 @@ struct KeyHeaderTests {
         try await cache.carryOut(.purge(Self.purges, through: 1))
       }
       #expect(String(describing: error).contains("no sign that it reads xkey"))
+    }
+  }
+
+  @Test(
+    "a key from a command or a zone endpoint reaches the VCL's rule, and needs no flush",
+    arguments: [keyRule, idRule], [false, true])
+  func bareKey(rule: String, isSoft: Bool) async throws {
+    try await Self.withCache(rule + Self.urlRule) { cache, varnish in
+      let keys = ["front", "news"].map { Purge.key(name: $0, soft: isSoft) }
+      try await cache.carryOut(.purge(keys, through: 1))
+      #expect(try await Self.editions(in: varnish) == ["2", "1"])
+    }
+  }
+
+  @Test(
+    "such a key flushes the cache if no rule is known to take it",
+    arguments: [
+      ("", "news"), (idRule, "n.*"),
+      (#"sub vcl_recv { if (req.method == "PURGE") { return (synth(200, "Purged " + req.url)); } }"#, "news"),
+    ])
+  func bareKeyWithoutRule(rule: String, key: String) async throws {
+    try await Self.withCache(Self.flushRule + rule + Self.urlRule) { cache, varnish in
+      try await cache.carryOut(.purge([.key(name: key, soft: false)], through: 1))
+      #expect(try await Self.editions(in: varnish) == ["2", "2"])
     }
   }
 

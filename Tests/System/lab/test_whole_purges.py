@@ -83,6 +83,18 @@ def test_header_without_a_list(application):
     remove(application)
 
 
+def test_key_from_elsewhere():
+    """The VCL has no flush rule, and gets the keys of a command and of a zone endpoint."""
+    deploy_cache("keyed", TAGS + XKEY)
+    post, tagged, other = (edition_in("keyed", each) for each in ("/post", "/tagged", "/other"))
+    lab.tercet("purge", "--key", "post")
+    assert edition_in("keyed") != post
+    lab.run("exec", "a", "curl", "-fsS", "-m", "5", "-X", "PURGE", "-H", "xkey: tagged", f"{lab.address('a')}:7480/")
+    within(10, "the tagged page is gone", lambda: edition_in("keyed", "/tagged") != tagged)
+    assert edition_in("keyed", "/other") == other
+    remove("keyed")
+
+
 def test_key_that_the_rules_ignore():
     """The VCL answers 200 and purges only the URL, so the cache is flushed."""
     deploy_cache("untagged", TAGS)
