@@ -16,6 +16,15 @@ package actor HTTPCache {
     var after: Index
   }
 
+  /// The requests of one call of `send`, by Varnish's answer.
+  private struct Sent {
+    var done: [PurgeRequest]
+    /// The addresses of its sites that it refuses while it accepts others.
+    var refused: [PurgeRequest]
+    /// The addresses in `done` that have purged nothing, because the VCL expects headers.
+    var lackingHeaders: [PurgeRequest]
+  }
+
   /// Beyond this, new purges wait in the log, which folds and bounds them.
   private static let maximumWaitingBytes = 32 << 20
 
@@ -87,15 +96,17 @@ package actor HTTPCache {
     guard waitingBytes < Self.maximumWaitingBytes else { throw .tooManyRepeats }
     try await probe(refusing.count == hosts.count ? hosts : hosts.filter { probed[$0] == nil })
     let plan = HTTPPurgePlan(step, hosts: hosts)
-    noteBareAddresses(in: plan)
-    let (done, refused) = try await send(plan.requests + plan.forwarded, after: carriedThrough)
+    let sent = try await send(plan.requests + plan.forwarded, after: carriedThrough)
+    let unpurged = sent.lackingHeaders.filter { !plan.isAccompanied($0) }
+    // An address without a host may be any stack's, so it is only noted.
+    let refused = sent.refused + unpurged.filter(plan.namesHost)
     let refusal = refused.first.map { "Varnish refused PURGE \($0.path.prefix(80))" }
-    let byKey = try await purge(plan.keys, besides: done)
+    let byKey = try await purge(plan.keys, besides: sent.done)
     let gap = plan.inexpressible.map { "HTTP PURGE cannot express \($0)" } ?? byKey.loss
     let flush = gap == nil && refusal == nil ? nil : try await flush()
     let isFlushed = flush != nil
-    if isFlushed { lostAfter = nil }
-    scheduleRepeats(of: flush.map { [$0] } ?? done + byKey.done, after: carriedThrough)
+    if isFlushed { lostAfter = nil } else { note(unpurged) }
+    scheduleRepeats(of: flush.map { [$0] } ?? sent.done + byKey.done, after: carriedThrough)
     switch step {
     case .purge(_, let through), .flush(let through): carriedThrough = max(carriedThrough, through)
     }
@@ -169,12 +180,8 @@ package actor HTTPCache {
     if refusing.count == hosts.count, let refusal = refusing[0].refusal(at: client.endpoint) { throw refusal }
   }
 
-  /// The purge of an address that accompanies a request with headers is not expected to do anything on such a site.
-  private func noteBareAddresses(in plan: HTTPPurgePlan) {
-    for host in hosts where probed[host]?.acceptance == .withHeaders {
-      guard plan.requests.contains(where: { $0.host == host }),
-        !plan.forwarded.contains(where: { $0.host == host })
-      else { continue }
+  private func note(_ unpurged: [PurgeRequest]) {
+    for host in Set(unpurged.map(\.host)) {
       findings.note(
         "the VCL answers 400 to a PURGE of a URL on \(host), so that page stays; add a rule for it")
     }
@@ -242,15 +249,10 @@ package actor HTTPCache {
 
   // MARK: Requests
 
-  /// Returns the requests that Varnish has accepted, and the addresses of its sites that it refuses while it accepts
-  /// others.
-  ///
   /// - Parameter after: the index up to which the cache is settled without these requests.
   /// - Throws: when Varnish is unreachable or refuses every `PURGE`.
   private func send(_ all: [PurgeRequest], after: Index, isRepeat: Bool = false) async throws(VarnishError)
-    -> (
-      done: [PurgeRequest], refused: [PurgeRequest]
-    )
+    -> Sent
   {
     if !all.isEmpty { needsFullProbe = true }
     // A site may pass its probe while the answers are awaited.
@@ -281,7 +283,8 @@ package actor HTTPCache {
     if isRepeat || done.count <= Self.largeStep {
       _ = try await client.answers(to: done.flatMap(otherSchemes))
     }
-    return (done, refused)
+    let lacking = answers.filter { lacksHeaders($0.request, status: $0.status) }.map(\.request)
+    return Sent(done: done, refused: refused, lackingHeaders: lacking)
   }
 
   /// Nil for a host that is none of the cache's sites.
@@ -291,8 +294,12 @@ package actor HTTPCache {
 
   /// Whether the probe of the request's site does not explain the answer.
   private func isOdd(_ status: Int, for request: PurgeRequest) -> Bool {
-    guard !SiteAnswer.isPurged(status), let site = site(of: request) else { return false }
-    return !(status == 400 && request.headers.isEmpty && site.acceptance == .withHeaders)
+    !SiteAnswer.isPurged(status) && site(of: request) != nil && !lacksHeaders(request, status: status)
+  }
+
+  /// On a site that accepts its probe, a 400 means instead that Varnish cannot parse the URL, and has no page for it.
+  private func lacksHeaders(_ request: PurgeRequest, status: Int) -> Bool {
+    status == 400 && request.headers.isEmpty && site(of: request)?.acceptance == .withHeaders
   }
 
   private func otherSchemes(of request: PurgeRequest) -> [PurgeRequest] {

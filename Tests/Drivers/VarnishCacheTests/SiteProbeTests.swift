@@ -96,6 +96,35 @@ struct SiteProbeTests {
     await stub.stop()
   }
 
+  @Test("a URL of its own site that such a VCL answers with 400 is refused")
+  func bareAddress() async throws {
+    let stub = try await StubPurges.start { .status($0.contains("x-tags:") ? 200 : 400) }
+    let cache = Self.cache(port: stub.endpoint.port, sites: ["one"])
+    let page = Purge.address(host: "one", path: "/page")
+    let tags = Purge.request(ForwardedPurge(host: "one", path: "/", headers: [Setting("x-tags", "7")]))
+    try await cache.carryOut(.purge([.address(host: "foreign", path: "/page")], through: 1))
+    #expect(await cache.observe().findings == [])
+    try await cache.carryOut(.purge([.address(host: nil, path: "/page")], through: 2))
+    #expect(await cache.observe().findings.map { $0.contains("400 to a PURGE of a URL on one") } == [true])
+    for purges in [[page], [.address(host: "one", path: "/"), tags, page]] {
+      await #expect(throws: VarnishError.urlRefused("Varnish refused PURGE /page")) {
+        try await cache.carryOut(.purge(purges, through: 3))
+      }
+    }
+    await cache.close()
+    await stub.stop()
+  }
+
+  @Test("a URL that only Varnish's parser answers with 400 has no page, and is not refused")
+  func unparsedAddress() async throws {
+    let stub = try await StubPurges.start { .status($0.contains("/odd") ? 400 : 200) }
+    let cache = Self.cache(port: stub.endpoint.port, sites: ["one"])
+    try await cache.carryOut(.purge([.address(host: "one", path: "/odd")], through: 1))
+    #expect(await cache.observe().findings == [])
+    await cache.close()
+    await stub.stop()
+  }
+
   @Test("a labelled cache is tested without a purge, and again when its VCL changes", .needs("Varnish"))
   func labelledCache() async throws {
     try await Varnish.run { varnish, origin in
