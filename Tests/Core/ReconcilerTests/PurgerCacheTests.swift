@@ -150,6 +150,23 @@ struct PurgerCacheTests {
     #expect(site.problems.contains { $0.contains("has left out a purge from a zone endpoint") } == !isOwn)
   }
 
+  @Test("a key that is left out does not hide a refused URL in the same step")
+  func refusalBesideOmission() throws {
+    var site = try Site()
+    site.finish()
+    site.subject.submit(.deploy(Stack(name: "other")), token: 20)
+    let before = site.reported
+    let purges = [Purge.key(name: "k", soft: false), Self.page]
+    site.subject.step(.purge([.init(token: 100, origin: "door/a", purges: purges)]))
+    let index = site.subject.manager.state.purges.last
+    #expect(site.finish(.partial("no flush")) == .purge(purges, through: index))
+    #expect(site.reported == before)
+    #expect(site.finish(.refused("refused /")) == .purge([Self.page], through: index))
+    #expect(site.gap == CacheGap(missedThrough: index, sentThrough: index, needsReplacement: false))
+    let later = site.commit(purges[0], from: "door/a")
+    #expect(site.finish() == .purge([purges[0]], through: later))
+  }
+
   @Test(
     "another stack's keys and bans do not reach the cache",
     arguments: [

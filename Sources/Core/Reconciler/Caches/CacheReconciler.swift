@@ -29,6 +29,8 @@ struct CacheMemory: Hashable, Sendable {
   var gap: Gap?
   /// The last ban or key that was left out, because it may be another stack's.
   var omission: Omission?
+  /// The step up to this index is sent again without the bans and keys that were left out; 0 if there was none.
+  var omittedThrough: Index = 0
 
   /// Whether the cache answered at its last observation. A cache that has not been observed yet counts as unreachable:
   /// its position stays, so it gets its purges once it answers.
@@ -191,7 +193,11 @@ package struct CacheReconciler: Sendable {
     guard usesHTTP else {
       return .purge(state.purges(batches.flatMap(\.purges), for: cache).folded, through: last.index)
     }
-    let work = PurgerWork(batches, for: cache, in: state)
+    let repeated = batches.prefix { $0.index <= memory.omittedThrough }
+    let work = PurgerWork(repeated.isEmpty ? batches : repeated, for: cache, in: state)
+    if work.flush == .optional, !repeated.isEmpty {
+      return .purge(work.purges.filter(\.hasAddress).folded, through: work.through)
+    }
     memory.isFlushOptional = work.flush == .optional
     return .purge(work.purges.folded, through: work.through)
   }
@@ -222,19 +228,30 @@ package struct CacheReconciler: Sendable {
   mutating func noteGap(in action: CacheAction, _ reason: FailureText, isRefusal: Bool, at now: Instant) {
     attempts.forgetFailures(of: .cache(action.cache))
     guard let memory = cacheMemories[action.cache] else { return }
+    guard isRefusal || !memory.isFlushOptional else { return noteOmission(in: action, reason, at: now) }
     didFinish(action)
     cacheMemories.update(action.cache) { new in
-      guard isRefusal || !memory.isFlushOptional else {
-        new.gap = memory.gap
-        new.omission = CacheMemory.Omission(reason: reason, shownUntil: now + Self.omissionShownFor)
-        return
-      }
       var gap =
         memory.gap
         ?? CacheMemory.Gap(after: memory.position ?? 0, through: 0, reason: reason)
       gap.through = new.position ?? 0
       if !isRefusal { gap.lacksFlush = true }
       new.gap = gap
+    }
+  }
+
+  /// A result has only one reason, so an omission could hide a refused URL. The step's URLs are therefore sent again.
+  private mutating func noteOmission(in action: CacheAction, _ reason: FailureText, at now: Instant) {
+    guard case .purge(let purges, let through) = action.step else {
+      preconditionFailure("only the flush in place of a ban or a key is optional")
+    }
+    cacheMemories.update(action.cache) { memory in
+      memory.omission = CacheMemory.Omission(reason: reason, shownUntil: now + Self.omissionShownFor)
+      if purges.contains(where: \.hasAddress) {
+        memory.omittedThrough = through
+      } else {
+        memory.didBring(through)
+      }
     }
   }
 
@@ -284,6 +301,7 @@ package struct CacheReconciler: Sendable {
         if memory.usesHTTP {
           memory.position = nil
           memory.broughtThrough = 0
+          memory.omittedThrough = 0
         } else {
           memory.mustForget = true
         }
@@ -340,6 +358,15 @@ package struct CacheReconciler: Sendable {
       var endpoint = CacheEndpoint(cache: cache.name, host: address, port: port, sites: purger?.sites)
       if purger == nil { endpoint.purgerSites = state.purger(of: cache)?.sites ?? [] }
       return endpoint
+    }
+  }
+}
+
+extension Purge {
+  fileprivate var hasAddress: Bool {
+    switch self {
+    case .address, .request: true
+    case .ban, .key, .flush: false
     }
   }
 }
