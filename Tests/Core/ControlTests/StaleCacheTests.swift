@@ -57,6 +57,18 @@ struct StaleCacheTests {
     #expect(try finishTakeover() == [task.id])
   }
 
+  @Test("a cache that has lost purges is replaced although its position is the newest")
+  mutating func lostPurges() throws {
+    let task = scene.cacheTasks[0]
+    let index = scene.state.appliedIndex
+    scene.taskCaches.update(task.containerName) {
+      $0.gap = CacheGap(missedThrough: index, sentThrough: index, needsReplacement: true)
+    }
+    #expect(scene.act().added.count == 1)
+    #expect(scene.act(after: .seconds(1)).removed == [])
+    #expect(try finishTakeover() == [task.id])
+  }
+
   @Test("a refused URL replaces no task")
   mutating func refusedURL() {
     missFlush(scene.cacheTasks, needsReplacement: false)

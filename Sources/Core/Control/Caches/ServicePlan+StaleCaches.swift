@@ -123,9 +123,10 @@ extension ServicePlan {
   }
 
   /// Whether a task's cache lacks a purge from before its successor was placed. A restarted manager needs a moment to
-  /// find a gap again, so this asks for the position.
+  /// find a gap again, so this asks for the position too. The position does not show purges that a driver has lost.
   func isStaleCache(_ original: Place.Entry, before newest: Place.Entry) -> Bool {
     guard let cache = httpCache(of: original) else { return false }
+    if needsReplacement(original) { return true }
     let position = max(cache.position, input.report(of: cache)?.position ?? 0)
     return cache.isNew || position < min(input.state.purges.last, newest.task.id.placedAt)
   }
