@@ -95,6 +95,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case cachesMoved
   /// The cache is the next of its stack to be flushed after an update.
   case flushIsNext(cache: String)
+  /// A backend is down while the cache awaits that flush.
+  case flushIsHeld(cache: String)
   /// The stale cache's task is not being replaced, while so many tasks of its service are stale.
   case cacheKept(TaskID, stale: Int, patience: Duration)
   case toleranceLeased(replacedAt: UInt64)

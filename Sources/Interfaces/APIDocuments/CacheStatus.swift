@@ -27,6 +27,8 @@ public struct CacheStatus: Hashable, Codable, Sendable {
   public var sites: [String]?
   /// The entry that began an update after which it has yet to be flushed; missing if there is none.
   public var pendingUpdate: UInt64?
+  /// Why the leader does not begin that flush, as the status shows it; missing unless the flush is held.
+  public var heldFlush: String?
   /// Missing unless `position` stays before a purge that the cache could not carry out.
   public var gap: Gap?
   /// The problem that keeps it from catching up, as the status shows it; missing if there is none.

@@ -40,6 +40,26 @@ struct UpdateFlushTests {
     #expect(flushes(cachesFollow: false) == [caches[1]])
   }
 
+  @Test("while a backend is down, another service's update flushes nothing, and the caches are reported")
+  mutating func backendDown() {
+    func stack(worker image: String) -> Intent {
+      let worker = Service(
+        name: "worker", template: TaskTemplate(image: image), update: UpdatePolicy(monitor: .seconds(1)))
+      return .deploy(Scene.cachedStack(isLabelled: true) { $0.services.append(worker) })
+    }
+    scene.accept(stack(worker: "worker:1"))
+    #expect(flushes() == [])
+    scene.phases[scene.task(1).id] = .starting
+    scene.accept(stack(worker: "worker:2"))
+    #expect(flushes() + flushes() + flushes() == [])
+    let stale = scene.controllers.problems.filter { $0.code == .cacheStale }
+    #expect(stale.map(\.subject) == caches)
+    #expect(stale.allSatisfy { $0.message.encoded.contains("until service shop/web serves again") })
+    scene.serveAll()
+    #expect(flushes() == caches)
+    #expect(scene.controllers.problems == [])
+  }
+
   @Test("the services of one deploy share one flush, which spares other stacks' and the nodes' caches")
   mutating func once() {
     var node = scene.state.nodes.values[0].description

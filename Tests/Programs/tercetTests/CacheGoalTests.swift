@@ -1,5 +1,8 @@
 import APIDocuments
 import Cluster
+import FakeManager
+import Manager
+import ServerSupport
 import Testing
 
 @testable import tercet
@@ -70,5 +73,44 @@ struct CacheGoalTests {
     changed.caches[0].reachable = false
     #expect(goal.progress(in: changed) == .done)
     #expect(goal.warnings(in: changed).count == 1)
+  }
+
+  @Test("a held flush halts a deploy, unless the deploy waits for its database anyway")
+  func heldFlush() async {
+    let manager = FakeManager()
+    manager.registerNodes()
+    manager.decide(.deploy(FakeManager.webStack()))
+    await manager.place(ServiceName(stack: "shop", service: "web"))
+    await manager.reportTasks(.serving)
+    manager.decide(.deploy(FakeManager.databaseStack()))
+    var report = ViewReader(await manager.view()).progress(ofStack: nil)
+    report.caches = Self.report { $0.gap = nil }.caches
+    report.caches[0].pendingUpdate = 8
+    let services = ServicesGoal(index: 8, names: ["shop/web"])
+    #expect(DeployGoal(services: services, databases: []).progress(in: report) == .moving)
+    report.caches[0].heldFlush = "held"
+    #expect(DeployGoal(services: services, databases: []).progress(in: report) == .halted("held"))
+    #expect(DeployGoal(services: services, databases: ["plone"]).progress(in: report) == .moving)
+  }
+
+  @Test("the leader's note on a cache holds its flush, and a node's report of a refused URL does not")
+  func heldFlushInStatus() async throws {
+    let manager = FakeManager()
+    manager.registerNodes()
+    let labels = [Setting(Service.cacheLabel, "true")]
+    let varnish = Service(name: "varnish", template: TaskTemplate(image: "v"), labels: labels)
+    for image in ["web:1", "web:2"] {
+      let web = Service(name: "web", template: TaskTemplate(image: image), mode: .replicated(0))
+      manager.decide(.deploy(Stack(name: "shop", services: [varnish, web])))
+      if image == "web:1" { await manager.place(ServiceName(stack: "shop", service: "varnish")) }
+    }
+    let cache = try #require(await manager.view().state.caches.values.first { $0.awaitsFlush })
+    for node in [nil, cache.node] {
+      manager.updateReport(of: "c") {
+        $0.problems = [Problem(.cacheStale, "held", subject: cache.name, node: node)]
+      }
+      let status = ViewReader(await manager.view()).caches.first { $0.name == cache.name }
+      #expect(status?.heldFlush == (node == nil ? nil : "held"))
+    }
   }
 }

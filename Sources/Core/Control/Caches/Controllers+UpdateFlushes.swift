@@ -10,13 +10,29 @@ extension Controllers {
   mutating func decideUpdateFlushes(_ input: ControllerInput, _ pass: inout ControllerPass) {
     var decided: [String] = []
     for cache in input.state.caches.values where cache.awaitsFlush {
-      guard let stack = input.state.stack(of: cache), !decided.contains(stack) else { continue }
+      guard let service = cache.task.flatMap({ input.state.tasks[$0]?.service }) else { continue }
+      if let backend = input.backendThatIsDown(behind: service) {
+        noteHeldFlush(of: cache, backend: backend, &pass)
+        continue
+      }
+      let stack = service.stack
+      guard !decided.contains(stack) else { continue }
       decided.append(stack)
       let mustWait = isFlushing(stack, input) || hasFormerContainers(stack, input)
       if !mustWait || timers.hasHeld(.flushIsNext(cache: cache.name), for: Self.longestFlushWait, &pass) {
         pass.propose(.flushCache(cache.name))
       }
     }
+  }
+
+  private mutating func noteHeldFlush(of cache: Cache, backend: String, _ pass: inout ControllerPass) {
+    guard timers.hasHeld(.flushIsHeld(cache: cache.name), for: ControllerInput.backendPatience, &pass) else {
+      return
+    }
+    let text =
+      "cache \(cache.name) may serve pages from before an update: it is not flushed until \(backend) serves again; "
+      + "see `tercet status`"
+    pass.note(.cacheStale, FailureText(text), subject: cache.name, node: cache.node)
   }
 
   /// A cache that cannot be flushed does not count: `replaceStaleCaches` keeps its own order.

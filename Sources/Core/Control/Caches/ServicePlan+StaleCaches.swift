@@ -21,8 +21,9 @@ extension ServicePlan {
       case .busy: .seconds(120)
       case .paused: .seconds(600)
       case .noOverlap: .zero
-      // One late report makes a backend look down, or a node full.
-      case .noRoom, .backendDown: .seconds(3)
+      // One late report makes a node look full.
+      case .noRoom: .seconds(3)
+      case .backendDown: ControllerInput.backendPatience
       }
     }
 
@@ -82,7 +83,7 @@ extension ServicePlan {
     // An update and a move replace the task anyway.
     guard !service.isUpdating, mayStay(entry), place.tasks.count == 1 else { return .busy }
     guard mayRunBesideFailedTask, mayStartAgain(task) else { return .noOverlap }
-    if let backend = backendThatIsDown { return .backendDown(backend) }
+    if let backend = input.backendThatIsDown(behind: name) { return .backendDown(backend) }
     guard isQuiet, contribution(of: entry) == .serves, !isTakeoverUnderWay else { return .busy }
     if let end = replacements.pauseEnd(of: place, in: name, at: input.now) {
       pass.wait(until: end)
@@ -102,24 +103,6 @@ extension ServicePlan {
     places.contains { place in
       place.tasks.contains(where: \.isStarting) || place.tasks.count(where: \.standing.holds) > 1
     }
-  }
-
-  /// While a backend is down, the stale pages are all that visitors can get. The state does not show a cache's backends,
-  /// so every database and every lasting service of the stack counts as one.
-  private var backendThatIsDown: String? {
-    for (other, backend) in input.state.services where other.stack == name.stack && other != name {
-      guard !backend.isJob, input.state.desiredTasks(of: backend) > 0 else { continue }
-      let serves = input.index.tasks(of: other).contains { task in
-        let standing = input.standing(of: task, in: backend)
-        return task.isDone || standing == .finished || standing.holds && input.phase(of: task) == .serving
-      }
-      if !serves { return "service \(other)" }
-    }
-    for (other, database) in input.state.databases where database.stack == name.stack {
-      let primary = database.primary.flatMap { input.database(other, on: $0) }
-      if primary?.primary == nil { return "database \(other)" }
-    }
-    return nil
   }
 
   /// Whether a task's cache lacks a purge from before its successor was placed. A restarted manager needs a moment to

@@ -203,7 +203,7 @@ extension Problem {
     case .varnishUnavailable: "Check Varnish and the `varnish` section of tercetd.yaml on \(node)."
     case .cacheBehind: "Watch it catch up in `tercet cache ls`."
     case .cacheStale:
-      "Follow the message to get the cache's task replaced, and add purger-flush.vcl to its VCL."
+      "Follow the message: repair the backend that it names, or get the cache's task replaced."
     case .purgeFailed: "Check the cache's VCL; Tercet retries by itself."
     case .purgeIneffective:
       "Correct the VCL or the client as the message says, then run `tercet cache flush`."

@@ -26,6 +26,7 @@ extension ViewReader {
     status.stack = state.stack(of: cache)
     status.sites = state.purger(of: cache)?.sites
     status.pendingUpdate = pendingUpdate(of: cache, isFlushing: mustForget)
+    if cache.awaitsFlush { status.heldFlush = heldFlush(of: cache) }
     status.gap = report?.gap.map { .init(missedThrough: $0.missedThrough, sentThrough: $0.sentThrough) }
     if missing.count != 0 { status.obstacle = obstacle(of: cache) }
     if case let findings = problems(of: cache, .purgeIneffective), !findings.isEmpty {
@@ -53,6 +54,13 @@ extension ViewReader {
     let reporters = cache.node == leader?.name ? [cache.node] : [cache.node, leader?.name].compactMap { $0 }
     return reporters.flatMap { freshReport(of: $0)?.problems ?? [] }
       .filter { $0.code == code && $0.subject == cache.name }.map(\.message.withoutContainerOutput.encoded)
+  }
+
+  /// The leader's notes name the cache's node. A node's own report of a refused URL names none, and holds no flush.
+  private func heldFlush(of cache: Cache) -> String? {
+    let notes = leader.flatMap { freshReport(of: $0.name) }?.problems ?? []
+    let note = notes.first { $0.code == .cacheStale && $0.subject == cache.name && $0.node != nil }
+    return note?.message.withoutContainerOutput.encoded
   }
 
   private func obstacle(of cache: Cache) -> CacheStatus.Obstacle? {

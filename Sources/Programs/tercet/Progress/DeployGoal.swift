@@ -50,6 +50,9 @@ struct DeployGoal: Goal {
     let commands = commands.map { $0.progress(in: report) }
     if let failure = commands.first(where: { $0 != .done && $0 != .moving }) { return failure }
     let progress = services.progress(in: report)
+    // A flush is held while a database is down, and waits for it for as long as the deploy does.
+    let awaitsDatabase = !areReady(own) && caches.hold(in: report) != nil
+    if awaitsDatabase, progress == .done || progress == caches.hold(in: report) { return .moving }
     guard progress == .done else { return progress }
     if commands.contains(.moving) { return .moving }
     if case let flush = caches.progress(in: report), flush != .done { return flush }

@@ -21,8 +21,15 @@ struct UpdateFlushGoal: Goal {
     guard !reachable.isEmpty else {
       return (report.stacksStoppingCaches ?? []).contains(where: isOwn(stack:)) ? .moving : .done
     }
+    if let hold = hold(in: report) { return hold }
     let progress = reachable.map { [$0].progress(towards: $0.pendingUpdate ?? index) }
     return progress.first { $0 != .moving } ?? .moving
+  }
+
+  /// Nil unless a flush is held. The backend that holds it may be about to serve again, so the goal is only halted.
+  func hold(in report: ProgressReport) -> Progress? {
+    let reasons = pending(in: report).filter(\.reachable).compactMap(\.heldFlush)
+    return reasons.isEmpty ? nil : .halted(reasons.joined(separator: "\n"))
   }
 
   func warnings(in report: ProgressReport) -> [String] {

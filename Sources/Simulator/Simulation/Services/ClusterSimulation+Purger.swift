@@ -22,7 +22,8 @@ extension ClusterSimulation {
     }
     for cache in state.caches.values {
       let awaitsFlush =
-        cache.awaitsFlush || cache.isNew && (cache.outdatedBy != 0 || hasPurger && cache.task != nil)
+        cache.awaitsFlush && !isKeptForVisitors(cache.name)
+        || cache.isNew && (cache.outdatedBy != 0 || hasPurger && cache.task != nil)
       guard awaitsFlush || cache.position < state.purges.last, !mayStayStale(cache.name) else { continue }
       return "cache \(cache.name) is at \(cache.position) of \(state.purges.last)"
         + (awaitsFlush ? ", and not flushed" : "")
@@ -30,10 +31,13 @@ extension ClusterSimulation {
     return nil
   }
 
+  /// Only a cache that cannot be flushed may lack purges.
+  func mayStayStale(_ cache: String) -> Bool { hasPurger && isKeptForVisitors(cache) }
+
   /// Whether the cache is reported as stale, and its pages are all that visitors can get: a service of its stack has no
   /// healthy container.
-  func mayStayStale(_ cache: String) -> Bool {
-    guard hasPurger, let state = newestState,
+  private func isKeptForVisitors(_ cache: String) -> Bool {
+    guard let state = newestState,
       reportedProblems.contains(where: { $0.code == .cacheStale && $0.subject == cache })
     else { return false }
     return state.services.contains { name, service in
