@@ -25,6 +25,8 @@ public struct CacheStatus: Hashable, Codable, Sendable {
   public var stack: String?
   /// The sites of the purger that names it; missing if there is none.
   public var sites: [String]?
+  /// True if it takes only HTTP `PURGE`, and so gets no ban for a host outside `sites`; otherwise missing.
+  public var httpOnly: Bool?
   /// The entry that began an update after which it has yet to be flushed; missing if there is none.
   public var pendingUpdate: UInt64?
   /// Why the leader does not begin that flush, as the status shows it; missing unless the flush is held.

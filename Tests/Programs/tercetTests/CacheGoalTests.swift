@@ -60,6 +60,24 @@ struct CacheGoalTests {
     }
   }
 
+  @Test("a ban fails if every cache skips its host")
+  func bannedHost() {
+    func goal(_ host: String) -> PurgeGoal {
+      PurgeGoal(index: 20, scope: PurgeScope([.ban(expression: "req.http.host == \(host) && req.url ~ ^/")]))
+    }
+    var report = Self.report { $0.httpOnly = true }
+    #expect(goal("Shop.test:8080").progress(in: report) == .done)
+    #expect(goal("shop.test").items(in: report).map(\.text) == ["purged"])
+    #expect(
+      "\(goal("blog.test").progress(in: report))".hasPrefix("failed(\"no cache has got the ban for blog.test")
+    )
+    #expect(
+      goal("blog.test").items(in: report).map(\.text) == ["skipped: its x-purger lists only other sites"])
+    // A cache with the label `tercet.cache` gets every ban, whatever its purger lists.
+    report.caches += Self.report().caches
+    #expect(goal("blog.test").progress(in: report) == .done)
+  }
+
   @Test("an update waits for its own stack's reachable caches")
   func update() {
     let pending = Self.report { $0.pendingUpdate = 8 }

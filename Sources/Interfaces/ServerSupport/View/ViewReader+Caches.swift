@@ -25,6 +25,7 @@ extension ViewReader {
       bans: report?.bans, counts: report?.counts)
     status.stack = state.stack(of: cache)
     status.sites = state.purger(of: cache)?.sites
+    if state.httpPurger(of: cache) != nil { status.httpOnly = true }
     status.pendingUpdate = pendingUpdate(of: cache, isFlushing: mustForget)
     if cache.awaitsFlush { status.heldFlush = heldFlush(of: cache) }
     status.gap = report?.gap.map { .init(missedThrough: $0.missedThrough, sentThrough: $0.sentThrough) }

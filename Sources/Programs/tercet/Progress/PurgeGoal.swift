@@ -21,7 +21,16 @@ struct PurgeGoal: Goal {
       !cache.hasApplied(entries) && (cache.reachable || waitsForAll) && !isSpared(cache)
     }
     guard pending.isEmpty else { return pending.progress(towards: entries.lowerBound) }
-    return (report.stacksStoppingCaches ?? []).contains(where: scope.mayReplaceCaches(of:)) ? .moving : .done
+    if isStoppingCaches(in: report) { return .moving }
+    guard let host = scope.bannedHost(missing: report.caches) else { return .done }
+    return .failed(
+      "no cache has got the ban for \(host), because no x-purger has that host in its `sites`; correct the host, "
+        + "or add it to `sites` and ban again. `tercet cache flush STACK` removes all pages of a stack")
+  }
+
+  /// A replaced task may still serve its old pages.
+  private func isStoppingCaches(in report: ProgressReport) -> Bool {
+    (report.stacksStoppingCaches ?? []).contains(where: scope.mayReplaceCaches(of:))
   }
 
   /// A fault of another site's cache does not fail this purge.
@@ -37,6 +46,7 @@ struct PurgeGoal: Goal {
   }
 
   private func text(for cache: CacheStatus) -> String {
+    if scope.skips(cache) { return "skipped: its x-purger lists only other sites" }
     if cache.hasApplied(entries) { return "purged" }
     guard cache.reachable else { return Self.unreachable }
     if isSpared(cache) { return "skipped: it serves other sites, and has a problem; see `tercet cache ls`" }
@@ -47,41 +57,6 @@ struct PurgeGoal: Goal {
   func behind(in report: ProgressReport) -> [String] {
     report.caches.filter { !$0.hasApplied(entries) && !$0.reachable }.map(\.name)
   }
-}
-
-/// The sites and stacks that purges name.
-struct PurgeScope {
-  private var hosts: Set<String> = []
-  private var stacks: Set<String> = []
-  /// A purge names neither a site nor a stack.
-  private var isUnlimited = false
-  private var hasBanOrKey = false
-
-  init(_ purges: [Purge]) {
-    for purge in purges {
-      if case .flush(let stack) = purge {
-        stacks.insert(stack)
-      } else if let host = purge.site {
-        hosts.insert(host)
-      } else {
-        isUnlimited = true
-      }
-      switch purge {
-      case .ban, .key: hasBanOrKey = true
-      case .address, .request, .flush: break
-      }
-    }
-  }
-
-  /// Whether the cache may hold a page that is purged. Only a purger tells a cache's sites.
-  func concerns(_ cache: CacheStatus) -> Bool {
-    guard !isUnlimited, let stack = cache.stack else { return true }
-    if stacks.contains(stack) { return true }
-    guard let sites = cache.sites else { return !hosts.isEmpty }
-    return sites.contains { hosts.contains(Purge.site(ofHost: $0)) }
-  }
-
-  func mayReplaceCaches(of stack: String) -> Bool { hasBanOrKey || stacks.contains(stack) }
 }
 
 extension CacheStatus {
