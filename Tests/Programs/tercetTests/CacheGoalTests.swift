@@ -1,4 +1,5 @@
 import APIDocuments
+import ArgumentParser
 import Cluster
 import FakeManager
 import Manager
@@ -34,6 +35,26 @@ struct CacheGoalTests {
     #expect(goal.progress(in: replaced) == .moving)
     replaced.stacksStoppingCaches = nil
     #expect(goal.progress(in: replaced) == .done)
+  }
+
+  @Test("a replacement gets a deploy's time, unless --timeout has set a limit")
+  func replacementLimit() throws {
+    let usual = try PurgeWaiting.parse([]).goal(index: 10, of: [.everything])
+    #expect(usual.timeLimit(in: Self.report())?.duration == .seconds(600))
+    var report = Self.report { $0.gap = nil }
+    #expect(usual.timeLimit(in: report) == nil)
+    report.stacksStoppingCaches = ["shop"]
+    #expect(usual.timeLimit(in: report)?.duration == .seconds(600))
+    let limited = try PurgeWaiting.parse(["--timeout", "30s"]).goal(index: 10, of: [.everything])
+    #expect(limited.timeLimit(in: Self.report()) == nil)
+  }
+
+  @Test("a wait ends at the longest limit that it was given")
+  func extendedLimit() async throws {
+    let limit = WaitLimit(TimeLimit(duration: .zero, description: "first"))
+    await limit.extend(to: TimeLimit(duration: .milliseconds(2), description: "longest"))
+    await limit.extend(to: TimeLimit(duration: .milliseconds(1), description: "last"))
+    #expect(try await limit.expiry().description == "longest")
   }
 
   @Test("a later purge is done once the stale cache has carried it out")

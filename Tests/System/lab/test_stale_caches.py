@@ -104,7 +104,7 @@ def test_flush_replaces_the_tasks():
     pages, news, blog = editions("news"), tasks("news"), tasks("blog")
     assert editions("news") == pages
 
-    lab.tercet("cache", "flush", "news", "--yes", "--timeout", "90s")
+    lab.tercet("cache", "flush", "news", "--yes")
     assert editions("news").isdisjoint(pages)
     assert len(tasks("news") - news) == len(tasks("news")) == 2
 
@@ -115,7 +115,7 @@ def test_flush_replaces_the_tasks():
     # The purge of /page is repeated in a moment.
     page, news = editions("blog", "/other"), tasks("news")
     assert set(in_each_cache("news", "-X PURGE -H 'xkey: front' -w '%{http_code}' http://purger/")) == {"200"}
-    lab.tercet("purge", "--ban", "req.http.host == news.example && req.url ~ ^/", "--timeout", "120s")
+    lab.tercet("purge", "--ban", "req.http.host == news.example && req.url ~ ^/")
     assert tasks("news").isdisjoint(news)
     await_caches("blog", 1)
     assert (tasks("blog"), editions("blog", "/other")) == (blog, page)

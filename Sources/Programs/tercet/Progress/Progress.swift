@@ -27,6 +27,8 @@ protocol Goal: Sendable {
   func warnings(in report: ProgressReport) -> [String]
   /// A further goal that depends on others, such as an issuer. The command gives it some time, and succeeds anyway.
   var sequel: (any Goal)? { get }
+  /// A longer limit for the whole wait, if the report shows slow work; nil keeps the limit.
+  func timeLimit(in report: ProgressReport) -> TimeLimit?
   /// The command's last lines.
   func urls(in report: ProgressReport) -> [String]?
 }
@@ -34,6 +36,7 @@ protocol Goal: Sendable {
 extension Goal {
   func startingServices(in report: ProgressReport) -> [ServiceStatus] { [] }
   func warnings(in report: ProgressReport) -> [String] { [] }
+  func timeLimit(in report: ProgressReport) -> TimeLimit? { nil }
   var sequel: (any Goal)? { nil }
   func urls(in report: ProgressReport) -> [String]? { nil }
 }

@@ -13,19 +13,28 @@ struct PurgeGoal: Goal {
   var scope = PurgeScope([.everything])
   /// The first entry of a list that takes several; `index` is then the last.
   var firstIndex: UInt64?
+  /// The limit of the wait once a cache's task is being replaced; nil if the operator has set a limit.
+  var replacementLimit: TimeLimit?
 
   private var entries: ClosedRange<UInt64> { min(firstIndex ?? index, index)...index }
 
   func progress(in report: ProgressReport) -> Progress {
-    let pending = report.caches.filter { cache in
-      !cache.hasApplied(entries) && (cache.reachable || waitsForAll) && !isSpared(cache)
-    }
+    let pending = pending(in: report)
     guard pending.isEmpty else { return pending.progress(towards: entries.lowerBound) }
     if isStoppingCaches(in: report) { return .moving }
     guard let host = scope.bannedHost(missing: report.caches) else { return .done }
     return .failed(
       "no cache has got the ban for \(host), because no x-purger has that host in its `sites`; correct the host, "
         + "or add it to `sites` and ban again. `tercet cache flush STACK` removes all pages of a stack")
+  }
+
+  func timeLimit(in report: ProgressReport) -> TimeLimit? {
+    let isReplacing = pending(in: report).contains { $0.hasMissed(entries.lowerBound) && $0.obstacle == nil }
+    return isReplacing || isStoppingCaches(in: report) ? replacementLimit : nil
+  }
+
+  private func pending(in report: ProgressReport) -> [CacheStatus] {
+    report.caches.filter { !$0.hasApplied(entries) && ($0.reachable || waitsForAll) && !isSpared($0) }
   }
 
   /// A replaced task may still serve its old pages.

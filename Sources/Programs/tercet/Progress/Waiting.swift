@@ -1,6 +1,5 @@
 import APIClient
 import APIDocuments
-import Support
 
 /// Waits for a goal and shows its progress.
 struct Waiting {
@@ -32,20 +31,22 @@ struct Waiting {
   /// - Throws: `CommandFailure` after a timeout, a rollback or a failure.
   func ending(of goal: some Goal) async throws -> Ending {
     let stall = StallDetector()
-    let timeout = CommandFailure(
-      .unfinished, "not finished within \(options.timeout); the cluster continues, see `\(followUp)`")
-    return try await withDeadline(options.timeout.duration, throwing: timeout) {
-      try await withThrowingTaskGroup(of: Ending.self) { group in
-        group.addTask { try await follow(goal, stall) }
-        group.addTask { Ending.stuck(try await stall.reason(after: patience)) }
-        defer { group.cancelAll() }
-        guard let ending = try await group.next() else { preconditionFailure("the group has two tasks") }
-        return ending
+    let limit = WaitLimit(options.timeout)
+    return try await withThrowingTaskGroup(of: Ending.self) { group in
+      group.addTask { try await follow(goal, stall, limit) }
+      group.addTask { Ending.stuck(try await stall.reason(after: patience)) }
+      group.addTask {
+        let passed = try await limit.expiry()
+        throw CommandFailure(
+          .unfinished, "not finished within \(passed); the cluster continues, see `\(followUp)`")
       }
+      defer { group.cancelAll() }
+      guard let ending = try await group.next() else { preconditionFailure("the group has three tasks") }
+      return ending
     }
   }
 
-  private func follow(_ goal: some Goal, _ stall: StallDetector) async throws -> Ending {
+  private func follow(_ goal: some Goal, _ stall: StallDetector, _ limit: WaitLimit) async throws -> Ending {
     var display = ProgressDisplay(isSilent: isSilent)
     var crashLoops = CrashLoopDetector()
     for try await report in client.progress(ofStack: stack, after: goal.index) {
@@ -54,6 +55,7 @@ struct Waiting {
       display.show(goal.items(in: report))
       let progress = goal.progress(in: report)
       await stall.note(progress)
+      if let longer = goal.timeLimit(in: report) { await limit.extend(to: longer) }
       switch progress {
       case .moving, .halted:
         if let reason = crashLoops.note(goal.startingServices(in: report), at: .now) {
