@@ -106,4 +106,22 @@ struct PurgeListTests {
       #expect(tool.code == 64 && tool.errors.contains("the ban 'obj.http.x-url ~ ^/"), "\(tool.errors)")
     }
   }
+
+  @Test(
+    "a long list stays three parts ahead of the caches, for as long as they follow",
+    arguments: [(true, "1 2 3 await-1 4 await-2 5"), (false, "1 2 3 await-1 4 5")])
+  func pacing(cachesFollow: Bool, expected: String) async throws {
+    var events: [String] = []
+    var index: UInt64 = 0
+    let first = try await PurgeWaiting.send(Array(repeating: Self.pages, count: 5)) { _ in
+      index += 1
+      events.append("\(index)")
+      return index
+    } awaitCaches: { awaited, _ in
+      events.append("await-\(awaited)")
+      return cachesFollow
+    }
+    #expect(first == 1)
+    #expect(events.joined(separator: " ") == expected)
+  }
 }

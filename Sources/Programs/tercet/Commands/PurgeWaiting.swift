@@ -16,11 +16,32 @@ struct PurgeWaiting: ParsableArguments {
   var timeout: TimeLimit?
 
   private static let usualLimit = TimeLimit(duration: .seconds(30), description: "30s")
+  /// With the last part, they fill less than half of the queue.
+  private static let partsAhead = 3
 
   func goal(index: UInt64, of purges: [Purge], firstIndex: UInt64? = nil) -> PurgeGoal {
     PurgeGoal(
       index: index, waitsForAll: wait == true, scope: PurgeScope(purges), firstIndex: firstIndex,
       replacementLimit: timeout == nil ? .tenMinutes : nil)
+  }
+
+  /// Submits the parts of a list, and keeps at most `partsAhead` of them pending. A cache is flushed if the queue
+  /// overflows. Returns the index of the first part.
+  ///
+  /// - Parameter awaitCaches: waits until the caches have a part. After it has returned false, the rest is sent at once.
+  static func send(
+    _ parts: [[Purge]], submit: ([Purge]) async throws -> UInt64,
+    awaitCaches: (_ index: UInt64, _ part: [Purge]) async -> Bool
+  ) async throws -> UInt64? {
+    var indices: [UInt64] = []
+    var cachesFollow = true
+    for part in parts {
+      if cachesFollow, case let oldest = indices.count - partsAhead, oldest >= 0 {
+        cachesFollow = await awaitCaches(indices[oldest], parts[oldest])
+      }
+      indices.append(try await submit(part))
+    }
+    return indices.first
   }
 
   /// Purges, waits, and names the caches that are behind.
@@ -32,11 +53,14 @@ struct PurgeWaiting: ParsableArguments {
     let noStack = "-"
     var parts = PurgeCommand.parts(of: purges)
     let last = parts.popLast() ?? []
-    var firstIndex: UInt64?
     if !parts.isEmpty { Interrupt.announce("only a part was purged; run the command again") }
-    for part in parts {
-      let reply = try await client.submit(.purge(part))
-      firstIndex = firstIndex ?? reply.index
+    let silent = Waiting(client: client, options: waiting, isSilent: true, stack: noStack)
+    let firstIndex = try await Self.send(parts) { part in
+      try await client.submit(.purge(part)).index
+    } awaitCaches: { index, part in
+      guard wait != false else { return false }
+      // The wait for the last part reports the failure.
+      return (try? await silent.wait(for: self.goal(index: index, of: part))) != nil
     }
     var goal: PurgeGoal?
     let change = Change(
