@@ -12,7 +12,7 @@ sub vcl_recv {
   # Purges have their own port, to which Traefik has no route. An ACL of private addresses would let every visitor
   # purge, because all requests arrive from one.
   if (local.socket == "internal") {
-    # Optional: without this rule Tercet cannot empty the cache, and reports it as stale instead.
+    # Optional: without this rule Tercet cannot empty the cache, and replaces its tasks instead.
     if (req.method == "PURGE" && req.url == "/.tercet/flush") {
       ban("obj.status != 0");
       return (synth(220, "Flushed"));
