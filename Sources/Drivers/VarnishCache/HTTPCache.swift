@@ -207,28 +207,28 @@ package actor HTTPCache {
         }
       }
     }
-    guard let requests = try await requests(forKeys: left) else {
-      return (
-        [], "the VCL gives no sign that it reads \(unread): answer such a PURGE with a reason of its own"
-      )
-    }
+    let (requests, isComplete) = try await requests(forKeys: left)
     let accepted = try await send(requests, after: carriedThrough).done
+    let noRule = "the VCL gives no sign that it reads \(unread): answer such a PURGE with a reason of its own"
+    guard isComplete else { return (accepted, noRule) }
     return (accepted, accepted.count == requests.count ? nil : "Varnish refused a PURGE by key")
   }
 
-  /// Nil if a site has no rule for one of the keys.
-  private func requests(forKeys keys: Set<Purge>) async throws(VarnishError) -> [PurgeRequest]? {
+  /// The requests are complete if every site has a rule for every key.
+  private func requests(forKeys keys: Set<Purge>) async throws(VarnishError) -> (
+    requests: [PurgeRequest], isComplete: Bool
+  ) {
     var requests: [PurgeRequest] = []
+    var isComplete = true
     for case .key(let key, let isSoft) in keys {
       for host in hosts {
-        let own = try await rules(forSoftKey: isSoft, on: host).compactMap {
-          $0.request(for: key, host: host)
-        }
-        guard !own.isEmpty else { return nil }
+        let rules = try await rules(forSoftKey: isSoft, on: host)
+        let own = rules.compactMap { $0.request(for: key, host: host) }
+        if own.isEmpty { isComplete = false }
         requests += own
       }
     }
-    return requests
+    return (requests, isComplete)
   }
 
   /// A VCL without a rule for soft keys removes their pages at once.

@@ -110,6 +110,16 @@ struct KeyHeaderTests {
     }
   }
 
+  @Test("a key that no rule takes does not hold back the others")
+  func mixedKeys() async throws {
+    try await Self.withCache(Self.idRule + Self.urlRule) { cache, varnish in
+      let keys = ["post:7", "news"].map { Purge.key(name: $0, soft: false) }
+      await #expect(throws: VarnishError.self) { try await cache.carryOut(.purge(keys, through: 1)) }
+      let editions = try await Self.editions(in: varnish)
+      #expect(editions == ["2", "1"])
+    }
+  }
+
   @Test("a labelled cache bans the key, and is not flushed for its header")
   func labelled() async throws {
     try await Varnish.run { varnish, origin in
