@@ -79,8 +79,9 @@ class Client:
 
 
 def services(stack):
-    listed = json.loads(lab.tercet("ps", stack, "--json"))["services"]
-    return {each["name"].partition("/")[2]: each for each in listed}
+    """Empty if there is no such stack."""
+    listed = json.loads(lab.tercet("ps", "--json"))["services"]
+    return {each["name"].partition("/")[2]: each for each in listed if each["name"].startswith(f"{stack}/")}
 
 
 def is_served(stack):

@@ -78,6 +78,8 @@ struct CacheCommand: ParsableCommand {
     @OptionGroup var waiting: PurgeWaiting
     @OptionGroup var cluster: ClusterOptions
 
+    var submittedNames: [(kind: NameKind, name: String?)] { [(.stack, stack)] }
+
     func run(with client: OperatorClient) async throws {
       let caches = stack.map { "the caches of \($0) and the nodes' own caches" } ?? "all caches"
       if !isConfirmed { try Question.confirm("Flush all pages from \(caches)?") }

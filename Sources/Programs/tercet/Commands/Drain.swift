@@ -45,6 +45,8 @@ struct Drain: ClusterCommand {
     }
   }
 
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.node, node)] }
+
   func run(with client: OperatorClient) async throws {
     let tasks = await InterruptedTask.announce(on: node, client)
     var report = Report()
@@ -148,6 +150,8 @@ struct Activate: ClusterCommand {
 
   @OptionGroup var cluster: ClusterOptions
 
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.node, node)] }
+
   func run(with client: OperatorClient) async throws {
     try await cluster.submit(
       .activate(node: node), with: client,
@@ -171,6 +175,8 @@ struct Forget: ClusterCommand {
   var node: String
 
   @OptionGroup var cluster: ClusterOptions
+
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.node, node)] }
 
   func run(with client: OperatorClient) async throws {
     let reply = try await client.submit(.forget(node: node))

@@ -55,7 +55,7 @@ struct Exec: ClusterCommand {
     guard let target = try await ServiceArgument(argument: words[0])?.name(in: client) else {
       preconditionFailure("`validate` has checked the name")
     }
-    let services = try await client.services(ofStack: target.stack).services
+    let services = try await client.services().services
     let task = try Self.task(target.description, on: node, among: services)
     var request = process.request(for: command, in: task.id)
     request.hasInput = interactive
@@ -76,7 +76,7 @@ struct Exec: ClusterCommand {
       services.first { $0.name == target }?.tasks
       ?? services.flatMap(\.tasks).filter { "\($0.service).\($0.slot)" == target }
     guard !tasks.isEmpty || services.contains(where: { $0.name == target }) else {
-      throw CommandFailure(.error, "there is no service or task \(target); see `tercet ps`")
+      throw NameKind.service.failure(for: target, among: services.map(\.name))
     }
     let running = [TaskStatus.Phase.serving, .healthy, .starting, .unhealthy].flatMap { phase in
       tasks.filter { $0.phase == phase && node ?? $0.node == $0.node }

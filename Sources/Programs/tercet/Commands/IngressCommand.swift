@@ -57,6 +57,8 @@ struct IngressCommand: ParsableCommand {
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var cluster: ClusterOptions
 
+    var submittedNames: [(kind: NameKind, name: String?)] { [(.stack, stack), (.node, node)] }
+
     func run(with client: OperatorClient) async throws {
       let status = try await client.status(isCurrent: true)
       guard let ingress = status.ingresses?.first(where: { $0.stack == stack }) else {

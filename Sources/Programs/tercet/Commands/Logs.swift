@@ -63,10 +63,11 @@ struct Logs: ClusterCommand {
     if !known.contains(where: { $0.name == name.description }) {
       // A deploy may have renamed or removed it.
       let ended = await EndedTasks(ofStack: name.stack, sinceMilliseconds: 0, at: client.nodes, client)
-      let isKept = ended.tasks.contains { $0.service == name.description }
-      guard isKept, since != nil else {
-        let hint = isKept ? "; add --since for the logs from before its removal" : ""
-        throw CommandFailure(.error, "there is no service \(name)\(hint)")
+      if !ended.tasks.contains(where: { $0.service == name.description }) {
+        try await client.status().require(.service, named: name.description)
+      } else if since == nil {
+        throw CommandFailure(
+          .error, "there is no service \(name); add --since for the logs from before its removal")
       }
     }
     let query = FailedRequestPage.Query(

@@ -32,6 +32,8 @@ struct MoveCommand: ClusterCommand {
     if cancel, node != nil { throw ValidationError("--cancel takes no node") }
   }
 
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.service, service.onlyName), (.node, node)] }
+
   func run(with client: OperatorClient) async throws {
     let name = try await service.name(in: client).description
     let status = try await client.status(isCurrent: true)

@@ -86,6 +86,8 @@ struct NodeCommand: ParsableCommand {
       }
     }
 
+    var submittedNames: [(kind: NameKind, name: String?)] { [(.node, node)] }
+
     func run(with client: OperatorClient) async throws {
       let set = labels.map { text in
         Setting(String(text.prefix { $0 != "=" }), String(text.drop { $0 != "=" }.dropFirst()))

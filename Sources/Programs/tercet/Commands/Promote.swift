@@ -42,6 +42,8 @@ struct Promote: ClusterCommand {
     }
   }
 
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.database, database), (.node, node)] }
+
   func run(with client: OperatorClient) async throws {
     if let node {
       try await Change(client: client, cluster: cluster, waiting: waiting).make(

@@ -7,7 +7,7 @@ import Timing
 
 struct Ps: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lists the tasks of all services, or of one stack.",
+    abstract: "Lists the tasks of all services, of one stack, or of one service.",
     discussion: """
       It also lists the containers that still run although their tasks were removed. An image from \
       `deploy --build` is followed by its Git commit, with -dirty if the build had uncommitted changes.
@@ -15,11 +15,11 @@ struct Ps: ClusterCommand {
       Examples:
         tercet ps
         tercet ps shop
-        tercet ps shop --all
+        tercet ps shop/web --all
       """)
 
-  @Argument(help: "The stack's name; all stacks if left out.")
-  var stack: String?
+  @Argument(help: ArgumentHelp("A stack or a service; all stacks if left out.", valueName: "stack[/service]"))
+  var name: String?
 
   @Flag(name: .shortAndLong, help: "Also list the last five ended tasks of each slot.")
   var all = false
@@ -27,16 +27,33 @@ struct Ps: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    var list = try await client.services(ofStack: stack)
+    var (list, failures) = try await tasks(in: name.map { StackScope($0) }, client)
     AgeWarning.show(list.freshness)
-    let ended = await EndedTasks(ofStack: stack, at: all ? client.nodes : [], client)
-    if all { list.ended = EndedTask.latest(ended.tasks) }
+    // A removed stack or service is listed for as long as it has containers or ended tasks.
+    if let name, list.services.isEmpty, list.orphans == nil, (list.ended ?? []).isEmpty {
+      let scope = try StackScope(name, in: await client.status())
+      if scope != StackScope(name) { (list, failures) = try await tasks(in: scope, client) }
+    }
     let now = Int64(Date().timeIntervalSince1970 * 1_000)
     cluster.show(list, or: Self.table(list, now: now).text)
-    for (node, reason) in ended.failures.sorted(by: { $0.key < $1.key }) {
+    for (node, reason) in failures.sorted(by: { $0.key < $1.key }) {
       StandardError.line("tercet: the ended tasks of \(node) are missing: \(reason)")
     }
-    if !ended.failures.isEmpty { throw CommandFailure(.error, nil) }
+    if !failures.isEmpty { throw CommandFailure(.error, nil) }
+  }
+
+  /// - Returns: the tasks, and by node the reason why its ended tasks are missing.
+  private func tasks(in scope: StackScope?, _ client: OperatorClient) async throws
+    -> (ServiceList, failures: [String: String])
+  {
+    func isListed(_ service: String?) -> Bool { scope?.contains(service: service) ?? true }
+    var list = try await client.services(ofStack: scope?.stack)
+    list.services.removeAll { !isListed($0.name) }
+    let orphans = (list.orphans ?? []).filter { isListed($0.service) }
+    list.orphans = orphans.isEmpty ? nil : orphans
+    let ended = await EndedTasks(ofStack: scope?.stack, at: all ? client.nodes : [], client)
+    if all { list.ended = EndedTask.latest(ended.tasks.filter { isListed($0.service) }) }
+    return (list, ended.failures)
   }
 
   static func table(_ list: ServiceList, now: Int64) -> TextTable {

@@ -51,7 +51,7 @@ struct ReleaseCommand: ClusterCommand {
     let whole = try await client.status(isCurrent: true)
     let services = whole.services
     guard let status = services.first(where: { $0.name == service.description }) else {
-      throw CommandFailure(.error, "there is no service \(service); `tercet status` lists the services")
+      throw NameKind.service.failure(for: service.description, among: services.map(\.name))
     }
     guard let pin = status.pin else {
       throw CommandFailure(.error, "\(service) is not pinned to a node, so there is nothing to release")

@@ -27,10 +27,13 @@ struct Remove: ClusterCommand {
 
   @OptionGroup var cluster: ClusterOptions
 
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.stack, stack)] }
+
   func run(with client: OperatorClient) async throws {
     let services = try await client.services(ofStack: stack).services
     let count = services.reduce(0) { $0 + $1.tasks.count }
     if !isConfirmed {
+      if services.isEmpty { try await client.status().require(.stack, named: stack) }
       let volumes = try await client.volumes().volumes.filter { $0.name.hasPrefix(stack + "/") }
       let backedUp = volumes.filter(\.backedUp).map(\.name).joined(separator: ", ")
       try Question.confirm(

@@ -20,6 +20,8 @@ struct Restart: ClusterCommand {
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.service, service.onlyName)] }
+
   func run(with client: OperatorClient) async throws {
     let name = try await service.name(in: client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(

@@ -39,6 +39,8 @@ struct Rollback: ClusterCommand {
     }
   }
 
+  var submittedNames: [(kind: NameKind, name: String?)] { [(.service, service?.onlyName), (.stack, stack)] }
+
   func run(with client: OperatorClient) async throws {
     if let stack {
       try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack, prunes: prune).make(

@@ -20,6 +20,8 @@ struct Scale: ClusterCommand {
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
+  var submittedNames: [(kind: NameKind, name: String?)] { services.map { (.service, $0.service.onlyName) } }
+
   func run(with client: OperatorClient) async throws {
     var services: [(service: ServiceName, replicas: Int)] = []
     for one in self.services { services.append((try await one.service.name(in: client), one.replicas)) }

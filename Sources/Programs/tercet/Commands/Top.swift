@@ -36,9 +36,7 @@ struct Top: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let terminal = Terminal.standardOutput
     let refreshes = terminal.isTerminal && !once && !cluster.json
-    if let stack, try await !client.status().stacks.contains(stack) {
-      throw CommandFailure(.error, "there is no stack \(stack)")
-    }
+    if let stack { try await client.status().require(.stack, named: stack) }
     var before = await client.usage()
     try before.requireOne()
     repeat {

@@ -112,9 +112,7 @@ struct Maintain: ClusterCommand {
         "a run has stopped at \(saved.remaining.first ?? "its end"); continue it with --resume, or delete \(file)"
       )
     }
-    if let unknown = nodes.first(where: { name in !status.nodes.contains { $0.name == name } }) {
-      throw CommandFailure(.error, "there is no node \(unknown); see `tercet node ls`")
-    }
+    for node in nodes { try status.require(.node, named: node) }
     var order = status.maintenanceOrder.filter { nodes.isEmpty || nodes.contains($0) }
     if pending { order = try await client.nodesDueForRestart(among: order, status) }
     return MaintenanceRecord(cluster: status.cluster, command: command ?? "", remaining: order)

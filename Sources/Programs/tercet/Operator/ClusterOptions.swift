@@ -41,18 +41,41 @@ struct ClusterOptions: ParsableArguments {
 /// A command that contacts a cluster.
 protocol ClusterCommand: AsyncParsableCommand {
   var cluster: ClusterOptions { get }
+  /// The names that the command leaves to the cluster to check. A refusal gets a suggestion for a misspelled one.
+  var submittedNames: [(kind: NameKind, name: String?)] { get }
 
   /// - Throws: `ClientError`, `CommandFailure`.
   func run(with client: OperatorClient) async throws
 }
 
 extension ClusterCommand {
+  var submittedNames: [(kind: NameKind, name: String?)] { [] }
+
   @concurrent
   func run() async throws {
     let client = try cluster.client()
-    try await run(with: client)
+    do {
+      try await run(with: client)
+    } catch let error as ClientError {
+      guard let question = await suggestion(after: error, client) else { throw error }
+      throw CommandFailure(.error, "\(error); \(question)")
+    }
     // Exit at once: closing each connection cleanly would only take time.
     Foundation.exit(0)
+  }
+
+  private func suggestion(after error: ClientError, _ client: OperatorClient) async -> String? {
+    switch error {
+    case .refused, .rejected(.notFound, _), .rejected(.badRequest, _): break
+    default: return nil
+    }
+    // Without the status, the refusal alone is still correct.
+    guard !submittedNames.isEmpty, let status = try? await client.status() else { return nil }
+    for case (let kind, let name?) in submittedNames {
+      let known = kind.names(in: status)
+      if !known.contains(name) { return NameKind.question(about: name, among: known) }
+    }
+    return nil
   }
 }
 

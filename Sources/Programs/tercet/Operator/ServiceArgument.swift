@@ -15,11 +15,17 @@ struct ServiceArgument: ExpressibleByArgument, Equatable {
     guard !readings.isEmpty else { return nil }
   }
 
+  /// As `stack/service`; nil if it has several readings.
+  var onlyName: String? { readings.count == 1 ? readings[0].description : nil }
+
   /// Asks the cluster only if there are several readings.
   func name(in client: OperatorClient) async throws -> ServiceName {
     guard readings.count > 1 else { return readings[0] }
     return try name(among: try await client.services().services.map(\.name))
   }
+
+  /// - Parameter known: the cluster's services, as `stack/service`.
+  func isAmong(_ known: [String]) -> Bool { readings.contains { known.contains($0.description) } }
 
   /// - Parameter known: the cluster's services, as `stack/service`.
   /// - Throws: `CommandFailure` unless exactly one reading is a service, or a task such as `shop/web.2`.
@@ -29,7 +35,7 @@ struct ServiceArgument: ExpressibleByArgument, Equatable {
     }
     if found.count == 1 { return found[0] }
     let text = "\(readings[0].stack)_\(readings[0].service)"
-    guard !found.isEmpty else { throw CommandFailure(.error, "there is no service \(text); see `tercet ps`") }
+    guard !found.isEmpty else { throw NameKind.service.failure(for: text, among: known) }
     let choices = found.map(\.description).joined(separator: " or ")
     throw CommandFailure(.error, "\(text) is ambiguous; write \(choices)")
   }

@@ -16,18 +16,6 @@ struct DatabaseCommand: ParsableCommand {
     ])
 }
 
-extension ClusterStatus {
-  /// - Throws: `CommandFailure`, with the names that exist.
-  func database(named name: String) throws -> DatabaseStatus {
-    if let database = databases.first(where: { $0.name == name }) { return database }
-    let names = databases.map(\.name).joined(separator: ", ")
-    throw CommandFailure(
-      .error,
-      "there is no database \(name); " + (names.isEmpty ? "the cluster has none" : "the cluster has \(names)")
-    )
-  }
-}
-
 extension OperatorClient {
   /// The current status of a database that a command is about to change.
   ///

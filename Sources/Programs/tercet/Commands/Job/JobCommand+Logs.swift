@@ -36,6 +36,8 @@ extension JobCommand {
       if tail < 0 { throw ValidationError("--tail must be a whole number of 0 or more, not \(tail)") }
     }
 
+    var submittedNames: [(kind: NameKind, name: String?)] { [(.service, job.onlyName)] }
+
     func run(with client: OperatorClient) async throws {
       let name = try await job.name(in: client)
       let runs = try await client.runs(of: name)

@@ -32,9 +32,7 @@ struct JobCommand: ParsableCommand {
     func run(with client: OperatorClient) async throws {
       try await client.requireMinimumLevel()
       let status = try await client.status()
-      if let stack, !status.stacks.contains(stack) {
-        throw CommandFailure(.error, "there is no stack \(stack)")
-      }
+      if let stack { try status.require(.stack, named: stack) }
       let jobs = (status.jobs ?? []).filter { job in stack.map { job.name.hasPrefix("\($0)/") } ?? true
       }
       AgeWarning.show(status.freshness)
@@ -60,6 +58,8 @@ struct JobCommand: ParsableCommand {
 
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var cluster: ClusterOptions
+
+    var submittedNames: [(kind: NameKind, name: String?)] { [(.service, job.onlyName)] }
 
     func run(with client: OperatorClient) async throws {
       let name = try await job.name(in: client)
@@ -87,6 +87,8 @@ struct JobCommand: ParsableCommand {
 
     @OptionGroup var cluster: ClusterOptions
 
+    var submittedNames: [(kind: NameKind, name: String?)] { [(.service, job.onlyName)] }
+
     func run(with client: OperatorClient) async throws {
       let name = try await job.name(in: client)
       let reply = try await client.submit(.stopJob(name))
@@ -110,6 +112,8 @@ struct JobCommand: ParsableCommand {
     var job: ServiceArgument
 
     @OptionGroup var cluster: ClusterOptions
+
+    var submittedNames: [(kind: NameKind, name: String?)] { [(.service, job.onlyName)] }
 
     func run(with client: OperatorClient) async throws {
       let runs = try await client.runs(of: job.name(in: client))
