@@ -35,7 +35,7 @@ struct ExportTests {
         let created = try await cluster.tercet("secret", "create", "other", "\(directory)/token")
         #expect(created.code == 0, "\(created.errors)")
         let plan = try await cluster.tercet("plan", stack)
-        #expect(plan.code == 2 && plan.errors.contains("warning: the external secret token does not exist"))
+        #expect(plan.code == 1 && plan.errors.contains("warning: the external secret token does not exist"))
         let refused = try await cluster.tercet("deploy", stack)
         #expect(
           refused.code == 1 && refused.errors.contains("tercet secret create token"), "\(refused.errors)")

@@ -70,7 +70,7 @@ def test_replicas_with_one_volume(stack):
     stack.write("web", "uploads")
     fails(refusal, "scale", f"{stack / 'web'}=2")
     two = stack.file(web=service("uploads"), proxy=service("uploads:ro", replicas=2))
-    check(refusal in tercet("plan", "--stack", stack.name, two, exit_code=2), "the plan says so, also of readers")
+    check(refusal in tercet("plan", "--stack", stack.name, two, exit_code=1), "the plan says so, also of readers")
     node = stack.node("web")
     output = stack.deploy(web=service("uploads", replicas=2, on=node))
     check("different files" not in output and len(stack.containers(zones=node)) == 2, "both replicas run at the data")

@@ -58,7 +58,7 @@ def test_life_of_a_volume():
     check("juicefs" not in doctor().lower(), "a cluster without shared volumes hears nothing")
     shared = stack_file({"x-shared": True}, replicas=2)
     lack = f"{home} cannot mount the shared volume cms/data"
-    check(lack in tercet("plan", *shared, exit_code=2), "plan names the node")
+    check(lack in tercet("plan", *shared, exit_code=1), "plan names the node")
     check(lack in tercet("deploy", *shared, exit_code=1), "the deploy is refused")
     check("shared" not in volumes()[0], "the volume is as it was")
     lab.run("exec", home, "umount", program)

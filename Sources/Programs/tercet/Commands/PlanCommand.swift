@@ -12,7 +12,8 @@ struct PlanCommand: ClusterCommand {
       Also names the tasks that no node can take and, for each zone, the services that its loss would stop. \
       Warns of nodes that lack a program that the stack needs, and of tasks that would see different files in a volume.
 
-      Exit codes: 0 nothing would change, 2 something would, 1 error.
+      Exit codes: 0 nothing would change, 2 something would, 1 an error or a deploy would be refused. A change that \
+      only needs --prune exits with 2.
 
       Examples:
         tercet plan shop/stack.yml
@@ -61,6 +62,9 @@ struct PlanCommand: ClusterCommand {
     if !secrets.obstacles.isEmpty { plan.placement?.passwordWarnings = nil }
     let terminal = Terminal.standardOutput
     terminal.write(cluster.json ? JSON.text(plan) + "\n" : plan.text(terminal, showsDefaults: verbose))
+    guard forecast.refusal == nil, secrets.obstacles.isEmpty, mounts.refusals.isEmpty else {
+      throw CommandFailure(.error, "a deploy of this file would be refused")
+    }
     if !plan.isEmpty { throw CommandFailure(.changes, nil) }
   }
 }
