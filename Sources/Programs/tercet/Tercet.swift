@@ -26,7 +26,8 @@ struct Tercet: AsyncParsableCommand {
       CommandGroup(
         name: "Monitoring",
         subcommands: [
-          Status.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self, AlertCommand.self,
+          Status.self, ListStacks.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self,
+          AlertCommand.self,
           DashboardCommand.self,
         ]),
       CommandGroup(

@@ -55,7 +55,7 @@ struct QuotedCommandTests {
     "a wrong command is noticed",
     arguments: [
       "Run `tercet explode`.", "Run `tercet network status`.", "Run `tercet db promote --explode`.",
-      "Run `tercet db restart NAME [--explode]`.", "Run `tercet\nstatus now`.",
+      "Run `tercet db restart NAME [--explode]`.", "Run `tercet\ndoctor now`.",
       "Run `tercet scale shop/web`.",
       "Run `tercet db reinit NAME`.", "    tercet db promote", "```sh\ntercet status --explode\n```",
       "    sudo tercet explode",

@@ -80,7 +80,8 @@ struct SynonymTests {
   }
 
   @Test(
-    "an error quotes what was typed", arguments: ["status --on a", "run --rm shop/web", "list", "db drain a"])
+    "an error quotes what was typed",
+    arguments: ["status --on a", "run --rm shop/web", "db list-all", "db drain a"])
   func unknown(line: String) {
     let words = line.components(separatedBy: " ")
     #expect(Tercet.resolvingSynonyms(in: words) == words)

@@ -4,10 +4,10 @@ import ArgumentParser
 
 struct Status: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows the cluster's status, problems first.",
+    abstract: "Shows the status of the cluster or of one stack, problems first.",
     discussion: """
       Each cause is followed by its effects and the next step. The manual's troubleshooting.md explains the codes in \
-      brackets.
+      brackets. A stack's status also has the problems of the cluster and its nodes, but not those of other stacks.
 
       A manager answers that has a quorum and hears all running managers. Failing that, or with --manager, the answer \
       may be marked as stale or incomplete. Without --check, the exit code is 0 even if there are problems.
@@ -17,9 +17,12 @@ struct Status: ClusterCommand {
 
       Examples:
         tercet status
-        tercet status --check
+        tercet status shop --check
         tercet status --manager b --json
       """)
+
+  @Argument(help: "Only this stack.")
+  var stack: String?
 
   @Flag(help: "Exit with code 6 if there is a problem whose severity is `critical` or `warning`.")
   var check = false
@@ -27,10 +30,14 @@ struct Status: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let status = try await client.status()
+    var status = try await client.status()
+    if let stack {
+      try status.require(.stack, named: stack)
+      status = status.narrowed(toStack: stack)
+    }
     let terminal = Terminal.standardOutput
-    terminal.write(
-      cluster.json ? JSON.text(status) + "\n" : StatusText(status: status, terminal: terminal).text)
+    let text = StatusText(status: status, terminal: terminal, showsNodes: stack == nil)
+    terminal.write(cluster.json ? JSON.text(status) + "\n" : text.text)
     if check, !status.problems.isEmpty { throw CommandFailure(.problems, nil) }
   }
 }

@@ -5,11 +5,13 @@ import Cluster
 struct StatusText {
   let status: ClusterStatus
   let terminal: Terminal
+  let showsNodes: Bool
 
   var text: String {
     ([head]
       + [
-        managers, workers, (status.ingresses ?? []).table, routes, services,
+        showsNodes ? managers : "", showsNodes ? workers : "", (status.ingresses ?? []).table, routes,
+        services,
         JobText.overview(status.jobs ?? []),
         databases, (status.sharedVolumes ?? []).table,
         status.databases.backupTable(with: status.volumes ?? [], cluster: status.clusterBackup), moves,
@@ -89,9 +91,7 @@ struct StatusText {
   }
 
   private var services: String {
-    let services = status.services.filter { service in
-      status.jobs?.contains { $0.name == service.name } != true
-    }
+    let services = status.servicesWithoutJobs
     guard !services.isEmpty else { return "" }
     var table = TextTable(["service", "ready", "rollout"])
     for service in services {

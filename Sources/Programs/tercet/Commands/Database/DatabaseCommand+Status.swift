@@ -22,35 +22,35 @@ extension DatabaseCommand {
     @OptionGroup var cluster: ClusterOptions
 
     /// The output with `--json`. The keys mean the same as in `ClusterStatus`.
-    private struct Document: Encodable {
+    struct Document: Encodable {
       let answeredBy: String
       let isCurrent: Bool
       let unconfirmedMilliseconds: Int
       let databases: [DatabaseStatus]
       let problems: [String]
+
+      init(_ databases: [DatabaseStatus], in status: ClusterStatus) {
+        answeredBy = status.answeredBy
+        isCurrent = status.isCurrent
+        unconfirmedMilliseconds = status.unconfirmedMilliseconds
+        self.databases = databases
+        problems =
+          [status.freshness.warning].compactMap(\.self)
+          + databases.flatMap(status.diagnosis(of:)).filter { !$0.code.isAdvisory }.map(\.message.encoded)
+      }
     }
 
     func run(with client: OperatorClient) async throws {
       let status = try await client.status()
       AgeWarning.show(status.freshness)
       let databases = try database.map { [try status.database(named: $0)] } ?? status.databases
-      func problems(_ database: DatabaseStatus) -> [Problem] {
-        DatabaseDiagnosis(database, isCurrent: status.isCurrent).problems
-      }
       let terminal = Terminal.standardOutput
-      guard !cluster.json else {
-        let document = Document(
-          answeredBy: status.answeredBy, isCurrent: status.isCurrent,
-          unconfirmedMilliseconds: status.unconfirmedMilliseconds, databases: databases,
-          problems: [status.freshness.warning].compactMap(\.self)
-            + databases.flatMap(problems).filter { !$0.code.isAdvisory }.map(\.message.encoded))
-        return terminal.line(JSON.text(document))
-      }
+      guard !cluster.json else { return terminal.line(JSON.text(Document(databases, in: status))) }
       let sections = databases.map { database in
         let title =
           "\(database.name) (stack \(database.stack), epoch \(database.epoch)): \(database.condition)"
           + (database.port.flatMap { $0 == DatabaseSpecification.standardPort ? nil : "; port \($0)" } ?? "")
-        let lines = problems(database).map {
+        let lines = status.diagnosis(of: database).map {
           terminal.paint("! \($0.message.encoded)", $0.code.isAdvisory ? .yellow : .red)
         }
         return ([title] + database.memberTable.lines + database.maintenanceLines + lines).joined(
@@ -58,5 +58,11 @@ extension DatabaseCommand {
       }
       terminal.line(sections.isEmpty ? "There are no databases." : sections.joined(separator: "\n\n"))
     }
+  }
+}
+
+extension ClusterStatus {
+  fileprivate func diagnosis(of database: DatabaseStatus) -> [Problem] {
+    DatabaseDiagnosis(database, isCurrent: isCurrent).problems
   }
 }

@@ -8,7 +8,7 @@ struct DatabaseCommand: ParsableCommand {
     commandName: "db", abstract: "Inspects and operates the Postgres databases.",
     discussion: "Databases are created and configured by `tercet deploy`.",
     subcommands: [
-      Status.self, History.self, Activity.self, Psql.self, Promote.self, Restart.self, Reinit.self,
+      List.self, Status.self, History.self, Activity.self, Psql.self, Promote.self, Restart.self, Reinit.self,
       Pause.self, Resume.self,
       Adopt.self,
       Remove.self, Prune.self, Copy.self, Dump.self, Import.self, Upgrade.self, UpdateExtensions.self,
