@@ -7,6 +7,7 @@ struct CommandFailure: Error, Equatable {
     case unfinished = 4
     case noQuorum = 5
     case problems = 6
+    case usage = 64
     case interrupted = 130
   }
 

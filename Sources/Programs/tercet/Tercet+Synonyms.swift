@@ -3,7 +3,7 @@ import ArgumentParser
 // Commands declare one spelling, which help, man pages and completions show. The others are rewritten here, because
 // the parser would show its own aliases.
 extension Tercet {
-  private static let commandSynonyms = [
+  static let commandSynonyms = [
     "list": ["ls"], "rm": ["remove"], "promote": ["db", "promote"], "drain": ["node", "drain"],
     "activate": ["node", "activate"], "forget": ["node", "forget"],
   ]
@@ -18,12 +18,9 @@ extension Tercet {
     var resolved = arguments.first == "help" ? ["help"] : []
     var rest = arguments.dropFirst(resolved.count)
     var command: any ParsableCommand.Type = self
-    func subcommand(_ name: String) -> (any ParsableCommand.Type)? {
-      command.configuration.subcommands.first { $0._commandName == name }
-    }
     while let word = rest.first {
-      let names = subcommand(word) == nil ? commandSynonyms[word] ?? [word] : [word]
-      guard let next = subcommand(names[0]) else { break }
+      let names = command.subcommand(named: word) == nil ? commandSynonyms[word] ?? [word] : [word]
+      guard let next = command.subcommand(named: names[0]) else { break }
       command = next
       rest = names.dropFirst() + rest.dropFirst()
       resolved.append(names[0])

@@ -59,8 +59,10 @@ struct Tercet: AsyncParsableCommand {
   @concurrent
   static func start() async {
     do {
-      let arguments = PurgeCommand.packingLists(in: Array(CommandLine.arguments.dropFirst()))
-      var command = try parseAsRoot(resolvingSynonyms(in: arguments))
+      let arguments = resolvingSynonyms(
+        in: PurgeCommand.packingLists(in: Array(CommandLine.arguments.dropFirst())))
+      if let unknown = UnknownCommand(in: arguments) { throw CommandFailure(.usage, unknown.message) }
+      var command = try parseAsRoot(arguments)
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {

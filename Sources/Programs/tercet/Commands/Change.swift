@@ -151,7 +151,7 @@ extension CommandFailure.Code {
     switch self {
     case .rolledBack: "rolledBack"
     case .unfinished: "unfinished"
-    case .error, .changes, .noQuorum, .problems, .interrupted: "failed"
+    case .error, .changes, .noQuorum, .problems, .usage, .interrupted: "failed"
     }
   }
 }
