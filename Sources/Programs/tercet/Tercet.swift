@@ -62,7 +62,8 @@ struct Tercet: AsyncParsableCommand {
       let arguments = resolvingSynonyms(
         in: PurgeCommand.packingLists(in: Array(CommandLine.arguments.dropFirst())))
       if let unknown = UnknownCommand(in: arguments) { throw CommandFailure(.usage, unknown.message) }
-      var command = try parseAsRoot(arguments)
+      let status = await NameCompletion.status(for: arguments)
+      var command = try NameCompletion.$status.withValue(status) { try parseAsRoot(arguments) }
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {

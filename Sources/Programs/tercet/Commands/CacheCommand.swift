@@ -69,7 +69,7 @@ struct CacheCommand: ParsableCommand {
           tercet cache flush staging
         """)
 
-    @Argument(help: "The stack whose pages to flush; by default, all pages.")
+    @Argument(help: "The stack whose pages to flush; by default, all pages.", completion: .names(.stack))
     var stack: String?
 
     @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")

@@ -17,7 +17,7 @@ struct CertificateCommand: AsyncParsableCommand {
         tercet db certificate a --authority shop/authority --output shop/a
       """)
 
-  @Argument(help: "The node's name.")
+  @Argument(help: "The node's name.", completion: .names(.node))
   var node: String
 
   @Option(

@@ -67,7 +67,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
         "Starts a stack that an import, or an interrupted recovery or restore, has left stopped, with the data that it has.",
       discussion: "It cancels a recovery that still restores the stack.")
 
-    @Argument(help: "The stack's name.")
+    @Argument(help: "The stack's name.", completion: .names(.stack))
     var stack: String
 
     @OptionGroup var cluster: ClusterOptions

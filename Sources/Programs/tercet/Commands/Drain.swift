@@ -30,7 +30,7 @@ struct Drain: ClusterCommand {
         tercet node activate a                 # when it is back
       """)
 
-  @Argument(help: "The node's name.")
+  @Argument(help: "The node's name.", completion: .names(.node))
   var node: String
 
   @Flag(help: "First move the node's pinned services with their data, as `tercet move` does.")
@@ -145,7 +145,7 @@ struct Activate: ClusterCommand {
         tercet node activate a
       """)
 
-  @Argument(help: "The node's name.")
+  @Argument(help: "The node's name.", completion: .names(.node))
   var node: String
 
   @OptionGroup var cluster: ClusterOptions
@@ -171,7 +171,7 @@ struct Forget: ClusterCommand {
         tercet node forget d
       """)
 
-  @Argument(help: "The node's name.")
+  @Argument(help: "The node's name.", completion: .names(.node))
   var node: String
 
   @OptionGroup var cluster: ClusterOptions

@@ -25,14 +25,15 @@ struct Exec: ClusterCommand {
 
   @OptionGroup var process: ProcessOptions
 
-  @Option(help: ArgumentHelp("Take a task on this node.", valueName: "name"))
+  @Option(help: ArgumentHelp("Take a task on this node.", valueName: "name"), completion: .names(.node))
   var node: String?
 
   @OptionGroup var cluster: ClusterOptions
 
   @Argument(
     parsing: .captureForPassthrough,
-    help: ArgumentHelp("The service or task, then the command.", valueName: "stack/service command"))
+    help: ArgumentHelp("The service or task, then the command.", valueName: "stack/service command"),
+    completion: .leadingService)
   var words: [String] = []
 
   var command: [String] { Array(words.dropFirst(words.dropFirst().first == "--" ? 2 : 1)) }

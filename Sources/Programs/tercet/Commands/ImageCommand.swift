@@ -11,7 +11,8 @@ struct ImageCommand: ParsableCommand {
 
   struct NodeOption: ParsableArguments {
     @Option(
-      name: .customLong("node"), help: ArgumentHelp("Only this node; may be repeated.", valueName: "name"))
+      name: .customLong("node"), help: ArgumentHelp("Only this node; may be repeated.", valueName: "name"),
+      completion: .names(.node))
     var names: [String] = []
   }
 

@@ -48,10 +48,12 @@ struct IngressCommand: ParsableCommand {
           tercet ingress move shop b
         """)
 
-    @Argument(help: "The stack's name.")
+    @Argument(help: "The stack's name.", completion: .names(.stack))
     var stack: String
 
-    @Argument(help: "The new holder; by default a fit node, in another zone if there is one.")
+    @Argument(
+      help: "The new holder; by default a fit node, in another zone if there is one.",
+      completion: .names(.node))
     var node: String?
 
     @OptionGroup var waiting: WaitOptions

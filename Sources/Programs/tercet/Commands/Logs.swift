@@ -20,7 +20,8 @@ struct Logs: ClusterCommand {
       """)
 
   @Argument(
-    help: ArgumentHelp("The service. `tercet log` shows the cluster's changes.", valueName: "stack/service"))
+    help: ArgumentHelp("The service. `tercet log` shows the cluster's changes.", valueName: "stack/service"),
+    completion: .names(.service))
   var service: ServiceArgument
 
   @Flag(name: .shortAndLong, help: "Keep showing new output.")

@@ -75,7 +75,7 @@ struct ManagerCommand: AsyncParsableCommand {
           tercet manager replace a --authority shop/authority --output shop/a-2
         """)
 
-    @Argument(help: "The manager's name.")
+    @Argument(help: "The manager's name.", completion: .names(.node))
     var name: String
 
     @Option(help: "The new manager's IP address, if it differs.")
@@ -111,7 +111,7 @@ struct ManagerCommand: AsyncParsableCommand {
           tercet node drain d && tercet manager remove d
         """)
 
-    @Argument(help: "The manager's name.")
+    @Argument(help: "The manager's name.", completion: .names(.node))
     var name: String
 
     @Option(help: "The manager's ID, if two have the same name; see `tercet manager ls`.")

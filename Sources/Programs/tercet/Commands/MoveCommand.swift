@@ -16,10 +16,10 @@ struct MoveCommand: ClusterCommand {
         tercet move plone/zeo --cancel
       """)
 
-  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"))
+  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"), completion: .names(.service))
   var service: ServiceArgument
 
-  @Argument(help: "The new node; the one with the fewest tasks if left out.")
+  @Argument(help: "The new node; the one with the fewest tasks if left out.", completion: .names(.node))
   var node: String?
 
   @Flag(help: "Cancel the service's running move.")

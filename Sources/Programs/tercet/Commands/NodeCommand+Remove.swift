@@ -15,7 +15,7 @@ extension NodeCommand {
           tercet node remove w1
         """)
 
-    @Argument(help: "The worker's name.")
+    @Argument(help: "The worker's name.", completion: .names(.node))
     var node: String
 
     @Flag(help: "Revoke it at once, without a drain, as for a compromised machine.")

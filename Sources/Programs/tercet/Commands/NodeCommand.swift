@@ -69,7 +69,7 @@ struct NodeCommand: ParsableCommand {
           tercet node label a --remove rack
         """)
 
-    @Argument(help: "The node's name.")
+    @Argument(help: "The node's name.", completion: .names(.node))
     var node: String
 
     @Argument(help: ArgumentHelp("A label to set; without `=` its value is empty.", valueName: "name=value"))

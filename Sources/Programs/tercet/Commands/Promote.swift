@@ -20,10 +20,10 @@ struct Promote: ClusterCommand {
         tercet db promote plone --node b --accept-lost-commits
       """)
 
-  @Argument(help: "The database's name.")
+  @Argument(help: "The database's name.", completion: .names(.database))
   var database: String
 
-  @Option(help: "The node whose incomplete copy takes over.")
+  @Option(help: "The node whose incomplete copy takes over.", completion: .names(.node))
   var node: String?
 
   @Flag(

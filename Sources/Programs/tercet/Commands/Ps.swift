@@ -18,7 +18,9 @@ struct Ps: ClusterCommand {
         tercet ps shop/web --all
       """)
 
-  @Argument(help: ArgumentHelp("A stack or a service; all stacks if left out.", valueName: "stack[/service]"))
+  @Argument(
+    help: ArgumentHelp("A stack or a service; all stacks if left out.", valueName: "stack[/service]"),
+    completion: .names(.stack, .service))
   var name: String?
 
   @Flag(name: .shortAndLong, help: "Also list the last five ended tasks of each slot.")

@@ -20,7 +20,9 @@ struct ReleaseCommand: ClusterCommand {
         tercet release plone/zeo --restore
       """)
 
-  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"), transform: Self.name)
+  @Argument(
+    help: ArgumentHelp("The service.", valueName: "stack/service"), completion: .names(.service),
+    transform: Self.name)
   var service: ServiceArgument
 
   @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
@@ -31,7 +33,8 @@ struct ReleaseCommand: ClusterCommand {
 
   @Option(
     help: ArgumentHelp(
-      "With --restore, the new node; the one with the fewest tasks if left out.", valueName: "node"))
+      "With --restore, the new node; the one with the fewest tasks if left out.", valueName: "node"),
+    completion: .names(.node))
   var node: String?
 
   @Flag(help: BackupCommand.salvageHelp)

@@ -19,7 +19,7 @@ struct Remove: ClusterCommand {
         tercet remove shop
       """)
 
-  @Argument(help: "The stack's name.")
+  @Argument(help: "The stack's name.", completion: .names(.stack))
   var stack: String
 
   @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")

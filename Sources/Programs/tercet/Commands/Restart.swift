@@ -14,7 +14,7 @@ struct Restart: ClusterCommand {
         tercet restart shop/web
       """)
 
-  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"))
+  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"), completion: .names(.service))
   var service: ServiceArgument
 
   @OptionGroup var waiting: WaitOptions

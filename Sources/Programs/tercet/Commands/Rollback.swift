@@ -21,10 +21,11 @@ struct Rollback: ClusterCommand {
         tercet rollback --stack shop
       """)
 
-  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"))
+  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"), completion: .names(.service))
   var service: ServiceArgument?
 
-  @Option(help: ArgumentHelp("Roll back this stack's last deploy.", valueName: "name"))
+  @Option(
+    help: ArgumentHelp("Roll back this stack's last deploy.", valueName: "name"), completion: .names(.stack))
   var stack: String?
 
   @Flag(help: "Also return to a version whose ports get past a route's password or allowed networks.")

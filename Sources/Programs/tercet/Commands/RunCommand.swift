@@ -33,7 +33,7 @@ struct RunCommand: ClusterCommand {
   @Option(help: ArgumentHelp("Replace the entrypoint; an empty text clears it.", valueName: "program"))
   var entrypoint: String?
 
-  @Option(help: ArgumentHelp("Run on this node.", valueName: "name"))
+  @Option(help: ArgumentHelp("Run on this node.", valueName: "name"), completion: .names(.node))
   var node: String?
 
   @OptionGroup var cluster: ClusterOptions
@@ -41,7 +41,8 @@ struct RunCommand: ClusterCommand {
   @Argument(
     parsing: .captureForPassthrough,
     help: ArgumentHelp(
-      "The service, then the command; by default its own.", valueName: "stack/service command"))
+      "The service, then the command; by default its own.", valueName: "stack/service command"),
+    completion: .leadingService)
   var words: [String] = []
 
   var command: [String] { Array(words.dropFirst(words.dropFirst().first == "--" ? 2 : 1)) }

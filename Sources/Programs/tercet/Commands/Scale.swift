@@ -14,7 +14,7 @@ struct Scale: ClusterCommand {
 
   @Argument(
     help: ArgumentHelp("A service and its number of tasks.", valueName: "stack/service=n"),
-    transform: ScaleArgument.init(parsing:))
+    completion: .names(.service), transform: ScaleArgument.init(parsing:))
   var services: [ScaleArgument]
 
   @OptionGroup var waiting: WaitOptions

@@ -21,7 +21,7 @@ struct Status: ClusterCommand {
         tercet status --manager b --json
       """)
 
-  @Argument(help: "Only this stack.")
+  @Argument(help: "Only this stack.", completion: .names(.stack))
   var stack: String?
 
   @Flag(help: "Exit with code 6 if there is a problem whose severity is `critical` or `warning`.")

@@ -15,7 +15,7 @@ struct Top: ClusterCommand {
         tercet top shop --tasks
       """)
 
-  @Argument(help: "Only this stack's services.")
+  @Argument(help: "Only this stack's services.", completion: .names(.stack))
   var stack: String?
 
   @Flag(help: "Show a line for each task too.")

@@ -27,7 +27,8 @@ extension MachineCommand {
       var warning: String?
     }
 
-    @Argument(help: ArgumentHelp("The node's name, or user@host.", valueName: "node"))
+    @Argument(
+      help: ArgumentHelp("The node's name, or user@host.", valueName: "node"), completion: .names(.node))
     var target: String
 
     @Option(

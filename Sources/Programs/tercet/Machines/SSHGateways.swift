@@ -6,6 +6,8 @@ import Support
 /// The machines of `machines.json` as gateways to the operator API. It guards the logins that requests share.
 actor SSHGateways: Gateways {
   private let logins: [String: KnownMachines.Login]
+  /// False to use only the connections that ssh still has open, so that nothing asks for a password.
+  private let mayLogIn: Bool
   /// `tunnels.json`, which saves the next command its direct attempts.
   private let file: String
   private var closedAddresses: Set<String>
@@ -16,7 +18,8 @@ actor SSHGateways: Gateways {
   private static let loginInterval = Duration.seconds(11)
 
   /// - Parameter logins: by node.
-  init(_ logins: [String: KnownMachines.Login], in home: OperatorHome) {
+  init(_ logins: [String: KnownMachines.Login], in home: OperatorHome, mayLogIn: Bool = true) {
+    self.mayLogIn = mayLogIn
     let file = home.path + "/tunnels.json"
     self.logins = logins
     self.file = file
@@ -27,9 +30,9 @@ actor SSHGateways: Gateways {
   }
 
   /// Nil if the operator knows no machine. `tercet machine` reports an unreadable file.
-  static func known(in home: OperatorHome) -> SSHGateways? {
+  static func known(in home: OperatorHome, mayLogIn: Bool = true) -> SSHGateways? {
     guard let logins = try? KnownMachines.read(in: home).nodes, !logins.isEmpty else { return nil }
-    return SSHGateways(logins, in: home)
+    return SSHGateways(logins, in: home, mayLogIn: mayLogIn)
   }
 
   /// Every node reaches the others. One that has a login of its own causes none elsewhere.
@@ -43,7 +46,7 @@ actor SSHGateways: Gateways {
     do {
       let connection = try await SSHConnection(to: login.destination, options: login.options)
       var path = try await connection.socket(to: node.address, port: node.port)
-      if path == nil {
+      if path == nil, mayLogIn {
         try await logIn(at: gateway, connection)
         path = try await connection.socket(to: node.address, port: node.port)
       }

@@ -23,7 +23,8 @@ struct Maintain: ClusterCommand {
   var command: String?
 
   @Option(
-    name: .customLong("node"), help: ArgumentHelp("Only this node; may be repeated.", valueName: "name"))
+    name: .customLong("node"), help: ArgumentHelp("Only this node; may be repeated.", valueName: "name"),
+    completion: .names(.node))
   var nodes: [String] = []
 
   @Flag(help: "Only the nodes on which a restart is due. --run is optional then.")

@@ -11,7 +11,7 @@ struct ClusterOptions: ParsableArguments {
       "The operator's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "directory"))
   var home: String?
 
-  @Option(help: ArgumentHelp("The manager to ask first.", valueName: "name"))
+  @Option(help: ArgumentHelp("The manager to ask first.", valueName: "name"), completion: .names(.node))
   var manager: String?
 
   @Flag(help: "Print JSON.")

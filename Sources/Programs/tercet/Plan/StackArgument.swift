@@ -28,7 +28,9 @@ struct StackArgument: ParsableArguments {
       valueName: "name"))
   var profiles: [String] = []
 
-  @Option(help: "The stack's name; otherwise the file's `name:`, otherwise its directory's.")
+  @Option(
+    help: "The stack's name; otherwise the file's `name:`, otherwise its directory's.",
+    completion: .names(.stack))
   var stack: String?
 
   /// Docker also takes `-c base.yml,prod.yml`.

@@ -16,7 +16,7 @@ extension BackupCommand {
           tercet backup ls plone
         """)
 
-    @Argument(help: BackupCommand.subjectHelp)
+    @Argument(help: BackupCommand.subjectHelp, completion: .names(.database))
     var database: String
 
     @OptionGroup var cluster: ClusterOptions

@@ -23,7 +23,7 @@ extension BackupCommand {
           tercet backup restore plone/uploads --in-place
         """)
 
-    @Argument(help: BackupCommand.subjectHelp)
+    @Argument(help: BackupCommand.subjectHelp, completion: .names(.database))
     var database: String
 
     @Option(
@@ -61,7 +61,7 @@ extension BackupCommand {
     @Option(
       help: ArgumentHelp(
         "The node that restores, if the primary's is lost. Before --in-place, make sure that machine is off.",
-        valueName: "node"))
+        valueName: "node"), completion: .names(.node))
     var node: String?
 
     @Flag(help: "Leave the volume's `database` as it is.")

@@ -159,7 +159,7 @@ struct BackupCommand: ParsableCommand {
           tercet backup create plone/uploads
         """)
 
-    @Argument(help: BackupCommand.subjectHelp)
+    @Argument(help: BackupCommand.subjectHelp, completion: .names(.database))
     var database: String
 
     @Flag(help: "Copy all files, not only those that have changed.")
@@ -194,7 +194,7 @@ struct BackupCommand: ParsableCommand {
           tercet backup verify plone --backup 20260104-020000F
         """)
 
-    @Argument(help: BackupCommand.subjectHelp)
+    @Argument(help: BackupCommand.subjectHelp, completion: .names(.database))
     var database: String
 
     @Option(help: ArgumentHelp("The backup to check; the newest if left out.", valueName: "label"))
@@ -227,7 +227,7 @@ struct BackupCommand: ParsableCommand {
           tercet backup cancel plone
         """)
 
-    @Argument(help: BackupCommand.subjectHelp)
+    @Argument(help: BackupCommand.subjectHelp, completion: .names(.database))
     var database: String
 
     @OptionGroup var waiting: WaitOptions

@@ -16,7 +16,7 @@ extension DatabaseCommand {
           tercet db activity shop --end 4711-0c93fa
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @Flag(help: "Also list Tercet's sessions, those of shared volumes, and Postgres' background processes.")

@@ -16,7 +16,7 @@ extension DatabaseCommand {
           tercet db adopt plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @OptionGroup var waiting: WaitOptions

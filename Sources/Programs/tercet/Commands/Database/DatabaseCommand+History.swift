@@ -14,7 +14,7 @@ extension DatabaseCommand {
           tercet db history plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @OptionGroup var cluster: ClusterOptions

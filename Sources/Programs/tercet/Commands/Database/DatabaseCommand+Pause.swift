@@ -14,7 +14,7 @@ extension DatabaseCommand {
           tercet db pause plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @OptionGroup var waiting: WaitOptions
@@ -36,7 +36,7 @@ extension DatabaseCommand {
           tercet db resume plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @OptionGroup var waiting: WaitOptions

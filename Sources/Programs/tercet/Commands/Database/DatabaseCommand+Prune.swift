@@ -29,7 +29,8 @@ extension DatabaseCommand {
         """)
 
     @Argument(
-      help: ArgumentHelp("A database's name, or a listed path; all if left out.", valueName: "database"))
+      help: ArgumentHelp("A database's name, or a listed path; all if left out.", valueName: "database"),
+      completion: .names(.database))
     var names: [String] = []
 
     @Flag(help: "Only list the directories.")

@@ -17,7 +17,7 @@ extension DatabaseCommand {
           tercet db psql plone --replica -- -c 'select now()'
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @Flag(help: "Connect to the secondary, which is read-only.")

@@ -15,10 +15,10 @@ extension DatabaseCommand {
           tercet db reinit plone b --cancel
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
-    @Argument(help: "The secondary's node.")
+    @Argument(help: "The secondary's node.", completion: .names(.node))
     var node: String
 
     @Flag(help: "Cancel the copy; the secondary resumes with its old data.")

@@ -18,7 +18,7 @@ extension DatabaseCommand {
           tercet db remove plone --confirm plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @Option(

@@ -15,10 +15,11 @@ extension DatabaseCommand {
           tercet db restart plone --pending
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
-    @Option(help: ArgumentHelp("Restart only this node's server.", valueName: "name"))
+    @Option(
+      help: ArgumentHelp("Restart only this node's server.", valueName: "name"), completion: .names(.node))
     var node: String?
 
     @Flag(

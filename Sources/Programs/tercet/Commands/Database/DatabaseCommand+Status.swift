@@ -16,7 +16,7 @@ extension DatabaseCommand {
           tercet db status plone --json
         """)
 
-    @Argument(help: "The database's name; all databases if left out.")
+    @Argument(help: "The database's name; all databases if left out.", completion: .names(.database))
     var database: String?
 
     @OptionGroup var cluster: ClusterOptions

@@ -16,7 +16,7 @@ extension DatabaseCommand {
           tercet db update-extensions shop
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @Flag(help: "Only list the extensions that would be updated.")

@@ -17,7 +17,7 @@ extension DatabaseCommand {
           tercet db upgrade plone --finish --confirm plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @Option(help: ArgumentHelp("The new major version.", valueName: "version"))

@@ -17,7 +17,7 @@ extension JobCommand {
           tercet job logs plone/pack --follow
         """)
 
-    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"))
+    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"), completion: .names(.service))
     var job: ServiceArgument
 
     @Option(

@@ -24,7 +24,7 @@ struct JobCommand: ParsableCommand {
           tercet job ls plone --json
         """)
 
-    @Argument(help: "The stack's name; all stacks if left out.")
+    @Argument(help: "The stack's name; all stacks if left out.", completion: .names(.stack))
     var stack: String?
 
     @OptionGroup var cluster: ClusterOptions
@@ -53,7 +53,7 @@ struct JobCommand: ParsableCommand {
           tercet job run plone/pack --detach
         """)
 
-    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"))
+    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"), completion: .names(.service))
     var job: ServiceArgument
 
     @OptionGroup var waiting: WaitOptions
@@ -82,7 +82,7 @@ struct JobCommand: ParsableCommand {
           tercet job stop plone/pack
         """)
 
-    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"))
+    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"), completion: .names(.service))
     var job: ServiceArgument
 
     @OptionGroup var cluster: ClusterOptions
@@ -108,7 +108,7 @@ struct JobCommand: ParsableCommand {
           tercet job history plone/pack
         """)
 
-    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"))
+    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"), completion: .names(.service))
     var job: ServiceArgument
 
     @OptionGroup var cluster: ClusterOptions

@@ -31,7 +31,9 @@ extension VolumeCommand {
     @Argument(help: ArgumentHelp("STACK/VOLUME, Docker's name or a host path.", valueName: "volume"))
     var volumes: [String]
 
-    @Option(help: ArgumentHelp("The node with the data; the volume's own if left out.", valueName: "name"))
+    @Option(
+      help: ArgumentHelp("The node with the data; the volume's own if left out.", valueName: "name"),
+      completion: .names(.node))
     var node: String?
 
     @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")

@@ -40,7 +40,8 @@ extension VolumeCommand {
     var stack: String?
 
     @Option(
-      help: ArgumentHelp("Delete the kept anonymous volumes of this service.", valueName: "stack/service"))
+      help: ArgumentHelp("Delete the kept anonymous volumes of this service.", valueName: "stack/service"),
+      completion: .names(.service))
     var service: String?
 
     @Flag(help: "Delete only the kept local copies of the named shared volumes.")

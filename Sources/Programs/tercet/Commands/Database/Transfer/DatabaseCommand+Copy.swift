@@ -26,10 +26,10 @@ extension DatabaseCommand {
           tercet db copy plone plone --repository /mnt/production-backups --confirm plone
         """)
 
-    @Argument(help: "The database to read.")
+    @Argument(help: "The database to read.", completion: .names(.database))
     var source: String
 
-    @Argument(help: "The database whose data is replaced.")
+    @Argument(help: "The database whose data is replaced.", completion: .names(.database))
     var target: String
 
     @Option(

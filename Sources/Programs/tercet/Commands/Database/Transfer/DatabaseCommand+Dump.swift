@@ -24,7 +24,7 @@ extension DatabaseCommand {
       case custom, plain
     }
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @Argument(help: "The file to write, or - for standard output.")

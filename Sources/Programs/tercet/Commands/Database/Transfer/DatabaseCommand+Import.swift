@@ -19,7 +19,7 @@ extension DatabaseCommand {
           tercet db import plone --from postgresql://plone@old.example.org/plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: "The database's name.", completion: .names(.database))
     var database: String
 
     @Argument(help: "A file or directory that pg_dump has made, or - for standard input.")
