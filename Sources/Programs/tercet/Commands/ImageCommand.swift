@@ -18,26 +18,45 @@ struct ImageCommand: ParsableCommand {
 
   struct Push: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Sends a local image to every node with a Docker engine, without a registry.",
+      abstract: "Sends local images to every node with a Docker engine, without a registry.",
       discussion: """
-        Copies the image into TMPDIR (/var/tmp) with `docker save`, and sends each node the layers that it lacks. \
-        Nothing restarts until the next `tercet deploy`. If a node does not get the image, it is named and the exit \
+        Copies each image into TMPDIR (/var/tmp) with `docker save`, and sends each node the layers that it lacks. \
+        Nothing restarts until the next `tercet deploy`. If a node does not get an image, it is named and the exit \
         code is 1. `tercet deploy --build` builds, sends and deploys in one step.
 
         Examples:
           docker build -t shop/web . && tercet image push shop/web && tercet deploy stack.yml
-          tercet image push shop/web:2 --node b
+          tercet image push shop/web:2 shop/worker:2 --node b
         """)
 
-    @Argument(help: "The image, such as shop/web:2.")
-    var image: String
+    @Argument(help: ArgumentHelp("The images, such as shop/web:2.", valueName: "image"))
+    var names: [String]
 
     @OptionGroup var nodes: NodeOption
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
       let engines = try await EngineNodes(named: nodes.names, client)
-      let image = try await LocalImage(named: image)
+      // A misspelled name ends the command before anything is sent.
+      var images: [LocalImage] = []
+      for name in names { images.append(try await LocalImage(named: name)) }
+      Interrupt.announce("the push is interrupted; some nodes may have the image")
+      var failures: [String] = []
+      for image in images {
+        warnOfOtherArchitectures(than: image, among: engines)
+        let report = await ImagePush(image, to: engines, isSilent: cluster.json).run()
+        if cluster.json { Terminal.standardOutput.line(JSON.text(report)) }
+        do {
+          try EngineNodes.check(
+            report.failures, "\(image.name) did not reach every node; push it again later")
+        } catch let failure as CommandFailure {
+          failures.append(failure.message ?? image.name)
+        }
+      }
+      if !failures.isEmpty { throw CommandFailure(.error, failures.joined(separator: "\n")) }
+    }
+
+    private func warnOfOtherArchitectures(than image: LocalImage, among engines: EngineNodes) {
       for node in engines.nodes {
         guard let needed = node.imageArchitecture, let own = image.architecture, own != needed else {
           continue
@@ -46,10 +65,6 @@ struct ImageCommand: ParsableCommand {
           "tercet: warning: \(image.name) is for \(own), and node \(node.name) is \(needed); "
             + "unless it has both platforms, build it with `--platform linux/\(needed)`")
       }
-      Interrupt.announce("the push is interrupted; some nodes may have the image")
-      let report = await ImagePush(image, to: engines, isSilent: cluster.json).run()
-      if cluster.json { Terminal.standardOutput.line(JSON.text(report)) }
-      try EngineNodes.check(report.failures, "\(image.name) did not reach every node; push it again later")
     }
   }
 
