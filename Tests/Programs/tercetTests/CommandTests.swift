@@ -542,7 +542,12 @@ struct CommandTests {
       let lines = tool.output.split(separator: "\n", omittingEmptySubsequences: false)
       try #require(lines.count > 2, "\(tool)")
       #expect(lines[0] == "lab-1f2e3d4c, led by c (zone zone-c), term 3, index 10")
-      #expect(lines[1] == "! service shop/web: 0 of 2 tasks ready [service_degraded]")
+      #expect(lines[1].hasPrefix("Visitors are not served"))
+      #expect(
+        lines.first { $0.hasPrefix("!") } == "! service shop/web: 0 of 2 tasks ready [service_degraded]")
+      #expect(!tool.output.contains("does not back itself up") && tool.output.hasSuffix("--verbose`.\n"))
+      #expect(
+        try await ana.tercet("status", "--verbose").output.contains("- the cluster does not back itself up"))
       #expect(lines.allSatisfy { $0.count <= 80 })
       for word in ["MANAGER", "AVAILABILITY", "PENDING", "shop/web", "0/2", "plone", "sync", "cache-a"] {
         #expect(tool.output.contains(word))

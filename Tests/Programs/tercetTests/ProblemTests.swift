@@ -7,14 +7,16 @@ import Testing
 
 @Suite("Problems in the status")
 struct ProblemTests {
-  private static func lines(_ keys: String, problems: [String] = ["effect", "cause"]) throws -> [String] {
+  private static func lines(
+    _ keys: String, problems: [String] = ["effect", "cause"], isVerbose: Bool = false
+  ) throws -> [String] {
     let json = """
       {"cluster": "x", "answeredBy": "a", "isCurrent": true, "unconfirmedMilliseconds": 0, "term": 1,
        "commitIndex": 1, "appliedIndex": 1, "managers": [], "nodes": [], "stacks": [], "services": [],
        "databases": [], "caches": [], "problems": \(problems) \(keys)}
       """
     let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.utf8))
-    return ProblemText(status: status, terminal: .pipe).lines
+    return ProblemText(status: status, terminal: .pipe, isVerbose: isVerbose).lines
   }
 
   @Test(
@@ -50,6 +52,28 @@ struct ProblemTests {
   func slowness() throws {
     let details = #", "problemDetails": [{"code": "disk_slow", "message": "slow", "nextStep": "Do this."}]"#
     #expect(try Self.lines(details, problems: []) == ["! slow [disk_slow]", "  Next: Do this."])
+  }
+
+  @Test("an outage is stated once and first, with one next step, and no other problem is hidden")
+  func outage() throws {
+    let keys = """
+      , "problemDetails": [
+          {"code": "disk_slow", "message": "slow", "nextStep": "Later."},
+          {"code": "node_lost", "message": "lost", "nextStep": "Now."},
+          {"code": "service_degraded", "message": "0 of 1", "subject": "shop/web", "cause": 1, "nextStep": ""},
+          {"code": "service_degraded", "message": "1 of 2", "subject": "shop/api", "cause": 1, "nextStep": ""},
+          {"code": "service_down", "message": "down", "subject": "shop/web", "cause": 1, "nextStep": "",
+           "severity": "critical"}],
+        "visitors": {"state": "down", "summary": "Visitors are not served.", "nodes": []}
+      """
+    #expect(
+      try Self.lines(keys) == [
+        "Visitors are not served. Down: shop/web. [service_down]", "! lost [node_lost]",
+        "  - 1 of 2 [service_degraded]", "  Next: Now.", "! slow [disk_slow]",
+        "`tercet status --verbose` has the next steps for the other problems.",
+      ])
+    let all = try Self.lines(keys, isVerbose: true)
+    #expect(all.contains("  Next: Later.") && all.contains("  - down [service_down]"))
   }
 
   @Test("a cause precedes its effects and its next step, also with a newer manager's codes")

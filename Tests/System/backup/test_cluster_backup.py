@@ -59,7 +59,7 @@ def has_secret(site, value):
 def test_every_change_is_stored(site):
     """Also without the storing node. Mistaken settings and a new cluster change nothing."""
     site.deploy()
-    check("does not back itself up" in tercet("status"), "the status advises a backup")
+    check("does not back itself up" in tercet("status", "--verbose"), "the status advises a backup")
     tercet("backup", "create", site.volume)
     fails("deployers could read", *enabling(site, site.repository, passphrase=PASSPHRASE))
     fails("does not exist", *enabling(site, site.repository / "missing"))

@@ -94,7 +94,8 @@ def test_whole_life(empty):
     empty.check_refused("a is running", *replacement)
 
     a.cut_power()
-    wait_until("the status names the command", lambda: "--replace a" in " ".join(empty.tercet("status").split()))
+    status = "status", "--verbose"
+    wait_until("the status names the command", lambda: "--replace a" in " ".join(empty.tercet(*status).split()))
     empty.command("tercet login root@b.example.org --operator ben --home second; tercet operator ls --home second")
     empty.command("cmp --quiet second/operator.key .tercet/operator.key", exit_codes=(1,))
     wait_until("the primary has moved", lambda: empty.status()["databases"][0]["primary"] == "b")

@@ -9,6 +9,8 @@ struct Status: ClusterCommand {
       Each cause is followed by its effects and the next step. The manual's troubleshooting.md explains the codes in \
       brackets. A stack's status also has the problems of the cluster and its nodes, but not those of other stacks.
 
+      In an outage, the status begins with what is down for visitors, and gives one next step.
+
       A manager answers that has a quorum and hears all running managers. Failing that, or with --manager, the answer \
       may be marked as stale or incomplete. Without --check, the exit code is 0 even if there are problems.
 
@@ -27,6 +29,9 @@ struct Status: ClusterCommand {
   @Flag(help: "Exit with code 6 if there is a problem whose severity is `critical` or `warning`.")
   var check = false
 
+  @Flag(help: "Show every effect and next step in an outage too, and list what a recovery would lack.")
+  var verbose = false
+
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
@@ -36,7 +41,7 @@ struct Status: ClusterCommand {
       status = status.narrowed(toStack: stack)
     }
     let terminal = Terminal.standardOutput
-    let text = StatusText(status: status, terminal: terminal, showsNodes: stack == nil)
+    let text = StatusText(status: status, terminal: terminal, showsNodes: stack == nil, isVerbose: verbose)
     terminal.write(cluster.json ? JSON.text(status) + "\n" : text.text)
     if check, !status.problems.isEmpty { throw CommandFailure(.problems, nil) }
   }

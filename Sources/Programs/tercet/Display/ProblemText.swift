@@ -2,9 +2,13 @@ import APIDocuments
 import Cluster
 
 /// The head of `tercet status`: each cause with its effects and the next step, then whether visitors can be served.
+///
+/// In an outage it begins with what is down, and gives only the first next step.
 struct ProblemText {
   let status: ClusterStatus
   let terminal: Terminal
+  /// Whether every effect and next step is shown in an outage too.
+  var isVerbose = false
 
   var lines: [String] {
     guard !status.problems.isEmpty || status.problemDetails?.contains(where: \.code.isAdvisory) == true else {
@@ -14,16 +18,33 @@ struct ProblemText {
     guard let details = status.problemDetails else {
       return status.problems.map { terminal.paint("! \($0)", .red) }
     }
-    return details.indices.filter { details[$0].cause == nil }.flatMap { index in
-      group(details[index], effects: details.filter { $0.cause == index })
+    let causes = details.indices.filter { details[$0].cause == nil }
+    if !isVerbose, let outage = Outage(in: status) { return lines(of: outage, causes: causes, in: details) }
+    return causes.flatMap { index in
+      group(details[index], effects: details.filter { $0.cause == index }) + nextStep(for: details[index])
     } + visitors
+  }
+
+  private func lines(of outage: Outage, causes: [Int], in details: [ProblemDetail]) -> [String] {
+    var lines = Self.wrapped(outage.summary, indent: "").map { terminal.paint($0, .red) }
+    let others = causes.filter { $0 != outage.firstCause && !outage.isRepetition(details[$0]) }
+    for index in causes.filter({ $0 == outage.firstCause }) + others {
+      lines += group(
+        details[index], effects: details.filter { $0.cause == index && !outage.isRepetition($0) })
+      if index == outage.firstCause { lines += nextStep(for: details[index]) }
+    }
+    return lines
+      + (others.isEmpty ? [] : ["`tercet status --verbose` has the next steps for the other problems."])
   }
 
   /// A message stays on one line, so that it can be searched for and its commands copied.
   private func group(_ cause: ProblemDetail, effects: [ProblemDetail]) -> [String] {
     [terminal.paint("! \(cause.message) [\(cause.code)]", cause.code.isAdvisory ? .yellow : .red)]
       + effects.map { terminal.paint("  - \($0.message) [\($0.code)]", .yellow) }
-      + Self.wrapped("Next: \(cause.nextStep)", indent: "  ")
+  }
+
+  private func nextStep(for cause: ProblemDetail) -> [String] {
+    Self.wrapped("Next: \(cause.nextStep)", indent: "  ")
   }
 
   private var visitors: [String] {

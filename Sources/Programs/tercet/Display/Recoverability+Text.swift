@@ -1,11 +1,11 @@
 import APIDocuments
 
 extension Recoverability {
-  private static let shownGaps = 8
+  var lines: [String] { [summary] + missing.map { "- \($0)" } }
 
-  var lines: [String] {
-    let rest = missing.count - Self.shownGaps
-    let gaps = missing.prefix(Self.shownGaps) + (rest > 0 ? ["\(rest) more in `tercet status --json`"] : [])
-    return [summary] + gaps.map { "- \($0)" }
+  var briefLine: String {
+    guard !missing.isEmpty else { return summary }
+    let gaps = missing.count == 1 ? "1 gap" : "\(missing.count) gaps"
+    return "A recovery from a disaster would have \(gaps); see `tercet status --verbose`."
   }
 }

@@ -6,6 +6,7 @@ struct StatusText {
   let status: ClusterStatus
   let terminal: Terminal
   let showsNodes: Bool
+  let isVerbose: Bool
 
   var text: String {
     ([head]
@@ -26,11 +27,14 @@ struct StatusText {
     let title = "\(status.cluster), \(leader), term \(status.term), index \(status.commitIndex)\n"
     let warning = status.redundancy?.warning.map { [terminal.paint($0.escapingControls, .yellow)] } ?? []
     return title
-      + (ProblemText(status: status, terminal: terminal).lines + warning).map { $0 + "\n" }.joined()
+      + (ProblemText(status: status, terminal: terminal, isVerbose: isVerbose).lines + warning).map {
+        $0 + "\n"
+      }.joined()
   }
 
   private var recoverability: String {
-    (status.recoverability?.lines ?? []).map { $0.escapingControls + "\n" }.joined()
+    guard let verdict = status.recoverability else { return "" }
+    return (isVerbose ? verdict.lines : [verdict.briefLine]).map { $0.escapingControls + "\n" }.joined()
   }
 
   private var managers: String {
