@@ -33,7 +33,7 @@ struct Tercet: AsyncParsableCommand {
       CommandGroup(
         name: "Stack",
         subcommands: [
-          PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self,
+          PlanCommand.self, Deploy.self, Inspect.self, Remove.self, ImageCommand.self, SecretCommand.self,
           ConfigCommand.self, StackCertificateCommand.self,
         ]),
       CommandGroup(

@@ -14,7 +14,7 @@ struct UnknownCommand {
 
   /// Tercet's commands for those of Docker and Patroni. They are only suggested, because their arguments differ.
   static let equivalents = [
-    "stack": "ls", "stacks": "ls", "stack services": "status", "stack config": "plan",
+    "stack": "ls", "stacks": "ls", "stack services": "status", "stack config": "inspect",
     "service": "ps", "services": "ps", "service ls": "status", "service create": "deploy",
     "service update": "deploy", "service remove": "deploy --prune",
     "swarm join-token": "token create", "swarm leave": "machine remove", "swarm ca": "authority",
@@ -24,6 +24,7 @@ struct UnknownCommand {
     "events": "log", "info": "status", "version": "--version", "context": "login",
     "database": "db", "databases": "db ls", "switchover": "db promote", "failover": "db promote",
     "topology": "db status", "query": "db psql", "edit-config": "deploy", "reload": "deploy",
+    "show-config": "inspect",
   ]
 
   /// Nil if the line names only commands that exist.

@@ -115,12 +115,7 @@ extension Service {
   private static let unstatedCondition = "not stated"
 
   private var restartAttributes: [Attribute] {
-    let condition =
-      switch restart.condition {
-      case .any: waitsAfterSuccess ? Self.unstatedCondition : "any"
-      case .onFailure: "on-failure"
-      case .none: "none"
-      }
+    let condition = waitsAfterSuccess ? Self.unstatedCondition : restart.condition.word
     return [
       Attribute("restart_policy.condition", condition),
       Attribute("restart_policy.delay", restart.delay.text),
@@ -132,18 +127,12 @@ extension Service {
   }
 
   private func policy(_ prefix: String, _ policy: UpdatePolicy) -> [Attribute] {
-    let action =
-      switch policy.failureAction {
-      case .pause: "pause"
-      case .proceed: "continue"
-      case .rollBack: "rollback"
-      }
-    return [
+    [
       Attribute("\(prefix).parallelism", policy.parallelism == 0 ? "all at once" : "\(policy.parallelism)"),
       Attribute("\(prefix).delay", policy.delay.text),
-      Attribute("\(prefix).order", policy.order == .stopFirst ? "stop-first" : "start-first"),
+      Attribute("\(prefix).order", policy.order.word),
       Attribute("\(prefix).monitor", policy.monitor.text),
-      Attribute("\(prefix).failure_action", action),
+      Attribute("\(prefix).failure_action", policy.failureAction.word),
       Attribute("\(prefix).max_failure_ratio", "\(Double(policy.maximumFailurePermille) / 1_000)"),
     ]
   }

@@ -242,7 +242,7 @@ struct Plan: Encodable, Equatable {
     let policy = after.effectiveUpdate
     let pace = policy.parallelism == 0 ? "all at once" : "\(policy.parallelism) at a time"
     let labels = after.updateCommands?.stages.map(\.label) ?? []
-    return "its tasks are replaced \(pace), \(policy.order == .stopFirst ? "stop-first" : "start-first")"
+    return "its tasks are replaced \(pace), \(policy.order.word)"
       + (labels.isEmpty ? "" : ", with " + labels.joined(separator: " and "))
   }
 }
