@@ -51,9 +51,12 @@ extension OperatorClient {
   }
 
   /// The stack as it is deployed; nil when there is none of the name.
-  public func stack(named name: String) async throws(ClientError) -> Stack? {
+  ///
+  /// - Parameter withConfigs: asks for the content of the stack's own configs, which managers of 0.6.0 do not send.
+  public func stack(named name: String, withConfigs: Bool = false) async throws(ClientError) -> Stack? {
+    let query = Self.query([("configs", withConfigs ? "1" : nil)])
     do throws(ClientError) {
-      return try await document(Stack.self, Question("/v1/stacks/" + Self.escaped(name)))
+      return try await document(Stack.self, Question("/v1/stacks/" + Self.escaped(name) + query))
     } catch {
       if case .rejected(.notFound, _) = error { return nil }
       throw error

@@ -21,6 +21,19 @@ extension OperatorRoutes {
     return .json(list)
   }
 
+  /// Fills in the content of the stack's own configs, which its deployers could also read by mounting them.
+  func addConfigs(to stack: inout Stack, from state: State, _ context: OperatorContext) throws {
+    let caller = try context.requireCaller()
+    guard let grant = caller.grant else { return }
+    let ownership = Ownership(grant, in: state)
+    for (place, config) in (stack.secrets ?? []).enumerated() where config.id.kind == .config {
+      guard grant.role == .admin || ownership.mayRead(config.id) else { continue }
+      stack.secrets?[place].content = state.secrets[config.id]?.content(of: config.version)
+    }
+    context.logger.notice(
+      "a stack's configs were read", metadata: ["origin": "\(caller.origin)", "stack": "\(stack.name)"])
+  }
+
   /// The only route that gives out the content of secrets, so each use is logged.
   @Sendable func getExport(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let caller = try context.requireCaller()

@@ -196,6 +196,7 @@ struct OperatorRoutes {
         }
       }
     }
+    if request.flag("configs") { try addConfigs(to: &stack, from: reader.state, context) }
     return .json(stack.withoutBackupSecrets)
   }
 

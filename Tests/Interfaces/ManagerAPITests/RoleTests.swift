@@ -141,6 +141,28 @@ struct RoleTests {
     }
   }
 
+  @Test(
+    "a stack's configs are given out on request to its deployers and to admins, and its secrets never",
+    arguments: [
+      (Grant.admin, true), (deployer, true), (Grant(.deployer, stacks: ["blog"]), false),
+      (Grant(.viewer), false),
+    ])
+  func configs(grant: Grant, isShown: Bool) async throws {
+    let manager = Self.manager(grant)
+    var stack = FakeManager.webStack()
+    let page = SecretDefinition(
+      SecretID(.config, "shop_page"), version: "1", content: SecretContent([1, 2, 3]))
+    stack.secrets = [page, Self.secret("shop_token", version: "1")]
+    #expect(manager.decide(.deploy(stack)).outcome == .accepted)
+    try await OperatorServerTests.withOperator(manager) { client async throws in
+      #expect(try await !client.ask("/v1/stacks/shop").text.contains(#""content""#))
+      let answer = try await client.ask("/v1/stacks/shop?configs=1")
+      #expect(answer.status == (isShown ? 200 : 403))
+      #expect(answer.text.ranges(of: #""content""#).count == (isShown ? 1 : 0))
+      #expect(answer.text.contains("AQID") == isShown)
+    }
+  }
+
   @Test("a backup's keys from secrets are not given out, and placeholders for them are no change")
   func backupKeys() async throws {
     let manager = Self.manager(Self.deployer)

@@ -17,13 +17,16 @@ struct PlanCommand: ClusterCommand {
 
       Examples:
         tercet plan shop/stack.yml
-        tercet plan shop/stack.yml --verbose
+        tercet plan shop/stack.yml --verbose --diff
         tercet plan -c base.yml -c prod.yml --env-file prod.env shop
       """)
 
   @OptionGroup var file: StackArgument
   @Flag(help: "Also show the keys of new services and databases that have their default value.")
   var verbose = false
+
+  @Flag(help: "Show how each changed config differs. Configs often hold passwords, which this prints.")
+  var diff = false
 
   @OptionGroup var images: ImageOptions
   @OptionGroup var cluster: ClusterOptions
@@ -51,6 +54,7 @@ struct PlanCommand: ClusterCommand {
     var plan = Plan(
       from: deployed, to: secrets.resolved, inserted: contents.insertedValues, globalTasks: globalTasks)
     plan.changes += secrets.changes
+    if diff { try await plan.addDiffs(to: desired, client) }
     let forecast = try await client.forecast(locatingVolumesOf: secrets.planned)
     let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)
     for warning in mounts.warnings { StandardError.warn(.nodeNotReady, warning) }

@@ -48,6 +48,16 @@ extension Plan.Change {
     var note = effect.map { "    (\($0))\n" } ?? ""
     if let downtime { note += "    " + terminal.paint("downtime", .red) + ": \(downtime)\n" }
     return head + keys.map { $0.text(width: width, isNew: action == .add, terminal) }.joined() + note
+      + (diff ?? []).map { "    " + Self.painted($0, terminal) + "\n" }.joined()
+  }
+
+  /// A diff's line, whose tabs stay.
+  private static func painted(_ line: String, _ terminal: Terminal) -> String {
+    let sign = line.unicodeScalars.first
+    let colour: Terminal.Colour? = sign == "+" ? .green : sign == "-" ? .red : nil
+    return line.split(separator: "\t", omittingEmptySubsequences: false).map { part in
+      colour.map { terminal.paint(String(part), $0) } ?? String(part).escapingControls
+    }.joined(separator: "\t")
   }
 }
 

@@ -23,6 +23,8 @@ struct Plan: Encodable, Equatable {
     var effect: String?
     /// Why the service is down during its update, and the remedy; missing if it stays up.
     var downtime: String?
+    /// With `--diff`, for a changed config: the lines of a unified diff.
+    var diff: [String]?
   }
 
   struct KeyChange: Encodable, Equatable {
