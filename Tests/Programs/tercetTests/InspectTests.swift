@@ -47,6 +47,22 @@ struct InspectTests {
     }
   }
 
+  @Test("a viewer may list, but not inspect")
+  func viewer() async throws {
+    let manager = FakeManager.withDatabase()
+    manager.decide(.access(.grant(operator: "ana", Grant(.viewer), key: nil)))
+    try await Operator.withManager(manager) { ana async throws in
+      let inspect = try await ana.tercet("inspect", "data", "--reveal")
+      #expect(
+        inspect.code == 1 && inspect.output.isEmpty && inspect.errors.contains("needs a deployer"),
+        "\(inspect)")
+      for line in ["ls --json", "db ls --json", "status data --json"] {
+        let tool = try await ana.run(line)
+        #expect(tool.code == 0 && tool.output.contains("plone") && !tool.output.contains("secret"), "\(tool)")
+      }
+    }
+  }
+
   @Test("one service is printed with its definitions, and with its values on request")
   func service() async throws {
     try await Self.withDeployedStack { ana async throws in
