@@ -82,12 +82,13 @@ struct WrittenStackTests {
     }
   }
 
+  /// No text begins with a byte order mark: Yams drops it there, so no stack file can express that.
   private static let pieces = [
     "$", "$$", "${A}", "'", "\"", "\\", " ", "\t", "\n", "\r\n", "#", ": ", "- ", "*a", "&a", "!", "<<", "~",
     "null", "no",
     "0644", "1.10", "1e3", "22:22", "[", "}", ",", "|", ">", "%", "---", "a", "x-", "é", "\u{301}", "\u{a0}",
     "\u{85}",
-    "\u{1b}[2J", "\u{7f}", "\u{202e}", "\u{2028}", "\u{feff}", "\u{fff9}", "😀",
+    "\u{1b}[2J", "\u{7f}", "\u{202e}", "\u{2028}", "a\u{feff}", "\u{fff9}", "😀",
   ]
 
   @Test("generated texts and numbers are read back as they are", arguments: 0..<40)
