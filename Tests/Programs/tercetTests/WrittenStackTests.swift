@@ -71,6 +71,12 @@ struct WrittenStackTests {
   @Test("every key is read back as it is", arguments: [EveryKey.services, EveryKey.jobs, EveryKey.data])
   func everyKey(text: String) throws { try Self.checkRoundTrip(of: try Self.read(text)) }
 
+  @Test("a stack whose file has only swarm-cronjob is read back, although it is empty")
+  func empty() throws {
+    try Self.checkRoundTrip(
+      of: try Self.read("name: cron\nservices: {cron: {image: crazymax/swarm-cronjob}}"))
+  }
+
   @Test("no hidden value is in the file")
   func hidesValues() throws {
     for text in [EveryKey.services, EveryKey.jobs, EveryKey.data] {

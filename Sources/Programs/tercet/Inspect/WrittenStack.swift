@@ -55,7 +55,8 @@ struct WrittenStack {
       fields["networks"] = networks(service.networks, aliases: service.aliases)
       services[service.name] = fields.mapping
     }
-    if let zone = schedulerZone {
+    // A file needs a service or a database, so an empty stack comes from a file with only swarm-cronjob.
+    if let zone = schedulerZone ?? (stack.services.isEmpty && stack.databases.isEmpty ? "UTC" : nil) {
       var fields = Fields()
       fields["image"] = .text("crazymax/swarm-cronjob")
       fields["environment"] = .texts(["TZ=" + zone])
