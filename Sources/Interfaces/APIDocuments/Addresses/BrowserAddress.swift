@@ -57,12 +57,12 @@ package struct BrowserAddress: Sendable {
 
   /// - Parameter isLiteral: the text is one URL, even if it looks like a pattern or like several addresses.
   package init(_ typed: String, isLiteral: Bool = false) throws(Refusal) {
-    let trimmed = typed.withoutPastedEdges
-    guard !trimmed.unicodeScalars.contains("\u{fffd}") else { throw Refusal(trimmed, .notUnicode) }
-    if !isLiteral, Self.looksLikeSeveral(trimmed) { throw Refusal(trimmed, .severalAddresses) }
-    let bytes = trimmed.utf8.filter { $0 != 0x09 && $0 != 0x0A && $0 != 0x0D }
-    let text = String(decoding: bytes, as: UTF8.self).withoutFragment
-    if !isLiteral, let ban = AddressPattern(text)?.ban { throw Refusal(trimmed, .pattern(ban: ban)) }
+    let text: String
+    if Self.isPlain(typed) {
+      text = typed
+    } else {
+      text = try Self.cleaned(typed.withoutPastedEdges, isLiteral: isLiteral)
+    }
     let parts = AddressParts(text)
     if let authority = parts.authority, let host = BrowserHost(authority, scheme: parts.scheme),
       parts.hasUsualScheme || BrowserHost.isLikely(authority)
@@ -71,21 +71,44 @@ package struct BrowserAddress: Sendable {
     }
     // `//example.org/a` is a link without its scheme, and also a path.
     if text.utf8.first == UInt8(ascii: "/") { add(text, host: nil) }
-    guard !spellings.isEmpty else { throw Refusal(trimmed, .notAnAddress) }
+    guard !spellings.isEmpty else { throw Refusal(typed.withoutPastedEdges, .notAnAddress) }
+  }
+
+  /// Whether the text has nothing to clean up, to escape or to take for a pattern. Most URLs of a long list are plain.
+  private static func isPlain(_ text: String) -> Bool {
+    let plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_~/.:?=%@"
+    return Int(strspn(text, plain)) == text.utf8.count && strstr(text, "/.") == nil
+      && strstr(text, "/%2") == nil
+  }
+
+  /// The text without tabs, line breaks and its fragment.
+  private static func cleaned(_ trimmed: String, isLiteral: Bool) throws(Refusal) -> String {
+    guard !trimmed.unicodeScalars.contains("\u{fffd}") else { throw Refusal(trimmed, .notUnicode) }
+    if !isLiteral, looksLikeSeveral(trimmed) { throw Refusal(trimmed, .severalAddresses) }
+    let bytes = trimmed.utf8.filter { $0 != 0x09 && $0 != 0x0A && $0 != 0x0D }
+    let text = String(decoding: bytes, as: UTF8.self).withoutFragment
+    if !isLiteral, let ban = AddressPattern(text)?.ban { throw Refusal(trimmed, .pattern(ban: ban)) }
+    return text
   }
 
   private mutating func add(_ path: String, host: BrowserHost?) {
-    var readings = [path]
-    // A sitemap or a page's source escapes `&`, and macOS decomposes letters when it saves them.
-    if path.hasByte(UInt8(ascii: "&")) { readings.append(path.replacingOccurrences(of: "&amp;", with: "&")) }
-    if !path.allBytes({ $0 < 0x80 }) { readings += readings.map(\.precomposedStringWithCanonicalMapping) }
-    let paths = readings.flatMap(Self.requestedPaths)
+    let isPlain = Self.isPlain(path)
+    let paths = isPlain ? [path] : Self.readings(of: path).flatMap(Self.requestedPaths)
+    let written = Spelling(host: host?.written, path: isPlain ? path : path.asRequested)
     var requested = paths.map { Spelling(host: host?.requested, path: $0) }
     if let dotted = host?.withFinalDot { requested += paths.map { Spelling(host: dotted, path: $0) } }
-    for spelling in requested + [Spelling(host: host?.written, path: path.asRequested)]
+    for spelling in requested + [written]
     where !spellings.contains(where: { $0.purge == spelling.purge }) {
       spellings.append(spelling)
     }
+  }
+
+  /// A sitemap or a page's source escapes `&`, and macOS decomposes letters when it saves them.
+  private static func readings(of path: String) -> [String] {
+    var readings = [path]
+    if path.hasByte(UInt8(ascii: "&")) { readings.append(path.replacingOccurrences(of: "&amp;", with: "&")) }
+    if !path.allBytes({ $0 < 0x80 }) { readings += readings.map(\.precomposedStringWithCanonicalMapping) }
+    return readings
   }
 
   /// A browser would join the lines of `"$(cat list)"`, or encode its spaces, and no page of the list would be purged.
