@@ -71,7 +71,7 @@ struct PurgeHeaderTests {
       sites: ["blog"], headers: stackListsIt ? ["x-purge-method"] : nil, isLabelled: true)
     let answer = try await purge("X-Purge-Method: regex")
     #expect(answer.hasPrefix(stackListsIt ? "HTTP/1.1 200 " : "HTTP/1.1 422 "))
-    #expect(answer.contains("site_varnish has the label tercet.cache") != stackListsIt)
+    #expect(answer.contains("site/varnish has the label tercet.cache") != stackListsIt)
   }
 
   @Test(
