@@ -32,7 +32,7 @@ struct PurgeAddressTests {
     arguments: [
       "news", "news/today", "ftp://a.org/", "http:///a", "logo.png", "app.min.JS?v=2", "index.php/news",
       "", " ", "404", "https://", "https://a b.example/", "https://a.example:99999/", "https://a.example:x/",
-      "mailto:", "urls.list",
+      "mailto:", "urls.list", "http://127.1/",
     ])
   func refused(text: String) { #expect(Self.refusal(of: text)?.reason == .notAnAddress) }
 
@@ -69,7 +69,7 @@ struct PurgeAddressTests {
     arguments: [
       ("/a?b=1&amp;c=2", nil, "/a?b=1&c=2"), ("/a?b=1&amp;c=2", nil, "/a?b=1&amp;c=2"),
       ("/u\u{308}", nil, "/%C3%BC"), ("/u\u{308}", nil, "/u%CC%88"), ("//a.example/b", nil, "//a.example/b"),
-      ("http://a.example./b", "a.example.", "/b"), ("http://127.1/", "127.0.0.1", "/"),
+      ("http://a.example./b", "a.example.", "/b"), ("10.0.0.1:81", "10.0.0.1:81", "/"),
       ("http://[0:0::1]:81/", "[::1]:81", "/"), ("http://☃.example/", "xn--n3h.example", "/"),
     ] as [(String, String?, String)])
   func readings(text: String, host: String?, path: String) throws {

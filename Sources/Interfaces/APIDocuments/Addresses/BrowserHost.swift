@@ -19,7 +19,7 @@ struct BrowserHost {
 
   private static let forbidden = Array("#%/:<>?@[\\]^|".utf8)
 
-  /// Nil if a browser would refuse the authority.
+  /// Nil if a browser would refuse the authority, or if it is an IPv4 address in an unusual form.
   ///
   /// - Parameter scheme: nil if the address names none, so that both 80 and 443 count as default ports.
   init?(_ authority: String, scheme: String?) {
@@ -44,9 +44,7 @@ struct BrowserHost {
   /// Whether the start of an address without a scheme is a host. A single word or a file's name is more likely a path
   /// that lacks its slash.
   static func isLikely(_ authority: String) -> Bool {
-    let text = split(authority).name
-    // `404` must not pass for an IPv4 address.
-    guard Int(text) == nil, let name = name(text) else { return false }
+    guard let name = name(split(authority).name) else { return false }
     let labels = name.split(separator: ".", omittingEmptySubsequences: false)
     guard labels.count > 1, let ending = labels.last else {
       return name == "localhost" || name.hasPrefix("[")
@@ -76,10 +74,10 @@ struct BrowserHost {
     guard !name.isEmpty, name.allBytes({ $0 > 0x20 && $0 < 0x7F && !forbidden.contains($0) }) else {
       return nil
     }
-    // A browser reads `127.1` and `0x7f.0.0.1` as `inet_aton` does.
-    var address = in_addr()
-    guard inet_aton(name, &address) != 0 else { return name }
-    return IPAddress(ipv4Bits: UInt32(bigEndian: address.s_addr)).description
+    // A browser rewrites `127.1` and `0x7f.0.0.1`, so as written they would purge nothing. Only dotted decimal is taken.
+    let ending = name.split(separator: ".").last ?? ""
+    let isNumber = ending.hasPrefix("0x") || ending.allSatisfy(\.isNumber)
+    return isNumber ? IPAddress(ipv4: name)?.description : name
   }
 
   /// UTS 46 drops invisible characters, such as a soft hyphen, except for the joiners. It reads `。` as a dot.
