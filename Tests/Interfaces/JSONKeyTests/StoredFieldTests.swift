@@ -71,8 +71,13 @@ struct StoredFieldTests {
 
         var area: Int { width * height }
       }
+
+      extension Dot: WireRecord {
+        mutating func describe(to coder: inout WireCoder) { coder.field(1, &radius) }
+      }
       """
     let words = Self.descriptions(in: source)["Shape"] ?? []
+    #expect(Self.descriptions(in: source)["Dot", default: []].contains("radius"))
     #expect(words.isSuperset(of: ["width", "corners", "case .plain", "case .filled"]))
     #expect(words.isDisjoint(with: ["height", "field", "entries", "name", "case .dotted", "case .name"]))
   }
@@ -110,17 +115,24 @@ struct StoredFieldTests {
       let code = line.replacing(#/"[^"]*"/#, with: "").replacing(#///.*/#, with: "")
       if let match = code.firstMatch(of: #/^( *).*(?:extension|struct) ([\w.]+): WireRecord\b/#) {
         type = (match.1.isEmpty ? "" : "nested ") + match.2
+      } else if let match = code.firstMatch(of: #/func describe\(to coder.*?\{(.*)\}/#) {
+        if let type { found[type, default: []].formUnion(names(in: match.1)) }
+        type = nil
       } else if code.contains("func describe(to coder") {
         end = code.prefix { $0 == " " } + "}"
       } else if code == end ?? "-" {
         type = nil
         end = nil
       } else if let type, end != nil {
-        let names = code.replacing(#/\w+:|\bself\./#, with: "").matches(of: #/\.?\w+/#).map { String($0.0) }
-        let cases = code.matches(of: #/(?:case |add\(\d+, |\), )(\.\w+)/#).map { "case \($0.1)" }
-        found[type, default: []].formUnion(names + cases)
+        found[type, default: []].formUnion(names(in: code))
       }
     }
     return found
+  }
+
+  private static func names(in code: Substring) -> [String] {
+    let names = code.replacing(#/\w+:|\bself\./#, with: "").matches(of: #/\.?\w+/#).map { String($0.0) }
+    let cases = code.matches(of: #/(?:case |add\(\d+, |\), )(\.\w+)/#).map { "case \($0.1)" }
+    return names + cases
   }
 }

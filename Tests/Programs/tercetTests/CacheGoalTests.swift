@@ -143,6 +143,9 @@ struct CacheGoalTests {
       manager.decide(.deploy(Stack(name: "shop", services: [varnish, web])))
       if image == "web:1" { await manager.place(ServiceName(stack: "shop", service: "varnish")) }
     }
+    let web = ServiceName(stack: "shop", service: "web")
+    let revision = try #require(await manager.view().state.services[web]?.revision)
+    manager.decide(.rollout(web, revision: revision, .completed))
     let cache = try #require(await manager.view().state.caches.values.first { $0.awaitsFlush })
     for node in [nil, cache.node] {
       manager.updateReport(of: "c") {
