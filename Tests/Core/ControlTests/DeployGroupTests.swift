@@ -87,6 +87,30 @@ struct DeployGroupTests {
     #expect(scene.apply(.deploy(stack(1, .rollBack) { _ in })) == .unchanged)
   }
 
+  @Test("a deploy of the former file during the rollback leaves no report")
+  mutating func revertedEarly() {
+    update()
+    for task in scene.state.tasks(of: .web) { scene.phases[task.id] = .ended(succeeded: false, message: "") }
+    scene.act()
+    #expect(scene.rollout != .updating && scene.rollout != .completed)
+    scene.accept(.deploy(stack(1, .rollBack) { _ in }))
+    pass(5)
+    #expect(scene.rollout == .completed && running == ["1", "1"])
+  }
+
+  @Test("after two bad deploys in a row, a job returns as far as its service")
+  mutating func jobAfterTwoDeploys() {
+    for version in [1, 2, 3] {
+      var job = Service(name: "tidy", template: TaskTemplate(image: "app:\(version)"))
+      job.job = Job()
+      scene.accept(.deploy(stack(version, .rollBack) { $0.services.insert(job, at: 0) }))
+      pass(5)
+    }
+    crash(.web)
+    let job = scene.state.services[ServiceName(stack: "shop", service: "tidy")]
+    #expect(running.first == "1" && job?.specification.template.image == "app:1")
+  }
+
   enum ChangedPart: CaseIterable { case image, config, variable, unrelated }
 
   @Test(

@@ -205,6 +205,15 @@ public struct Rollout: Hashable, Sendable {
   public var isPaused: Bool {
     if case .paused = phase { true } else { false }
   }
+
+  /// An operator has deployed the version to which a failed update returns, so that return is no longer a problem.
+  mutating func acceptRollback() {
+    switch phase {
+    case .rollingBack: phase = .rollingBack(.requested)
+    case .rolledBack: phase = .completed
+    case .updating, .paused, .completed: break
+    }
+  }
 }
 
 /// A rollout's progress, as the leader observed it.

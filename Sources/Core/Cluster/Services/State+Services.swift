@@ -32,6 +32,7 @@ extension State {
     for service in stack.services {
       workloads.deploy(service, as: ServiceName(stack: stack.name, service: service.name))
     }
+    workloads.keepJobsRollbackTargets(ofStack: stack.name, after: before.0)
     workloads.repeatAwaitedJobs(of: stack, after: before.0)
     workloads.holdDependents(among: desired, of: stack.name, after: before.0)
     for specification in stack.databases {

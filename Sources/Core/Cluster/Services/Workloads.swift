@@ -25,9 +25,7 @@ public struct Workloads {
       state.begin(service.template, at: log.index, level: log.level)
     } else {
       state.recordRoutes()
-      if log.level >= .acceptsRollbacks, case .rolledBack? = state.rollout?.phase {
-        state.rollout?.phase = .completed
-      }
+      if log.level >= .acceptsRollbacks { state.rollout?.acceptRollback() }
     }
     services[name] = state
   }

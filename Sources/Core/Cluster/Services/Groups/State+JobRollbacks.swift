@@ -39,6 +39,22 @@ extension State {
   }
 }
 
+extension Workloads {
+  /// A service whose update has not finished keeps its earlier version for a rollback. So does a job of that same update.
+  ///
+  /// - Parameter former: the services before this deploy.
+  mutating func keepJobsRollbackTargets(ofStack stack: String, after former: ServiceMap) {
+    guard log.level >= .rollsJobsBack else { return }
+    let own = former.filter { $0.0.stack == stack }
+    let unfinished = Set(
+      own.map(\.1).filter { $0.isUpdateUndecided || $0.rollout?.isPaused ?? false }.map(\.revision))
+    for (name, job) in own where job.followsRollbacks && unfinished.contains(job.revision) {
+      guard let target = job.previousRevision, services[name]?.revision == log.index else { continue }
+      services.update(name) { $0.previousRevision = target }
+    }
+  }
+}
+
 extension ServiceState {
   /// A job that runs at each deploy may have migrated data, and keeps its version.
   fileprivate var followsRollbacks: Bool {
