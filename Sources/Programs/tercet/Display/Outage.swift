@@ -17,9 +17,9 @@ struct Outage {
     let critical = details.indices.filter {
       details[$0].severity == .critical && details[$0].code != .visitorsImpaired
     }
-    guard let first = critical.first(where: { details[$0].code == .serviceDown }) ?? critical.first else {
-      return nil
-    }
+    // A service may be down without any effect on visitors. Otherwise the worst problem is first already.
+    let downService = visitors.state == .down ? critical.first { details[$0].code == .serviceDown } : nil
+    guard let first = downService ?? critical.first else { return nil }
     self.visitors = visitors
     self.details = details
     firstCause = details[first].cause ?? first
