@@ -7,7 +7,7 @@ struct Inspect: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Prints a deployed stack or service as a stack file.",
     discussion: """
-      A variable such as ${WEB_COMMAND} stands for each value that `tercet plan` would hide, and for the file of each \
+      A variable such as ${WEB_COMMAND?} stands for each value that `tercet plan` would hide, and for the file of each \
       of the stack's secrets and configs. With those variables set, a plan of a whole stack's output finds no change. \
       It needs a deployer of the stack, or an admin.
 
@@ -53,7 +53,7 @@ struct Inspect: ClusterCommand {
     let (text, variables) = try WrittenStack.file(of: stack, reveals: reveal)
     if !variables.names.isEmpty {
       notes.append(
-        "# Set every variable before you deploy this file: an unset variable gives an empty value.\n")
+        "# Set every variable before you deploy this file.\n")
     }
     let document = Document(
       stack: stack.name, service: scope.service, file: notes.joined() + text, variables: variables.names)

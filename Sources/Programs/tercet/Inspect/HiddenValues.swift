@@ -59,7 +59,7 @@ final class HiddenValues {
     return Scope(variables: self, owner: owner, hiddenKeys: reveals ? [] : Set(hidden))
   }
 
-  /// A reference to a new variable.
+  /// A reference to a new variable. It is required, because a deploy would replace the hidden value with an empty one.
   func add(_ label: String, value: String?) -> YAMLValue {
     let words = label.uppercased().utf8.split { !$0.isWordCharacter }.map {
       String(decoding: $0, as: UTF8.self)
@@ -69,7 +69,7 @@ final class HiddenValues {
     used.insert(name)
     names.append(name)
     values[name] = value
-    return .string("${\(name)}")
+    return .string("${\(name)?}")
   }
 }
 
