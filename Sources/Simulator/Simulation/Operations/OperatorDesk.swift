@@ -43,6 +43,7 @@ extension State {
       .compactMap { secret in secret.current.map { SecretDefinition(secret.id, version: $0, content: nil) } }
     stack.secrets = own.isEmpty ? nil : own
     stack.ingress = ingresses[name]?.specification
+    stack.purger = purgers[name]
     stack.certificates = certificates.specifications(ofStack: name)
     stack.volumes = volumes.specifications(ofStack: name)
     stack.sharedVolumes = sharedVolumes(ofStack: name)
