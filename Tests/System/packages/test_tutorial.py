@@ -144,7 +144,7 @@ def check_nothing_readable(machines):
     stack = UPLOADS.format(registry=machines.workstation.address, primary=a.address)
     machines.workstation.write("/root/files.yml", stack)
     machines.workstation.write("/root/clients.yml", "x-databases: {site: {clients: [10.0.0.0/8, 172.16.0.0/12]}}")
-    machines.command("tercet deploy --build --stack site --env-file site.env stack.yml clients.yml")
+    machines.command("tercet deploy --build --stack site --env-file site.env -c stack.yml -c clients.yml")
     machines.command("tercet deploy --stack files files.yml")
     source, target = (a, b) if a.run("docker", "ps", "--quiet", "--filter", "name=files_app") else (b, a)
     file = "/var/lib/docker/volumes/files_uploads/_data/file"

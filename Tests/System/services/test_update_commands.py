@@ -62,8 +62,8 @@ class Site:
 
 @pytest.fixture
 def site(running_lab):
-    shop = "deploy", "--stack", "shop", str(SHOP / "stack.yml")
-    lab.tercet(*shop, stack_file("x-databases: {shop: {clients: [172.16.0.0/12]}}"))
+    shop = "deploy", "--stack", "shop", "-c", str(SHOP / "stack.yml")
+    lab.tercet(*shop, "-c", stack_file("x-databases: {shop: {clients: [172.16.0.0/12]}}"))
     yield Site()
     remove("hooks")
     lab.tercet(*shop)
