@@ -21,8 +21,10 @@ except psycopg2.Error as error:
 
 
 def login(place, service=None):
-    """From the service's task on the node, or from the machine itself."""
+    """From the service's task on the node, from the node itself, or from the machine "visitor" beside the zones."""
     command = ["/usr/bin/python3", "-c", LOGIN, lab.address(database()["primary"])]
+    if place == "visitor":
+        return lab.run("visitor", *command).strip()
     if service:
         container = lab.docker(place, "ps", "--quiet", "--filter", f"name={service}").split()[0]
         command = ["docker", "exec", container, *command]
@@ -49,4 +51,4 @@ def test_strangers(running_lab):
             check("Connection refused" in answer, f"another stack is refused on {node}: {answer}")
     finally:
         cluster.tercet("remove", "stranger", "--yes")
-    check("no pg_hba.conf entry" in login("net"), "a machine of the private network is refused")
+    check("no pg_hba.conf entry" in login("visitor"), "a machine of the private network is refused")
