@@ -5,7 +5,7 @@ package import Raft
 /// Such a cache has to be flushed in place of a ban or a key, and its task has to be replaced if the VCL has no rule for
 /// a flush. That is too much for a purge of another stack's pages, so this decides whose purge it is.
 package struct PurgerWork {
-  /// What follows if a ban or a key needs a flush, and the cache cannot be flushed.
+  /// The result of a ban or a key that needs a flush, on a cache that cannot be flushed.
   package enum Flush: Sendable {
     /// The purge is for this cache, so its task is replaced.
     case required

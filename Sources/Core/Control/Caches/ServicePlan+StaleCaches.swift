@@ -42,7 +42,7 @@ extension ServicePlan {
 
   /// Starts a successor for the oldest task whose cache has missed a flush, and reports the caches that have to wait.
   mutating func replaceStaleCaches(
-    _ replacements: inout CacheReplacements, _ timers: inout Timers, _ pass: inout ControllerPass
+    pacedBy replacements: inout CacheReplacements, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
     guard input.state.purgers[name.stack]?.cache == name.service else { return }
     var stale: [(place: Place, entry: Place.Entry)] = []

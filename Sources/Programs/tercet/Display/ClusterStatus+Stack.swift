@@ -31,7 +31,7 @@ extension ClusterStatus {
     func isOwn(_ name: String) -> Bool { name.hasPrefix(stack + "/") }
     var status = self
     status.stacks = [stack]
-    status.heldStacks = heldStacks?.contains(stack) == true ? [stack] : nil
+    status.heldStacks = (heldStacks ?? []).contains(stack) ? [stack] : nil
     status.services = services.filter { isOwn($0.name) }
     status.jobs = jobs?.filter { isOwn($0.name) }
     status.databases = databases.filter { $0.stack == stack }

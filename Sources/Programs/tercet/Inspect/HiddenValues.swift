@@ -64,7 +64,8 @@ final class HiddenValues {
     let words = label.uppercased().utf8.split { !$0.isWordCharacter }.map {
       String(decoding: $0, as: UTF8.self)
     }
-    let stem = (label.first?.isNumber == true ? "_" : "") + words.joined(separator: "_")
+    let beginsWithDigit = label.first?.isNumber ?? false
+    let stem = (beginsWithDigit ? "_" : "") + words.joined(separator: "_")
     let name = stem.unique { used.contains($0) }
     used.insert(name)
     names.append(name)

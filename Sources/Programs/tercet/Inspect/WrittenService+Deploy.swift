@@ -11,10 +11,10 @@ extension WrittenService {
 
   func dependencies() -> YAMLValue? {
     let services = file.stack.services
-    let awaited = services.filter { $0.job?.isAwaited == true }.map(\.name)
+    let awaited = services.filter { $0.job?.isAwaited ?? false }.map(\.name)
     // The cluster does not store who has named a job with `required: false`. Any other service has the same effect.
     let optional = awaited.filter { job in
-      !services.contains { $0.dependencies?.contains(job) == true }
+      !services.contains { ($0.dependencies ?? []).contains(job) }
         && services.first { $0.name != job }?.name == service.name
     }
     var all = Fields()
