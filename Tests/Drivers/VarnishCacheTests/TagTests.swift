@@ -119,7 +119,7 @@ struct TagTests {
         _ = try await visit.request("/page", host: "one", variant: "0")
       }
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for variant in variants {
+        for (place, variant) in variants.enumerated() {
           group.addTask {
             try await Visitor.visit(port: varnish.publicPort) { visit in
               let answer = try await visit.request(
@@ -127,8 +127,9 @@ struct TagTests {
               #expect(answer.headers["X-Edition"] == ["1"], "it was asked for before the edit")
             }
           }
+          // Varnish notes a fetch's variant only as the fetch begins. A request that comes earlier waits for its end.
+          try await eventually("the fetch is under way") { origin.heldCount == place + 1 }
         }
-        try await eventually("the fetches are under way") { origin.heldCount == variants.count }
         origin.edit()
         try await cache.carryOut(.purge([.address(host: "one", path: "/page")], through: 7))
         // A slow page holds up neither this purge nor the next.
