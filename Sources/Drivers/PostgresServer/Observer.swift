@@ -219,6 +219,8 @@ actor Observer {
       }
     }
     orphanedAt = nil
+    // A step that ends during the query may not show in its answer.
+    let parameterFingerprint = settingsRecord.parameterFingerprint
     if server.status == "ready", let (state, pendingRestart, overridden) = answer(of: server) {
       notes.upstream = state.upstream
       cancelledCommits.scan(logDirectory: directory.log)
@@ -229,6 +231,7 @@ actor Observer {
       addIncidents(to: &seen, state)
       seen.overrides = audit.overrides
       seen.pendingRestart = pendingRestart + replacedFiles.pendingRestart(of: server)
+      seen.parameterFingerprint = parameterFingerprint
       seen.needsConfiguration = !overridden.isEmpty || seen.isReplayPaused || mayLowerLimits
       if !overridden.isEmpty {
         let names = printable(overridden.joined(separator: ", "))

@@ -47,6 +47,9 @@ actor Steps {
         database: database, epoch: action.epoch, seen: seen, directory: directory.path)
     }
     if action.step == .stop || action.step == .retire { return try await stopBeforeWriting(action) }
+    let fingerprint = action.specification.parameterFingerprint
+    let step = action.step
+    defer { if case .configure = step { settingsRecord.parameterFingerprint = fingerprint } }
     let owner = try Tools.owner(user: configuration.user)
     try prepareDirectory(owner: owner)
     try directory.admit(epoch: action.epoch, of: database)

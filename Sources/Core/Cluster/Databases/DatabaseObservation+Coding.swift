@@ -34,6 +34,7 @@ extension DatabaseObservation: WireRecord {
     if coder.value(24, primary?.hasSlot == true) { primary?.hasSlot = true }
     coder.field(25, &awaitsProbe)
     coder.field(26, &incidents)
+    coder.field(27, &parameterFingerprint)
     coder.field(58, &maintenance, unless: .blank)
     coder.field(52, &backup)
     coder.field(63, &dependencies)

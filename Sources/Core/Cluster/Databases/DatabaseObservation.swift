@@ -29,6 +29,9 @@ public struct DatabaseObservation: Hashable, Sendable {
   public var completedRequest: Index = 0
   /// Parameters whose new values need a restart, sorted; then files, each after `replacedFilePrefix`.
   public var pendingRestart: [String] = []
+  /// The `DatabaseSpecification.parameterFingerprint` that the node had last given the server when it read
+  /// `pendingRestart`. Nil until this process has configured the server; releases up to feature level 12 never set it.
+  public var parameterFingerprint: UInt64?
   /// The node's result for the current `ParameterChange`.
   public var verdict: ParameterVerdict?
   /// The server's settings differ from those that the manager gave it, or have to change: `configure` corrects that.

@@ -81,6 +81,7 @@ final class SettingsRecord: Sendable {
     var generation = 0
     var password: RolePassword?
     var setup: AppliedSetup?
+    var parameterFingerprint: UInt64?
     var stoppedServer: ServerProcess.Identity?
     var corrections: [(message: String, at: ContinuousClock.Instant)] = []
   }
@@ -110,6 +111,12 @@ final class SettingsRecord: Sendable {
   var setup: AppliedSetup? {
     get { content.withLock { $0.setup } }
     set { content.withLock { $0.setup = newValue } }
+  }
+
+  /// The fingerprint of the last `configure` step that has ended, also if it has failed.
+  var parameterFingerprint: UInt64? {
+    get { content.withLock { $0.parameterFingerprint } }
+    set { content.withLock { $0.parameterFingerprint = newValue } }
   }
 
   /// The server that a step has last begun to stop. Its end is no crash.

@@ -107,6 +107,7 @@ extension RandomValues {
     seen.follower?.isReplayPaused = bool()
     seen.overrides = optional { $0.list { Setting($0.text(), $0.text()) } }
     seen.pendingRestart = texts()
+    seen.parameterFingerprint = optional { $0.uint() }
     seen.warnings = texts()
     seen.maintenance = maintenanceObservation()
     seen.completedRequest = uint()
