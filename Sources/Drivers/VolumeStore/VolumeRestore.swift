@@ -21,7 +21,7 @@ struct VolumeRestore: Sendable {
     restic = job.run.request.kind == .drill ? cached.withCache(of: workspace) : cached
   }
 
-  /// The message begins with `backup LABEL`, which `RunWork.provenLabel` is read from.
+  /// A drill's message begins with `backup LABEL`, which `RunWork.provenLabel` is read from.
   func perform() async throws -> BackupOutcome {
     let request = job.run.request
     workspace.progress("reading the repository")
@@ -47,6 +47,7 @@ struct VolumeRestore: Sendable {
       try await workspace.remove(scratch)
     }
     let warnings = try await build(backup, of: catalog, in: directory) + doubts(about: backup, in: catalog)
+    let point = backup.restorePoint ?? RestorePoint(milliseconds: backup.startedMilliseconds)
     var message: FailureText = "backup \(backup.label) restored"
     if request.kind == .drill {
       try await check(backup, in: directory)
@@ -66,6 +67,9 @@ struct VolumeRestore: Sendable {
         }
       }
       if !request.isInPlace { message += " into \(directory.restored)" }
+      // Scripts read the directory from the message's end.
+      message = [RestoredTime.state.phrase(utcText(milliseconds: point.milliseconds)), message]
+        .joined(separator: "; ")
     }
     var outcome = BackupOutcome(.succeeded, message)
     if request.kind == .drill { outcome.label = backup.label }
@@ -73,7 +77,7 @@ struct VolumeRestore: Sendable {
       (loss.map { ["\($0); backup \(backup.label) was restored"] } ?? []) + warnings.map { FailureText($0) }
     if request.kind == .restore {
       outcome.origin = origin
-      outcome.restorePoint = backup.restorePoint ?? RestorePoint(milliseconds: backup.startedMilliseconds)
+      outcome.restorePoint = point
     }
     return outcome
   }
